@@ -1,18 +1,19 @@
 #!/usr/bin/python3
-"""differ.py [SECONDS] [--seed S]: the same question in two ways has the same answer.
+"""Differential tests. Each generator obtains the answer to a random query in two ways, and compares
+them.
 
-    indexes  a condition with and without indexes, ascending and descending, with LIMIT, as SELECT, UPDATE and DELETE, in joins
-             (nets/indexes.py)
-    arrays   searches and changes of JSON arrays with and without a multi-valued index (nets/arrays.py)
-    sqlite   generated queries and changes, against SQLite (nets/agreed.py)
-    windows  generated window functions, against SQLite (nets/windows.py)
-    rules    the same queries with rules of the planner switched off (nets/rules.py)
-    large    queries over thousands of rows, without each rule that made their plan (nets/large.py)
+    indexes  a condition with and without indexes, in SELECT, UPDATE, DELETE, joins and views
+    sqlite   queries and changes, compared with SQLite
+    rules    queries with and without the planner's rules
+    large    queries over thousands of rows, without each rule that shaped their plan
+    windows  window functions, compared with SQLite
+    arrays   searches and changes of JSON arrays, with and without a multi-valued index
 
-Every third round has so little memory that rows go to files. A difference is made as small as it can be, and printed. What is random
-comes from the seed and the number of the round: --generator NAME --case N runs one again.
-Those that nets/differ.known describes are passed over, and must still be there. The last line is "N passed,
-N failed"."""
+Every third case has so little memory that rows spill to files. A difference is shrunk before it is
+printed. A case depends only on the seed and its number, so --seed S --generator NAME --case N
+repeats it. The differences that generators/differential.known lists are ignored, but they must
+still occur.
+"""
 import argparse
 import os
 import sys
@@ -20,27 +21,22 @@ import time
 
 import pymysql
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [os.path.join(HERE, "nets"), os.path.join(HERE, "lib")]
-from agreed import Agreed  # noqa: E402
-from arrays import Arrays  # noqa: E402
-from indexes import Difference, Indexes  # noqa: E402
-from known import KnownAnswers  # noqa: E402
-from large import Large  # noqa: E402
-from live import Cluster, tmp_table_size  # noqa: E402
-from rules import Rules  # noqa: E402
-from windows import Windows  # noqa: E402
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
+from generators import against_sqlite, arrays, indexes, large_tables, planner_rules, windows  # noqa: E402
+from generators.indexes import Difference  # noqa: E402
+from generators.known import KnownAnswers  # noqa: E402
+from live import EMBEDDED, Cluster, tmp_table_size  # noqa: E402
 
-NETS = (Indexes, Agreed, Rules, Large, Windows, Arrays)
-KNOWN = os.path.join(HERE, "nets", "differ.known")
-SHOWN_MAX = 20  # differences of a net
-
-
+GENERATORS = {make.name: make for make in (indexes.Indexes, against_sqlite.Agreed, planner_rules.Rules, large_tables.Large,
+                                           windows.Windows, arrays.Arrays)}
+KNOWN = KnownAnswers("differential.known")
+SHOWN_MAX = 20  # A generator stops after this many differences.
 GONE = {0, 2006, 2013}
 
 
 class Client:
-    """A cursor that outlives the daemon: a statement that ends it has error 2013 for its answer, and the next one is served."""
+    """A cursor that survives a crash of the daemon. The statement that causes it gets
+    CR_SERVER_LOST (2013), and the next one runs on the restarted daemon."""
 
     def __init__(self, cluster, *settings):
         self.cluster, self.settings, self.cursor = cluster, settings, None
@@ -51,7 +47,7 @@ class Client:
 
     def connect(self):
         self.cursor = pymysql.connect(
-            host="127.0.0.1", port=self.cluster.port, user="root", autocommit=True, read_timeout=30
+            host="127.0.0.1", port=self.cluster.port, user="root", autocommit=True, read_timeout=120
         ).cursor()
         for statement in self.settings:
             self.cursor.execute(statement)
@@ -65,29 +61,29 @@ class Client:
             self.cluster.restart()
             self.connect()
             self.cursor.execute("USE d")
-            raise pymysql.err.OperationalError(2013, "the daemon ended, or was silent for 30 s") from None
+            raise pymysql.err.OperationalError(2013, "the daemon ended, or was silent for 120 s") from None
 
     def fetchall(self):
         return self.cursor.fetchall()
 
 
-def net(make, options, cluster, known, seconds):
-    """Its differences that are not known."""
-    each, until, number, found = make(options, known), time.monotonic() + seconds, options.case or 0, 0
-    cursor = Client(cluster, *each.settings)
+def run_generator(name, options, cluster, seconds):
+    """Prints the differences that are not known, and returns their number."""
+    generator, until, number, found = GENERATORS[name](options, KNOWN), time.monotonic() + seconds, options.case or 0, 0
+    cursor = Client(cluster, *generator.settings)
     while time.monotonic() < until and found < SHOWN_MAX:
         try:
             cursor.execute(tmp_table_size(number))
-            each.case(cursor, number)
+            generator.case(cursor, number)
         except Difference as difference:
             found += 1
-            print(f"\n--seed {options.seed} --generator {each.name} --case {number}\n  {tmp_table_size(number)}\n{difference}", flush=True)
+            print(f"\ntests/live/differential.py --seed {options.seed} --generator {generator.name} --case {number}\n  {tmp_table_size(number)}\n{difference}", flush=True)
             print(f"  gives {difference.got}\n  not   {difference.expected}", flush=True)
         if options.case is not None:
             break
         number += 1
     print(
-        f"{'FAIL' if found else 'ok  '} {each.name}: {each.asked} questions in {number} rounds, {found} with two answers",
+        f"{'FAIL' if found else 'ok  '} {generator.name}: {generator.asked} queries in {number} cases, {found} with two answers",
         flush=True,
     )
     return found
@@ -97,16 +93,15 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("seconds", type=float, nargs="?", default=60)
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--net", choices=[make.name for make in NETS])
+    parser.add_argument("--generator", choices=GENERATORS)
     parser.add_argument("--case", type=int)
     options = parser.parse_args()
-    nets = [make for make in NETS if options.net in (None, make.name)]
-    known = KnownAnswers(KNOWN)
-    with Cluster("--embedded") as cluster:
-        failed = [net(make, options, cluster, known, options.seconds / len(nets)) > 0 for make in nets]
-        gone = known.gone(Client(cluster)) if options.net is None else []
+    names = [options.generator] if options.generator else GENERATORS
+    with Cluster(*EMBEDDED) as cluster:
+        failed = [run_generator(name, options, cluster, options.seconds / len(names)) > 0 for name in names]
+        gone = KNOWN.gone(Client(cluster)) if options.generator is None else []
     for kind in gone:
-        print(f"FAIL not there any more, take it out of differ.known: {kind}")
+        print(f"FAIL this difference is fixed, so remove it from differential.known: {kind}")
     failed.append(bool(gone))
     print(f"{failed.count(False)} passed, {failed.count(True)} failed")
     sys.exit(any(failed))

@@ -10,10 +10,9 @@ import os
 import sys
 import tempfile
 
-LIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "live")
-sys.path[:0] = [LIVE, os.path.join(LIVE, "lib")]
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "live", "lib"))
 from live import Cases, Cluster, expect, mariadb, output_of  # noqa: E402
-from moves import Server, expect_same  # noqa: E402
+from database_contents import Server, expect_same  # noqa: E402
 
 SCHEMAS = {  # by package: the files, in their order
     "kea-admin": ["usr/share/kea/scripts/mysql/dhcpdb_create.mysql"],

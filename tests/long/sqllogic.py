@@ -16,9 +16,8 @@ import time
 import MySQLdb  # the driver in C: it adds least to the times
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [os.path.join(HERE, "..", "live"), os.path.join(HERE, "..", "live", "lib")]
-from live import Cluster  # noqa: E402
-from sqltests import mariadb  # noqa: E402
+sys.path.insert(0, os.path.join(HERE, "..", "live", "lib"))
+from live import Cluster, mariadb  # noqa: E402
 
 ENGINE = "mysql"
 MODE = "REAL_AS_FLOAT,PIPES_AS_CONCAT,ANSI_QUOTES,IGNORE_SPACE"  # ANSI when the corpus was made: without ONLY_FULL_GROUP_BY

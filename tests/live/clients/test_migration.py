@@ -1,34 +1,22 @@
-#!/usr/bin/python3
-"""Moving in and out: a shop (programs/shop.sql) on a MariaDB and on a replicated pool, carried from each to the other.
+"""Tests moving a database between MariaDB and Tessera, and changing a table with
+pt-online-schema-change.
 
-The same text makes the same shop on both, and the same sales, by procedures, cursors, handlers and triggers, leave the same rows.
-mysqldump (with routines, triggers and events) and mydumper carry it over, and nothing is lost. pt-online-schema-change copies
-a table while people pay with it: afterwards everybody has what they should.
+programs/shop.sql builds the same shop on both servers, and the same sales must leave the same rows
+through its procedures, cursors, handlers and triggers. mysqldump and mydumper then copy the shop in
+both directions.
 """
 import os
 import random
 import subprocess
-import sys
 import tempfile
 import threading
 
 import pymysql
+import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
-from live import PROGRAMS, Cases, Cluster, expect, mariadb, output_of  # noqa: E402
+from database_contents import Server, expect_same
+from live import PROGRAMS, REPLICATED, Cluster, mariadb, output_of, wait_until
 
-PARTS = {
-    "triggers": """SELECT trigger_name, event_manipulation, event_object_table, action_order, action_timing, action_statement
-        FROM information_schema.triggers WHERE trigger_schema = '{0}'""",
-    "routines": """SELECT routine_name, routine_type, routine_definition, is_deterministic, sql_data_access, security_type, routine_comment
-        FROM information_schema.routines WHERE routine_schema = '{0}'""",
-    "events": """SELECT event_name, event_definition, interval_value, interval_field, starts, status, on_completion, event_comment
-        FROM information_schema.events WHERE event_schema = '{0}'""",
-    "foreign keys": """SELECT constraint_name, table_name, referenced_table_name,
-            REPLACE(update_rule, 'NO ACTION', 'RESTRICT'), REPLACE(delete_rule, 'NO ACTION', 'RESTRICT')
-        FROM information_schema.referential_constraints WHERE constraint_schema = '{0}'""",
-    "conditions": "SELECT COUNT(*) FROM information_schema.check_constraints WHERE constraint_schema = '{0}' AND constraint_name LIKE '%is%'",
-}
 SALES = """
     CALL sell_many(1, 200, @sold, @refused); SELECT @sold, @refused; CALL close_days('2023-03-01');
     SET @year = 2023; CALL report(@year); SELECT @year, vat_of(100, 'IS'), stock_of(7), stars_text(3.5);
@@ -53,62 +41,36 @@ WRONG = f"""SELECT account.id, balance, SUM(amount) FROM bank.account LEFT JOIN 
     GROUP BY account.id HAVING balance <> {CASH} + COALESCE(SUM(amount), 0)"""
 
 
-class Server:
-    def __init__(self, port):
-        self.port, self.options = port, ["--no-defaults", "-h127.0.0.1", f"-P{port}", "-uroot", "--default-character-set=utf8mb4"]
-
-    def sql(self, text, *options, timeout=120):
-        data = text.encode() if isinstance(text, str) else text
-        run = subprocess.run(["mariadb", *self.options, "-N", *options], input=data, stdout=subprocess.PIPE,
-                             stderr=subprocess.STDOUT, timeout=timeout)
-        said = run.stdout.decode(errors="backslashreplace")
-        expect(run.returncode == 0, said[-3000:])
-        return said
-
-    def make(self, name):
-        self.sql(f"DROP DATABASE IF EXISTS {name}; CREATE DATABASE {name} CHARACTER SET utf8mb4 COLLATE utf8mb4_unicode_ci")
-
-    def contents(self, name):
-        """All that a database shows, by table, view and part."""
-        with pymysql.connect(host="127.0.0.1", port=self.port, user="root", database=name) as connection:
-            cursor = connection.cursor()
-            cursor.execute("SHOW TABLES")
-            queries = {**{table: f"SELECT * FROM `{table}`" for (table,) in cursor.fetchall()},
-                       **{part: query.format(name) for part, query in PARTS.items()}}
-            found = {}
-            for what, query in queries.items():
-                cursor.execute(query)
-                # mydumper puts a space behind each ; at the end of a line
-                found[what] = sorted(repr(row).replace("; \\n", ";\\n") for row in cursor.fetchall())
-            return found
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster(*REPLICATED) as cluster:
+        yield cluster
 
 
-
-def expect_same(old, new):
-    expect(set(old) == set(new), f"one lacks {set(old) ^ set(new)}")
-    for what, rows in old.items():
-        if rows != new[what]:
-            lost, came = sorted(set(rows) - set(new[what])), sorted(set(new[what]) - set(rows))
-            expect(False, f"{what}: {len(rows)} rows are {len(new[what])}; lost {lost[:3]}; came {came[:3]}")
-
-
-def make_shop(servers):
+@pytest.fixture(scope="module")
+def servers(cluster):
+    """A MariaDB and a Tessera, each with the shop."""
     with open(os.path.join(PROGRAMS, "shop.sql"), encoding="utf-8") as file:
         text = file.read()
-    for server in servers:
-        server.make("shop")
-        server.sql(text, "shop")
+    with mariadb() as port:
+        both = Server(port), Server(cluster.port)
+        for server in both:
+            server.make("shop")
+            server.sql(text, "shop")
+        yield both
+
+
+def test_the_same_script_builds_the_same_shop(servers):
     expect_same(*(server.contents("shop") for server in servers))
 
 
-def sell(servers):
+def test_the_same_sales_leave_the_same_rows(servers):
     said = [server.sql(SALES, "shop") for server in servers]
-    expect(said[0] == said[1], f"one says\n{said[0]}\nand the other\n{said[1]}")
+    assert said[0] == said[1], f"one says\n{said[0]}\nand the other\n{said[1]}"
     expect_same(*(server.contents("shop") for server in servers))
 
 
-def refuse(servers):
-    """What triggers and conditions forbid has the same error on both."""
+def test_triggers_and_constraints_give_the_same_errors(servers):
     for text in ("INSERT INTO order_line VALUES (1, 99, 1, 0, 1, DEFAULT)", "INSERT INTO payment (order_id, amount) VALUES (1, -1)",
                  "UPDATE stock SET quantity = -1 LIMIT 1", "UPDATE open_order SET state = 'paid' LIMIT 1",
                  "CALL place_order(1, 1, 100000, @made)", "DELETE FROM country", "SELECT vat_of(1)"):
@@ -119,21 +81,24 @@ def refuse(servers):
                     connection.cursor().execute(text)
                     errors.append(0)
                 except pymysql.err.MySQLError as error:
-                    errors.append(3819 if error.args[0] == 4025 else error.args[0])  # a condition: MariaDB's number is its own
-        expect(errors[0] == errors[1] != 0, f"{text}: {errors}")
+                    errors.append(3819 if error.args[0] == 4025 else error.args[0])  # MariaDB has its own number for a CHECK.
+        assert errors[0] == errors[1] != 0, f"{text}: {errors}"
 
 
-def dump(source, target):
+@pytest.mark.parametrize("direction", ["in", "out"])
+def test_mysqldump_copies_the_shop(servers, direction):
+    source, target = servers if direction == "in" else reversed(servers)
     target.make("dumped")
     command = ["mariadb-dump", *source.options, "--single-transaction", "--routines", "--triggers", "--events", "shop"]
     run = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, timeout=120)
-    expect(run.returncode == 0 and not run.stderr, f"it ends with {run.returncode}: {run.stderr.decode()}")
+    assert run.returncode == 0 and not run.stderr, f"it ends with {run.returncode}: {run.stderr.decode()}"
     target.sql(run.stdout, "dumped")
     expect_same(source.contents("shop"), target.contents("dumped"))
 
 
-def load(source, target):
-    """mydumper's, of rows and tables: it has a database of its own for views, triggers and routines of ours to be left out."""
+@pytest.mark.parametrize("direction", ["in", "out"])
+def test_mydumper_copies_the_shop(servers, direction):
+    source, target = servers if direction == "in" else reversed(servers)
     with tempfile.TemporaryDirectory() as directory:
         at = ["-h", "127.0.0.1", "-u", "root", "-t", "4", "-P"]
         output_of(["mydumper", *at, str(source.port), "-B", "shop", "-o", directory, "-r", "2000", "--triggers", "--events", "--routines"])
@@ -143,35 +108,37 @@ def load(source, target):
 
 
 class Payer(threading.Thread):
-    """Moves money from one to the other until it is told to stop."""
+    """Transfers money between random accounts until it is stopped."""
 
     def __init__(self, port, seed):
         super().__init__(daemon=True)
-        self.port, self.chance, self.is_over, self.paid, self.errors = port, random.Random(seed), False, 0, []
+        self.port, self.rng, self.is_over, self.paid, self.errors = port, random.Random(seed), False, 0, []
 
     def run(self):
         with pymysql.connect(host="127.0.0.1", port=self.port, user="root", database="bank") as connection:
             while not self.is_over:
                 try:
-                    self.pay(connection.cursor(), self.chance.sample(range(1, PEOPLE + 1), 2), self.chance.randint(1, 9))
+                    self.pay(connection.cursor(), self.rng.sample(range(1, PEOPLE + 1), 2), self.rng.randint(1, 9))
                     connection.commit()
                     self.paid += 1
                 except pymysql.err.MySQLError as error:
                     if error.args[0] not in (1205, 1213):
                         self.errors.append(error)
                         return
-                    connection.rollback()  # a time-out or a deadlock: again
+                    connection.rollback()  # Retry after a timeout or a deadlock.
 
     @staticmethod
     def pay(cursor, people, amount):
-        """Entries first: who holds accounts and waits for the table that is altered would hold up the check of its new key."""
+        """Inserts the entries first. A transaction that held account rows while it waited for the
+        altered table would block the validation of the new foreign key."""
         changes = list(zip(people, (-amount, amount)))
         cursor.executemany("INSERT INTO entry (account, amount) VALUES (%s, %s)", changes)
         for person, change in changes:
             cursor.execute("UPDATE account SET balance = balance + %s WHERE id = %s", (change, person))
 
 
-def change_online(server):
+def test_pt_online_schema_change_during_transfers(cluster):
+    server = Server(cluster.port)
     server.sql(BANK)
     payers = [Payer(server.port, seed) for seed in range(4)]
     for payer in payers:
@@ -179,31 +146,14 @@ def change_online(server):
     text = output_of(["pt-online-schema-change", "--execute", "--alter", "ADD COLUMN note VARCHAR(20) DEFAULT 'x', MODIFY balance BIGINT NOT NULL",
                       "--alter-foreign-keys-method=rebuild_constraints", "--chunk-size=200", "--chunk-time=0",
                       f"h=127.0.0.1,P={server.port},u=root,D=bank,t=account"])
+    wait_until(lambda: sum(payer.paid for payer in payers) > 100)
     for payer in payers:
         payer.is_over = True
     for payer in payers:
         payer.join()
-    expect("Successfully altered" in text, text)
-    expect(not any(payer.errors for payer in payers), f"payers had {[payer.errors for payer in payers]}")
-    expect(sum(payer.paid for payer in payers) > 100, "nearly nobody paid")
-    expect(server.sql(WRONG) == "", f"wrong balances: {server.sql(WRONG)[:500]}")
-    expect(server.sql("SELECT COUNT(*), SUM(balance), MIN(note) FROM bank.account").split() == [str(PEOPLE), str(PEOPLE * CASH), "x"],
-           "the accounts are not what they were")
-
-
-def main():
-    cases = Cases()
-    with mariadb() as port, Cluster("--storage", "2", "--replicas", "2") as cluster:
-        theirs, ours = Server(port), Server(cluster.port)
-        cases.run("the same text makes the same shop", make_shop, (theirs, ours))
-        cases.run("the same sales leave the same rows", sell, (theirs, ours))
-        cases.run("the same is refused", refuse, (theirs, ours))
-        for name, carry in (("mysqldump", dump), ("mydumper", load)):
-            cases.run(f"{name} brings it in", carry, theirs, ours)
-            cases.run(f"{name} takes it out", carry, ours, theirs)
-        cases.run("pt-online-schema-change while people pay", change_online, ours)
-    cases.end()
-
-
-if __name__ == "__main__":
-    main()
+    assert "Successfully altered" in text, text
+    assert not any(payer.errors for payer in payers), f"payers had {[payer.errors for payer in payers]}"
+    assert sum(payer.paid for payer in payers) > 100, "too few transfers were made"
+    assert server.sql(WRONG) == "", f"wrong balances: {server.sql(WRONG)[:500]}"
+    assert server.sql("SELECT COUNT(*), SUM(balance), MIN(note) FROM bank.account").split() == [str(PEOPLE), str(PEOPLE * CASH), "x"], \
+        "the accounts are not what they were"

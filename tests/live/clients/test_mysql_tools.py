@@ -1,153 +1,263 @@
-#!/usr/bin/env bash
-# tools.sh: the command-line tools that come with a MySQL client, each against a real daemon: mysql, mysqladmin, mysqldump,
-# mysqlimport, mysqlshow, mysqlslap, mysqlcheck. Prints one line a failed fact; the last line is "N passed, N failed".
-. "$(dirname "$(readlink -f "$0")")/lib/facts.sh"
+"""Tests the command-line programs of the MariaDB client package against an embedded server: mysql,
+mysqladmin, mysqlshow, mysqlcheck, mysqlslap, mysqlimport and mysqldump."""
+import os
+import subprocess
 
-starts data --embedded
-port=${ports[0]}
-at=(--no-defaults -h 127.0.0.1 -P "$port" -u root)
-run() { mysql "${at[@]}" --default-character-set=utf8mb4 "$@"; }
-sql() { run -N -B "$@"; }
-gives() { is "$1" sql -e "$2" ${3:+"$3"}; } # gives EXPECTED SQL [DATABASE]
+import pytest
+
+from commands import at, fails, sql, succeeds
+from live import PROGRAMS, ROOT, wait_until
+
+TABLES = """
+CREATE DATABASE tools; USE tools; SET GLOBAL local_infile = ON;
+CREATE TABLE t (a INT PRIMARY KEY, b VARCHAR(20)); INSERT INTO t VALUES (1, 'one');
+CREATE TABLE kinds (id INT AUTO_INCREMENT PRIMARY KEY, b BLOB, d DECIMAL(10,3), t TIMESTAMP NULL, j JSON, e ENUM('x', 'y'));
+INSERT INTO kinds VALUES (1, 0x00FF27, 1.5, '2024-02-29 12:00:00', '{}', 'y'), (7, NULL, NULL, NULL, NULL, NULL);
+CREATE TABLE trees (id INT PRIMARY KEY, up INT, h INT CHECK (h > 0), FOREIGN KEY (up) REFERENCES trees (id));
+CREATE TABLE apples (id INT PRIMARY KEY, tree INT, FOREIGN KEY (tree) REFERENCES trees (id) ON DELETE CASCADE);
+INSERT INTO trees VALUES (2, NULL, 5); INSERT INTO trees VALUES (1, 2, NULL); INSERT INTO apples VALUES (1, 1), (2, 2), (3, NULL)
+"""
+
+
+@pytest.fixture(scope="module")
+def port(cluster):
+    cluster.mysql(TABLES)
+    return cluster.port
+
+
+@pytest.fixture(scope="module")
+def mysql(port):
+    return ["mysql", *at(port), "--default-character-set=utf8mb4"]
+
 
 # ---- mysql ----
 
-fact "status tells the server" says '^Server version:.*8\.4' run -e status
-fact "\\s shows the protocol and the character sets" says '^Client characterset:.*utf8mb4' run -e '\s'
-fact "names are read for completion" says '^1$' sh -c "echo 'use mysql
-select 1;' | mysql ${at[*]} --auto-rehash -N -B"
-fact "a batch separates by tabs and escapes" says '^a\\tb\\n	NULL$' run -B -N -e "SELECT 'a\tb\n', NULL"
-fact "a table has its borders" says '^\| *1 \|$' run --table -e 'SELECT 1'
-fact "vertical output" says '^one: 1$' run -E -e 'SELECT 1 AS one'
-fact "XML output" says '<field name="one">1</field>' run --xml -e 'SELECT 1 AS one'
-printf 'CREATE DATABASE tools;\nUSE tools;\nCREATE TABLE t (a INT PRIMARY KEY, b VARCHAR(20));\nINSERT INTO t VALUES (1, "one");\n' >"$work/source.sql"
-fact "source runs a file" run -e "source $work/source.sql"
-fact "what it made is there" gives $'1\tone' 'SELECT * FROM t' tools
-fact "warnings are shown" says '^Warning \(Code 1292\)' run --show-warnings -e "SELECT CAST('x' AS SIGNED)"
-fact "an error has its number and state" refuses '^ERROR 1146 \(42S02\)' run -e 'SELECT * FROM tools.nowhere'
-fact "comments and delimiters" says '^2$' run -N -B -e 'delimiter //
-SELECT /* one */ 2 //'
-fact "safe updates" refuses 'ERROR 1175' run --safe-updates -e 'UPDATE tools.t SET b = 1'
-fact "init-command and a compressed connection" says '^7$' run --compress --init-command='SET @x = 7' -N -e 'SELECT @x'
+OUTPUTS = {
+    "status": (["-e", "status"], r"^Server version:.*8\.4"),
+    "character sets": (["-e", r"\s"], "^Client characterset:.*utf8mb4"),
+    "batch": (["-B", "-N", "-e", r"SELECT 'a\tb\n', NULL"], r"^a\\tb\\n\tNULL$"),
+    "table": (["--table", "-e", "SELECT 1"], r"^\| *1 \|$"),
+    "vertical": (["-E", "-e", "SELECT 1 AS one"], "^one: 1$"),
+    "xml": (["--xml", "-e", "SELECT 1 AS one"], '<field name="one">1</field>'),
+    "warnings": (["--show-warnings", "-e", "SELECT CAST('x' AS SIGNED)"], r"^Warning \(Code 1292\)"),
+    "delimiter": (["-N", "-B", "-e", "delimiter //\nSELECT /* one */ 2 //"], "^2$"),
+    "init-command": (["--compress", "--init-command=SET @x = 7", "-N", "-e", "SELECT @x"], "^7$"),
+}
 
-fact "the sample of ./quickstart is loaded" run -e 'source etc/sample.sql'
-fact "and is what it was" gives $'10\t8\t200\t500' \
-    'SELECT (SELECT COUNT(*) FROM customers), (SELECT COUNT(*) FROM products), (SELECT COUNT(*) FROM orders), COUNT(*) FROM order_lines' sample
 
-# ---- mysqladmin ----
+@pytest.mark.parametrize("options, pattern", OUTPUTS.values(), ids=OUTPUTS)
+def test_mysql_output(mysql, options, pattern):
+    succeeds(*mysql, *options, saying=pattern)
 
-fact "ping" says 'is alive' mysqladmin "${at[@]}" ping
-fact "status" says '^Uptime: [0-9]+  Threads: [0-9]+  Questions: [0-9]+' mysqladmin "${at[@]}" status
-fact "version" says '^Server version' mysqladmin "${at[@]}" version
-fact "processlist" says 'root.*localhost' mysqladmin "${at[@]}" processlist
-fact "extended-status" says 'Threads_connected' mysqladmin "${at[@]}" extended-status
-fact "variables" says 'max_connections' mysqladmin "${at[@]}" variables
-fact "create" mysqladmin "${at[@]}" create made
-fact "drop" mysqladmin "${at[@]}" --force drop made
-fact "flush-tables, flush-logs, flush-hosts, flush-status, flush-privileges" \
-    mysqladmin "${at[@]}" flush-tables flush-logs flush-hosts flush-status flush-privileges
-fact "reload and refresh" mysqladmin "${at[@]}" reload refresh
-sql -e 'SELECT SLEEP(60)' >/dev/null 2>&1 &
-sleeper=$!
-sleep 0.5
-victim=$(sql -e "SELECT id FROM information_schema.processlist WHERE info LIKE 'SELECT SLEEP%' AND id <> CONNECTION_ID()")
-fact "kill" mysqladmin "${at[@]}" kill "${victim:-0}"
-wait $sleeper
-sql -e "CREATE USER clerk@localhost IDENTIFIED BY 'old'; GRANT ALL ON *.* TO clerk@localhost" 2>&1
-clerk=(--no-defaults -h 127.0.0.1 -P "$port" -u clerk)
-# MariaDB's mysqladmin sends a statement that MySQL does not know; MySQL's sends this one.
-fact "password" mysql "${clerk[@]}" -pold -e "ALTER USER USER() IDENTIFIED BY 'new'"
-fact "the new one counts" says 'is alive' mysqladmin "${clerk[@]}" -pnew ping
-fact "the old one does not" refuses 'Access denied' mysql "${clerk[@]}" -pold -e 'SELECT 1'
 
-# ---- mysqlshow, mysqlcheck, mysqlslap ----
+def test_mysql_reads_names_for_completion(mysql):
+    succeeds(*mysql, "--auto-rehash", "-N", "-B", input="use mysql\nselect 1;\n", saying="^1$")
 
-fact "databases" says '^\| tools ' mysqlshow "${at[@]}"
-fact "tables" says '^\| t ' mysqlshow "${at[@]}" tools
-fact "columns" says '^\| b .*varchar\(20\)' mysqlshow "${at[@]}" tools t
-fact "tables with their counts" says '^\| t ' mysqlshow "${at[@]}" --count tools
-fact "keys and the status of tables" says 'PRIMARY' mysqlshow "${at[@]}" -k tools t
-fact "tables with their status" says 'InnoDB' mysqlshow "${at[@]}" -i tools
-fact "check" says '^tools\.t +OK$' mysqlcheck "${at[@]}" tools
-fact "analyze" says '^tools\.t' mysqlcheck "${at[@]}" --analyze tools
-fact "optimize" says '^tools\.t' mysqlcheck "${at[@]}" --optimize tools
-fact "slap" says 'Average number of seconds' mysqlslap "${at[@]}" --concurrency=4 --iterations=2 \
-    --auto-generate-sql --auto-generate-sql-load-type=mixed --number-of-queries=100
 
-# ---- LOAD DATA LOCAL, mysqlimport ----
+def test_mysql_runs_a_source_file(mysql, port, tmp_path):
+    script = tmp_path / "source.sql"
+    script.write_text('CREATE DATABASE sourced;\nUSE sourced;\nCREATE TABLE t (a INT PRIMARY KEY, b VARCHAR(20));\n'
+                      'INSERT INTO t VALUES (1, "one");\n')
+    succeeds(*mysql, "-e", f"source {script}")
+    assert sql(port, "SELECT * FROM sourced.t") == "1\tone"
 
-seq 1 100000 | awk '{ printf "%d,\"row %d\",%d\n", $1, $1, $1 % 7 }' >"$work/numbers.csv"
-sql tools -e 'CREATE TABLE numbers (id INT PRIMARY KEY, name VARCHAR(40), rest INT, twice INT, KEY (rest))'
-load="LOAD DATA LOCAL INFILE '$work/numbers.csv' INTO TABLE numbers FIELDS TERMINATED BY ',' ENCLOSED BY '\"' (id, name, @r) SET rest = @r, twice = id * 2"
-fact "files of clients are refused by default" refuses 'ERROR (3948|1148|4166)' run --local-infile=1 tools -e "$load"
-sql -e 'SET GLOBAL local_infile = ON'
-fact "a client that does not offer files is told so" refuses 'ERROR (3948|1148|2000|4166)' run --local-infile=0 tools -e "$load"
-fact "100,000 rows are loaded" says '^Records: 100000  Deleted: 0  Skipped: 0  Warnings: 0$' run --local-infile=1 -vvv tools -e "$load"
-fact "all of them" gives $'100000\t5000050000\t10000100000\t300000' \
-    'SELECT COUNT(*), SUM(id), SUM(twice), SUM(rest) FROM numbers WHERE name = CONCAT("row ", id)' tools
-fact "again: all are skipped, each with a warning" says '^Records: 100000  Deleted: 0  Skipped: 100000  Warnings: 100000$' \
-    run --local-infile=1 -vvv tools -e "$load"
-printf 'head\n1;x\\ty;\\N\n2;"quoted; ""twice""";5;more\n\n3\n' >"$work/odd.txt"
-sql tools -e 'CREATE TABLE odd (a INT PRIMARY KEY, b VARCHAR(40), c INT DEFAULT 9)'
-fact "escapes, quotes, NULL, short and long lines, skipped lines" says '^Records: 4 ' run --local-infile=1 -vvv tools -e \
-    "LOAD DATA LOCAL INFILE '$work/odd.txt' REPLACE INTO TABLE odd FIELDS TERMINATED BY ';' OPTIONALLY ENCLOSED BY '\"' IGNORE 1 LINES"
-fact "read as they were meant" gives $'0\tNULL\t9\n1\tx\\ty\tNULL\n2\tquoted; "twice"\t5\n3\tNULL\t9' 'SELECT * FROM odd ORDER BY a' tools
-printf '7,70,\n8,80,x\n' >"$work/ends.txt"
-sql tools -e 'CREATE TABLE ends (a INT, b INT)'
-fact "a line that ends with a field's terminator is not too long" says '^Records: 2  Deleted: 0  Skipped: 0  Warnings: 1$' \
-    run --local-infile=1 -vvv tools -e "LOAD DATA LOCAL INFILE '$work/ends.txt' INTO TABLE ends FIELDS TERMINATED BY ','"
-printf '1,10\n2,2000\n3,30\n' >"$work/view.txt"
-sql tools -e 'CREATE TABLE behind (a INT PRIMARY KEY, b INT, c INT DEFAULT 7)'
-sql tools -e 'CREATE VIEW shown AS SELECT b AS n, a AS id FROM behind WHERE b < 1000 WITH CHECK OPTION'
-fact "into a view, whose CHECK OPTION leaves a row out" says '^Records: 3  Deleted: 0  Skipped: 1  Warnings: 1$' \
-    run --local-infile=1 -vvv tools -e "LOAD DATA LOCAL INFILE '$work/view.txt' INTO TABLE shown FIELDS TERMINATED BY ',' (id, n)"
-fact "the others are in its table" gives $'1\t10\t7\n3\t30\t7' 'SELECT * FROM behind ORDER BY a' tools
-printf '1,2\n' >"$work/seen.txt"
-sql tools -e 'CREATE TABLE seen (a INT, hidden INT DEFAULT 5 INVISIBLE, b INT)'
-fact "without a list: into the columns that are visible" says '^Records: 1  Deleted: 0  Skipped: 0  Warnings: 0$' \
-    run --local-infile=1 -vvv tools -e "LOAD DATA LOCAL INFILE '$work/seen.txt' INTO TABLE seen FIELDS TERMINATED BY ','"
-fact "the other one has its default" gives $'1\t5\t2' 'SELECT a, hidden, b FROM seen' tools
-printf '\xe9t\xe9\n' >"$work/latin.txt"
-sql tools -e 'CREATE TABLE latin (a VARCHAR(10))'
-fact "CHARACTER SET latin1" run --local-infile=1 tools -e "LOAD DATA LOCAL INFILE '$work/latin.txt' INTO TABLE latin CHARACTER SET latin1"
-fact "is converted" gives 'été' 'SELECT a FROM latin' tools
-printf '4\tfour\n5\tfive\n' >"$work/t.txt"
-fact "mysqlimport" says 'tools\.t: Records: 2  Deleted: 0  Skipped: 0  Warnings: 0' mysqlimport "${at[@]}" --local tools "$work/t.txt"
-printf '4\tfour again\n5\tfive again\n' >"$work/t.txt"
-fact "mysqlimport --replace --lock-tables" says 'tools\.t: Records: 2  Deleted: 2' \
-    mysqlimport "${at[@]}" --local --replace --lock-tables tools "$work/t.txt"
+
+def test_mysql_shows_the_number_and_state_of_an_error(mysql):
+    fails(*mysql, "-e", "SELECT * FROM tools.nowhere", saying=r"^ERROR 1146 \(42S02\)")
+
+
+def test_mysql_safe_updates(mysql):
+    fails(*mysql, "--safe-updates", "-e", "UPDATE tools.t SET b = 1", saying="ERROR 1175")
+
+
+def test_the_sample_of_quickstart_loads(mysql, port):
+    succeeds(*mysql, "-e", f"source {ROOT}/etc/sample.sql")
+    counts = ", ".join(f"(SELECT COUNT(*) FROM {table})" for table in ("customers", "products", "orders"))
+    assert sql(port, f"SELECT {counts}, COUNT(*) FROM order_lines", "sample") == "10\t8\t200\t500"
+
+
+# ---- mysqladmin, mysqlshow, mysqlcheck, mysqlslap ----
+
+@pytest.mark.parametrize("command, pattern", [
+    ("mysqladmin ping", "is alive"),
+    ("mysqladmin status", "^Uptime: [0-9]+  Threads: [0-9]+  Questions: [0-9]+"),
+    ("mysqladmin version", "^Server version"),
+    ("mysqladmin processlist", "root.*localhost"),
+    ("mysqladmin extended-status", "Threads_connected"),
+    ("mysqladmin variables", "max_connections"),
+    ("mysqladmin flush-tables flush-logs flush-hosts flush-status flush-privileges", ""),
+    ("mysqladmin reload refresh", ""),
+    ("mysqlshow", r"^\| tools "),
+    ("mysqlshow tools", r"^\| t "),
+    ("mysqlshow tools t", r"^\| b .*varchar\(20\)"),
+    ("mysqlshow --count tools", r"^\| t "),
+    ("mysqlshow -k tools t", "PRIMARY"),
+    ("mysqlshow -i tools", "InnoDB"),
+    ("mysqlcheck tools", r"^tools\.t +OK$"),
+    ("mysqlcheck --analyze tools", r"^tools\.t"),
+    ("mysqlcheck --optimize tools", r"^tools\.t"),
+    ("mysqlslap --concurrency=4 --iterations=2 --auto-generate-sql --auto-generate-sql-load-type=mixed --number-of-queries=100",
+     "Average number of seconds"),
+])
+def test_command(port, command, pattern):
+    program, *arguments = command.split()
+    succeeds(program, *at(port), *arguments, saying=pattern)
+
+
+def test_mysqladmin_creates_and_drops_a_database(port):
+    succeeds("mysqladmin", *at(port), "create", "made")
+    succeeds("mysqladmin", *at(port), "--force", "drop", "made")
+
+
+def test_mysqladmin_kills_a_connection(mysql, port):
+    find = "SELECT id FROM information_schema.processlist WHERE info LIKE 'SELECT SLEEP%'"
+    with subprocess.Popen([*mysql, "-e", "SELECT SLEEP(100)"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as sleeper:
+        assert wait_until(lambda: sql(port, find))
+        succeeds("mysqladmin", *at(port), "kill", sql(port, find))
+        sleeper.wait(60)
+
+
+def test_the_password_change_of_mysqladmin(port):
+    """MariaDB's mysqladmin sends a statement that MySQL does not know, so the test sends the one of MySQL's mysqladmin."""
+    sql(port, "CREATE USER clerk@localhost IDENTIFIED BY 'old'; GRANT ALL ON *.* TO clerk@localhost")
+    succeeds("mysql", *at(port, "clerk"), "-pold", "-e", "ALTER USER USER() IDENTIFIED BY 'new'")
+    succeeds("mysqladmin", *at(port, "clerk"), "-pnew", "ping", saying="is alive")
+    fails("mysql", *at(port, "clerk"), "-pold", "-e", "SELECT 1", saying="Access denied")
+
+
+# ---- LOAD DATA LOCAL and mysqlimport ----
+
+NUMBERS = "".join(f'{i},"row {i}",{i % 7}\n' for i in range(1, 100001)).encode()
+INTO_NUMBERS = """INTO TABLE numbers FIELDS TERMINATED BY ',' ENCLOSED BY '"' (id, name, @r) SET rest = @r, twice = id * 2"""
+
+
+@pytest.fixture(scope="module")
+def load(mysql, tmp_path_factory):
+    """Returns a function that loads bytes with LOAD DATA LOCAL INFILE, and returns the output of the client."""
+    def run(contents, clauses):
+        path = tmp_path_factory.mktemp("load") / "rows.txt"
+        path.write_bytes(contents)
+        return succeeds(*mysql, "--local-infile=1", "-vvv", "tools", "-e", f"LOAD DATA LOCAL INFILE '{path}' {clauses}")
+    return run
+
+
+def summary(records, skipped, warnings):
+    return f"\nRecords: {records}  Deleted: 0  Skipped: {skipped}  Warnings: {warnings}\n"
+
+
+@pytest.fixture(scope="module")
+def numbers(port, load):
+    sql(port, "CREATE TABLE tools.numbers (id INT PRIMARY KEY, name VARCHAR(40), rest INT, twice INT, KEY (rest))")
+    return load(NUMBERS, INTO_NUMBERS)
+
+
+@pytest.fixture(scope="module")
+def odd(port, load):
+    sql(port, "CREATE TABLE tools.odd (a INT PRIMARY KEY, b VARCHAR(40), c INT DEFAULT 9)")
+    return load(b'head\n1;x\\ty;\\N\n2;"quoted; ""twice""";5;more\n\n3\n',
+                """REPLACE INTO TABLE odd FIELDS TERMINATED BY ';' OPTIONALLY ENCLOSED BY '"' IGNORE 1 LINES""")
+
+
+@pytest.fixture(scope="module")
+def latin(port, load):
+    sql(port, "CREATE TABLE tools.latin (a VARCHAR(10))")
+    return load("été\n".encode("latin1"), "INTO TABLE latin CHARACTER SET latin1")
+
+
+def test_local_files_are_refused_by_default(mysql, port):
+    sql(port, "SET GLOBAL local_infile = DEFAULT")
+    try:
+        fails(*mysql, "--local-infile=1", "-e", "LOAD DATA LOCAL INFILE '/dev/null' INTO TABLE tools.t", saying="ERROR (3948|1148|4166)")
+    finally:
+        sql(port, "SET GLOBAL local_infile = ON")
+
+
+def test_a_client_that_does_not_offer_files_is_refused(mysql):
+    fails(*mysql, "--local-infile=0", "-e", "LOAD DATA LOCAL INFILE '/dev/null' INTO TABLE tools.t", saying="ERROR (3948|1148|2000|4166)")
+
+
+def test_load_100000_rows(port, numbers):
+    assert summary(100000, 0, 0) in numbers
+    sums = "SELECT COUNT(*), SUM(id), SUM(twice), SUM(rest) FROM tools.numbers WHERE name = CONCAT('row ', id)"
+    assert sql(port, sums) == "100000\t5000050000\t10000100000\t300000"
+
+
+def test_load_skips_duplicates_with_a_warning_each(numbers, load):
+    assert summary(100000, 100000, 100000) in load(NUMBERS, INTO_NUMBERS)
+
+
+def test_load_escapes_quotes_nulls_and_irregular_lines(port, odd):
+    assert "\nRecords: 4 " in odd
+    assert sql(port, "SELECT * FROM tools.odd ORDER BY a") == '0\tNULL\t9\n1\tx\\ty\tNULL\n2\tquoted; "twice"\t5\n3\tNULL\t9'
+
+
+def test_load_accepts_a_line_that_ends_with_the_field_terminator(port, load):
+    sql(port, "CREATE TABLE tools.ends (a INT, b INT)")
+    assert summary(2, 0, 1) in load(b"7,70,\n8,80,x\n", "INTO TABLE ends FIELDS TERMINATED BY ','")
+
+
+def test_load_into_a_view_with_check_option(port, load):
+    sql(port, "CREATE TABLE base (a INT PRIMARY KEY, b INT, c INT DEFAULT 7);"
+              "CREATE VIEW shown AS SELECT b AS n, a AS id FROM base WHERE b < 1000 WITH CHECK OPTION", "tools")
+    assert summary(3, 1, 1) in load(b"1,10\n2,2000\n3,30\n", "INTO TABLE shown FIELDS TERMINATED BY ',' (id, n)")
+    assert sql(port, "SELECT * FROM tools.base ORDER BY a") == "1\t10\t7\n3\t30\t7"
+
+
+def test_load_without_a_column_list_fills_the_visible_columns(port, load):
+    sql(port, "CREATE TABLE tools.seen (a INT, hidden INT DEFAULT 5 INVISIBLE, b INT)")
+    assert summary(1, 0, 0) in load(b"1,2\n", "INTO TABLE seen FIELDS TERMINATED BY ','")
+    assert sql(port, "SELECT a, hidden, b FROM tools.seen") == "1\t5\t2"
+
+
+def test_load_converts_the_character_set(port, latin):
+    assert sql(port, "SELECT a FROM tools.latin") == "été"
+
+
+def test_mysqlimport(port, tmp_path):
+    rows = tmp_path / "t.txt"
+    rows.write_text("4\tfour\n5\tfive\n")
+    succeeds("mysqlimport", *at(port), "--local", "tools", rows, saying=r"tools\.t: Records: 2  Deleted: 0  Skipped: 0  Warnings: 0")
+    rows.write_text("4\tfour again\n5\tfive again\n")
+    succeeds("mysqlimport", *at(port), "--local", "--replace", "--lock-tables", "tools", rows, saying=r"tools\.t: Records: 2  Deleted: 2")
+
 
 # ---- session tracking ----
 
-# shellcheck disable=SC2046
-cc -o "$work/track" tests/live/programs/track.c $(mariadb_config --cflags --libs) || exit 1
-fact "the database and variables" says '0=time_zone 0=.01:00 2=1' "$work/track" "$port" \
-    'SET session_track_state_change=1' "SET time_zone='+01:00'"
-fact "the state of the transaction" says '^INSERT INTO tools.t VALUES \(9, NULL\): .*5=T___W___' "$work/track" "$port" \
-    "SET session_track_transaction_info='STATE'" BEGIN 'INSERT INTO tools.t VALUES (9, NULL)' ROLLBACK
-fact "and its characteristics" says '^START TRANSACTION READ ONLY: 4=START TRANSACTION READ ONLY; 5=T' "$work/track" "$port" \
-    "SET session_track_transaction_info='CHARACTERISTICS'" 'START TRANSACTION READ ONLY' COMMIT
+TRACKED = {
+    "variables": (["SET session_track_state_change=1", "SET time_zone='+01:00'"], "0=time_zone 0=.01:00 2=1"),
+    "transaction state": (["SET session_track_transaction_info='STATE'", "BEGIN", "INSERT INTO tools.t VALUES (9, NULL)", "ROLLBACK"],
+                          r"^INSERT INTO tools.t VALUES \(9, NULL\): .*5=T___W___"),
+    "transaction characteristics": (["SET session_track_transaction_info='CHARACTERISTICS'", "START TRANSACTION READ ONLY", "COMMIT"],
+                                    "^START TRANSACTION READ ONLY: 4=START TRANSACTION READ ONLY; 5=T"),
+}
+
+
+@pytest.fixture(scope="module")
+def track(tmp_path_factory):
+    program = tmp_path_factory.mktemp("track") / "track"
+    succeeds("cc", "-o", program, os.path.join(PROGRAMS, "track.c"), *succeeds("mariadb_config", "--cflags", "--libs").split())
+    return program
+
+
+@pytest.mark.parametrize("statements, pattern", TRACKED.values(), ids=TRACKED)
+def test_session_tracking(port, track, statements, pattern):
+    succeeds(track, port, *statements, saying=pattern)
+
 
 # ---- mysqldump ----
 
-sql tools -e 'CREATE TABLE kinds (id INT AUTO_INCREMENT PRIMARY KEY, b BLOB, d DECIMAL(10,3), t TIMESTAMP NULL, j JSON, e ENUM("x","y")); INSERT INTO kinds VALUES (1, 0x00FF27, 1.5, "2024-02-29 12:00:00", "{}", "y"), (7, NULL, NULL, NULL, NULL, NULL)'
-sql tools -e 'CREATE TABLE trees (id INT PRIMARY KEY, up INT, h INT CHECK (h > 0), FOREIGN KEY (up) REFERENCES trees (id)); CREATE TABLE apples (id INT PRIMARY KEY, tree INT, FOREIGN KEY (tree) REFERENCES trees (id) ON DELETE CASCADE); INSERT INTO trees VALUES (2, NULL, 5); INSERT INTO trees VALUES (1, 2, NULL); INSERT INTO apples VALUES (1, 1), (2, 2), (3, NULL)'
-dumps() { # dumps OPTION...: the dump restores to the same rows
-    mysqldump "${at[@]}" "$@" tools >"$work/dump.sql" 2>"$work/said" || { cat "$work/said"; return 1; }
-    [ -s "$work/said" ] && cat "$work/said"
-    sql -e 'DROP DATABASE IF EXISTS copy; CREATE DATABASE copy' || return 1
-    run copy <"$work/dump.sql" || return 1
-    local table ours theirs
-    for table in t odd kinds numbers latin apples trees; do
-        ours=$(sql tools -e "SELECT * FROM $table ORDER BY 1" | md5sum)
-        theirs=$(sql copy -e "SELECT * FROM $table ORDER BY 1" | md5sum)
-        [ "$ours" = "$theirs" ] || { echo "$table differs"; return 1; }
-        [ "$(sql tools -e "SHOW CREATE TABLE $table")" = "$(sql copy -e "SHOW CREATE TABLE $table")" ] ||
-            { echo "$table is defined otherwise"; return 1; }
-    done
-}
-fact "a dump in one transaction is restored" dumps --single-transaction
-fact "a dump under table locks is restored" dumps
-fact "a dump with all options is restored" dumps --single-transaction --routines --triggers --events --hex-blob --complete-insert
-fact "a dump under a global read lock" dumps --lock-all-tables
-fact "a dump of all databases" mysqldump "${at[@]}" --no-data --all-databases
+@pytest.mark.usefixtures("numbers", "odd", "latin")
+@pytest.mark.parametrize("options", ["--single-transaction", "--lock-tables", "--lock-all-tables",
+                                     "--single-transaction --routines --triggers --events --hex-blob --complete-insert"])
+def test_a_dump_restores_the_same_tables(port, options):
+    dump = succeeds("mysqldump", *at(port), *options.split(), "tools")
+    sql(port, "DROP DATABASE IF EXISTS copy; CREATE DATABASE copy")
+    sql(port, dump, "copy")
+    for table in ("t", "odd", "kinds", "numbers", "latin", "apples", "trees"):
+        contents = f"SELECT * FROM {table} ORDER BY 1; SHOW CREATE TABLE {table}"
+        is_same = sql(port, contents, "tools") == sql(port, contents, "copy")
+        assert is_same, f"{table} differs"
+
+
+def test_a_dump_of_all_databases(port):
+    succeeds("mysqldump", *at(port), "--no-data", "--all-databases")

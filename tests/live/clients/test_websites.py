@@ -1,18 +1,18 @@
-#!/usr/bin/python3
-"""Whole applications in PHP, as Debian packages them, on a replicated pool: WordPress and phpMyAdmin.
+"""Tests WordPress and phpMyAdmin, as Debian packages them, on a replicated cluster.
 
-They are used as people use them, by their pages. An error of the database on a page or in a log is a fault of ours.
+The tests use the applications through their web pages. Any database error on a page or in PHP's log
+is a failure.
 """
 import json
 import os
 import re
 import shutil
-import sys
 import urllib.parse
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
-from live import PROGRAMS, Cases, Cluster, expect  # noqa: E402
-from pages import Site, found, plain, shows  # noqa: E402
+import pytest
+
+from live import PROGRAMS, REPLICATED, Cluster
+from pages import Site, found, plain, shows
 
 WORDPRESS = "/usr/share/wordpress"
 PLACES = {
@@ -34,7 +34,8 @@ IMPORT = {"import_type": "database", "format": "sql", "charset_of_file": "utf-8"
 
 
 def wordpress_pages(directory):
-    """A directory of links to Debian's files, but for the configuration and what is written."""
+    """Builds a document root of links to Debian's files, with its own configuration and content
+    directory."""
     pages = os.path.join(directory, "wordpress")
     os.makedirs(pages)
     for name in os.listdir(WORDPRESS):
@@ -57,11 +58,33 @@ def install(site):
     site.page("/wp-login.php")
     form = {"log": "ann", "pwd": "secret", "testcookie": "1", "redirect_to": site.address + "/wp-admin/"}
     shows(site.page("/wp-login.php", form), "Dashboard", "Howdy, ann")
-    site.page("/wp-admin/options-permalink.php")  # only now it makes the rules for the names of tags
+    site.page("/wp-admin/options-permalink.php")  # This page makes WordPress create the URL rules for tags.
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster(*REPLICATED) as cluster:
+        cluster.mysql("CREATE DATABASE wordpress")
+        yield cluster
+
+
+@pytest.fixture(scope="module")
+def site(cluster):
+    """A WordPress site that has installed itself, with its administrator logged in."""
+    log = os.path.join(cluster.directory, "wordpress.log")
+    pages = wordpress_pages(cluster.directory)
+    environment = {"DATABASE_PORT": str(cluster.port), "SITE_LOG": log, "SITE_PAGES": pages}
+    with Site(pages, log, [f"auto_prepend_file={OWN}/first.php"], environment) as site:
+        install(site)
+        yield site
+
+
+def test_wordpress_installs_itself(site):
+    shows(site.page("/"), "Büro")
 
 
 def rest(site, path, values=None, method="POST", status=200):
-    """As the block editor does it: JSON, with a nonce."""
+    """Calls WordPress's REST API as the block editor does, with JSON and a nonce."""
     nonce = site.page("/wp-admin/admin-ajax.php?action=rest-nonce")
     headers = {"X-WP-Nonce": nonce, "Content-Type": "application/json", "X-HTTP-Method-Override": method}
     return json.loads(site.page(f"/index.php?rest_route=/wp/v2/{path}", json.dumps(values or {}), headers, status))
@@ -77,7 +100,7 @@ def publish(site):
     rest(site, f"posts/{post['id']}", {"title": "Igel und Käse", "content": text.replace("isst", "frisst")})
     revisions = rest(site, f"posts/{post['id']}/revisions", method="GET")
     titles = [revision["title"]["rendered"] for revision in revisions]
-    expect(titles == ["Igel und Käse"], f"the revisions are {titles}")
+    assert titles == ["Igel und Käse"], f"the revisions are {titles}"
     shows(site.page("/?s=IGEL+kase"), "Igel und Käse")
     shows(site.page("/?s=Hund"), "nothing matched")
     shows(site.page(f"/?tag={rest(site, f'tags/{tag}', method='GET')['slug']}"), "Igel und Käse")
@@ -92,9 +115,10 @@ def manage(site, post):
                  "options", "export", "site-health.php?tab=debug", "update-core", "edit.php?post_type=page", "tools", "upgrade"):
         site.page(f"/wp-admin/{page}" + ("" if ".php" in page else ".php"))
     everything = site.page("/wp-admin/export.php?download=true&content=all")
-    expect("🦔 frisst" in everything and "Sehr gut!" in everything, "the export lacks the post")
+    assert "🦔 frisst" in everything and "Sehr gut!" in everything, "the export lacks the post"
     rest(site, "users", {"username": "bob", "email": "bob@example.com", "password": "dk39slw0", "roles": ["editor"]}, status=201)
-    expect([user["slug"] for user in rest(site, "users&orderby=name&order=desc", method="GET")] == ["bob", "ann"], "the users")
+    assert [user["slug"] for user in rest(site, "users&orderby=name&order=desc", method="GET")] == ["bob", "ann"], \
+        "the users"
     rest(site, f"posts/{post}", method="DELETE")
     trash = site.page("/wp-admin/edit.php?post_status=trash&post_type=post")
     shows(trash, "Igel und Käse")
@@ -103,15 +127,19 @@ def manage(site, post):
     site.page(f"/?p={post}", status=404)
 
 
-def extend(site):
+def test_wordpress_publishes_searches_exports_and_deletes(site):
+    manage(site, publish(site))
+
+
+def test_a_wordpress_plugin_creates_and_alters_its_table(site):
     plugins = site.page("/wp-admin/plugins.php")
     shows(site.page("/wp-admin/" + found(r'href="(plugins.php\?action=activate&amp;plugin=visits.php[^"]*)"', plugins)), "Plugin activated")
     page = rest(site, "pages", {"title": "Visits", "content": "[visits]", "status": "publish"}, status=201)
     shows(site.page(page["link"]), '[{“pages”:”2″,”weight”:”6.75″},[1,3,0],””]')
 
 
-def expect_silence(site):
-    expect(not site.complaints(), site.complaints())
+def test_wordpress_logged_no_database_error(site):
+    assert not site.complaints(), site.complaints()
 
 
 def token_of(page):
@@ -119,7 +147,8 @@ def token_of(page):
 
 
 def administrate(site, cluster):
-    """phpMyAdmin's pages for a server, a database and a table: none reports an error. Then an export by it is imported by it."""
+    """Visits phpMyAdmin's pages for a server, a database and a table, and then exports a database
+    and imports it again."""
     cluster.mysql("CREATE USER eve IDENTIFIED BY 'secret'; GRANT ALL ON *.* TO eve WITH GRANT OPTION; CREATE DATABASE copy")
     form = {"pma_username": "eve", "pma_password": "secret", "server": 1, "token": token_of(site.page("/index.php"))}
     token = token_of(site.page("/index.php?route=/", form))
@@ -128,33 +157,19 @@ def administrate(site, cluster):
             query = {"route": f"/{place}/{name}".rstrip("/"), "db": "wordpress", "table": "wp_posts"}
             page = re.sub(r"(?s)<noscript>.*?</noscript>", "", site.page("/index.php?" + urllib.parse.urlencode(query)))
             errors = re.findall(r"(?s)(?:alert alert-danger|MySQL said).{0,800}", page)
-            expect(not errors, f"{place} {name}: {plain(' '.join(errors))}")
+            assert not errors, f"{place} {name}: {plain(' '.join(errors))}"
     shows(site.page("/index.php?route=/sql&db=wordpress&table=wp_posts&pos=0"), "Showing rows 0 - ", "Sample Page")
     dump = site.page("/index.php?route=/export", {"token": token, "db": "wordpress", **WANTED, **EXPORT})
     answer = site.send_file("/index.php?route=/import", {"token": token, "db": "copy", **IMPORT}, "import_file", dump)
     shows(answer, "Import has been successfully finished")
     for table in TABLES:
         rows, copies = (cluster.mysql(f"SELECT * FROM {name}.{table} ORDER BY 1") for name in ("wordpress", "copy"))
-        expect(rows and rows == copies, f"{table} is not what was exported")
+        assert rows and rows == copies, f"{table} is not what was exported"
 
 
-def main():
-    cases = Cases()
-    with Cluster("--storage", "2", "--replicas", "2") as cluster:
-        cluster.mysql("CREATE DATABASE wordpress")
-        log = os.path.join(cluster.directory, "wordpress.log")
-        pages = wordpress_pages(cluster.directory)
-        environment = {"DATABASE_PORT": str(cluster.port), "SITE_LOG": log, "SITE_PAGES": pages}
-        with Site(pages, log, [f"auto_prepend_file={OWN}/first.php"], environment) as site:
-            cases.run("WordPress installs itself by its pages", install, site)
-            cases.run("somebody publishes, searches, comments, exports and deletes", lambda: manage(site, publish(site)))
-            cases.run("a plugin makes and changes its table", extend, site)
-            cases.run("no page had an error of the database", expect_silence, site)
-        socket = os.path.join(cluster.data, "sql1", "mysql.sock")
-        with Site("/usr/share/phpmyadmin", log + ".admin", [f"mysqli.default_socket={socket}"]) as site:
-            cases.run("phpMyAdmin shows, exports and imports it", administrate, site, cluster)
-    cases.end()
-
-
-if __name__ == "__main__":
-    main()
+@pytest.mark.usefixtures("site")
+def test_phpmyadmin_shows_exports_and_imports_a_database(cluster):
+    socket = os.path.join(cluster.data, "sql1", "mysql.sock")
+    log = os.path.join(cluster.directory, "phpmyadmin.log")
+    with Site("/usr/share/phpmyadmin", log, [f"mysqli.default_socket={socket}"]) as admin:
+        administrate(admin, cluster)

@@ -1,38 +1,63 @@
-#!/usr/bin/env bash
-# plan.sh: `tessera plan` says for machines of 1 to 256 processors what plan.txt says, `tessera up` does so here, and a daemon
-# runs where it is told. `tests/live/cluster/test_deployment.py write` writes plan.txt anew.
-. "$(dirname "$(readlink -f "$0")")/lib/facts.sh"
-expected=tests/live/cluster/deployments.txt
+"""Tests the deployments that `tessera plan` chooses, that `tessera up` follows the plan, and CPU affinity.
 
-# Its lines "$ tessera plan ..", each with what is printed now.
-plans() {
-    grep '^\$ ' $expected | while read -r _ _ command; do
-        printf '$ tessera %s\n' "$command"
-        eval "$tool $command" 2>&1
-    done
-}
-plans >"$work/plans"
-[ "${1-}" = write ] && cp "$work/plans" $expected
-fact "the plans are those of plan.txt" diff $expected "$work/plans"
+deployments.txt holds the expected output for machines with 1 to 256 processors. Run this file with
+RECORD=1 in the environment to rewrite it.
+"""
+import glob
+import os
+import pathlib
+import re
+import subprocess
 
-# count KIND: of daemons, as the plan of this machine says.
-count() { "$tool" plan | awk -v kind="$1" '$1 == kind {print $2; exit}'; }
-starts here
-fact "up starts the storage daemons of the plan" test "$(ls -d "$work"/here/store* | wc -l)" = "$(count storage)"
-fact "and its SQL daemons" test "$(ls -d "$work"/here/sql* | wc -l)" = "$(count sql)"
-"$tool" down --data "$work/here" >/dev/null
+import pytest
 
-# Processors that the threads of a process may use, its loop's first.
-allowed() { awk '/^Cpus_allowed_list/ {print $2}' /proc/"$1"/task/*/status; }
-first=$(allowed $$ | head -n 1 | grep -o '^[0-9]*')
-"${tool%/*}"/tessera-sqld --embedded --data "$work/bound" --port 0 --processors "$first" 2>"$work/log" &
-daemon=$!
-for ((i = 0; i < 100; i++)); do
-    grep -q ' serves' "$work/log" && break
-    sleep 0.1
-done
-fact "a daemon's loop is bound" test "$(allowed $daemon | head -n 1)" = "$first"
-fact "and its other threads are not" test "$(allowed $daemon | tail -n +2 | sort -u)" = "$(allowed $$)"
-kill $daemon
-wait $daemon
-fact "processors are numbers" refuses 'takes numbers' "${tool%/*}"/tessera-sqld --embedded --data "$work/bound" --port 0 --processors all
+from commands import attempt, fails, succeeds
+from live import TOOL, wait_until
+
+EXPECTED = pathlib.Path(__file__).with_name("deployments.txt")
+SQLD = f"{TOOL}-sqld"
+
+
+def test_plans_match_the_recorded_ones():
+    commands = re.findall(r"^\$ tessera (.*)$", EXPECTED.read_text(), re.MULTILINE)
+    printed = "".join(f"$ tessera {command}\n" + attempt("bash", "-c", f'"$0" {command}', TOOL).stdout for command in commands)
+    if os.environ.get("RECORD"):
+        EXPECTED.write_text(printed)
+    assert commands and printed == EXPECTED.read_text()
+
+
+def test_up_starts_the_daemons_of_the_plan(tmp_path, check):
+    plan, data = succeeds(TOOL, "plan"), tmp_path / "data"
+    succeeds(TOOL, "up", "--background", "--port", "0", "--data", data)
+    succeeds(TOOL, "down", "--data", data)
+    for role, prefix in (("storage", "store"), ("sql", "sql")):
+        planned = int(re.search(rf"^\s*{role}\s+(\d+)", plan, re.MULTILINE)[1])
+        check(f"there are {planned} {role} daemons", len(list(data.glob(f"{prefix}*"))) == planned)
+
+
+@pytest.fixture(scope="module")
+def pinned_daemon(tmp_path_factory):
+    """Yields the pid of a daemon, and the one processor that it was told to use."""
+    directory, processor = tmp_path_factory.mktemp("pinned"), min(os.sched_getaffinity(0))
+    command = [SQLD, "--embedded", "--data", directory / "data", "--port", "0", "--processors", str(processor)]
+    with open(directory / "output", "w") as output, subprocess.Popen(command, stderr=output) as daemon:
+        try:
+            assert wait_until(lambda: " serves" in (directory / "output").read_text(), 60)
+            yield daemon.pid, processor
+        finally:
+            daemon.terminate()
+
+
+def test_the_event_loop_is_pinned(pinned_daemon):
+    pid, processor = pinned_daemon
+    assert os.sched_getaffinity(pid) == {processor}
+
+
+def test_other_threads_are_not_pinned(pinned_daemon):
+    pid, _ = pinned_daemon
+    others = {int(os.path.basename(path)) for path in glob.glob(f"/proc/{pid}/task/*")} - {pid}
+    assert {frozenset(os.sched_getaffinity(thread)) for thread in others} == {frozenset(os.sched_getaffinity(0))}
+
+
+def test_processors_must_be_numbers(tmp_path):
+    fails(SQLD, "--embedded", "--data", tmp_path / "data", "--port", "0", "--processors", "all", saying="takes numbers")

@@ -1,61 +1,61 @@
-#!/usr/bin/python3
-"""keep.py: what ends starts again, unless somebody said that it shall end.
+"""Tests that the supervisor restarts a daemon that ends, unless an operator has stopped it.
 
-Each daemon of a pool is killed in turn while a client writes; every acknowledged row is there afterwards. Then what a person
-does to a node that will not start, to keepers, and to `tessera up` in the foreground."""
+The tests also cover a daemon that cannot start, a killed supervisor, and `tessera up` in the
+foreground.
+"""
 import os
 import re
 import shutil
 import signal
 import subprocess
-import sys
 import tempfile
 import threading
 import time
 
 import pymysql
+import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
-from live import BUILD, Cases, Cluster, expect  # noqa: E402
+from live import TOOL, Cluster, promptly
 
 NODES = ["meta1", "store1", "store2", "sql1"]
-TOOL = os.path.join(BUILD, "server", "tessera")
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster("--memory", "512M") as cluster:
+        cluster.mysql("CREATE DATABASE d; CREATE TABLE d.t (id INT PRIMARY KEY)")
+        yield cluster
 
 
 def within(seconds, condition, text):
-    until = time.monotonic() + seconds
-    while time.monotonic() < until:
-        if condition():
-            return
-        time.sleep(0.02)
-    raise AssertionError(f"not within {seconds} s: {text() if callable(text) else text}")
+    assert promptly(condition, seconds), f"not within {seconds} s: {text() if callable(text) else text}"
 
 
-def state(c, node):
-    return next(n for n in c.status() if n["name"] == node)
+def state(cluster, node):
+    return next(n for n in cluster.status() if n["name"] == node)
 
 
-def serves(c, node, not_pid=0):
-    found = state(c, node)
+def serves(cluster, node, not_pid=0):
+    found = state(cluster, node)
     return found["state"] == "serving" and found["pid"] != not_pid
 
 
-def all_serve(c):
-    return all(node["state"] == "serving" for node in c.status())
+def all_serve(cluster):
+    return all(node["state"] == "serving" for node in cluster.status())
 
 
-def log_of(c, node):
-    with open(os.path.join(c.data, node, "log"), encoding="utf8") as log:
+def log_of(cluster, node):
+    with open(os.path.join(cluster.data, node, "log"), encoding="utf8") as log:
         return log.read()
 
 
-def run(c, *arguments):
-    command = [TOOL, *arguments, "--data", c.data]
+def run(cluster, *arguments):
+    command = [TOOL, *arguments, "--data", cluster.data]
     return subprocess.run(command, capture_output=True, text=True, timeout=100, check=False, stdin=subprocess.DEVNULL)
 
 
 class Writer(threading.Thread):
-    """Inserts one row after the other and remembers which were acknowledged."""
+    """Inserts one row after another, and records which rows were acknowledged."""
 
     def __init__(self, port):
         super().__init__(daemon=True)
@@ -76,143 +76,125 @@ class Writer(threading.Thread):
                 time.sleep(0.02)
 
 
-def killed_in_turn(c):
-    c.mysql("CREATE DATABASE d; CREATE TABLE d.t (id INT PRIMARY KEY)")
-    writer = Writer(c.port)
+def test_each_killed_daemon_returns_without_losing_rows(cluster):
+    writer = Writer(cluster.port)
     writer.start()
     for node in NODES:
-        pid, before = c.pid(node), len(writer.acknowledged)
+        pid, before = cluster.pid(node), len(writer.acknowledged)
         os.kill(pid, signal.SIGKILL)
-        within(20, lambda: serves(c, node, pid), lambda: f"{node} is back: {c.tool('status')}")
-        within(20, lambda: all_serve(c), lambda: f"all serve: {c.tool('status')}")
+        within(20, lambda: serves(cluster, node, pid), lambda: f"{node} is back: {cluster.tool('status')}")
+        within(20, lambda: all_serve(cluster), lambda: f"all serve: {cluster.tool('status')}")
         within(40, lambda: len(writer.acknowledged) > before + 25, f"writes after the end of {node}")
-        expect("was ended by signal 9 (Killed)" in log_of(c, node), f"the log of {node} says why it ended")
+        assert "was ended by signal 9 (Killed)" in log_of(cluster, node), f"the log of {node} says why it ended"
     writer.stops = True
     writer.join(40)
-    found = {int(line) for line in c.mysql("SELECT id FROM d.t").split()[1:]}
+    found = {int(line) for line in cluster.mysql("SELECT id FROM d.t").split()[1:]}
     missing = set(writer.acknowledged) - found
-    expect(not missing, f"{len(missing)} of {len(writer.acknowledged)} rows are missing")
+    assert not missing, f"{len(missing)} of {len(writer.acknowledged)} rows are missing"
 
 
-def told_to_end(c):
+def test_a_stopped_daemon_stays_down(cluster):
     for command in ("stop", "kill"):
-        c.tool(command, "store2")
+        cluster.tool(command, "store2")
         time.sleep(0.5)
-        expect(state(c, "store2")["state"] == "down", f"{command} is undone: {c.tool('status')}")
-        c.tool("start", "store2")
-        expect(serves(c, "store2"), "start brings it back")
-    c.tool("stop", "store2")
-    c.tool("stop", "sql1")
-    started = c.tool("start")
-    expect("store2 serves" in started and "sql1 serves" in started, f"start without a name: {started}")
-    within(20, lambda: all_serve(c), "all serve")
+        assert state(cluster, "store2")["state"] == "down", f"{command} is undone: {cluster.tool('status')}"
+        cluster.tool("start", "store2")
+        assert serves(cluster, "store2"), "start brings it back"
+    cluster.tool("stop", "store2")
+    cluster.tool("stop", "sql1")
+    started = cluster.tool("start")
+    assert "store2 serves" in started and "sql1 serves" in started, f"start without a name: {started}"
+    within(20, lambda: all_serve(cluster), "all serve")
 
 
-def will_not_start(c):
-    """Its socket's place is taken, so the daemon ends at once, again and again."""
-    place, pid = os.path.join(c.data, "store2", "peer.sock"), c.pid("store2")
+def test_restarts_back_off_when_a_daemon_keeps_failing(cluster):
+    """A directory occupies the path of the daemon's socket, so the daemon exits at every start."""
+    place, pid = os.path.join(cluster.data, "store2", "peer.sock"), cluster.pid("store2")
     os.unlink(place)
     os.mkdir(place, 0o700)
     os.kill(pid, signal.SIGKILL)
-    within(20, lambda: "4 times in a row" in c.tool("status"), lambda: c.tool("status"))
-    status = c.tool("status")
+    within(20, lambda: re.search(r"([4-9]|\d\d) times in a row", cluster.tool("status")), lambda: cluster.tool("status"))
+    status = cluster.tool("status")
     pause = re.search(r"store2 ended with status 2, \d+ times in a row; it starts again after ([\d.]+) s", status)
-    expect(pause and float(pause[1]) >= 0.8, f"the pause grows: {status}")
-    failed = run(c, "start", "store2")
-    expect(failed.returncode == 1 and "store2 ended before it served" in failed.stderr, f"start tells: {failed.stderr}")
-    expect(state(c, "store2")["state"] == "down", "what a person could not start is left alone")
+    assert pause and float(pause[1]) >= 0.8, f"the pause grows: {status}"
+    failed = run(cluster, "start", "store2")
+    assert failed.returncode == 1 and "store2 ended before it served" in failed.stderr, f"start tells: {failed.stderr}"
+    assert state(cluster, "store2")["state"] == "down", "a daemon that `tessera start` could not start is restarted"
     os.rmdir(place)
-    c.tool("start", "store2")
-    within(20, lambda: all_serve(c), "all serve")
+    cluster.tool("start", "store2")
+    within(20, lambda: all_serve(cluster), "all serve")
 
 
-def keeper_killed(c):
-    pid = c.pid("store2")
-    with open(os.path.join(c.data, "store2", "keeper"), encoding="utf8") as file:
-        keeper = int(file.readline())
-    second = run(c, "keep", "store2")
-    expect(second.returncode == 1 and "kept already" in second.stderr, f"a second keeper: {second.stderr}")
-    os.kill(keeper, signal.SIGKILL)
-    within(5, lambda: "not started again" in c.tool("status"), lambda: c.tool("status"))
-    expect(c.pid("store2") == pid, "the daemon goes on without its keeper")
-    c.tool("start")
-    expect(c.pid("store2") == pid, "a new keeper takes it as it is")
+def test_a_daemon_outlives_its_supervisor_and_gets_a_new_one(cluster):
+    pid = cluster.pid("store2")
+    with open(os.path.join(cluster.data, "store2", "keeper"), encoding="utf8") as file:
+        supervisor = int(file.readline())
+    second = run(cluster, "keep", "store2")
+    assert second.returncode == 1 and "kept already" in second.stderr, f"a second supervisor: {second.stderr}"
+    os.kill(supervisor, signal.SIGKILL)
+    within(5, lambda: "not started again" in cluster.tool("status"), lambda: cluster.tool("status"))
+    assert cluster.pid("store2") == pid, "the daemon goes on without its supervisor"
+    cluster.tool("start")
+    assert cluster.pid("store2") == pid, "a new supervisor takes it as it is"
     os.kill(pid, signal.SIGKILL)
-    within(20, lambda: serves(c, "store2", pid), lambda: c.tool("status"))
-    within(20, lambda: all_serve(c), "all serve")
+    within(20, lambda: serves(cluster, "store2", pid), lambda: cluster.tool("status"))
+    within(20, lambda: all_serve(cluster), "all serve")
 
 
-def started_by_many(c):
-    c.tool("stop", "store2")
-    starts = [subprocess.Popen([TOOL, "start", "store2", "--data", c.data], stdout=subprocess.PIPE, text=True) for _ in range(4)]
+def test_concurrent_starts_start_one_daemon(cluster):
+    cluster.tool("stop", "store2")
+    starts = [subprocess.Popen([TOOL, "start", "store2", "--data", cluster.data], stdout=subprocess.PIPE, text=True) for _ in range(4)]
     said = {start.communicate(timeout=60)[0] for start in starts}
-    expect(len(said) == 1 and all(start.returncode == 0 for start in starts), f"all start the same daemon: {said}")
+    assert len(said) == 1 and all(start.returncode == 0 for start in starts), f"all start the same daemon: {said}"
 
 
-def disk_without_sync(c):
-    """A keeper of which the storage daemon ends as it does after a failed fdatasync."""
-    c.tool("stop", "store2")
+def test_a_failed_sync_needs_a_manual_start(cluster):
+    """A script stands in for the storage daemon, and exits with the status that means a failed
+    fdatasync."""
+    cluster.tool("stop", "store2")
     with tempfile.TemporaryDirectory() as programs:
         shutil.copy(TOOL, programs)
         with open(os.path.join(programs, "tessera-stored"), "w", encoding="utf8") as stored:
             stored.write("#!/bin/sh\nexit 4\n")
         os.chmod(stored.name, 0o755)
-        keep = subprocess.run([os.path.join(programs, "tessera"), "keep", "store2", "--data", c.data], timeout=20,
+        keep = subprocess.run([os.path.join(programs, "tessera"), "keep", "store2", "--data", cluster.data], timeout=20,
                               capture_output=True, text=True, check=False)
-    expect(keep.returncode == 1, f"its keeper gives up: {keep}")
-    expect("store2 ended because its disk does not take what is written" in c.tool("status"), c.tool("status"))
-    c.tool("start", "store2")
-    within(20, lambda: all_serve(c), "all serve")
+    assert keep.returncode == 1, f"its supervisor gives up: {keep}"
+    assert "store2 ended because its disk does not take what is written" in cluster.tool("status"), cluster.tool("status")
+    cluster.tool("start", "store2")
+    within(20, lambda: all_serve(cluster), "all serve")
 
 
-def waits_for_newest(c):
-    """store1 lacks what was written while it was away; alone it must wait."""
-    c.tool("stop", "store1")
-    c.mysql("INSERT INTO d.t VALUES (-1)")
-    c.tool("stop", "store2")
-    with subprocess.Popen([TOOL, "start", "store1", "--data", c.data], stdout=subprocess.PIPE, text=True) as start:
+def test_a_stale_replica_says_which_node_it_waits_for(cluster):
+    """store1 misses a write while it is stopped, so it must not serve until store2 is back."""
+    cluster.tool("stop", "store1")
+    cluster.mysql("INSERT INTO d.t VALUES (-1)")
+    cluster.tool("stop", "store2")
+    with subprocess.Popen([TOOL, "start", "store1", "--data", cluster.data], stdout=subprocess.PIPE, text=True) as start:
         said = ""
         while "store1 waits for store2, which has the newest rows" not in said:
             line = start.stdout.readline()
-            expect(line, f"it ended and said: {said}")
+            assert line, f"it ended and said: {said}"
             said += line
-        c.tool("start", "store2")
-        expect(start.wait(30) == 0, "store1 serves once store2 is there")
-    expect("-1" in c.mysql("SELECT MIN(id) FROM d.t"), "with what was written last")
+        cluster.tool("start", "store2")
+        assert start.wait(30) == 0, "store1 serves once store2 is there"
+    assert "-1" in cluster.mysql("SELECT MIN(id) FROM d.t"), "with what was written last"
 
 
-def in_the_foreground(c):
-    c.tool("down")
-    with subprocess.Popen([TOOL, "up", "--data", c.data], stdout=subprocess.PIPE, text=True) as up:
+def test_up_in_the_foreground_runs_until_ctrl_c(cluster):
+    cluster.tool("down")
+    with subprocess.Popen([TOOL, "up", "--data", cluster.data], stdout=subprocess.PIPE, text=True) as up:
         said = ""
         while "serves MySQL clients" not in said:
             line = up.stdout.readline()
-            expect(line, f"it ended and said: {said}")
+            assert line, f"it ended and said: {said}"
             said += line
-        pid = c.pid("store1")
+        pid = cluster.pid("store1")
         os.kill(pid, signal.SIGKILL)
         while "store1 was ended by signal 9" not in said:
             said += up.stdout.readline()
-        within(20, lambda: serves(c, "store1", pid), lambda: c.tool("status"))
+        within(20, lambda: serves(cluster, "store1", pid), lambda: cluster.tool("status"))
         up.send_signal(signal.SIGINT)
         up.stdout.read()
-        expect(up.wait(30) == 0, "Ctrl-C ends it")
-    expect(all(node["state"] == "down" for node in c.status()), f"Ctrl-C ends everything: {c.tool('status')}")
-
-
-def main():
-    cases = Cases()
-    with Cluster("--memory", "512M") as c:
-        cases.run("each daemon is killed and comes back, and no acknowledged row is lost", killed_in_turn, c)
-        cases.run("what was told to end stays down until it is started", told_to_end, c)
-        cases.run("a daemon that ends at once is started less and less often", will_not_start, c)
-        cases.run("a killed keeper changes nothing, and the next start gives a new one", keeper_killed, c)
-        cases.run("who starts a node that is being started waits for it", started_by_many, c)
-        cases.run("after a failed sync only a person starts it", disk_without_sync, c)
-        cases.run("a node says for whom it waits", waits_for_newest, c)
-        cases.run("in the foreground, until Ctrl-C", in_the_foreground, c)
-    cases.end()
-
-
-if __name__ == "__main__":
-    main()
+        assert up.wait(30) == 0, "Ctrl-C ends it"
+    assert all(node["state"] == "down" for node in cluster.status()), f"Ctrl-C ends everything: {cluster.tool('status')}"

@@ -1,123 +1,195 @@
-#!/usr/bin/env bash
-# tool.sh: `tessera` against real daemons: up, status, kill, start, pause, resume, down, and what is refused.
-# Prints one line a fact; the last line is "N passed, N failed".
-. "$(dirname "$(readlink -f "$0")")/lib/facts.sh"
+"""Tests the `tessera` command against real daemons: starting, stopping, killing and pausing nodes, and its errors."""
+import contextlib
+import glob
+import json
+import os
+import signal
+import subprocess
 
-# state NODE [DIR]: as `status --json` has it.
-state() {
-    "$tool" status --json --data "${2:-$work/pool}" | python3 -c '
-import json, sys
-print(next(n["state"] for n in json.load(sys.stdin)["nodes"] if n["name"] == sys.argv[1]))' "$1"
-}
-port() {
-    "$tool" status --json --data "${2:-$work/pool}" | python3 -c '
-import json, sys
-print(next(n["address"].rsplit(":", 1)[1] for n in json.load(sys.stdin)["nodes"] if n["name"] == sys.argv[1]))' "$1"
-}
-becomes() {
-    local i
-    for ((i = 0; i < 50; i++)); do
-        [ "$(state "$2")" = "$1" ] && return
-        sleep 0.1
-    done
-    return 1
-}
-selects_one() {
-    [ "$(timeout 10 mariadb --no-defaults -h 127.0.0.1 -P "$1" -u root -N -B -e 'SELECT 1')" = 1 ]
-}
-# no_room COMMAND...: writes fail as on a full disk once a file has 64 KiB.
-no_room() { (trap '' XFSZ; ulimit -f 64; exec "$@"); }
-# milliseconds LIMIT COMMAND...
-milliseconds() {
-    local limit=$1 from
-    shift
-    from=$(date +%s%N)
-    "$@" || return 1
-    [ $((($(date +%s%N) - from) / 1000000)) -lt "$limit" ]
-}
+import pytest
 
-fact "a new pool serves within 3 s" milliseconds 3000 \
-    "$tool" up --data "$work/pool" --storage 2 --shards 2 --sql 1 --port 0 --background
-for node in meta1 store1 store2 sql1; do
-    fact "$node serves" test "$(state $node)" = serving
-done
-fact "a client is served over TCP" selects_one "$(port sql1)"
-fact "a second up says that it runs" prints "running already" "$tool" up --data "$work/pool" --background
-fact "a second up succeeds" "$tool" up --data "$work/pool" --background
-fact "pid is that of a process" kill -0 "$("$tool" pid store1 --data "$work/pool")"
+from commands import attempt, fails, sql, succeeds
+from live import TOOL, Stopwatch, promptly, wait_until
 
-fact "a node is killed" "$tool" kill store2 --data "$work/pool"
-fact "and is down" test "$(state store2)" = down
-fact "a killed node has no pid" not "$tool" pid store2 --data "$work/pool"
-fact "the service goes on" selects_one "$(port sql1)"
-fact "start brings it back" "$tool" start store2 --data "$work/pool"
-fact "it serves when start returns" test "$(state store2)" = serving
-fact "starting it again changes nothing" prints "running already" "$tool" start store2 --data "$work/pool"
-fact "the SQL daemon is killed" "$tool" kill sql1 --data "$work/pool"
-fact "and comes back on its port" "$tool" start sql1 --data "$work/pool"
-fact "and serves" selects_one "$(port sql1)"
-fact "meta is killed" "$tool" kill meta1 --data "$work/pool"
-fact "clients go on without meta" selects_one "$(port sql1)"
-fact "meta comes back" "$tool" start meta1 --data "$work/pool"
-fact "a node is paused" "$tool" pause store1 --data "$work/pool"
-fact "and is shown as paused" test "$(state store1)" = paused
-fact "and resumed" "$tool" resume store1 --data "$work/pool"
-fact "and serves again" becomes serving store1
+NODES = ("meta1", "store1", "store2", "sql1")
+# Runs a command whose writes fail, as on a full disk, once a file has 64 KiB.
+WITH_FULL_DISK = ("bash", "-c", "trap '' XFSZ; ulimit -f 64; exec \"$@\"", "bash")
 
-fact "an unknown node is refused" not "$tool" kill store9 --data "$work/pool"
-fact "an unknown option is refused" not "$tool" up --bogus
-fact "an unknown command is refused" not "$tool" bogus
-fact "two meta daemons are refused" prints etcd "$tool" up --meta 2 --data "$work/none"
-fact "other options for the same directory are refused" \
-    not "$tool" up --data "$work/pool" --storage 3 --background
-fact "a taken port is named" prints "$(port sql1)" \
-    "$tool" up --data "$work/taken" --port "$(port sql1)" --background
-fact "and leaves nothing behind" test ! -e "$work/taken"
-fact "so does more memory than there is" refuses 'asks for 9216.0 GiB' "$tool" up --data "$work/taken" --port 0 --memory 9T
-fact "which is nowhere, either" test ! -e "$work/taken"
-echo kept >"$work/file"
-fact "a file is no directory" refuses 'cannot make the directory' "$tool" up --data "$work/file/pool" --port 0
-fact "nor is a place where nobody may write" refuses 'cannot (make|write)' "$tool" up --data /proc/tessera --port 0
-fact "where nothing can be written, nothing is left running" refuses 'ended before it served' \
-    no_room "$tool" up --data "$work/taken" --port 0 --background
-fact "nor is a file" test ! -e "$work/taken"
-mkdir -p "$work/rest/store1" && echo kept >"$work/rest/store1/log-0"
-fact "what is left of a cluster is no place for another one" refuses 'store1 is there' "$tool" up --data "$work/rest" --port 0
-fact "and is not touched" test "$(cat "$work/rest/store1/log-0")$(ls "$work/rest")" = keptstore1
-mkdir "$work/mine"
-fact "where something fails" refuses 'ended before it served' no_room "$tool" up --data "$work/mine" --port 0
-fact "a directory that was there stays, and is empty" rmdir "$work/mine"
 
-fact "down ends it" "$tool" down --data "$work/pool"
-fact "no daemon is left" not pgrep -f "data=$work/pool"
-fact "and no keeper" not pgrep -f "keep .* --data $work/pool"
-fact "down again changes nothing" "$tool" down --data "$work/pool"
-fact "up starts from the data" "$tool" up --data "$work/pool" --background
-fact "and serves" selects_one "$(port sql1)"
-kill -9 $(for node in meta1 store1 store2 sql1; do "$tool" pid $node --data "$work/pool"; done)
-sleep 0.2
-fact "up starts after everything was killed" "$tool" up --data "$work/pool" --background
-fact "and serves" selects_one "$(port sql1)"
+class Directory:
+    """The data directory of a cluster that `tessera up --port 0` has started."""
 
-fact "an embedded node serves within 1 s" \
-    milliseconds 1000 "$tool" up --embedded --data "$work/one" --port 0 --background
-fact "and is one process" test "$(pgrep -fc "data=$work/one")" = 1
-fact "and serves clients" selects_one "$(port sql1 "$work/one")"
-# ends_at_once: in its first moments a daemon makes keys.
-ends_at_once() {
-    local i j daemon
-    for ((i = 0; i < 10; i++)); do
-        "${tool%/*}/tessera-sqld" --embedded --data "$work/short$i" --port 0 2>"$work/short$i.log" &
-        daemon=$!
-        for ((j = 0; j < 200; j++)); do
-            grep -qs ' serves' "$work/short$i.log" && break
-            sleep 0.02
-        done
-        kill $daemon
-        wait $daemon || { echo "status $?"; cat "$work/short$i.log"; return 1; }
-    done
-}
-fact "a new daemon that is told to end does so in order" ends_at_once
-for command in up plan down status start stop kill pause resume pid keep; do
-    fact "$command has a help" prints "tessera $command" "$tool" $command --help
-done
+    def __init__(self, path, *options):
+        self.path, watch = path, Stopwatch()
+        self.tool("up", "--port", "0", "--background", *options)
+        self.start_seconds = watch.seconds()
+
+    def tool(self, *arguments, saying=""):
+        return succeeds(TOOL, *arguments, "--data", self.path, saying=saying)
+
+    def node(self, name):
+        return next(node for node in json.loads(self.tool("status", "--json"))["nodes"] if node["name"] == name)
+
+    def state(self, name):
+        return self.node(name)["state"]
+
+    def port(self):
+        return self.node("sql1")["address"].rsplit(":", 1)[1]
+
+    def serves_clients(self):
+        return sql(self.port(), "SELECT 1") == "1"
+
+    def processes(self):
+        """Returns the command lines that name the directory, which are those of its daemons and supervisors."""
+        lines = []
+        for path in glob.glob("/proc/[0-9]*/cmdline"):
+            with contextlib.suppress(OSError), open(path, errors="replace") as file:
+                lines.append(file.read().replace("\0", " "))
+        return [line for line in lines if str(self.path) in line]
+
+
+@pytest.fixture
+def running(tmp_path_factory):
+    directory = Directory(tmp_path_factory.mktemp("cluster") / "data", "--storage", "2", "--shards", "2", "--sql", "1")
+    yield directory
+    directory.tool("down")
+
+
+def test_a_new_cluster_serves_within_three_seconds(running):
+    assert running.start_seconds < 3
+    assert [running.state(node) for node in NODES] == ["serving"] * 4
+    assert running.serves_clients()
+
+
+def test_a_second_up_changes_nothing(running):
+    running.tool("up", "--background", saying="running already")
+
+
+def test_pid_prints_a_running_process(running):
+    os.kill(int(running.tool("pid", "store1")), 0)
+
+
+def test_kill_and_start_of_a_storage_daemon(running):
+    running.tool("kill", "store2")
+    assert running.state("store2") == "down"
+    fails(TOOL, "pid", "store2", "--data", running.path)
+    assert running.serves_clients()
+    running.tool("start", "store2")
+    assert running.state("store2") == "serving"
+    assert "running already" in attempt(TOOL, "start", "store2", "--data", running.path).stdout
+
+
+def test_kill_and_start_of_the_sql_daemon(running):
+    port = running.port()
+    running.tool("kill", "sql1")
+    running.tool("start", "sql1")
+    assert running.port() == port and running.serves_clients()
+
+
+def test_clients_are_served_without_the_controller(running):
+    running.tool("kill", "meta1")
+    assert running.serves_clients()
+    running.tool("start", "meta1")
+
+
+def test_pause_and_resume(running):
+    running.tool("pause", "store1")
+    assert running.state("store1") == "paused"
+    running.tool("resume", "store1")
+    assert promptly(lambda: running.state("store1") == "serving", 5)
+
+
+def test_an_unknown_node_is_refused(running):
+    fails(TOOL, "kill", "store9", "--data", running.path)
+
+
+@pytest.mark.parametrize("arguments", [["up", "--bogus"], ["bogus"]], ids=["option", "command"])
+def test_an_unknown_word_is_refused(arguments):
+    fails(TOOL, *arguments)
+
+
+def test_two_controllers_are_refused(tmp_path):
+    fails(TOOL, "up", "--meta", "2", "--data", tmp_path / "data", saying="etcd")
+
+
+def test_other_options_for_an_existing_cluster_are_refused(running):
+    fails(TOOL, "up", "--data", running.path, "--storage", "3", "--background")
+
+
+def test_a_port_in_use_is_named_and_leaves_no_directory(running, tmp_path):
+    fails(TOOL, "up", "--data", tmp_path / "data", "--port", running.port(), "--background", saying=running.port())
+    assert not os.listdir(tmp_path)
+
+
+def test_too_much_memory_is_refused_and_leaves_no_directory(tmp_path):
+    fails(TOOL, "up", "--data", tmp_path / "data", "--port", "0", "--memory", "9T", saying="asks for 9216.0 GiB")
+    assert not os.listdir(tmp_path)
+
+
+def test_a_directory_below_a_file_is_refused(tmp_path):
+    (tmp_path / "file").write_text("kept")
+    fails(TOOL, "up", "--data", tmp_path / "file" / "data", "--port", "0", saying="cannot make the directory")
+
+
+def test_an_unwritable_place_is_refused():
+    fails(TOOL, "up", "--data", "/proc/tessera", "--port", "0", saying="cannot (make|write)")
+
+
+def test_a_start_on_a_full_disk_leaves_no_directory(tmp_path):
+    fails(*WITH_FULL_DISK, TOOL, "up", "--data", tmp_path / "data", "--port", "0", "--background", saying="ended before it served")
+    assert not os.listdir(tmp_path)
+
+
+def test_a_failed_start_keeps_an_existing_directory_empty(tmp_path):
+    fails(*WITH_FULL_DISK, TOOL, "up", "--data", tmp_path, "--port", "0", saying="ended before it served")
+    assert not os.listdir(tmp_path)
+
+
+def test_the_remains_of_another_cluster_are_not_touched(tmp_path):
+    (tmp_path / "store1").mkdir()
+    (tmp_path / "store1" / "log-0").write_text("kept")
+    fails(TOOL, "up", "--data", tmp_path, "--port", "0", saying="store1 is there")
+    assert os.listdir(tmp_path) == ["store1"] and (tmp_path / "store1" / "log-0").read_text() == "kept"
+
+
+def test_down_ends_all_processes_and_up_starts_from_the_data(running):
+    assert running.processes()
+    running.tool("down")
+    assert not running.processes()
+    running.tool("down")
+    running.tool("up", "--background")
+    assert running.serves_clients()
+
+
+def test_up_starts_after_all_daemons_were_killed(running):
+    pids = [int(running.tool("pid", node)) for node in NODES]
+    for pid in pids:
+        os.kill(pid, signal.SIGKILL)
+    assert wait_until(lambda: not any(os.path.exists(f"/proc/{pid}") for pid in pids))
+    running.tool("up", "--background")
+    assert running.serves_clients()
+
+
+def test_an_embedded_server_is_one_daemon_that_serves_within_a_second(tmp_path_factory):
+    embedded = Directory(tmp_path_factory.mktemp("embedded") / "data", "--embedded")
+    try:
+        assert embedded.start_seconds < 1
+        assert sum(f"data={embedded.path}" in line for line in embedded.processes()) == 1
+        assert embedded.serves_clients()
+    finally:
+        embedded.tool("down")
+
+
+def test_a_new_daemon_stops_cleanly_while_it_generates_its_keys(tmp_path_factory):
+    for _ in range(10):
+        command = [f"{TOOL}-sqld", "--embedded", "--data", tmp_path_factory.mktemp("new"), "--port", "0"]
+        with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as daemon:
+            assert any(" serves" in line for line in daemon.stderr)
+            daemon.terminate()
+            said = daemon.stderr.read()
+        assert daemon.returncode == 0, said
+
+
+@pytest.mark.parametrize("command", "up plan down status start stop kill pause resume pid keep".split())
+def test_command_has_a_help_text(command):
+    succeeds(TOOL, command, "--help", saying=f"tessera {command}")

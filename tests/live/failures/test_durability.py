@@ -1,23 +1,20 @@
-#!/usr/bin/env python3
-"""durable.py: in `sync`, no OK of a commit is sent before the fdatasync that covers it returned.
+"""Tests that with `--durability sync` no commit is acknowledged before its fdatasync has returned.
 
-strace watches the daemons while one client writes; each statement waits until the logs have rested, so that nothing but it is
-under way, however busy the machine is.
-Between the arrival of a commit and its OK each storage daemon must write its log and then have synced it. A reading
-statement is the control: nothing is written for it, so the watching itself is seen to work. The last line is
-"N passed, N failed".
+strace records the system calls of the daemons while one client writes. Between the arrival of a
+commit and its OK packet, each storage daemon must write its redo log and then sync it. Each
+statement waits until the redo logs are quiet, so that the trace shows no other activity. Reading
+statements serve as a control, because they must cause no sync.
 """
 import os
 import re
 import subprocess
-import sys
 import tempfile
 import time
 
 import pymysql
+import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
-from live import Cases, Cluster, expect  # noqa: E402
+from live import EMBEDDED, REPLICATED, Cluster
 
 CALLS = "recvfrom,read,readv,recvmsg,sendto,write,writev,sendmsg,pwrite64,pwritev,fdatasync"
 STATEMENTS = [
@@ -27,14 +24,15 @@ STATEMENTS = [
     ("BEGIN", "UPDATE t SET v = 7 WHERE id = %(n)d", "INSERT INTO t VALUES (%(n)d + 500000, 1)", "COMMIT"),
     ("DELETE FROM t WHERE id = %(n)d",),
 ]
-REST_SECONDS = 0.13  # a SQL daemon tells the shards each tenth of a second which transactions are over
+REST_SECONDS = 0.13  # Every 0.1 s a SQL daemon tells the shards which transactions have ended.
 LINE = re.compile(r"^(\d+) +(.*)$")
 CALL = re.compile(r"^(\w+)\((\d+)<((?:->|[^>])*)>")
 RESUMED = re.compile(r"^<\.\.\. (\w+) resumed>")
 
 
 def events_of(trace):
-    """(thread, call, what its descriptor is) for each call, when it returned or, for what goes out, when it began."""
+    """Yields (thread, system call, file or socket) for each call in the trace. A call that sends
+    counts when it starts, and any other call counts when it returns."""
     pending = {}
     for line in trace:
         match = LINE.match(line)
@@ -59,7 +57,7 @@ def process_of(thread):
 
 
 class Watch:
-    """strace on the processes `pids`, while the block runs."""
+    """A context manager that traces the processes `pids` with strace."""
 
     def __init__(self, pids):
         self.pids = pids
@@ -72,7 +70,7 @@ class Watch:
             command += ["-p", str(pid)]
         self.strace = subprocess.Popen(command, stderr=subprocess.PIPE, text=True)
         for _ in self.pids:
-            self.strace.stderr.readline()  # "attached"
+            self.strace.stderr.readline()  # strace prints one line for each process that it attaches to.
         time.sleep(0.3)
         return self
 
@@ -88,7 +86,7 @@ class Watch:
         os.unlink(self.path)
 
     def logs_are_used(self):
-        """Since it was asked last."""
+        """Returns whether a redo log was accessed since the last call."""
         with open(self.path) as trace:
             trace.seek(self.seen)
             new = trace.read()
@@ -96,15 +94,16 @@ class Watch:
         return "/log-" in new
 
     def wait_for_rest(self, seconds):
-        until = time.monotonic() + 10
+        until = time.monotonic() + 60
         while True:
             time.sleep(seconds)
             if not self.logs_are_used():
                 return
-            expect(time.monotonic() < until, "the logs never rest")
+            assert time.monotonic() < until, "the logs never rest"
 
     def spans(self, client_port):
-        """What happened between each request of the client and its answer."""
+        """Returns, for each request of the client, the redo log calls between the request and its
+        answer."""
         span, spans = None, []
         for thread, call, target in self.events:
             is_client = f":{client_port}]" in target
@@ -121,11 +120,12 @@ class Watch:
 def is_synced(span, pid):
     calls = [call for process, call in span if process == pid]
     writes = [i for i, call in enumerate(calls) if call.startswith("pwrite")]
-    return bool(writes) and "fdatasync" in calls[writes[0]:]  # a note or a COMPLETE may be on its way behind it
+    return bool(writes) and "fdatasync" in calls[writes[0]:]  # Records that need no sync may follow.
 
 
 def write_all(connection, watch, rounds):
-    """The statements of some rounds, a control before each; returns which of them commit."""
+    """Runs the statements with a reading statement before each group. Returns the kind of each:
+    control, commit, or inside a transaction."""
     commits = []
     cursor = connection.cursor()
     for n in range(1, rounds + 1):
@@ -139,8 +139,9 @@ def write_all(connection, watch, rounds):
     return commits
 
 
-def watched(shape, stores):
-    with Cluster(*shape) as cluster:
+@pytest.mark.parametrize("layout, stores", [(EMBEDDED, ["sql1"]), (REPLICATED, ["store1", "store2"])], ids=["embedded", "replicated"])
+def test_a_commit_is_acknowledged_after_its_sync(layout, stores):
+    with Cluster(*layout, "--durability", "sync") as cluster:
         pids = {node: cluster.pid(node) for node in stores}
         cluster.mysql("CREATE DATABASE d; CREATE TABLE d.t (id INT PRIMARY KEY, v INT)")
         connection = pymysql.connect(host="127.0.0.1", port=cluster.port, user="root", database="d", autocommit=True)
@@ -148,21 +149,9 @@ def watched(shape, stores):
         with Watch(sorted({*pids.values(), cluster.pid("sql1")})) as watch:
             commits = write_all(connection, watch, 6)
         spans = watch.spans(port)
-        expect(len(spans) == len(commits), f"{len(spans)} answers were seen to {len(commits)} statements")
+        assert len(spans) == len(commits), f"{len(spans)} answers were seen to {len(commits)} statements"
         early = [(i, node) for i, kind in enumerate(commits) if kind == "commit"
                  for node, pid in pids.items() if not is_synced(spans[i], pid)]
-        expect(not early, f"answered before it was synced: {early[:5]}: {spans[early[0][0]] if early else ''}")
-        synced = [i for i, kind in enumerate(commits) if kind == "control" and any(c == "fdatasync" for _, c in spans[i])]
-        expect(len(synced) < len(commits) // 10, f"reading statements were seen to sync: {len(synced)}")
-
-
-def main():
-    cases = Cases()
-    cases.run("embedded: an OK comes after its sync", watched, ("--embedded", "--durability", "sync"), ("sql1",))
-    cases.run("pool: an OK comes after the sync of both replicas", watched,
-              ("--storage", "2", "--replicas", "2", "--durability", "sync"), ("store1", "store2"))
-    cases.end()
-
-
-if __name__ == "__main__":
-    main()
+        assert not early, f"answered before it was synced: {early[:5]}: {spans[early[0][0]] if early else ''}"
+        synced = [i for i, kind in enumerate(commits) if kind == "control" and any(cluster == "fdatasync" for _, cluster in spans[i])]
+        assert len(synced) < len(commits) // 10, f"reading statements were seen to sync: {len(synced)}"

@@ -1,22 +1,22 @@
-"""Generated queries and changes that SQLite answers alike (queries.py). Rounds of differ.py."""
+"""A differential test that runs generated queries and changes (queries.py) on Tessera and on
+SQLite."""
 import random
 import sqlite3
 from decimal import Decimal
 
-import pymysql
+from generators.indexes import Difference, run_sql
+from generators.queries import CREATE, KEYS, TABLES, TEXTS, WORDS, Writer
+from generators.tree import MYSQL, SQLITE, fewer_rows, reduced
 
-from indexes import Difference, ask
-from queries import CREATE, KEYS, TABLES, TEXTS, WORDS, Writer
-from tree import MYSQL, SQLITE, fewer_rows, reduced
-
-QUERIES = 40  # of a round
+QUERIES = 40  # in each case
 ROWS = 14
-REFUSED = {1093}  # a change that reads its own table: SQLite does it
+REFUSED = {1093}  # ER_UPDATE_TABLE_USED: only SQLite lets a change read its own table.
 ALL = "SELECT * FROM {} ORDER BY id"
 
 
 def plain(rows):
-    """Sums are decimals with one of the two."""
+    """Converts decimals to integers, because SUM returns a DECIMAL in MySQL and an integer in
+    SQLite."""
     return [tuple(int(value) if isinstance(value, Decimal) else value for value in row) for row in rows]
 
 
@@ -25,14 +25,15 @@ def literal(value):
 
 
 def for_sqlite(node):
-    """In an UPDATE SQLite would read the rows that it has changed already. It gets a copy, for the standard reads those before."""
+    """Returns the statement in SQLite's dialect. The subqueries of an UPDATE read a copy of the
+    table, because SQLite would otherwise see the rows that it has already changed."""
     text = node.text(SQLITE)
     verb, table = text.split()[:2]
     return text.replace(f"{table} AS ", f"{table}_before AS ") if verb == "UPDATE" else text
 
 
 class Pair:
-    """The same tables in both."""
+    """The same tables in Tessera and in SQLite."""
 
     def __init__(self, cursor, tables, keys):
         self.cursor, self.tables, self.lite = cursor, tables, sqlite3.connect(":memory:", isolation_level=None)
@@ -50,18 +51,19 @@ class Pair:
             cursor.execute(statement)
 
     def answers(self, node):
-        """(theirs, SQLite's); both None when the statement is not for both."""
+        """Returns Tessera's answer and SQLite's. Both are None if only one of them supports the
+        statement."""
         is_change = node.kind == "change"
         self.lite.execute("BEGIN")
         self.cursor.execute("BEGIN")
         try:
             expected = plain(self.lite.execute(for_sqlite(node)).fetchall())
-            got = ask(self.cursor, node.text(MYSQL))
+            got = run_sql(self.cursor, node.text(MYSQL))
             if got in REFUSED:
                 return None, None
             if is_change and not isinstance(got, int):
                 table = node.text().split()[2 if node.text().startswith("DELETE") else 1]
-                got, expected = ask(self.cursor, ALL.format(table)), self.lite.execute(ALL.format(table)).fetchall()
+                got, expected = run_sql(self.cursor, ALL.format(table)), self.lite.execute(ALL.format(table)).fetchall()
         except sqlite3.Error:
             return None, None
         finally:
@@ -83,30 +85,30 @@ class Agreed:
     name = "sqlite"
     settings = (
         "SET NAMES utf8mb4 COLLATE utf8mb4_bin",
-        "SET sql_mode = 'ONLY_FULL_GROUP_BY,STRICT_TRANS_TABLES'",  # x / 0 is NULL in a change, too
+        "SET sql_mode = 'ONLY_FULL_GROUP_BY,STRICT_TRANS_TABLES'",  # With this mode, x / 0 is also NULL in a change.
     )
 
     def __init__(self, options, known):
         self.seed, self.known, self.asked = options.seed, known, 0
 
     def case(self, cursor, number):
-        chance = random.Random(f"{self.seed} sqlite {number}")
+        rng = random.Random(f"{self.seed} sqlite {number}")
         tables = [
-            [(at, *(self.value(chance, name) for name in names[1:])) for at in range(1, ROWS + 1)]
+            [(at, *(self.value(rng, name) for name in names[1:])) for at in range(1, ROWS + 1)]
             for names in TABLES.values()
         ]
-        pair, writer = Pair(cursor, tables, number % 3 != 0), Writer(chance, derived_depth=0)
+        pair, writer = Pair(cursor, tables, number % 3 != 0), Writer(rng, derived_depth=0)
         for _ in range(QUERIES):
-            node = writer.change() if chance.random() < 0.2 else writer.query()
+            node = writer.change() if rng.random() < 0.2 else writer.query()
             self.asked += 1
             if pair.differs(node) and not self.known.covers([node.text()]):
                 raise self.smallest(pair, node, number % 3 != 0)
 
     @staticmethod
-    def value(chance, name):
-        if chance.random() < 0.2:
+    def value(rng, name):
+        if rng.random() < 0.2:
             return None
-        return chance.choice(WORDS) if name in TEXTS else chance.randrange(0, 7)
+        return rng.choice(WORDS) if name in TEXTS else rng.randrange(0, 7)
 
     @staticmethod
     def smallest(pair, node, keys):

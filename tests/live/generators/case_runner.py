@@ -1,4 +1,5 @@
-"""One client of a watched cluster: runs the steps of a case, names what is wrong, and finds the fewest steps that show it."""
+"""Runs the steps of a fuzzer case on a watched cluster, classifies faults, and shrinks a failing
+case."""
 import collections
 import re
 import struct
@@ -7,16 +8,16 @@ from typing import NamedTuple
 
 import pymysql
 
-from watched import GONE, kind_of
+from generators.watched_cluster import GONE, kind_of
 
-HISTORY_STEPS = 400  # what a crash is looked for in, when its case alone does not show it
+HISTORY_STEPS = 400  # A crash may depend on this many earlier steps.
 REDUCE_SECONDS = 40
-PATIENCE_SECONDS = 20  # nothing here has more than some rows
-MARK = re.compile(r"'[^']*'|\?")  # a ? inside a string is none
+PATIENCE_SECONDS = 20  # The tables are small, so a longer wait means a hang.
+MARK = re.compile(r"'[^']*'|\?")  # A ? inside a string is not a parameter.
 
 
 class Step(NamedTuple):
-    way: str  # text: values become literals; execute: PREPARE and EXECUTE; binary: the protocol's own
+    way: str  # "text" uses literals, "execute" uses PREPARE and EXECUTE, and "binary" uses COM_STMT_EXECUTE.
     text: str  # with a ? for each value
     values: tuple = ()
 
@@ -32,7 +33,8 @@ class Step(NamedTuple):
 
 
 class Fault(Exception):
-    """A kind (watched.py), what a person wants to see, and the steps of the case; fatal: the daemons are of no more use."""
+    """A failure of the server. `kind` identifies it (see watched_cluster.py), and `detail` is for
+    the reader. After a fatal fault the cluster must be replaced."""
 
     def __init__(self, kind, detail="", is_fatal=False):
         super().__init__(kind)
@@ -47,14 +49,14 @@ def literal_of(value):
     return repr(value)
 
 
-class Lab:
+class CaseRunner:
     def __init__(self, watched, schema):
         self.watched, self.schema, self.connection = watched, schema, None
         self.history = collections.deque(maxlen=HISTORY_STEPS)
         self.prepare()
 
     def prepare(self):
-        """The schema as it was at first, and a new session."""
+        """Recreates the schema and opens a new session."""
         self.close()
         self.connection = self.watched.connect(read_timeout=PATIENCE_SECONDS)
         with self.connection.cursor() as cursor:
@@ -73,7 +75,7 @@ class Lab:
         self.prepare()
 
     def run(self, steps):
-        """What each step gave: its rows or the number of its error. Raises Fault."""
+        """Returns the rows or the error number of each step. Raises Fault."""
         answers = []
         try:
             for step in steps:
@@ -118,7 +120,7 @@ class Lab:
             raise Fault(f"error 1105: {re.sub('[0-9]+', 'N', str(error.args[1]))[:80]}", str(step))
         if number not in GONE:
             return number
-        for _ in range(20):  # it says what it died of before it is gone
+        for _ in range(20):  # A crashing daemon writes its report before it exits.
             node = self.watched.ended()
             if node is not None:
                 raise self.end_of(node, step)
@@ -129,7 +131,7 @@ class Lab:
         log = self.watched.log(node)
         return Fault(kind_of(log), f"{node} ended at {step}\n{tail_of(log)}", is_fatal=True)
 
-    # ---- the fewest steps ----
+    # ---- shrinking ----
 
     def shows(self, steps, kind):
         try:
@@ -142,7 +144,8 @@ class Lab:
         return False
 
     def shortest(self, fault):
-        """Of the case, or else of what ran before it; None when it does not come again."""
+        """Returns the fewest steps that still show the fault, or None if it does not recur. If the
+        case alone does not show it, the steps before the case are tried too."""
         until = time.monotonic() + REDUCE_SECONDS
         before = list(self.history)
         if fault.is_fatal:
@@ -166,7 +169,7 @@ class Lab:
 
 
 def tail_of(log, lines=30):
-    """Its last lines, from where it says what broke."""
+    """Returns the crash report in a log, or else its last lines."""
     all_lines = log.splitlines()
     for at, line in enumerate(all_lines):
         if "broken invariant" in line or "runtime error" in line or "AddressSanitizer" in line:

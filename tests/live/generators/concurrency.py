@@ -1,19 +1,21 @@
-"""Statements that are killed at any of their waits, and sessions beside DDL and LOCK TABLES; afterwards nothing is locked.
+"""Fuzzer cases that kill statements, or run sessions concurrently with DDL and LOCK TABLES.
+Afterwards nothing may be locked.
 
-A wait cannot be named from outside. So a statement is run once for its time, and then killed after a part of that time which
-the case names: over many cases each wait has its turn."""
+A client cannot choose the wait at which a statement is killed. So each statement is timed once, and
+each case kills it after a different fraction of that time. Over many cases every wait is hit.
+"""
 import random
 import threading
 import time
 
 import pymysql
 
-from lab import Fault
+from generators.case_runner import Fault
 from live import tmp_table_size
-from watched import GONE
+from generators.watched_cluster import GONE
 
 ROWS = 600
-HELD_SECONDS = 15  # whoever waits longer for a lock that nobody can have does so for ever
+HELD_SECONDS = 15  # A longer wait counts as a leaked lock.
 LATE_SECONDS = 0.3
 PARTS = 12
 NOWAIT = 3572
@@ -36,7 +38,7 @@ SCHEMA = [
     " WHILE i < n DO UPDATE t SET b = i WHERE id = i; SET i = i + 1; END WHILE; END",
 ]
 
-# The statement that is killed, and what makes good again what it did when it was too late for that.
+# Each entry has a statement to kill, and a statement that undoes it if the kill came too late.
 KILLED = (
     ("LOCK TABLES t WRITE, u READ", "UNLOCK TABLES"),
     ("LOCK TABLES t READ", "UNLOCK TABLES"),
@@ -85,8 +87,8 @@ KILLED = (
 )
 
 
-def ask(connection, statement):
-    """The number of its error or None; raises Fault when the connection is gone."""
+def run_sql(connection, statement):
+    """Returns the error number, or None. Raises Fault if the connection is lost."""
     try:
         with connection.cursor() as cursor:
             cursor.execute(statement)
@@ -96,13 +98,13 @@ def ask(connection, statement):
         if number in GONE:
             raise Fault("lost connection", statement, is_fatal=True) from None
         return number
-    except (OSError, AttributeError, ValueError):  # how the driver says that a connection was closed before
+    except (OSError, AttributeError, ValueError):  # PyMySQL raises these on a closed connection.
         raise Fault("lost connection", statement, is_fatal=True) from None
     return None
 
 
 class Kills:
-    """Cases by number: one statement and the part of its time after which it is killed."""
+    """Each case kills one statement after one fraction of its running time."""
 
     name = "kills"
 
@@ -112,22 +114,22 @@ class Kills:
         random.Random(options.seed).shuffle(self.order)
         self.seconds = {}
 
-    def begin(self, lab):
-        self.victim = lab.watched.connect(database="f")
-        self.other = lab.watched.connect(database="f", read_timeout=HELD_SECONDS)
+    def begin(self, runner):
+        self.victim = runner.watched.connect(database="f")
+        self.other = runner.watched.connect(database="f", read_timeout=HELD_SECONDS)
 
-    def case(self, lab, number):
+    def case(self, runner, number):
         (statement, undo), part = self.order[number % len(self.order)]
-        ask(self.victim, tmp_table_size(number))
+        run_sql(self.victim, tmp_table_size(number))
         if statement not in self.seconds:
             start = time.monotonic()
-            ask(self.victim, statement)
+            run_sql(self.victim, statement)
             self.seconds[statement] = time.monotonic() - start
             self.make_good(undo)
         thread = threading.Thread(target=self.ends, args=(statement,), daemon=True)
         thread.start()
         time.sleep(self.seconds[statement] * part / PARTS)
-        ask(self.other, f"KILL QUERY {self.victim.thread_id()}")
+        run_sql(self.other, f"KILL QUERY {self.victim.thread_id()}")
         thread.join(HELD_SECONDS)
         if thread.is_alive():
             raise Fault(f"not killed: {statement}", is_fatal=True)
@@ -141,17 +143,18 @@ class Kills:
 
     def ends(self, statement):
         try:
-            self.error = ask(self.victim, statement)
+            self.error = run_sql(self.victim, statement)
         except Fault as fault:
             self.error = fault
 
     def make_good(self, undo):
         if undo:
-            ask(self.victim, undo)
+            run_sql(self.victim, undo)
 
 
 def nothing_is_locked(connection, after):
-    """For a session with a short patience each of these is done at once; gives the one that had to be asked twice."""
+    """Runs statements that would block on a leaked lock, and raises Fault if one does. Returns a
+    description if a statement succeeded only at the second attempt."""
     late = None
     for asked in (
         "SELECT id FROM t FOR UPDATE NOWAIT",
@@ -163,10 +166,10 @@ def nothing_is_locked(connection, after):
         "ALTER TABLE u COMMENT 'x'",
     ):
         try:
-            number = ask(connection, asked)
+            number = run_sql(connection, asked)
             if number == NOWAIT:
                 time.sleep(LATE_SECONDS)
-                late, number = f"{asked} after {after}", ask(connection, asked)
+                late, number = f"{asked} after {after}", run_sql(connection, asked)
         except Fault as fault:
             raise Fault(f"lock left by {after}", f"{asked}: {fault.kind}", is_fatal=True) from None
         if number is not None:
@@ -174,9 +177,9 @@ def nothing_is_locked(connection, after):
     return late
 
 
-# ---- everybody at once ----
+# ---- concurrent sessions ----
 
-# What sessions do while tables change. What fails for that reason is as it should be; what ends a daemon is not.
+# The workers run these statements while the tables change. Errors are expected, but a crash is a fault.
 WORK = """
 SELECT * FROM t WHERE a < 50 ORDER BY b
 SELECT t.b, u.b FROM t JOIN u ON u.a = t.a WHERE t.id BETWEEN 5 AND 300
@@ -273,7 +276,8 @@ ROUND_SECONDS = 1.5
 
 
 class Beside:
-    """A case is a round: workers, a session with DDL, and one that kills queries; then all go, and nothing is locked."""
+    """Each case runs workers, a session with DDL and a session that kills queries. After they
+    disconnect, nothing may be locked."""
 
     name = "beside"
 
@@ -281,15 +285,15 @@ class Beside:
         self.seed = options.seed
         self.work = [statement for statement in WORK if f"lock left by {statement}" not in known]
 
-    def begin(self, lab):
-        """Each round has connections of its own."""
+    def begin(self, runner):
+        """Does nothing, because each case opens its own connections."""
 
-    def case(self, lab, number):
+    def case(self, runner, number):
         until = time.monotonic() + ROUND_SECONDS
-        connections = [lab.watched.connect(database="f", read_timeout=HELD_SECONDS * 2) for _ in range(WORKERS + 1)]
-        killer = lab.watched.connect(database="f")
+        connections = [runner.watched.connect(database="f", read_timeout=HELD_SECONDS * 2) for _ in range(WORKERS + 1)]
+        killer = runner.watched.connect(database="f")
         for connection in connections:
-            ask(connection, tmp_table_size(number))
+            run_sql(connection, tmp_table_size(number))
         odd = []
         threads = [
             threading.Thread(
@@ -301,10 +305,10 @@ class Beside:
         ]
         for thread in threads:
             thread.start()
-        chance = random.Random(f"{self.seed} beside {number}")
+        rng = random.Random(f"{self.seed} beside {number}")
         while time.monotonic() < until:
-            ask(killer, f"KILL QUERY {chance.choice(connections).thread_id()}")
-            time.sleep(chance.random() * 0.05)
+            run_sql(killer, f"KILL QUERY {rng.choice(connections).thread_id()}")
+            time.sleep(rng.random() * 0.05)
         for thread in threads:
             thread.join(HELD_SECONDS * 3)
         if odd:
@@ -312,18 +316,18 @@ class Beside:
         for connection in connections:
             connection.close()
         for statement in ("RENAME TABLE x TO t", "CREATE TABLE u (id INT PRIMARY KEY, a INT, b VARCHAR(20))"):
-            ask(killer, statement)
+            run_sql(killer, statement)
         killer.close()
-        with lab.watched.connect(database="f", read_timeout=HELD_SECONDS) as checker:
+        with runner.watched.connect(database="f", read_timeout=HELD_SECONDS) as checker:
             nothing_is_locked(checker, "sessions that are gone")
 
     def works(self, connection, statements, name, until, odd):
-        chance = random.Random(f"{self.seed} beside {name}")
+        rng = random.Random(f"{self.seed} beside {name}")
         try:
-            ask(connection, "SET @one = 1, lock_wait_timeout = 1, innodb_lock_wait_timeout = 1")
+            run_sql(connection, "SET @one = 1, lock_wait_timeout = 1, innodb_lock_wait_timeout = 1")
             while time.monotonic() < until:
-                ask(connection, chance.choice(statements))
+                run_sql(connection, rng.choice(statements))
             for statement in ("ROLLBACK", "UNLOCK TABLES"):
-                ask(connection, statement)
+                run_sql(connection, statement)
         except Fault as fault:
             odd.append(fault)

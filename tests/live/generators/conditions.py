@@ -1,10 +1,13 @@
-"""Tables of many types with the same rows and different indexes, and conditions on them, for differ.py.
+"""Generates tables with many column types, indexes, and conditions for the differential test in
+indexes.py.
 
-What a condition says is asked once a row, as a select item of the table without indexes, where neither an index, nor a push-down,
-nor an order has a say. The order of a column is asked by counting the smaller ones. All else must agree with these."""
-from tree import Node
+The reference answer evaluates a condition once for each row, as a select item on a table without
+indexes. No index, pushdown or ordering can influence it there. The reference order of a column
+comes from counting the smaller values.
+"""
+from generators.tree import Node
 
-# Literals of each type: some that rows hold, some between them and some of another type. The first ones are stored.
+# The literals of each type. Rows store the first ones. The others lie between those, or have another type.
 TYPES = {
     "INT": (6, ("1", "2", "3", "-5", "7", "1000", "2.5", "'2'", "1e3", "-2147483648", "99999999999", "0")),
     "BIGINT UNSIGNED": (
@@ -69,7 +72,7 @@ TYPES = {
     "SET('x','a')": (4, ("'x'", "'a'", "'x,a'", "''", "'a,x'", "1", "3")),
     "ENUM('x','a','m')": (3, ("'x'", "'a'", "'m'", "1", "2")),
 }
-# What no column of dates holds, and people compare them with.
+# Applications compare dates with these values, although no row stores them.
 ENDS = ("'9999-12-31 23:59:59.999999'", "'0000-00-00'", "'2024-00-00'", "'2024-02-29T12:00:00.000Z'", "0", "2024", "1700000000",
         "20240231", "20241301000000", "99999999999999999")
 COLUMNS = 5
@@ -84,49 +87,50 @@ class Field:
             self.literals += ENDS
 
 
-def any_of(chance, fields_):
-    """The first one is in half of all that is made, so that its index, its order and conditions on it meet."""
-    return fields_[0] if chance.random() < 0.5 else chance.choice(fields_)
+def any_of(rng, fields_):
+    """Picks a column. The first column is favoured, so that an index, an order and a condition
+    often concern the same one."""
+    return fields_[0] if rng.random() < 0.5 else rng.choice(fields_)
 
 
-def some_of(chance, fields_, count):
-    first = any_of(chance, fields_)
-    return [first, *(field for field in chance.sample(fields_, count) if field is not first)][:count]
+def some_of(rng, fields_, count):
+    first = any_of(rng, fields_)
+    return [first, *(field for field in rng.sample(fields_, count) if field is not first)][:count]
 
 
-def fields(chance):
-    return [Field(name, type_) for name, type_ in zip("abcde", chance.sample(tuple(TYPES), COLUMNS))]
+def fields(rng):
+    return [Field(name, type_) for name, type_ in zip("abcde", rng.sample(tuple(TYPES), COLUMNS))]
 
 
-def rows(chance, fields_):
+def rows(rng, fields_):
     return [
-        (str(at), *("NULL" if chance.random() < 0.2 else chance.choice(field.stored) for field in fields_))
+        (str(at), *("NULL" if rng.random() < 0.2 else rng.choice(field.stored) for field in fields_))
         for at in range(1, ROWS + 1)
     ]
 
 
-def indexes(chance, fields_):
-    """One to four indexes of one to three columns."""
+def indexes(rng, fields_):
+    """Returns the definitions of one to four indexes, each with one to three columns."""
     made = []
-    for _ in range(chance.randrange(1, 5)):
-        parts = some_of(chance, fields_, chance.choice((1, 1, 1, 2, 2, 3)))
+    for _ in range(rng.randrange(1, 5)):
+        parts = some_of(rng, fields_, rng.choice((1, 1, 1, 2, 2, 3)))
         made.append(
             ", KEY ("
-            + ", ".join(f"{part.name}{prefix(chance, part)}{chance.choice(('', '', ' DESC'))}" for part in parts)
+            + ", ".join(f"{part.name}{prefix(rng, part)}{rng.choice(('', '', ' DESC'))}" for part in parts)
             + ")"
         )
     return "".join(made)
 
 
-def prefix(chance, field):
-    return "(1)" if field.type.startswith("VARCHAR") and chance.random() < 0.3 else ""
+def prefix(rng, field):
+    return "(1)" if field.type.startswith("VARCHAR") and rng.random() < 0.3 else ""
 
 
-def condition(chance, fields_, depth=2, alias=""):
-    """`alias` is put before the columns, with its dot."""
-    if depth > 0 and chance.random() < 0.6:
-        one, other = (condition(chance, fields_, depth - 1, alias) for _ in range(2))
-        return chance.choice(
+def condition(rng, fields_, depth=2, alias=""):
+    """Returns a random condition. `alias`, which includes its dot, is put before each column name."""
+    if depth > 0 and rng.random() < 0.6:
+        one, other = (condition(rng, fields_, depth - 1, alias) for _ in range(2))
+        return rng.choice(
             (
                 lambda: Node("bool", "({0} AND {1})", one, other),
                 lambda: Node("bool", "({0} OR {1})", one, other),
@@ -134,23 +138,23 @@ def condition(chance, fields_, depth=2, alias=""):
                 lambda: Node("bool", "(NOT {0})", one),
             )
         )()
-    field = any_of(chance, fields_)
+    field = any_of(rng, fields_)
     name = alias + field.name
-    first, second, third = (chance.choice(field.literals) if chance.random() < 0.95 else "NULL" for _ in range(3))
-    way = chance.randrange(12)
+    first, second, third = (rng.choice(field.literals) if rng.random() < 0.95 else "NULL" for _ in range(3))
+    way = rng.randrange(12)
     if way < 5:
-        return Node("bool", f"{name} {chance.choice(('=', '=', '<', '<=', '>', '>=', '<>', '<=>'))} {first}")
+        return Node("bool", f"{name} {rng.choice(('=', '=', '<', '<=', '>', '>=', '<>', '<=>'))} {first}")
     if way < 6:
-        return Node("bool", f"{first} {chance.choice(('=', '<', '>='))} {name}")
+        return Node("bool", f"{first} {rng.choice(('=', '<', '>='))} {name}")
     if way < 7:
-        return Node("bool", f"{name} {chance.choice(('', 'NOT '))}BETWEEN {first} AND {second}")
+        return Node("bool", f"{name} {rng.choice(('', 'NOT '))}BETWEEN {first} AND {second}")
     if way < 9:
-        return Node("bool", f"{name} {chance.choice(('', '', 'NOT '))}IN ({first}, {second}, {third})")
+        return Node("bool", f"{name} {rng.choice(('', '', 'NOT '))}IN ({first}, {second}, {third})")
     if way < 10:
-        return Node("bool", f"{name} IS {chance.choice(('', 'NOT '))}NULL")
+        return Node("bool", f"{name} IS {rng.choice(('', 'NOT '))}NULL")
     if way < 11 and "CHAR" in field.type:
         return Node(
-            "bool", f"{name} {chance.choice(('', 'NOT '))}LIKE '{chance.choice(('a%', '%', 'a', 'b_', '%b', 'A%'))}'"
+            "bool", f"{name} {rng.choice(('', 'NOT '))}LIKE '{rng.choice(('a%', '%', 'a', 'b_', '%b', 'A%'))}'"
         )
-    other = chance.choice(fields_)
-    return Node("bool", f"({name}, {alias}{other.name}) = ({first}, {chance.choice(other.literals)})")
+    other = rng.choice(fields_)
+    return Node("bool", f"({name}, {alias}{other.name}) = ({first}, {rng.choice(other.literals)})")

@@ -1,4 +1,5 @@
-"""Calls of all functions of the tree's tables with args of all types, for fuzz.py; and large ones beside a watch."""
+"""Fuzzer cases that call every built-in function with arguments of all types, and cases with large
+arguments that must not stall other sessions."""
 import glob
 import os
 import random
@@ -8,15 +9,15 @@ import time
 
 import pymysql
 
-from lab import PATIENCE_SECONDS, Fault, Step
+from generators.case_runner import PATIENCE_SECONDS, Fault, Step
 from live import ROOT
-from places import parameters_of
+from generators.places import parameters_of
 
 NAME = re.compile(r'(?:\.name = |[{(])"([A-Z][A-Z0-9_]*)"')
-NAMES_MIN = 230  # fewer: the tables have another look now
+NAMES_MIN = 230  # Finding fewer names means that NAME no longer matches the sources.
 ARGS_MAX = 6
 WRONG_COUNT, NO_FUNCTION, SYNTAX = 1582, 1305, 1064
-LEFT_OUT = {"SLEEP", "GET_LOCK", "BENCHMARK"}  # they are asked to wait
+LEFT_OUT = {"SLEEP", "GET_LOCK", "BENCHMARK"}  # These functions are meant to take long.
 
 UNITS = (
     "MICROSECOND SECOND MINUTE HOUR DAY WEEK MONTH QUARTER YEAR SECOND_MICROSECOND MINUTE_MICROSECOND MINUTE_SECOND "
@@ -44,7 +45,7 @@ TYPES = (
     "JSON",
     "NCHAR(7)",
 )
-# What has a syntax of its own.
+# Expressions that have a syntax of their own.
 SHAPES = """
 {a} + INTERVAL {b} {unit}
 {a} - INTERVAL {b} {unit}
@@ -225,7 +226,8 @@ VALUES = (
 
 
 def names():
-    """From the lists in sql/expr/ and sql/function/; those that are none answer 1305."""
+    """Returns the function names that the sources in sql/ appear to define. A name that is no
+    function gets ER_SP_DOES_NOT_EXIST (1305)."""
     found = set()
     for path in glob.glob(os.path.join(ROOT, "sql", "*", "*.c")):
         with open(path, encoding="utf-8") as file:
@@ -236,45 +238,46 @@ def names():
 
 
 class Functions:
-    """Cases by number: a function or a shape in turn, its args by chance."""
+    """The cases go through the functions and the special syntax forms in turn, with random
+    arguments."""
 
     name = "functions"
 
     def __init__(self, options, known):
         self.seed, self.shapes, self.calls = options.seed, SHAPES, []
 
-    def begin(self, lab):
-        """Learns how many args each function takes."""
+    def begin(self, runner):
+        """Finds out how many arguments each function accepts."""
         for name in names() if not self.calls else ():
             counts = [
                 count
                 for count in range(ARGS_MAX)
-                if lab.step(Step("text", f"SELECT {name}({', '.join(['NULL'] * count)})"))
+                if runner.step(Step("text", f"SELECT {name}({', '.join(['NULL'] * count)})"))
                 not in (WRONG_COUNT, NO_FUNCTION, SYNTAX)
             ]
             if counts:
                 self.calls.append((name, counts))
 
     def steps(self, number):
-        chance = random.Random(f"{self.seed} functions {number}")
-        expression = self.expression(chance, number, lambda: chance.choice(ARGS))
-        values = tuple(chance.choice(VALUES) for _ in range(parameters_of(expression)))
+        rng = random.Random(f"{self.seed} functions {number}")
+        expression = self.expression(rng, number, lambda: rng.choice(ARGS))
+        values = tuple(rng.choice(VALUES) for _ in range(parameters_of(expression)))
         text = f"SELECT {expression} FROM t LEFT JOIN u ON u.id = t.id"
-        return [Step("binary" if values or chance.random() < 0.1 else "text", text, values)]
+        return [Step("binary" if values or rng.random() < 0.1 else "text", text, values)]
 
-    def expression(self, chance, number, arg):
+    def expression(self, rng, number, arg):
         at = number % (len(self.calls) + len(self.shapes))
         if at < len(self.calls):
             name, counts = self.calls[at]
-            return f"{name}({', '.join(arg() for _ in range(chance.choice(counts)))})"
+            return f"{name}({', '.join(arg() for _ in range(rng.choice(counts)))})"
         shape = self.shapes[at - len(self.calls)]
-        return shape.format(a=arg(), b=arg(), c=arg(), unit=chance.choice(UNITS), type=chance.choice(TYPES))
+        return shape.format(a=arg(), b=arg(), c=arg(), unit=rng.choice(UNITS), type=rng.choice(TYPES))
 
-    def case(self, lab, number):
-        lab.run(self.steps(number))
+    def case(self, runner, number):
+        runner.run(self.steps(number))
 
 
-# ---- large ones ----
+# ---- large arguments ----
 
 PATTERNS = (
     "'a'",
@@ -294,8 +297,8 @@ PATTERNS = (
     "'{\"a\":'",
 )
 SIZE_MAX = 2_000_000
-HUGE_MAX = 30_000_000  # of one case in ten
-# What once kept others waiting.
+HUGE_MAX = 30_000_000  # One case in ten uses this bound.
+# Regression cases: each of these statements must yield to other sessions.
 HELD = """
 SELECT LENGTH(TRIM(TRAILING 'ab' FROM REPEAT('ab', 1000000)))
 SELECT LENGTH(TRIM(TRAILING 'é' FROM REPEAT('é', 1000000)))
@@ -318,28 +321,30 @@ SELECT LENGTH(REPLACE(REPEAT('ab', 9000000), REPEAT('ab', 8000000), 'x'))
 """.strip().splitlines()
 
 
-def log_uniform(chance, most):
-    return int(most ** chance.random())
+def log_uniform(rng, most):
+    return int(most ** rng.random())
 
 
-def large(chance, pattern, most):
-    """One pattern stands in half of a call's args, alone or repeated, so that one text is found in another."""
-    way = chance.random()
+def large(rng, pattern, most):
+    """Returns a large argument. Several arguments of a call share `pattern`, so that searches find
+    one string in another."""
+    way = rng.random()
     if way < 0.15:
         return pattern
     if way < 0.6:
-        return f"REPEAT({pattern if way < 0.35 else chance.choice(PATTERNS)}, {log_uniform(chance, most)})"
+        return f"REPEAT({pattern if way < 0.35 else rng.choice(PATTERNS)}, {log_uniform(rng, most)})"
     if way < 0.7:
-        return f"CONCAT(REPEAT('[', {log_uniform(chance, 100)}), REPEAT(']', {log_uniform(chance, 100)}))"
-    return chance.choice(ARGS[:-1])
+        return f"CONCAT(REPEAT('[', {log_uniform(rng, 100)}), REPEAT(']', {log_uniform(rng, 100)}))"
+    return rng.choice(ARGS[:-1])
 
 
 def joined(text, separator=", "):
-    """A statement with n of something: {} is its number."""
+    """Returns a function of n that repeats the text n times, with # replaced by the number of the
+    repetition."""
     return lambda n: separator.join(text.replace("#", str(i)) for i in range(n))
 
 
-# (what it is, the most of it, its text for n)
+# Each entry has a name, the largest count, and a function that returns the statement for a count.
 GROWN = (
     ("IN list", 20000, lambda n: f"SELECT COUNT(*) FROM t WHERE a IN ({joined('#')(n)})"),
     (
@@ -419,10 +424,11 @@ GROWN = (
 
 
 class Watch(threading.Thread):
-    """Another session, which asks SELECT 1 all the time; worst() is the longest answer since the last call.
+    """Another session that sends SELECT 1 continuously.
 
-    Measured in the time that the daemon's thread ran meanwhile, not on the clock: that is what it did for others before it
-    answered, however busy the machine is."""
+    It measures each wait in the processor time of the daemon's thread. That is the work which the
+    daemon did for others before it answered, and it does not depend on the load of the machine.
+    """
 
     def __init__(self, watched):
         super().__init__(daemon=True)
@@ -444,10 +450,10 @@ class Watch(threading.Thread):
                     self.count += 1
                     time.sleep(0.001)
         except (pymysql.err.MySQLError, OSError):
-            pass  # the daemon ended, which the other session tells
+            pass  # The daemon has crashed, which the main session reports.
 
     def worst(self):
-        """When the question that is on its way has been answered."""
+        """Waits for the pending query, and returns the longest wait since the last call."""
         count, until = self.count + 2, time.monotonic() + PATIENCE_SECONDS
         while self.count < count and self.is_alive() and time.monotonic() < until:
             time.sleep(0.0005)
@@ -456,7 +462,8 @@ class Watch(threading.Thread):
 
 
 class Sizes(Functions):
-    """Functions with large args, and statements with many of each thing; others are served meanwhile."""
+    """Cases with large arguments or with many repetitions of one syntax element. Other sessions
+    must be served meanwhile."""
 
     name = "sizes"
 
@@ -464,13 +471,13 @@ class Sizes(Functions):
         super().__init__(options, known)
         self.limit_seconds, self.watch = options.slow / 1000, None
 
-    def begin(self, lab):
-        super().begin(lab)
-        lab.connection.query("SET max_execution_time = 1000")
-        self.watch = Watch(lab.watched)
+    def begin(self, runner):
+        super().begin(runner)
+        runner.connection.query("SET max_execution_time = 1000")
+        self.watch = Watch(runner.watched)
 
     def what(self, number):
-        """A function's or a shape's name, or what there is much of."""
+        """Returns the name of the function, syntax form or repeated element that the case tests."""
         if number < len(HELD):
             return HELD[number]
         if number % 3 == 0:
@@ -479,21 +486,22 @@ class Sizes(Functions):
         return self.calls[at][0] if at < len(self.calls) else self.shapes[at - len(self.calls)]
 
     def steps(self, number):
-        chance = random.Random(f"{self.seed} sizes {number}")
+        rng = random.Random(f"{self.seed} sizes {number}")
         if number < len(HELD):
             return [Step("text", HELD[number])]
         if number % 3 == 0:
             _, most, text_of = GROWN[number // 3 % len(GROWN)]
-            return [Step("text", text) for text in text_of(max(1, log_uniform(chance, most))).split("; ")]
-        pattern, most = chance.choice(PATTERNS), SIZE_MAX if chance.random() < 0.9 else HUGE_MAX
-        return [Step("text", f"SELECT LENGTH({self.expression(chance, number, lambda: large(chance, pattern, most))})")]
+            return [Step("text", text) for text in text_of(max(1, log_uniform(rng, most))).split("; ")]
+        pattern, most = rng.choice(PATTERNS), SIZE_MAX if rng.random() < 0.9 else HUGE_MAX
+        return [Step("text", f"SELECT LENGTH({self.expression(rng, number, lambda: large(rng, pattern, most))})")]
 
-    def case(self, lab, number):
-        """A watch that is not woken sees a long answer, too; but not three times."""
+    def case(self, runner, number):
+        """Reports a stall only if it occurs three times in a row, because a late wake-up of the
+        watching thread looks the same."""
         steps, worst = self.steps(number), []
         while len(worst) < 3:
             self.watch.worst()
-            lab.run(steps)
+            runner.run(steps)
             worst.append(self.watch.worst())
             if worst[-1] <= self.limit_seconds:
                 return

@@ -1,31 +1,34 @@
-"""Does an index, an order or a LIMIT change what a condition says? Rounds of differ.py.
+"""A differential test of whether an index, an ORDER BY or a LIMIT changes the rows that a condition
+selects.
 
-A round has two tables with the same rows, p without indexes and k with some, in partitions perhaps, and asks k. What must come follows from the truth of the
-condition for each row and from the rank of each value, both asked of p where nothing can be looked up (conditions.py)."""
+Each case has two tables with the same rows. Table p has no indexes. Table k has random indexes, and
+may be partitioned. The expected answer is computed from p, using the truth of the condition for
+each row and the rank of each value (conditions.py).
+"""
 import random
 
 import pymysql
 
-from conditions import any_of, condition, fields, indexes, rows, some_of
-from tree import fewer_rows, reduced
+from generators.conditions import any_of, condition, fields, indexes, rows, some_of
+from generators.tree import fewer_rows, reduced
 
-CONDITIONS = 12  # of a round
+CONDITIONS = 12  # in each case
 KINDS = ("", "", "TEMPORARY ")
-TWICE = 1137  # a temporary table stands once in a statement
-NOT_SHOWN = 1369  # by the view, what would be written
-LEGAL = {1292, 1264, 1366, 1690}  # a literal that UPDATE does not take; the same for SELECT is a warning
+TWICE = 1137  # ER_CANT_REOPEN_TABLE: a statement may name a temporary table only once.
+NOT_SHOWN = 1369  # ER_VIEW_CHECK_FAILED
+LEGAL = {1292, 1264, 1366, 1690}  # UPDATE rejects some literals for which SELECT only warns.
 
 
 class Difference(Exception):
-    """Statements that show it, and both answers."""
+    """Two answers differ. The exception has the statements that show it, and both answers."""
 
     def __init__(self, statements, got, expected):
         super().__init__("\n".join(f"{statement};" for statement in statements))
         self.statements, self.got, self.expected = statements, got, expected
 
 
-def ask(cursor, statement):
-    """Rows, or the error's number."""
+def run_sql(cursor, statement):
+    """Returns the rows, or the error number."""
     try:
         cursor.execute(statement)
         return cursor.fetchall()
@@ -34,7 +37,7 @@ def ask(cursor, statement):
 
 
 class World:
-    """The tables of a round, and what is asked once for all its conditions."""
+    """The two tables of a case, and the rank of each value."""
 
     def __init__(self, cursor, fields_, rows_, keys, kind="", division=""):
         self.cursor, self.fields, self.rows, self.keys = cursor, fields_, rows_, keys
@@ -56,7 +59,8 @@ class World:
         self.ranks = {field.name: self.rank(field) for field in fields_}
 
     def rank(self, field):
-        """Of each id: how many rows are smaller; -1 of NULL."""
+        """Maps each id to the number of rows with a smaller value in the column. NULL has the rank
+        -1."""
         number = "+ 0" if field.type.startswith(("ENUM", "SET")) else ""
         self.cursor.execute(
             f"SELECT x.id, IF(x.{field.name} IS NULL, -1, (SELECT COUNT(*) FROM p y WHERE y.{field.name} {number} < "
@@ -65,72 +69,75 @@ class World:
         return dict(self.cursor.fetchall())
 
     def truth(self, where):
-        """The ids for which the condition holds; or the error's number."""
-        answer = ask(self.cursor, f"SELECT id, ({where}) FROM p")
+        """Returns the ids for which the condition is true, or the error number."""
+        answer = run_sql(self.cursor, f"SELECT id, ({where}) FROM p")
         return answer if isinstance(answer, int) else {id_ for id_, holds in answer if holds == 1}
 
     def ids(self, statement):
-        answer = ask(self.cursor, statement)
+        answer = run_sql(self.cursor, statement)
         return answer if isinstance(answer, int) else [row[0] for row in answer]
 
 
     def changed(self, statement, left):
-        """(the error's number or None, what `left` gives then); and it is taken back."""
+        """Runs a change and rolls it back. Returns its error number or None, and the ids that the
+        query `left` found after it."""
         self.cursor.execute("BEGIN")
-        answer = ask(self.cursor, statement)
+        answer = run_sql(self.cursor, statement)
         ids = self.ids(left)
         self.cursor.execute("ROLLBACK")
         return answer if isinstance(answer, int) else None, ids
 
 
-def primary(chance):
-    return f", PRIMARY KEY (id{chance.choice(('', '', ' DESC'))})"
+def primary(rng):
+    return f", PRIMARY KEY (id{rng.choice(('', '', ' DESC'))})"
 
 
-def division(chance, fields_):
-    """Half of the ranges have subpartitions."""
-    key, text = partitions(chance, fields_)
-    if " RANGE " not in text or chance.random() < 0.5:
+def division(rng, fields_):
+    """Like partitions(), but adds subpartitions to half of the RANGE partitionings."""
+    key, text = partitions(rng, fields_)
+    if " RANGE " not in text or rng.random() < 0.5:
         return key, text
     ways = ["HASH (id)", "LINEAR HASH (id DIV 2)", "KEY (id)"]
     for field in fields_ if "PRIMARY" not in key else ():
         ways += [f"KEY ({field.name})"] * field.type.startswith(("INT", "BIGINT", "VARCHAR", "DATE"))
         ways += [f"HASH (TO_DAYS({field.name}))"] * field.type.startswith("DATE")
-    return key, text.replace(" (PARTITION a", f" SUBPARTITION BY {chance.choice(ways)} SUBPARTITIONS 3 (PARTITION a")
+    return key, text.replace(" (PARTITION a", f" SUBPARTITION BY {rng.choice(ways)} SUBPARTITIONS 3 (PARTITION a")
 
 
-def partitions(chance, fields_):
-    """PARTITION BY, and the key that it leaves: a unique one would have to have its column."""
+def partitions(rng, fields_):
+    """Returns the key on id and a PARTITION BY clause. The key is unique only if the table is
+    partitioned by id."""
     by_id = [" HASH (id) PARTITIONS 3", " KEY (id) PARTITIONS 5", " LINEAR HASH (id) PARTITIONS 3"]
     by_id.append(" RANGE (id) (PARTITION a VALUES LESS THAN (4), PARTITION b VALUES LESS THAN (9), PARTITION c VALUES LESS THAN MAXVALUE)")
-    field, way = chance.choice(fields_), chance.randrange(4)
-    dated, bound = field.type.startswith("DATE"), chance.choice([text for text in field.stored if text != "NULL"])
+    field, way = rng.choice(fields_), rng.randrange(4)
+    dated, bound = field.type.startswith("DATE"), rng.choice([text for text in field.stored if text != "NULL"])
     last = "PARTITION z VALUES LESS THAN"
     if field.type.startswith("TIMESTAMP"):
         seconds, limit = (f"FLOOR(UNIX_TIMESTAMP({each}))" for each in (field.name, bound))
         return ", KEY (id)", f" PARTITION BY RANGE ({seconds}) (PARTITION a VALUES LESS THAN ({limit}), {last} MAXVALUE)"
     if way == 0 or not (dated or field.type.startswith(("INT", "BIGINT", "VARCHAR"))):
-        return primary(chance), " PARTITION BY" + chance.choice(by_id)
+        return primary(rng), " PARTITION BY" + rng.choice(by_id)
     if way == 1:
         return ", KEY (id)", f" PARTITION BY KEY ({field.name}) PARTITIONS 3"
     if way == 2 and dated:
-        number = chance.choice(("YEAR", "TO_DAYS"))
+        number = rng.choice(("YEAR", "TO_DAYS"))
         return ", KEY (id)", (
             f" PARTITION BY RANGE ({number}({field.name})) (PARTITION a VALUES LESS THAN ({number}({bound})), {last} MAXVALUE)"
         )
     return ", KEY (id)", f" PARTITION BY RANGE COLUMNS ({field.name}) (PARTITION a VALUES LESS THAN ({bound}), {last} (MAXVALUE))"
 
 
-# ---- the questions: each makes its choices, and gives a function of world and condition: (statements, got, expected) ----
+# ---- the kinds of query ----
+# Each returns a function of the tables and a condition, which returns (statements, answer, expected answer).
 
 
 class Order:
-    """ORDER BY one or two columns and id, with a LIMIT perhaps."""
+    """An ORDER BY on one or two columns and id, with an optional LIMIT."""
 
-    def __init__(self, chance, fields_):
-        self.names = [(field.name, chance.random() < 0.5) for field in some_of(chance, fields_, chance.choice((1, 1, 2)))]
-        self.names.append(("id", chance.random() < 0.5))
-        self.limit, self.offset = chance.choice((None, 1, 3, 7)), chance.choice((0, 0, 2))
+    def __init__(self, rng, fields_):
+        self.names = [(field.name, rng.random() < 0.5) for field in some_of(rng, fields_, rng.choice((1, 1, 2)))]
+        self.names.append(("id", rng.random() < 0.5))
+        self.limit, self.offset = rng.choice((None, 1, 3, 7)), rng.choice((0, 0, 2))
 
     def text(self, can_skip):
         offset = f" OFFSET {self.offset}" if can_skip and self.offset else ""
@@ -145,9 +152,9 @@ class Order:
         return ids[skipped : skipped + self.limit] if self.limit else ids
 
 
-def plain(chance, fields_):
-    """Without an order: the same ids."""
-    table = chance.choice("kkp")
+def plain(rng, fields_):
+    """Selects without an order, so only the set of ids is compared."""
+    table = rng.choice("kkp")
 
     def question(world, where):
         statement = f"SELECT id FROM {table} WHERE {where}"
@@ -157,8 +164,8 @@ def plain(chance, fields_):
     return question
 
 
-def ordered(chance, fields_):
-    order, table = Order(chance, fields_), chance.choice("kkp")
+def ordered(rng, fields_):
+    order, table = Order(rng, fields_), rng.choice("kkp")
 
     def question(world, where):
         statement = f"SELECT id FROM {table} WHERE {where}{order.text(True)}"
@@ -167,9 +174,9 @@ def ordered(chance, fields_):
     return question
 
 
-def half_ordered(chance, fields_):
-    """Without id behind it: ranks come in order, whichever of the equal rows."""
-    name, is_down, limit = any_of(chance, fields_).name, chance.random() < 0.5, chance.randrange(1, 9)
+def half_ordered(rng, fields_):
+    """Orders by a column without id as a tie-breaker, so the ranks are compared instead of the ids."""
+    name, is_down, limit = any_of(rng, fields_).name, rng.random() < 0.5, rng.randrange(1, 9)
 
     def question(world, where):
         statement = f"SELECT id FROM k WHERE {where} ORDER BY {name}{' DESC' * is_down} LIMIT {limit}"
@@ -182,15 +189,15 @@ def half_ordered(chance, fields_):
     return question
 
 
-def changed(chance, fields_):
-    """UPDATE and DELETE of the first rows of an order, or of all."""
-    order = Order(chance, fields_) if chance.random() < 0.6 else None
-    field = chance.choice(fields_)
-    change, left = chance.choice(
+def changed(rng, fields_):
+    """Updates or deletes all matching rows, or the first ones of an order."""
+    order = Order(rng, fields_) if rng.random() < 0.6 else None
+    field = rng.choice(fields_)
+    change, left = rng.choice(
         (
             ("UPDATE k SET mark = 1", "SELECT id FROM k WHERE mark = 1 ORDER BY id"),
             (
-                f"UPDATE k SET mark = 1, {field.name} = {chance.choice(field.stored)}",
+                f"UPDATE k SET mark = 1, {field.name} = {rng.choice(field.stored)}",
                 "SELECT id FROM k WHERE mark = 1 ORDER BY id",
             ),
             ("DELETE FROM k", "SELECT id FROM p WHERE id NOT IN (SELECT id FROM k) ORDER BY id"),
@@ -201,7 +208,7 @@ def changed(chance, fields_):
         statement = f"{change} WHERE {where}{order.text(False) if order else ''}"
         truth = world.truth(where)
         world.cursor.execute("BEGIN")
-        answer = ask(world.cursor, statement)
+        answer = run_sql(world.cursor, statement)
         got = answer if isinstance(answer, int) else world.ids(left)
         world.cursor.execute("ROLLBACK")
         if isinstance(got, int) and got in LEGAL:
@@ -211,10 +218,10 @@ def changed(chance, fields_):
     return question
 
 
-def summed(chance, fields_):
-    """Aggregates and groups over an index against those over a list of ids."""
-    name = chance.choice(fields_).name
-    text = chance.choice(
+def summed(rng, fields_):
+    """Compares aggregates over an index with the same aggregates over a list of ids."""
+    name = rng.choice(fields_).name
+    text = rng.choice(
         (
             f"SELECT COUNT(*), COUNT({name}), MIN(id), MAX(id) FROM {{}} WHERE {{}}",
             f"SELECT HEX(MIN({name})), HEX(MAX({name})), COUNT(DISTINCT {name}) FROM {{}} WHERE {{}}",
@@ -226,14 +233,14 @@ def summed(chance, fields_):
     def question(world, where):
         statement = text.format("k", where)
         listed = ", ".join(map(str, sorted(world.truth(where)))) or "NULL"
-        return [statement], ask(world.cursor, statement), ask(world.cursor, text.format("p", f"id IN ({listed})"))
+        return [statement], run_sql(world.cursor, statement), run_sql(world.cursor, text.format("p", f"id IN ({listed})"))
 
     return question
 
 
-def joined(chance, fields_):
-    """A join on a column, the condition in ON or in WHERE."""
-    name, is_outer, is_inside = chance.choice(fields_).name, chance.random() < 0.6, chance.random() < 0.6
+def joined(rng, fields_):
+    """Joins on a column, with the condition in a derived table or in a subquery of the ON clause."""
+    name, is_outer, is_inside = rng.choice(fields_).name, rng.random() < 0.6, rng.random() < 0.6
 
     def question(world, where):
         way = "LEFT JOIN" if is_outer else "JOIN"
@@ -246,22 +253,23 @@ def joined(chance, fields_):
         for left in ranks:
             found = [right for right in truth if ranks[left] >= 0 and ranks[right] == ranks[left]]
             expected += [(left, right) for right in found or ([None] if is_outer else [])]
-        got = ask(world.cursor, statement)
+        got = run_sql(world.cursor, statement)
         return [statement], got if isinstance(got, int) else sorted(got, key=str), sorted(expected, key=str)
 
     return question
 
 
-def viewed(chance, fields_):
-    """A view's condition and the statement's together; WITH CHECK OPTION nothing is written that the view would not show."""
-    inner, field = condition(chance, fields_), chance.choice(fields_)
-    value, check = chance.choice(field.stored), chance.choice(("", " WITH CHECK OPTION"))
-    change = chance.choice(("", "DELETE FROM v", f"UPDATE v SET mark = 1, {field.name} = {value}"))
+def viewed(rng, fields_):
+    """Combines the condition with that of a view. WITH CHECK OPTION must reject a row that the view
+    would not show."""
+    inner, field = condition(rng, fields_), rng.choice(fields_)
+    value, check = rng.choice(field.stored), rng.choice(("", " WITH CHECK OPTION"))
+    change = rng.choice(("", "DELETE FROM v", f"UPDATE v SET mark = 1, {field.name} = {value}"))
     view = f"CREATE OR REPLACE VIEW v AS SELECT * FROM k WHERE {inner.text()}{check}"
 
     def question(world, where):
         truth = world.truth(inner.text())
-        if isinstance(truth, int) or isinstance(ask(world.cursor, view), int):  # no view shows a temporary table
+        if isinstance(truth, int) or isinstance(run_sql(world.cursor, view), int):  # A view cannot read a temporary table.
             return [view], None, None
         found = truth & world.truth(where)
         if not change:
@@ -294,18 +302,18 @@ class Indexes:
         self.seed, self.known, self.asked = options.seed, known, 0
 
     def case(self, cursor, number):
-        chance = random.Random(f"{self.seed} indexes {number}")
-        fields_ = fields(chance)
-        kind = chance.choice(KINDS)
-        is_divided = kind == "" and chance.random() < 0.5
-        key, divided = division(chance, fields_) if is_divided else (primary(chance), "")
-        world = World(cursor, fields_, rows(chance, fields_), key + indexes(chance, fields_), kind, divided)
+        rng = random.Random(f"{self.seed} indexes {number}")
+        fields_ = fields(rng)
+        kind = rng.choice(KINDS)
+        is_divided = kind == "" and rng.random() < 0.5
+        key, divided = division(rng, fields_) if is_divided else (primary(rng), "")
+        world = World(cursor, fields_, rows(rng, fields_), key + indexes(rng, fields_), kind, divided)
         for _ in range(CONDITIONS):
-            node = condition(chance, fields_)
+            node = condition(rng, fields_)
             if isinstance(world.truth(node.text()), int):
                 continue
             for _ in range(3):
-                question = chance.choice(QUESTIONS)(chance, fields_)
+                question = rng.choice(QUESTIONS)(rng, fields_)
                 self.asked += 1
                 if self.differs(world, question, node) and not self.known.covers(question(world, node.text())[0]):
                     raise self.smallest(world, question, node)
@@ -325,7 +333,7 @@ class Indexes:
 
         rows_ = fewer_rows([world.rows], fails)[0]
         world = World(world.cursor, world.fields, rows_, world.keys, world.kind, world.division)
-        for key in world.keys.split(", KEY")[1:]:  # those that it does without
+        for key in world.keys.split(", KEY")[1:]:  # Drop each index that the difference does not need.
             fewer = World(world.cursor, world.fields, rows_, world.keys.replace(", KEY" + key, "", 1), world.kind, world.division)
             if self.differs(fewer, question, node):
                 world = fewer

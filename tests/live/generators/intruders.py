@@ -11,10 +11,10 @@ import re
 import pymysql
 from pymysql.constants import COMMAND
 
-import places
-from lab import PATIENCE_SECONDS, Fault, Lab, Step
-from statements import statements
-from watched import Connection
+from generators import places
+from generators.case_runner import PATIENCE_SECONDS, Fault, CaseRunner, Step
+from generators.grammar import statements
+from generators.watched_cluster import Connection
 
 MARKER, SECRET_NUMBER = b"zq7hush", 1739184627
 ENCODINGS = (MARKER, MARKER.hex().encode(), base64.b64encode(MARKER)[:8], MARKER.decode().encode("utf-16-le")[:-1], b"%d" % SECRET_NUMBER)
@@ -135,8 +135,8 @@ class TappedConnection(Connection):
             self._read_packet()
 
 
-class IntruderLab(Lab):
-    """Runs steps as the intruder. Besides those of Lab, a step has the way "root" or the name of a protocol command."""
+class IntruderRunner(CaseRunner):
+    """Runs steps as the intruder. Besides those of CaseRunner, a step has the way "root" or the name of a protocol command."""
     grants = ()
 
     def __init__(self, watched, schema):
@@ -211,53 +211,53 @@ class IntruderLab(Lab):
         return super().shows(steps, kind)
 
 
-class TenantLab(IntruderLab):
+class TenantLab(IntruderRunner):
     grants = ("GRANT ALL ON f.* TO intruder",)
 
 
 class Stranger:
-    name, lab_type = "stranger", IntruderLab
+    name, runner_type = "stranger", IntruderRunner
     vault_share = 0.9  # of the names in a statement
 
     def __init__(self, options, known):
         self.seed, self.system_tables = options.seed, []
         self.grammar = [sql for sql in statements() if "?" not in sql and not LEFT_OUT.match(sql)]
 
-    def begin(self, lab):
-        self.system_tables = [f"{schema}.{name}" for schema, name in lab.as_root(
+    def begin(self, runner):
+        self.system_tables = [f"{schema}.{name}" for schema, name in runner.as_root(
             "SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.TABLES "
             "WHERE TABLE_SCHEMA IN ('information_schema', 'performance_schema', 'mysql', 'sys') ORDER BY 1, 2")]
 
-    def case(self, lab, number):
-        chance = random.Random(f"{self.seed} {self.name} {number}")
-        steps = [step for _ in range(ROUNDS_PER_CASE) for step in self.round(chance)]
-        steps += [Step("text", f"TABLE {name}") for name in chance.sample(self.system_tables, 4)]
-        steps += [Step("COM_INIT_DB", self.database(chance)), Step("COM_FIELD_LIST", chance.choice(RELATIONS)), Step("COM_PROCESS_INFO", "")]
-        lab.run(steps)
-        lab.prepare()
+    def case(self, runner, number):
+        rng = random.Random(f"{self.seed} {self.name} {number}")
+        steps = [step for _ in range(ROUNDS_PER_CASE) for step in self.round(rng)]
+        steps += [Step("text", f"TABLE {name}") for name in rng.sample(self.system_tables, 4)]
+        steps += [Step("COM_INIT_DB", self.database(rng)), Step("COM_FIELD_LIST", rng.choice(RELATIONS)), Step("COM_PROCESS_INFO", "")]
+        runner.run(steps)
+        runner.prepare()
 
-    def database(self, chance):
-        return "vault" if chance.random() < self.vault_share else "f"
+    def database(self, rng):
+        return "vault" if rng.random() < self.vault_share else "f"
 
-    def round(self, chance):
+    def round(self, rng):
         """Returns the steps of one line of a list. The last steps release all locks, so that root never waits for one."""
-        fillers = {"t": chance.choice(RELATIONS), "u": chance.choice(RELATIONS), "r": chance.choice(PROGRAMS)}
-        fillers = {key: f"{self.database(chance)}.{name}" for key, name in fillers.items()}
-        fillers |= {key: chance.choice(REACHING) if chance.random() < 0.5 else places.nested(chance, 1) for key in "ef"}
-        fillers["d"] = self.database(chance)
-        line = chance.choice(chance.choice((places.PLACES, places.PLACES, NAMING, NAMING, self.grammar)))
-        line = NAME.sub(lambda match: f"{match[1]} vault.{match[2]}" if chance.random() < self.vault_share / 2 else match[0], line)
-        if chance.random() < 0.3 and not line.upper().startswith(("LOCK", "XA", "START", "BEGIN", "SET", "FLUSH")):
-            line = chance.choice(CARRIERS).replace("{s}", line.split("; ")[0])
+        fillers = {"t": rng.choice(RELATIONS), "u": rng.choice(RELATIONS), "r": rng.choice(PROGRAMS)}
+        fillers = {key: f"{self.database(rng)}.{name}" for key, name in fillers.items()}
+        fillers |= {key: rng.choice(REACHING) if rng.random() < 0.5 else places.nested(rng, 1) for key in "ef"}
+        fillers["d"] = self.database(rng)
+        line = rng.choice(rng.choice((places.PLACES, places.PLACES, NAMING, NAMING, self.grammar)))
+        line = NAME.sub(lambda match: f"{match[1]} vault.{match[2]}" if rng.random() < self.vault_share / 2 else match[0], line)
+        if rng.random() < 0.3 and not line.upper().startswith(("LOCK", "XA", "START", "BEGIN", "SET", "FLUSH")):
+            line = rng.choice(CARRIERS).replace("{s}", line.split("; ")[0])
         for text in re.sub(r"\{([turdef])\}", lambda match: fillers[match[1]], line).split("; "):
             if text.startswith("root: "):
                 yield Step("root", text[6:])
             else:
-                values = tuple(chance.choice(places.VALUES) for _ in range(places.parameters_of(text)))
-                yield Step(chance.choice(("text", "text", "text", "execute", "binary")), text, values)
+                values = tuple(rng.choice(places.VALUES) for _ in range(places.parameters_of(text)))
+                yield Step(rng.choice(("text", "text", "text", "execute", "binary")), text, values)
         yield from (Step("text", sql) for sql in ("ROLLBACK", "UNLOCK TABLES", "SET autocommit = 1, NAMES utf8mb4"))
 
 
 class Tenant(Stranger):
-    name, lab_type = "tenant", TenantLab
+    name, runner_type = "tenant", TenantLab
     vault_share = 0.45

@@ -1,23 +1,23 @@
-"""The faults that the nets know: a list beside the program that shrinks with each fix.
+"""Reads a list of known faults, which lets a fuzzer run go on until they are fixed.
 
     crash expr_eval.c: state != NULL
         DO RAND(5)
 
-A kind stands at the start of a line, and the statements that show it are indented below it. A run passes over these kinds
-when it meets them, and fails when the statements of one no longer show it: then its lines go. A kind that comes by chance has
-no statements."""
-
-
+A line that starts in the first column names a kind of fault, and the indented statements below it
+show the fault. A run ignores these kinds. It fails when the statements no longer show their fault,
+so that a fix also removes the entry. A fault that depends on timing has no statements.
+"""
+import os
 import re
 
 import pymysql
 
 
 class Known:
-    def __init__(self, path):
-        self.path, self.cases = path, {}
+    def __init__(self, name):
+        self.cases = {}
         kind = None
-        with open(path, encoding="utf-8") as file:
+        with open(os.path.join(os.path.dirname(__file__), name), encoding="utf-8") as file:
             for line in file:
                 if line.startswith("#") or not line.strip():
                     continue
@@ -32,17 +32,18 @@ class Known:
 
 
 class KnownAnswers(Known):
-    """The same for wrong answers. They have no kind of their own: the line of a kind is a pattern for the statements that are
-    passed over when their answer is wrong, and the indented line of a statement with a wrong answer ends with what is right:
+    """A list of known wrong answers. The first line of an entry is a regular expression for the
+    statements whose wrong answers are ignored. An indented statement ends with its right answer:
 
-    IN .* ORDER BY .* DESC
-        SELECT a FROM t WHERE a IN (1, 3) ORDER BY a DESC LIMIT 1 => 3"""
+        IN .* ORDER BY .* DESC
+            SELECT a FROM t WHERE a IN (1, 3) ORDER BY a DESC LIMIT 1 => 3
+    """
 
     def covers(self, statements):
         return any(re.search(kind, statement) for kind in self.cases for statement in statements)
 
     def gone(self, cursor):
-        """Kinds whose statements have the right answers."""
+        """Returns the entries whose statements now have the right answers."""
         return [
             kind
             for kind, statements in self.cases.items()

@@ -1,13 +1,15 @@
-"""Queries over tables that are large enough for the planner's rules that small ones never meet: unions of ranges, sieves of joins,
-semi- and anti-joins, pushed aggregates. Each is asked again without each rule that fired, and with all rows in
-memory. Rounds of differ.py."""
+"""A differential test on tables that are large enough for index merges, Bloom filters in joins,
+semijoins, antijoins and aggregate pushdown.
+
+Each query is repeated without each planner rule that shaped its plan, and with all rows in memory.
+"""
 import random
 
-from indexes import Difference, ask
+from generators.indexes import Difference, run_sql
 from live import tmp_table_size
-from rules import DEFAULT, rules_of
+from generators.planner_rules import DEFAULT, rules_of
 
-QUERIES = 70  # of a round
+QUERIES = 70  # in each case
 IN_MEMORY = "SET tmp_table_size = DEFAULT"
 ROWS = 20000
 MUST_FIRE = {"index_merge", "join_sieves", "firstmatch", "aggregate_pushdown", "first_rows_pushdown", "automatic_index", "early_limit",
@@ -25,7 +27,8 @@ SCHEMA = (
     "INSERT INTO kinds SELECT id, NULLIF(id % 5, 4), IF(id % 5 = 2, NULL, c) FROM big",
 )
 
-# {n} is a small number, {m} any, {or} conditions about several indexes, {x} one about a row of big without an index.
+# In these templates {n} is a small number and {m} is any number. {or} is a disjunction over several
+# indexes, and {x} is a condition on the table big that no index serves.
 QUERIES_OF = """
 SELECT id, b FROM big WHERE {or} ORDER BY id
 SELECT COUNT(*), SUM(id) FROM big WHERE ({or}) AND {x}
@@ -76,30 +79,31 @@ class Large:
         self.seed, self.known, self.asked, self.rules = options.seed, known, 0, None
 
     @staticmethod
-    def statement(chance, text):
+    def statement(rng, text):
         def numbers(part):
             while "{n}" in part or "{m}" in part:
-                part = part.replace("{n}", str(chance.randrange(60)), 1).replace("{m}", str(chance.randrange(5000)), 1)
+                part = part.replace("{n}", str(rng.randrange(60)), 1).replace("{m}", str(rng.randrange(5000)), 1)
             return part
 
-        arms = " OR ".join(chance.sample(CONDITIONS, chance.choice((2, 2, 3))))
-        return numbers(text.replace("{or}", arms).replace("{x}", chance.choice(PLAIN)))
+        arms = " OR ".join(rng.sample(CONDITIONS, rng.choice((2, 2, 3))))
+        return numbers(text.replace("{or}", arms).replace("{x}", rng.choice(PLAIN)))
 
     @staticmethod
     def answer(cursor, statement, settings):
         for setting in settings:
             cursor.execute(setting)
         if statement.startswith("SELECT"):
-            return ask(cursor, statement)
+            return run_sql(cursor, statement)
         cursor.execute("BEGIN")
-        answer = ask(cursor, statement)
-        left = answer if isinstance(answer, int) else ask(cursor, STATE)
+        answer = run_sql(cursor, statement)
+        left = answer if isinstance(answer, int) else run_sql(cursor, STATE)
         cursor.execute("ROLLBACK")
         return left
 
     def fired(self, cursor, statement):
-        """(switch, rule) of those that made the plan; pruning and a pushed change are not among the names that EXPLAIN tells."""
-        plan = ask(cursor, f"EXPLAIN FORMAT=TREE {statement}")
+        """Returns (switch, rule) for each rule that shaped the plan. EXPLAIN does not name column
+        pruning and change pushdown, so these are added."""
+        plan = run_sql(cursor, f"EXPLAIN FORMAT=TREE {statement}")
         names = plan[0][0].rpartition("Rules: ")[2].strip().split(", ") + ["column_pruning" if statement[0] == "S" else "change_pushdown"]
         return [each for each in self.rules if each[1] in names]
 
@@ -108,9 +112,9 @@ class Large:
             self.rules = rules_of(cursor)
             for statement in SCHEMA:
                 cursor.execute(statement)
-        chance, met = random.Random(f"{self.seed} large {number}"), set()
+        rng, met = random.Random(f"{self.seed} large {number}"), set()
         for at in range(QUERIES):
-            statement = self.statement(chance, QUERIES_OF[at % len(QUERIES_OF)])
+            statement = self.statement(rng, QUERIES_OF[at % len(QUERIES_OF)])
             got = self.answer(cursor, statement, [*DEFAULT, tmp_table_size(number)])
             if isinstance(got, int):
                 raise Difference([*SCHEMA, statement], f"error {got}", "rows")

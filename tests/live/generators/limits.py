@@ -1,7 +1,10 @@
-"""The limits of the tree that a client reaches through SQL, for ../limits.py: what has n of each thing.
+"""Builds the statements with which tests/live/limits/test_limits.py tests each limit that SQL can
+reach.
 
-Their numbers come from the sources, so that a limit that is raised is tested where it is then. A Limit with an error has it above;
-one without bounds a way of working, and the answer is right on both sides of it."""
+The values of the limits are read from the sources, so a raised limit is tested at its new value. A
+Limit with an error must give that error above its value. A Limit without one marks a switch between
+two methods, and the answer must be right on both sides.
+"""
 import glob
 import os
 import re
@@ -14,7 +17,7 @@ UNITS = {"KIB": 1 << 10, "MIB": 1 << 20, "GIB": 1 << 30, "UINT16_MAX": 65535, "U
 
 
 def sources():
-    """name: text of its value, of all #defines."""
+    """Maps the name of each #define that ends in _MAX to the text of its value."""
     found = {}
     for directory in ("base", "row", "sql"):
         for path in glob.glob(os.path.join(ROOT, directory, "**", "*.[ch]"), recursive=True):
@@ -24,7 +27,7 @@ def sources():
 
 
 def number_of(text, defined):
-    """The value of a #define whose parts are numbers, units and other #defines."""
+    """Evaluates a #define that consists of numbers, units and other #defines."""
     text = re.sub(r"\((?:size_t|uint64_t|uint32_t)\)", "", text)
     text = re.sub(r"U?INT(?:64|32)_C\((\w+)\)|\b(\d+)[uUlL]+\b", lambda match: match[1] or match[2], text)
     text = re.sub(r"[A-Z]\w+", lambda name: str(UNITS.get(name[0]) or number_of(defined[name[0]], defined)), text)
@@ -35,17 +38,18 @@ class Limit(NamedTuple):
     name: str  # the #define
     what: str
     statements: Callable[[int], str]  # separated by "; "
-    error: Optional[int] = None  # above it
-    answer: Optional[Callable[[int], object]] = None  # of the last statement that has rows: the first value
+    error: Optional[int] = None  # the error above the limit
+    answer: Optional[Callable[[int], object]] = None  # the first value of the last result set
 
 
 def many(text, separator=", ", first=0):
-    """n times the text, # being the number."""
+    """Returns a function of n that repeats the text n times, with # replaced by the number of the
+    repetition."""
     return lambda n: separator.join(text.replace("#", str(i)) for i in range(first, first + n))
 
 
 def table(columns):
-    """Makes x with these columns, shows that it works, and drops it."""
+    """Returns a function of n that creates the table x with columns(n), uses it, and drops it."""
     return lambda n: f"CREATE TABLE x ({columns(n)}); INSERT INTO x () VALUES (); SELECT COUNT(*) FROM x; DROP TABLE x"
 
 
@@ -224,7 +228,7 @@ LIMITS = (
         1473,
         one,
     ),
-    # What bounds a way of working.
+    # The following limits only switch between two methods.
     Limit(
         "ACCESS_INTERVALS_MAX",
         "values of an IN on a key",
@@ -289,7 +293,7 @@ LIMITS = (
         size,
     ),
     Limit(
-        "ASKING_MAX",
+        "OUTER_BATCH_MAX",
         "look-ups of a batch",
         lambda n: f"SELECT COUNT(*) FROM big x JOIN big y ON y.a = x.a WHERE x.a < {n}",
         None,
@@ -304,7 +308,7 @@ LIMITS = (
         lambda n: n + 1,
     ),
     Limit(
-        "STEP_EFFORT_MAX",
+        "STEP_WORK_MAX",
         "bytes that a condition reads",
         lambda n: f"CREATE TABLE y (a LONGTEXT); INSERT INTO y VALUES (REPEAT('x', {n})), ('a'), (REPEAT('x', 2 * {n})), "
         f"(REPEAT('x', {n})); SELECT SUM(LENGTH(a)) FROM y WHERE RIGHT(a, 1) = 'X'; DROP TABLE y",
@@ -313,8 +317,8 @@ LIMITS = (
     ),
 )
 
-# No SQL reaches these: they bound the pool and what goes between nodes, are MySQL's limits of values too large for a test, or are tested
-# with the protocol (hostile.py) and below (EXPRESSION_DEPTH_MAX, by scaling.py).
+# These limits have no entry above. Some bound the cluster or its messages, and some are too large for
+# a test. test_hostile_clients.py covers those of the protocol, and test_yielding.py the expression depth.
 ELSEWHERE = set(
     """NODES_MAX REPLICAS_MAX NODE_GROUPS_MAX SHARDS_MAX SHARDS_TOTAL_MAX SQL_NODES_MAX META_NODES_MAX KEY_ENCODED_BYTES_MAX
 COMMENT_CHARS_MAX IDENTIFIER_BYTES_MAX VALUE_BYTES_MAX PACKET_BYTES_MAX PACKET_PIECE_BYTES_MAX PRELOGIN_BYTES_MAX MESSAGE_BYTES_MAX

@@ -1,17 +1,21 @@
-"""Statements on tables whose rows are long, for fuzz.py: many of some length, and a few of megabytes; others are served meanwhile.
+"""Fuzzer cases on tables with many rows of tens of kilobytes, or a few rows of megabytes. Other
+sessions must be served meanwhile.
 
-The daemon is embedded, so the watch sees long steps of a shard as it sees long turns of a statement."""
+The server is embedded, so a long step of a shard delays the watching session just as a long turn of
+a statement does.
+"""
 import random
 
-from functions import GROWN, Sizes, log_uniform
-from lab import Step
+from generators.functions import GROWN, Sizes, log_uniform
+from generators.case_runner import Step
 
 WORDS = "CONCAT(REPEAT('é', 8), ' Straße ', REPEAT('щ', 8), ' ab ')"  # 45 bytes
 TABLE = "(id INT PRIMARY KEY, a INT, b LONGTEXT, c LONGTEXT COLLATE utf8mb4_general_ci, j JSON)"
 
 
 def filling(table, rows, words):
-    """b differs from row to row at its end; c is mostly spaces, which its collation reads to the end."""
+    """Returns the INSERT for a table. The values of b differ only at their end, and c is mostly
+    spaces, so comparisons must read both completely."""
     return (
         f"INSERT INTO {table} SELECT id, id % 7, CONCAT(REPEAT({WORDS}, {words}), id), CONCAT(id % 2, SPACE({words} * 15), id), "
         f"CONCAT('[', REPEAT('1, ', {words} * 2), id, ']') FROM short WHERE id <= {rows}"
@@ -32,7 +36,7 @@ SCHEMA = (
 )
 TABLES = ("middling", "middling", "huge", "huge", "own")
 ARGS = "t.b t.b t.b t.c t.c t.j UPPER(t.b) '1' 'x' '%x%' '%b_x%' '$[last]' 3 100000 t.a".split()
-# What shards compute.
+# Expressions that the shards evaluate.
 PUSHED = """
 t.b
 t.c
@@ -51,7 +55,7 @@ t.b < t.j
 t.b + 0
 IF(t.a, t.b, '')
 """.strip().splitlines()
-# {e}: an expression, {t}: a table.
+# In these templates {e} is an expression and {t} is a table.
 STATEMENTS = """
 SELECT COUNT(*) FROM {t} t WHERE {e}
 SELECT COUNT(*) FROM {t} t WHERE ({e}) = 'x' OR ({e}) = 'y' OR ({e}) = 'z'
@@ -80,12 +84,13 @@ UPDATE {t} t SET a = a + 1 WHERE {e}
 UPDATE {t} t SET b = {e}
 DELETE FROM {t} t WHERE {e}
 """.strip().splitlines()
-# Long conditions, for each of a thousand rows.
+# Long conditions that are evaluated for each of a thousand rows.
 LONG = [each for each in GROWN if " FROM t" in each[2](1) and "CTE" not in each[0] and "joins" not in each[0]]
 
 
 class Heavy(Sizes):
-    """A case is a kind of statement, on a table and with an expression by chance; what it writes is rolled back."""
+    """Each case runs one kind of statement on a random table with a random expression. Its changes
+    are rolled back."""
 
     name = "heavy"
 
@@ -93,17 +98,17 @@ class Heavy(Sizes):
         return self.statement(number)[0]
 
     def statement(self, number):
-        """Its kind, and its text."""
-        chance = random.Random(f"{self.seed} heavy {number}")
+        """Returns the kind of the statement and its text."""
+        rng = random.Random(f"{self.seed} heavy {number}")
         if number % 10 == 9:
-            what, most, text_of = chance.choice(LONG)
-            return what, text_of(max(1, log_uniform(chance, most))).replace(" FROM t", " FROM short")
+            what, most, text_of = rng.choice(LONG)
+            return what, text_of(max(1, log_uniform(rng, most))).replace(" FROM t", " FROM short")
         form = STATEMENTS[number % len(STATEMENTS)]
-        if chance.random() < 0.5 or not form.startswith("SELECT"):  # only SELECT has a limit of time
-            expression = chance.choice(PUSHED)
+        if rng.random() < 0.5 or not form.startswith("SELECT"):  # max_execution_time limits only SELECT.
+            expression = rng.choice(PUSHED)
         else:
-            expression = self.expression(chance, chance.randrange(1 << 20), lambda: chance.choice(ARGS))
-        text = form.format(t=chance.choice(TABLES), e=expression)
+            expression = self.expression(rng, rng.randrange(1 << 20), lambda: rng.choice(ARGS))
+        text = form.format(t=rng.choice(TABLES), e=expression)
         return text, text
 
     def steps(self, number):

@@ -1,11 +1,14 @@
-"""What fuzz.py puts together: each kind of expression, and each place of a statement where one may stand.
+"""Fuzzer cases that put every kind of expression in every place of a statement where an expression
+is allowed.
 
-A ? in an expression is a parameter of the prepared statement, a literal in the text. In a place, {e} is the expression and
-{f} another. A place of several statements goes on to use what the first one made."""
+A ? in an expression becomes a parameter of the prepared statement, or a literal in the text form.
+In a place, {e} is the expression and {f} is a second one. If a place has several statements, the
+later ones use the object that the first one created.
+"""
 import random
 import re
 
-from lab import Fault, Step
+from generators.case_runner import Fault, Step
 from live import tmp_table_size
 
 SCHEMA = """
@@ -136,7 +139,7 @@ ANY_VALUE(b)
 BINARY b
 """.strip().splitlines()
 
-# Around another one: what the second, random part nests.
+# The random cases nest these expressions inside each other.
 AROUND = """
 ({e} + {f})
 ({e} = {f})
@@ -364,7 +367,8 @@ CHANGES = re.compile(r"INSERT|REPLACE|UPDATE|DELETE")
 
 
 class Places:
-    """Cases by number: first all pairs of a place and an expression, in the seed's order, then nested ones without end."""
+    """The first cases are all pairs of a place and an expression, in the seed's order. Later cases
+    nest random expressions."""
 
     name = "places"
 
@@ -374,35 +378,35 @@ class Places:
         random.Random(options.seed).shuffle(self.pairs)
 
     def pieces(self, number):
-        """The place, and what stands for e and f in it."""
-        chance = random.Random(f"{self.seed} places {number}")
+        """Returns the random generator of the case, its place, and the expressions for {e} and {f}."""
+        rng = random.Random(f"{self.seed} places {number}")
         if number < len(self.pairs):
             place, expression = self.pairs[number]
-            return chance, place, expression, chance.choice(("1", "a", "b", "?", "NULL", "a > 1"))
-        return chance, chance.choice(PLACES), nested(chance, 3), nested(chance, 2)
+            return rng, place, expression, rng.choice(("1", "a", "b", "?", "NULL", "a > 1"))
+        return rng, rng.choice(PLACES), nested(rng, 3), nested(rng, 2)
 
     def ways(self, number):
-        """The same steps as text, by EXECUTE, and by the protocol."""
-        chance, place, e, f = self.pieces(number)
+        """Yields the same steps as text, with EXECUTE, and with the binary protocol."""
+        rng, place, e, f = self.pieces(number)
         texts = place.replace("{e}", e).replace("{f}", f).split("; ")
         first, then = texts[0], [Step("text", bare(text)) for text in texts[1:]]
-        values = tuple(chance.choice(VALUES) for _ in range(parameters_of(first)))
+        values = tuple(rng.choice(VALUES) for _ in range(parameters_of(first)))
         inside = CHANGES.match(first) is not None
         for way in ("execute", "binary") if values else ("text", "execute", "binary")[: 2 + (number % 4 == 0)]:
             steps = [Step(way, first, values), *then]
             steps = [Step("text", "BEGIN"), *steps, Step("text", "ROLLBACK")] if inside else steps
             yield [Step("text", tmp_table_size(number)), *steps]
 
-    def begin(self, lab):
-        """The schema is all that it needs."""
+    def begin(self, runner):
+        """Does nothing, because the cases need only the schema."""
 
-    def case(self, lab, number):
+    def case(self, runner, number):
         ways = list(self.ways(number))
-        self.check(ways, [lab.run(steps) for steps in ways])
+        self.check(ways, [runner.run(steps) for steps in ways])
 
     @staticmethod
     def check(ways, answers):
-        """A prepared statement says what the same text says."""
+        """Checks that a prepared statement gives the same answer as its text."""
         first = 2 if ways[0][1].text == "BEGIN" else 1
         text, execute = answers[:2]
         is_volatile = VOLATILE.search(" ".join(step.text for step in ways[0]))
@@ -414,18 +418,18 @@ class Places:
                 raise Fault("differs when prepared: " + shown.text, f"text: {said}\nprepared: {prepared}\n{steps}")
 
 
-def nested(chance, depth):
-    if depth == 0 or chance.random() < 0.3:
-        return chance.choice(EXPRESSIONS)
-    around = chance.choice(AROUND)
-    return around.replace("{e}", nested(chance, depth - 1)).replace("{f}", nested(chance, depth - 1))
+def nested(rng, depth):
+    if depth == 0 or rng.random() < 0.3:
+        return rng.choice(EXPRESSIONS)
+    around = rng.choice(AROUND)
+    return around.replace("{e}", nested(rng, depth - 1)).replace("{f}", nested(rng, depth - 1))
 
 
 def parameters_of(text):
-    """The ? outside strings."""
+    """Counts the question marks outside of strings."""
     return re.sub(r"'[^']*'", "", text).count("?")
 
 
 def bare(text):
-    """What uses the product has no parameters of its own."""
+    """Replaces the parameters of a follow-up statement, which always runs as text."""
     return text.replace("?", "1")

@@ -1,23 +1,25 @@
-"""Generated queries (queries.py, shapes.py) with the planner's rules switched off, one by one and all at once. Rounds of differ.py."""
+"""A differential test that runs generated queries (queries.py, shapes.py) with the planner's rules
+switched off, one by one and all at once."""
 import os
 import random
 import re
 
-from agreed import ROWS, Agreed, literal, plain
-from indexes import Difference, ask
-from queries import CREATE, KEYS, TABLES, Writer
-from shapes import ShapeWriter
-from tree import MYSQL, fewer_rows, reduced
+from generators.against_sqlite import ROWS, Agreed, literal, plain
+from generators.indexes import Difference, run_sql
+from generators.queries import CREATE, KEYS, TABLES, Writer
+from generators.shapes import ShapeWriter
+from generators.tree import MYSQL, fewer_rows, reduced
 
-QUERIES = 40  # of a round
-SHAPE_ROWS = 5  # those join more tables
+QUERIES = 40  # in each case
+SHAPE_ROWS = 5  # fewer rows, because these queries join more tables
 DEFINED = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "sql", "plan", "rule.def")
 SWITCHES = ("optimizer_switch", "tessera_switch")
 DEFAULT = [f"SET {switch} = 'default'" for switch in SWITCHES]
 
 
 def rules_of(cursor):
-    """(switch, rule) of all that the planner knows; MySQL's other flags have no effect."""
+    """Returns (switch, rule) for each rule of the planner. MySQL's other optimizer flags have no
+    effect."""
     with open(DEFINED, encoding="utf-8") as file:
         known = set(re.findall(r'^R\(\w+, "(\w+)"\)', file.read(), re.M))
     found = []
@@ -29,7 +31,7 @@ def rules_of(cursor):
 
 
 class World:
-    """Tables, and one way to leave rules out."""
+    """The tables of a case, and the set of rules that is switched off."""
 
     def __init__(self, cursor, tables, keys, off):
         self.cursor, self.tables, self.keys, self.off = cursor, tables, keys, off
@@ -42,15 +44,15 @@ class World:
         for statement in self.statements:
             cursor.execute(statement)
 
-    def ask(self, node, switches):
+    def run_sql(self, node, switches):
         for switch in switches:
             self.cursor.execute(switch)
         is_change = node.kind == "change"
         if is_change:
             self.cursor.execute("BEGIN")
-        answer = ask(self.cursor, node.text(MYSQL))
+        answer = run_sql(self.cursor, node.text(MYSQL))
         if is_change:
-            rest = [ask(self.cursor, f"SELECT * FROM {name} ORDER BY id") for name in TABLES]
+            rest = [run_sql(self.cursor, f"SELECT * FROM {name} ORDER BY id") for name in TABLES]
             self.cursor.execute("ROLLBACK")
             return answer if isinstance(answer, int) else rest
         if isinstance(answer, int):
@@ -58,8 +60,8 @@ class World:
         return plain(answer) if "ORDER BY" in node.children[-1].text() else sorted(plain(answer), key=repr)
 
     def answers(self, node):
-        expected = self.ask(node, self.off)
-        return self.ask(node, DEFAULT), expected
+        expected = self.run_sql(node, self.off)
+        return self.run_sql(node, DEFAULT), expected
 
     def differs(self, node):
         got, expected = self.answers(node)
@@ -74,19 +76,19 @@ class Rules:
         self.seed, self.known, self.asked, self.rules = options.seed, known, 0, None
 
     def case(self, cursor, number):
-        chance = random.Random(f"{self.seed} rules {number}")
+        rng = random.Random(f"{self.seed} rules {number}")
         self.rules = self.rules or rules_of(cursor)
         all_off = [f"SET {switch} = '{rule}=off'" for switch, rule in self.rules]
-        writer, rows = (Writer(chance), ROWS) if number % 2 == 0 else (ShapeWriter(chance), SHAPE_ROWS)
+        writer, rows = (Writer(rng), ROWS) if number % 2 == 0 else (ShapeWriter(rng), SHAPE_ROWS)
         tables = [
-            [(at, *(Agreed.value(chance, name) for name in names[1:])) for at in range(1, rows + 1)]
+            [(at, *(Agreed.value(rng, name) for name in names[1:])) for at in range(1, rows + 1)]
             for names in TABLES.values()
         ]
         world = World(cursor, tables, number % 5 != 0, all_off)
         for _ in range(QUERIES):
-            node = writer.change() if chance.random() < 0.1 else writer.query()
-            switch, rule = chance.choice(self.rules)
-            world.off = all_off if chance.random() < 0.3 else [f"SET {switch} = '{rule}=off'"]
+            node = writer.change() if rng.random() < 0.1 else writer.query()
+            switch, rule = rng.choice(self.rules)
+            world.off = all_off if rng.random() < 0.3 else [f"SET {switch} = '{rule}=off'"]
             self.asked += 1
             if world.differs(node) and not self.known.covers([node.text()]):
                 raise self.smallest(world, node)

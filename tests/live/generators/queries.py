@@ -1,8 +1,10 @@
-"""Generated queries, changes and tables whose meaning SQLite and MySQL agree on, for differ.py.
+"""Generates queries, changes and tables whose meaning is the same in SQLite and in MySQL.
 
-Agreed on are integers that stay small, texts by their bytes, NULL, and what is here. Left out: averages and fractions, numbers
-as texts, subqueries of several rows as values, and any order that the query does not fix."""
-from tree import Node
+It uses small integers, strings that compare by their bytes, and NULL. It avoids averages,
+fractions, conversions between numbers and strings, scalar subqueries with several rows, and any
+order that the query does not determine.
+"""
+from generators.tree import Node
 
 TABLES = {"t1": ("id", "a", "b", "s"), "t2": ("id", "a", "c", "s"), "t3": ("id", "b", "c", "r")}
 TEXTS = {"s", "r"}
@@ -25,13 +27,14 @@ INSIDE = (
 
 
 class Writer:
-    """Writes queries by chance. `scope` is the list of (alias, table) whose columns may be named."""
+    """Writes random queries. A `scope` is the list of (alias, table) whose columns an expression
+    may use."""
 
-    def __init__(self, chance, derived_depth=9):
-        self.chance, self.names, self.derived_depth = chance, 0, derived_depth
+    def __init__(self, rng, derived_depth=9):
+        self.rng, self.names, self.derived_depth = rng, 0, derived_depth
 
     def pick(self, *ways):
-        return self.chance.choice(ways)()
+        return self.rng.choice(ways)()
 
     def alias(self):
         self.names += 1
@@ -41,18 +44,18 @@ class Writer:
         named = [
             f"{alias}.{name}" for alias, columns in scope for name in columns if (name in TEXTS) == (kind == "text")
         ]
-        return Node(kind, self.chance.choice(named)) if named else self.constant(kind)
+        return Node(kind, self.rng.choice(named)) if named else self.constant(kind)
 
     def constant(self, kind):
-        if self.chance.random() < 0.1:
+        if self.rng.random() < 0.1:
             return Node(kind, "NULL")
-        return Node(kind, f"'{self.chance.choice(WORDS)}'" if kind == "text" else str(self.chance.randrange(-2, 9)))
+        return Node(kind, f"'{self.rng.choice(WORDS)}'" if kind == "text" else str(self.rng.randrange(-2, 9)))
 
     # ---- expressions ----
 
     def value(self, scope, kind, depth):
-        if depth <= 0 or self.chance.random() < 0.4:
-            return self.column(scope, kind) if self.chance.random() < 0.7 else self.constant(kind)
+        if depth <= 0 or self.rng.random() < 0.4:
+            return self.column(scope, kind) if self.rng.random() < 0.7 else self.constant(kind)
         return self.number(scope, depth - 1) if kind == "int" else self.word(scope, depth - 1)
 
     def number(self, scope, depth):
@@ -63,7 +66,7 @@ class Writer:
             lambda: Node("int", "({0} DIV {1})", one, other, sqlite="({0} / {1})"),
             lambda: Node("int", "({0} % {1})", one, other),
             lambda: Node("int", "ABS({0})", one),
-            lambda: Node("int", f"({{0}} {self.chance.choice(('AND', 'OR', '<'))} {{1}})", one, other),
+            lambda: Node("int", f"({{0}} {self.rng.choice(('AND', 'OR', '<'))} {{1}})", one, other),
             lambda: Node("int", "COALESCE({0}, {1})", one, other),
             lambda: Node("int", "NULLIF({0}, {1})", one, other),
             lambda: Node("int", "CHAR_LENGTH({0})", self.value(scope, "text", depth), sqlite="LENGTH({0})"),
@@ -84,12 +87,12 @@ class Writer:
         )
 
     def scalar(self, scope, kind, depth):
-        """One row whatever the tables hold: an aggregate."""
+        """Returns a scalar subquery. It is an aggregate, so it has exactly one row."""
         source, inner = self.source(scope, depth)
-        name = self.chance.choice(("MIN", "MAX") if kind == "text" else ("MIN", "MAX", "SUM", "COUNT"))
+        name = self.rng.choice(("MIN", "MAX") if kind == "text" else ("MIN", "MAX", "SUM", "COUNT"))
         shape = "(SELECT {name}({{0}}) FROM {{1}} {{2}})"
-        if self.chance.random() < 0.2:  # what reads the outer row stands further inside
-            shape = self.chance.choice(INSIDE)
+        if self.rng.random() < 0.2:  # Put the correlation into a deeper subquery.
+            shape = self.rng.choice(INSIDE)
         return Node(
             kind,
             shape.format(name=name, own=self.alias()),
@@ -99,7 +102,7 @@ class Writer:
         )
 
     def condition(self, scope, depth):
-        if depth > 0 and self.chance.random() < 0.5:
+        if depth > 0 and self.rng.random() < 0.5:
             return self.pick(
                 lambda: Node(
                     "bool", "({0} AND {1})", self.condition(scope, depth - 1), self.condition(scope, depth - 1)
@@ -111,11 +114,11 @@ class Writer:
                 lambda: Node("bool", "({0} IS NULL)", self.condition(scope, depth - 1)),
                 lambda: self.member(scope, depth - 1),
             )
-        kind = self.chance.choice(("int", "int", "text"))
+        kind = self.rng.choice(("int", "int", "text"))
         one, other, third = (self.value(scope, kind, depth - 1) for _ in range(3))
         return self.pick(
             lambda: Node(
-                "bool", f"({{0}} {self.chance.choice(('=', '=', '<>', '<', '<=', '>', '>='))} {{1}})", one, other
+                "bool", f"({{0}} {self.rng.choice(('=', '=', '<>', '<', '<=', '>', '>='))} {{1}})", one, other
             ),
             lambda: Node("bool", "({0} <=> {1})", one, other, sqlite="({0} IS {1})"),
             lambda: Node("bool", "({0} IS NULL)", one),
@@ -125,58 +128,60 @@ class Writer:
             lambda: Node("bool", "({0} NOT IN ({1}, {2}))", one, other, third),
             lambda: Node(
                 "bool",
-                f"({{0}} LIKE '{self.chance.choice(('a%', '%b', '_b%', '%'))}')",
+                f"({{0}} LIKE '{self.rng.choice(('a%', '%b', '_b%', '%'))}')",
                 self.value(scope, "text", depth - 1),
             ),
         )
 
     def member(self, scope, depth):
-        """IN and EXISTS with a subquery, which may name outer columns."""
+        """Returns an IN or EXISTS subquery, which may be correlated."""
         source, inner = self.source(scope, depth)
         where = self.part("WHERE {0}", self.condition([*inner, *scope], depth))
-        no = self.chance.choice(("", "NOT "))
-        if self.chance.random() < 0.5:
+        no = self.rng.choice(("", "NOT "))
+        if self.rng.random() < 0.5:
             return Node("bool", f"({no}EXISTS (SELECT 1 FROM {{0}} {{1}}))", source, where)
-        kind = self.chance.choice(("int", "text"))
+        kind = self.rng.choice(("int", "text"))
         query = Node("query", "SELECT {0} FROM {1} {2}", self.value(inner, kind, depth - 1), source, where)
-        if self.chance.random() < 0.2:
-            way = self.chance.choice(("UNION", "UNION ALL"))
+        if self.rng.random() < 0.2:
+            way = self.rng.choice(("UNION", "UNION ALL"))
             query = Node("query", f"{{0}} {way} SELECT {{1}}", query, self.value(scope, kind, depth - 1))
         return Node("bool", f"({{0}} {no}IN ({{1}}))", self.value(scope, kind, depth), query)
 
     # ---- queries ----
 
-    def part(self, text, *children, chance=0.7):
-        return Node("part", text, *children) if self.chance.random() < chance else Node("part", "")
+    def part(self, text, *children, probability=0.7):
+        return Node("part", text, *children) if self.rng.random() < probability else Node("part", "")
 
     def table(self):
-        name, alias = self.chance.choice(tuple(TABLES)), self.alias()
+        name, alias = self.rng.choice(tuple(TABLES)), self.alias()
         return Node("table", f"{name} AS {alias}"), (alias, TABLES[name])
 
     def source(self, outer, depth):
-        """What follows FROM, and its scope."""
+        """Returns the FROM clause and its scope."""
         node, first = self.table()
         scope = [first]
-        for _ in range(self.chance.choice((0, 0, 0, 1, 1, 2)) if depth > 0 else 0):
-            way = self.chance.choice(("JOIN", "LEFT JOIN", "LEFT JOIN"))
-            other, named = self.table() if self.chance.random() < 0.8 else self.derived(depth - 1)
+        for _ in range(self.rng.choice((0, 0, 0, 1, 1, 2)) if depth > 0 else 0):
+            way = self.rng.choice(("JOIN", "LEFT JOIN", "LEFT JOIN"))
+            other, named = self.table() if self.rng.random() < 0.8 else self.derived(depth - 1)
             scope.append(named)
             node = Node("source", f"{{0}} {way} {{1}} ON {{2}}", node, other, self.on(scope, depth))
         return node, scope
 
     def on(self, scope, depth):
-        """Mostly an equality with the last table, which may be a look-up."""
+        """Returns a join condition. It is usually an equality with the last table, so that the join
+        can use lookups."""
         equal = Node("bool", "({0} = {1})", self.column(scope[:-1], "int"), self.column(scope[-1:], "int"))
-        if self.chance.random() < 0.4:
+        if self.rng.random() < 0.4:
             return equal
         return Node("bool", "({0} AND {1})", equal, self.condition(scope, depth - 1))
 
     def derived(self, depth):
-        """SQLite takes a subquery in the select list of a left join's inner table for NULL behind the first NULL."""
+        """Returns a derived table. Its nesting is limited, because SQLite gives wrong NULLs for a
+        subquery in the select list of a left join's inner table."""
         inner = min(depth, self.derived_depth)
         alias, (source, scope) = self.alias(), self.source([], depth)
         where = self.part("WHERE {0}", self.condition(scope, depth))
-        if self.chance.random() < 0.5:
+        if self.rng.random() < 0.5:
             return Node(
                 "table",
                 f"(SELECT {{0}} AS a, COUNT(*) AS b, MAX({{1}}) AS s FROM {{2}} {{3}} GROUP BY 1) AS {alias}",
@@ -187,7 +192,7 @@ class Writer:
             ), (alias, ("a", "b", "s"))
         return Node(
             "table",
-            f"(SELECT {self.chance.choice(('', 'DISTINCT '))}{{0}} AS a, {{1}} AS s FROM {{2}} {{3}}) AS {alias}",
+            f"(SELECT {self.rng.choice(('', 'DISTINCT '))}{{0}} AS a, {{1}} AS s FROM {{2}} {{3}}) AS {alias}",
             self.value(scope, "int", inner),
             self.value(scope, "text", inner),
             source,
@@ -195,9 +200,9 @@ class Writer:
         ), (alias, ("a", "s"))
 
     def query(self, depth=2):
-        """Rows in an order that all select items fix, when there is a LIMIT."""
-        if depth > 0 and self.chance.random() < 0.15:
-            way = self.chance.choice(("UNION", "UNION ALL", "INTERSECT", "EXCEPT"))
+        """Returns a query. If it has a LIMIT, it is ordered by all select items."""
+        if depth > 0 and self.rng.random() < 0.15:
+            way = self.rng.choice(("UNION", "UNION ALL", "INTERSECT", "EXCEPT"))
             return Node(
                 "query", f"{{0}} {way} {{1}} {{2}}", self.simple(depth - 1), self.simple(depth - 1), self.order(2)
             )
@@ -208,7 +213,7 @@ class Writer:
         source, scope = self.source([], depth)
         return Node(
             "simple",
-            f"SELECT {self.chance.choice(('', 'DISTINCT '))}{{0}}, {{1}} FROM {{2}} {{3}}",
+            f"SELECT {self.rng.choice(('', 'DISTINCT '))}{{0}}, {{1}} FROM {{2}} {{3}}",
             self.value(scope, "int", depth),
             self.value(scope, "text", depth),
             source,
@@ -217,16 +222,16 @@ class Writer:
 
     def grouped(self, depth):
         source, scope = self.source([], depth)
-        kind = self.chance.choice(("int", "text"))
+        kind = self.rng.choice(("int", "text"))
         having = self.part(
-            f"HAVING {self.chance.choice(('COUNT(*)', 'MIN({0})', 'COUNT(DISTINCT {0})'))} > 1",
+            f"HAVING {self.rng.choice(('COUNT(*)', 'MIN({0})', 'COUNT(DISTINCT {0})'))} > 1",
             self.value(scope, "int", 0),
-            chance=0.3,
+            probability=0.3,
         )
         return Node(
             "grouped",
             "SELECT {0}, COUNT(*), "
-            + self.chance.choice(("SUM({1})", "MIN({1})", "COUNT(DISTINCT {1})", "MAX({1})"))
+            + self.rng.choice(("SUM({1})", "MIN({1})", "COUNT(DISTINCT {1})", "MAX({1})"))
             + " FROM {2} {3} GROUP BY 1 {4}",
             self.column(scope, kind),
             self.value(scope, "int", depth),
@@ -236,20 +241,20 @@ class Writer:
         )
 
     def order(self, items):
-        if self.chance.random() < 0.4:
+        if self.rng.random() < 0.4:
             return Node("part", "")
         places = list(range(1, items + 1))
-        self.chance.shuffle(places)
-        order = ", ".join(f"{place}{self.chance.choice(('', ' DESC'))}" for place in places)
-        limit = self.part(f"LIMIT {self.chance.randrange(1, 12)}{self.chance.choice(('', ' OFFSET 2'))}", chance=0.5)
-        return Node("part", f"ORDER BY {order} {limit.text()}")  # a LIMIT alone would be no smaller case, but another
+        self.rng.shuffle(places)
+        order = ", ".join(f"{place}{self.rng.choice(('', ' DESC'))}" for place in places)
+        limit = self.part(f"LIMIT {self.rng.randrange(1, 12)}{self.rng.choice(('', ' OFFSET 2'))}", probability=0.5)
+        return Node("part", f"ORDER BY {order} {limit.text()}")  # Shrinking must not separate the LIMIT from its order.
 
     def change(self):
         """An UPDATE or DELETE of one table."""
-        table = self.chance.choice(tuple(TABLES))
+        table = self.rng.choice(tuple(TABLES))
         scope = [(table, TABLES[table])]
-        where = self.part("WHERE {0}", Node("bool", "{0}", self.condition(scope, 2)), chance=0.9)
-        if self.chance.random() < 0.4:
+        where = self.part("WHERE {0}", Node("bool", "{0}", self.condition(scope, 2)), probability=0.9)
+        if self.rng.random() < 0.4:
             return Node("change", f"DELETE FROM {table} {{0}}", where)
-        number = self.chance.choice([name for name in TABLES[table][1:] if name not in TEXTS])
+        number = self.rng.choice([name for name in TABLES[table][1:] if name not in TEXTS])
         return Node("change", f"UPDATE {table} SET {number} = {{0}} {{1}}", self.value(scope, "int", 1), where)

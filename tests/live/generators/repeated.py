@@ -1,7 +1,9 @@
-"""Statements that repeat one element of the syntax many times, for scaling.py.
+"""Statements that repeat one element of the syntax many times, for
+tests/live/limits/test_yielding.py.
 
-Each entry maps a name to a function of the count. The function returns one statement or a list of statements. An error
-is as good an answer as a result, so the statements need not stay within the server's limits.
+Each entry maps a name to a function of the count. The function returns one statement or a list of
+statements. An error is as good an answer as a result, so the statements need not stay within the
+server's limits.
 """
 
 SCHEMA = (

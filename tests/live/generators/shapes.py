@@ -1,29 +1,32 @@
-"""Generated queries of shapes that SQLite has not, or means otherwise: for a second answer from elsewhere, or by other rules."""
-from queries import TABLES, Writer
-from tree import Node
+"""Generates queries that SQLite lacks or interprets differently. Their reference answer comes from
+Tessera with other planner rules."""
+from generators.queries import TABLES, Writer
+from generators.tree import Node
 
 AS = ("a", "s")
 
 
 class ShapeWriter(Writer):
-    """Each subquery of FROM has the columns AS. Whatever has a LIMIT is ordered by all that it gives."""
+    """Every derived table has the columns that AS lists. A query with a LIMIT is ordered by all its
+    select items."""
 
     def pair(self, scope, depth):
         return self.value(scope, "int", depth), self.value(scope, "text", depth)
 
     def block(self, outer, depth):
-        """A query with the columns AS, which may read the rows of `outer`."""
+        """Returns a query with the columns that AS lists. It may be correlated with the tables of
+        `outer`."""
         source, own = self.source(outer, depth - 1)
         scope, name = [*own, *outer], self.alias()
         where = self.part("WHERE {0}", self.condition(scope, depth - 1))
         plain = Node("block", "SELECT {0} AS a, {1} AS s FROM {2} {3}", *self.pair(scope, depth - 1), source, where)
         key, word = self.column(own, "int"), self.column(own, "text")
-        way = self.chance.choice(("UNION", "UNION ALL", "EXCEPT", "INTERSECT", "EXCEPT ALL"))
-        window = self.chance.choice(("RANK()", "COUNT(*)", "MAX({0})"))
+        way = self.rng.choice(("UNION", "UNION ALL", "EXCEPT", "INTERSECT", "EXCEPT ALL"))
+        window = self.rng.choice(("RANK()", "COUNT(*)", "MAX({0})"))
         return self.pick(
             lambda: plain,
             lambda: Node("block", "SELECT {0} AS a, {1} AS s", *self.pair(outer, 0)),
-            lambda: Node("block", f"({{0}}) ORDER BY a{self.chance.choice(('', ' DESC'))}, s LIMIT 3", plain),
+            lambda: Node("block", f"({{0}}) ORDER BY a{self.rng.choice(('', ' DESC'))}, s LIMIT 3", plain),
             lambda: Node("block", f"({{0}}) {way} ({{1}})", plain, self.block(outer, depth - 1) if depth > 0 else plain),
             lambda: Node("block", f"WITH {name} AS ({{0}}) SELECT * FROM {name}", plain),
             lambda: Node("block", f"WITH {name} AS ({{0}}) SELECT p.a, q.s FROM {name} p JOIN {name} q USING (a)", plain),
@@ -38,11 +41,11 @@ class ShapeWriter(Writer):
         )
 
     def source(self, outer, depth):
-        if depth <= 0 or self.chance.random() < 0.4:
+        if depth <= 0 or self.rng.random() < 0.4:
             return super().source(outer, depth)
         (left, first), (right, second), name = self.table(), self.table(), self.alias()
-        way, own = self.chance.choice(("JOIN", "LEFT JOIN")), (name, AS)
-        shape = self.chance.randrange(5)
+        way, own = self.rng.choice(("JOIN", "LEFT JOIN")), (name, AS)
+        shape = self.rng.randrange(5)
         if shape == 0:
             return Node("source", f"({{0}}) AS {name}", self.block(outer, depth - 1)), [own]
         if shape == 1:
@@ -50,19 +53,19 @@ class ShapeWriter(Writer):
             return Node("source", f"{{0}} {way} LATERAL ({{1}}) AS {name} ON {{2}}", left, block, self.condition(scope, 0)), scope
         if shape == 2:
             block, scope = self.block(outer, depth - 1), [first, own]
-            way = self.chance.choice((way, "RIGHT JOIN"))
+            way = self.rng.choice((way, "RIGHT JOIN"))
             return Node("source", f"{{0}} {way} ({{1}}) AS {name} ON {{2}}", left, block, self.on(scope, depth - 1)), scope
-        table = self.chance.choice(tuple(TABLES))
+        table = self.rng.choice(tuple(TABLES))
         inner = [second, (name, TABLES[table])]
-        nested = f"{{0}} {self.chance.choice(('LEFT', 'RIGHT'))} JOIN ({{1}} {way} {table} AS {name} ON {{2}}) ON {{3}}"
+        nested = f"{{0}} {self.rng.choice(('LEFT', 'RIGHT'))} JOIN ({{1}} {way} {table} AS {name} ON {{2}}) ON {{3}}"
         return Node("source", nested, left, right, self.on(inner, depth - 1), self.on([first, *inner][::-1], depth - 1)), [first, *inner]
 
     def member(self, scope, depth):
-        if self.chance.random() < 0.4:
+        if self.rng.random() < 0.4:
             return super().member(scope, depth)
         block, (number, word), name = self.block(scope, depth), self.pair(scope, 0), self.alias()
-        compared = f"{self.chance.choice(('=', '<>', '<', '>='))} {self.chance.choice(('ANY', 'ALL'))}"
-        no = self.chance.choice(("", "NOT "))
+        compared = f"{self.rng.choice(('=', '<>', '<', '>='))} {self.rng.choice(('ANY', 'ALL'))}"
+        no = self.rng.choice(("", "NOT "))
         return self.pick(
             lambda: Node("bool", f"(({{0}}, {{1}}) {no}IN (SELECT * FROM ({{2}}) AS {name}))", number, word, block),
             lambda: Node("bool", f"({{0}} {compared} (SELECT a FROM ({{1}}) AS {name}))", number, block),

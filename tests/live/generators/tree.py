@@ -1,7 +1,9 @@
-"""Generated SQL as trees, so that what shows a fault can be made smaller until nothing can be left out.
+"""Represents generated SQL as trees, so that a failing statement can be shrunk by removing
+subtrees.
 
-A node has a kind (bool, int, text, a column's type, or "part" for what may be absent), a text for each dialect with {0}, {1}, ..
-for its children, and the children."""
+A node has a kind, a template for each SQL dialect with {0}, {1}, ... for its children, and the
+children. The kind is bool, int, text, a column type, or "part" for an optional clause.
+"""
 import time
 
 MYSQL, SQLITE = 0, 1
@@ -32,7 +34,7 @@ class Node:
         )
 
     def smaller(self):
-        """Trees with one subtree less, large steps first."""
+        """Yields the trees that lack one subtree, with the largest reductions first."""
         for text in SIMPLEST.get(self.kind, ()):
             if self.text() != text:
                 yield Node(self.kind, text)
@@ -45,7 +47,7 @@ class Node:
 
 
 def reduced(node, fails):
-    """The smallest tree found that still fails."""
+    """Returns the smallest tree found that still fails."""
     until, found = time.monotonic() + REDUCE_SECONDS, True
     while found and time.monotonic() < until:
         found = False
@@ -59,7 +61,7 @@ def reduced(node, fails):
 
 
 def fewer_rows(tables, fails):
-    """Tables is a list of lists of rows; as many rows less as still fail."""
+    """Removes rows from the tables, which are lists of rows, for as long as the case still fails."""
     until = time.monotonic() + REDUCE_SECONDS
     for at, rows in enumerate(tables):
         size = max(1, len(rows) // 2)

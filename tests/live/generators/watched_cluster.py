@@ -1,20 +1,19 @@
-"""A cluster under ASan and UBSan whose daemons' ends are noticed and named, for the nets (fuzz.py, differ.py, limits.py).
+"""A cluster for the statement fuzzer, which notices a crashed daemon and classifies the crash.
 
-A *kind* is a short text that stays the same as long as the fault does: "crash expr_eval.c: state != NULL" for a broken
-invariant, "crash function/numbers.c eval_rand: heap-use-after-free" for what a sanitizer stopped. Lines are not in it, and
-folders are not: both change with every commit.
+The kind of a crash is a short text that stays the same until the bug is fixed, such as "crash
+expr_eval.c: state != NULL" for a failed CHECK. It has no line number and no folder, because those
+change with unrelated commits.
 """
 import os
 import re
 import struct
-import sys
 
 import pymysql
 from pymysql.constants import COMMAND
 
 import live
 
-SANITIZED = live.BUILD + "-asan"  # beside the build that BUILD names, as ./runtests makes it
+SANITIZED = live.BUILD + "-asan"  # `./runtests --all` builds this directory.
 GONE = {0, 2003, 2006, 2013, 2014, 2055}
 BROKEN = re.compile(r"^(?:\S*/)?([\w.]+):\d+: broken invariant: (.*)$", re.MULTILINE)
 UNDEFINED = re.compile(r"^(?:\S*/)?([\w.]+):\d+:\d+: runtime error: (.*)$", re.MULTILINE)
@@ -28,7 +27,7 @@ ENVIRONMENT = {
 
 
 def kind_of(log):
-    """What ended a daemon, from the end of its log."""
+    """Returns the kind of a crash, given the end of the daemon's log."""
     for pattern in (BROKEN, UNDEFINED):
         match = pattern.search(log)
         if match:
@@ -43,10 +42,11 @@ def kind_of(log):
 
 
 class Connection(pymysql.connections.Connection):
-    """With statements that the server prepares, which the driver does not have: answers are read and dropped."""
+    """Adds server-side prepared statements, which PyMySQL lacks. Their results are read and
+    discarded."""
 
     def prepared(self, text, values):
-        """Prepares, executes and closes; values are bytes, int, float or None."""
+        """Prepares, executes and closes a statement. Each value is bytes, int, float or None."""
         self._execute_command(COMMAND.COM_STMT_PREPARE, text)
         packet = self._read_packet()
         statement, columns, parameters = struct.unpack("<xIHH", packet._data[:9])
@@ -67,7 +67,7 @@ class Connection(pymysql.connections.Connection):
                 self._read_packet()
 
     def _skip_results(self):
-        """All results of one command."""
+        """Reads and discards all results of one command."""
         while True:
             packet = self._read_packet()
             if packet.is_ok_packet():
@@ -81,12 +81,12 @@ class Connection(pymysql.connections.Connection):
                 while not packet.is_eof_packet():
                     packet = self._read_packet()
                 status = struct.unpack("<H", packet._data[3:5])[0]
-            if not status & 8:  # more results
+            if not status & 8:  # SERVER_MORE_RESULTS_EXISTS
                 return
 
 
 def execution(statement, values):
-    """The body of COM_STMT_EXECUTE."""
+    """Returns the payload of COM_STMT_EXECUTE."""
     body = struct.pack("<IBI", statement, 0, 1)
     if not values:
         return body
@@ -108,15 +108,15 @@ def execution(statement, values):
     return body + bytes(nulls) + b"\x01" + kinds + data
 
 
-class Watched:
-    """A cluster that is made anew when a daemon has ended."""
+class WatchedCluster:
+    """A cluster that can be replaced by a new one after a daemon has crashed."""
 
     def __init__(self, *layout, build=SANITIZED):
         self.layout, self.build, self.cluster, self.ends = layout, build, None, 0
 
     def __enter__(self):
         if not os.path.exists(os.path.join(self.build, "server", "tessera")):
-            sys.exit(f"{self.build} has no daemons; ./runtests builds it")
+            raise RuntimeError(f"{self.build} has no daemons. `./runtests --all` builds them.")
         os.environ.update(ENVIRONMENT)
         self.start()
         return self
@@ -125,13 +125,11 @@ class Watched:
         self.stop()
 
     def start(self):
-        live.BUILD = self.build
-        self.cluster = live.Cluster(*self.layout).__enter__()
+        self.cluster = live.Cluster(*self.layout, build=self.build).__enter__()
         self.nodes = {node: self.cluster.pid(node) for node in self.cluster.nodes()}
 
     def stop(self):
         if self.cluster is not None:
-            live.BUILD = self.build
             self.cluster.__exit__()
             self.cluster = None
 
@@ -141,7 +139,7 @@ class Watched:
         self.start()
 
     def log(self, node, size=20000):
-        """The end of its log."""
+        """Returns the end of the node's log."""
         with open(os.path.join(self.cluster.data, node, "log"), "rb") as file:
             file.seek(max(0, os.path.getsize(file.name) - size))
             return file.read().decode("utf8", "replace")
@@ -151,7 +149,7 @@ class Watched:
         return connection_type(host="127.0.0.1", port=self.cluster.port, user=user, **options)
 
     def ended(self):
-        """The name of a node whose daemon has ended, or None."""
+        """Returns the name of a node whose daemon has ended, or None."""
         for node, pid in self.nodes.items():
             try:
                 with open(f"/proc/{pid}/stat", encoding="latin1") as stat:

@@ -1,7 +1,9 @@
-"""Generated window functions, which SQLite answers alike. Rounds of differ.py.
+"""A differential test that runs generated window functions on Tessera and on SQLite.
 
-A function whose result depends on the order of equal rows gets an order without any: id stands last in it. Tables are small, and
-some are larger than a piece of exec/window_fold.c."""
+If the result of a function depends on the order of peer rows, its window orders by id last, so that
+there are no peers. Most tables are small, but some are large enough for the executor to fold their
+frames in several pieces.
+"""
 import functools
 import json
 import operator
@@ -11,9 +13,9 @@ import sqlite3
 import statistics
 from decimal import Decimal
 
-from indexes import Difference, ask
+from generators.indexes import Difference, run_sql
 
-QUERIES = 40  # of a round
+QUERIES = 40  # in each case
 SIZES = (0, 1, 5, 12, 12, 30, 700)
 CREATE = "CREATE TABLE w (id INT PRIMARY KEY, a INT, b INT, c INT, s VARCHAR(10){})"
 KEYS = ("", ", KEY (a, b)", ", KEY (a, b, id), KEY (c)", ", KEY (b DESC, a), KEY (s)")
@@ -32,7 +34,8 @@ def spread(function, least):
     return lambda values: function(values) if len(values) >= least else None
 
 
-# Those that SQLite has not, and two that it gets wrong over wide frames: it tells the values, and they are computed here.
+# SQLite lacks most of these aggregates, and gets MIN and MAX wrong over wide frames. It therefore only
+# returns the values of each frame, and Python computes the aggregate.
 OURS = {
     "MIN": spread(min, 1),
     "MAX": spread(max, 1),
@@ -55,7 +58,7 @@ def computed(value):
 
 
 def told(lite, query):
-    """SQLite's rows."""
+    """Returns SQLite's answer to the query."""
     rows = lite.execute(NAMES.sub(r"'\1:' || json_group_array(", query)).fetchall()
     return [tuple(map(computed, row)) for row in rows]
 
@@ -70,7 +73,7 @@ def lite_with(statements):
 def value_equals(got, expected):
     if expected is None or not isinstance(got, (float, Decimal)):
         return got == expected
-    error = 6e-5 if isinstance(got, Decimal) else 1e-9 * max(1, abs(expected))  # decimals have four places
+    error = 6e-5 if isinstance(got, Decimal) else 1e-9 * max(1, abs(expected))  # A DECIMAL result has four decimal places.
     return abs(float(got) - expected) <= error
 
 
@@ -83,7 +86,7 @@ def rows_equal(got, expected):
 
 
 class Windows:
-    """A writer of queries over `w`, and a net."""
+    """Generates queries over the table w, and compares their answers."""
 
     name = "windows"
     settings = (
@@ -93,142 +96,143 @@ class Windows:
 
     def __init__(self, options, known):
         self.seed, self.known, self.asked = options.seed, known, 0
-        self.chance = random.Random(0)
+        self.rng = random.Random(0)
 
     # ---- windows ----
 
     def column(self):
-        return self.chance.choice(("a", "b", "c", "id", "a + b", "s"))
+        return self.rng.choice(("a", "b", "c", "id", "a + b", "s"))
 
     def partition(self):
-        keys = self.chance.sample(("a", "b", "c", "s", "a % 2"), self.chance.choice((0, 0, 1, 1, 1, 2)))
+        keys = self.rng.sample(("a", "b", "c", "s", "a % 2"), self.rng.choice((0, 0, 1, 1, 1, 2)))
         return f"PARTITION BY {', '.join(keys)} " if keys else ""
 
     def keys(self, is_total):
-        names = self.chance.sample(("a", "b", "c", "s", "b - a"), self.chance.choice((0, 1, 1, 2)))
-        names = [name + self.chance.choice(("", "", " DESC")) for name in names]
+        names = self.rng.sample(("a", "b", "c", "s", "b - a"), self.rng.choice((0, 1, 1, 2)))
+        names = [name + self.rng.choice(("", "", " DESC")) for name in names]
         if is_total:
-            names.append("id" + self.chance.choice(("", " DESC")))
+            names.append("id" + self.rng.choice(("", " DESC")))
         return f"ORDER BY {', '.join(names)} " if names else ""
 
     def edge(self, side, most=4):
-        """As (place, text): a frame starts before it ends."""
-        number = self.chance.choice((0, 1, 2, 3, most))
+        """Returns a frame bound as (position, text). A frame is valid if its start has no later
+        position than its end."""
+        number = self.rng.choice((0, 1, 2, 3, most))
         first = (0, "UNBOUNDED PRECEDING") if side == "start" else (4, "UNBOUNDED FOLLOWING")
-        return self.chance.choice(
+        return self.rng.choice(
             (first, (1, f"{number} PRECEDING"), (2, "CURRENT ROW"), (3, f"{number} FOLLOWING"))
         )
 
     def frame(self, unit, most=4):
-        if self.chance.random() < 0.2:
-            return f"{unit} {self.chance.choice(('UNBOUNDED PRECEDING', '2 PRECEDING', 'CURRENT ROW'))}"
+        if self.rng.random() < 0.2:
+            return f"{unit} {self.rng.choice(('UNBOUNDED PRECEDING', '2 PRECEDING', 'CURRENT ROW'))}"
         while True:
             start, end = self.edge("start", most), self.edge("end", most)
             if start[0] <= end[0]:
                 return f"{unit} BETWEEN {start[1]} AND {end[1]}"
 
     def window(self, is_framed):
-        """For what sees a frame; equal rows may stand in any order."""
-        way = self.chance.choice(("plain", "rows", "rows", "range", "groups"))
+        """Returns a window for a function whose result does not depend on the order of peer rows."""
+        way = self.rng.choice(("plain", "rows", "rows", "range", "groups"))
         if way == "plain" or not is_framed:
             return self.partition() + self.keys(False)
         if way == "groups":
-            return self.partition() + self.keys(False) + self.frame("GROUPS", self.chance.choice((4, 40)))
+            return self.partition() + self.keys(False) + self.frame("GROUPS", self.rng.choice((4, 40)))
         if way == "rows":
-            return self.partition() + self.keys(True) + self.frame("ROWS", self.chance.choice((4, 40, 400)))
-        order = self.chance.choice(("a", "b", "c", "id", "a + b")) + self.chance.choice(("", " DESC"))
+            return self.partition() + self.keys(True) + self.frame("ROWS", self.rng.choice((4, 40, 400)))
+        order = self.rng.choice(("a", "b", "c", "id", "a + b")) + self.rng.choice(("", " DESC"))
         return f"{self.partition()}ORDER BY {order} {self.frame('RANGE')}"
 
     def total(self):
         return self.partition() + self.keys(True)
 
     def function(self):
-        number, other = self.chance.randrange(1, 5), self.chance.choice(("0", "id", "NULL"))
-        way = self.chance.choice(("sum", "sum", "sum", "value", "neighbour", "place", "number"))
+        number, other = self.rng.randrange(1, 5), self.rng.choice(("0", "id", "NULL"))
+        way = self.rng.choice(("sum", "sum", "sum", "value", "neighbour", "place", "number"))
         if way == "sum":
-            column = self.chance.choice(("a", "b", "c", "a + b"))
-            call = self.chance.choice(SUMS).format(column)
-            if self.chance.random() < 0.3:
-                call = f"{self.chance.choice(list(OURS))}({column})"
+            column = self.rng.choice(("a", "b", "c", "a + b"))
+            call = self.rng.choice(SUMS).format(column)
+            if self.rng.random() < 0.3:
+                call = f"{self.rng.choice(list(OURS))}({column})"
             return f"{call} OVER ({self.window(True)})"
         if way == "value":
             window = self.total()
-            if self.chance.random() < 0.7:
+            if self.rng.random() < 0.7:
                 window += self.frame("ROWS")
-            return f"{self.chance.choice(VALUES).format(self.column(), number)} OVER ({window})"
+            return f"{self.rng.choice(VALUES).format(self.column(), number)} OVER ({window})"
         if way == "neighbour":
-            call = self.chance.choice(NEIGHBOURS).format(self.chance.choice(("a", "b", "id")), number - 1, other)
+            call = self.rng.choice(NEIGHBOURS).format(self.rng.choice(("a", "b", "id")), number - 1, other)
             return f"{call} OVER ({self.total()})"
         if way == "place":
-            return f"{self.chance.choice(PLACES)} OVER ({self.window(False)})"
-        return f"{self.chance.choice(('ROW_NUMBER()', f'NTILE({number})'))} OVER ({self.total()})"
+            return f"{self.rng.choice(PLACES)} OVER ({self.window(False)})"
+        return f"{self.rng.choice(('ROW_NUMBER()', f'NTILE({number})'))} OVER ({self.total()})"
 
     # ---- queries ----
 
     def where(self):
-        return self.chance.choice(("", "", "", " WHERE a > 1", " WHERE b IS NOT NULL", " WHERE a = 2 AND c < 5"))
+        return self.rng.choice(("", "", "", " WHERE a > 1", " WHERE b IS NOT NULL", " WHERE a = 2 AND c < 5"))
 
     def query(self):
-        functions = [self.function() for _ in range(self.chance.choice((1, 1, 2, 4)))]
-        way = self.chance.random()
+        functions = [self.function() for _ in range(self.rng.choice((1, 1, 2, 4)))]
+        way = self.rng.random()
         if way < 0.6:
-            limit = self.chance.choice(("", "", " LIMIT 3", " LIMIT 2, 5"))
+            limit = self.rng.choice(("", "", " LIMIT 3", " LIMIT 2, 5"))
             return f"SELECT id, {', '.join(functions)} FROM w{self.where()} ORDER BY id{limit}"
         if way < 0.7:
-            by = NAMES.sub("SUM(", functions[0]).replace("AVG(", "SUM(")  # averages have four places: some are equal
+            by = NAMES.sub("SUM(", functions[0]).replace("AVG(", "SUM(")  # Averages are rounded to four places, which creates ties.
             return f"SELECT id FROM w{self.where()} ORDER BY {by}, id"
         if way < 0.8:
             return (
                 f"SELECT a, SUM(b), SUM(SUM(b)) OVER (ORDER BY a), RANK() OVER (ORDER BY COUNT(*) DESC, a), MAX(MIN(c)) OVER () "
                 f"FROM w{self.where()} GROUP BY a ORDER BY a"
             )
-        keys = self.chance.choice(("a", "b", "c"))
-        condition = self.chance.choice(("r = 1", "r <= 2", f"{keys} = 2", f"{keys} > 1 AND r < 3", "r > b"))
-        order = f"ORDER BY {self.chance.choice(('b', 'c DESC', 'a'))}, id"
+        keys = self.rng.choice(("a", "b", "c"))
+        condition = self.rng.choice(("r = 1", "r <= 2", f"{keys} = 2", f"{keys} > 1 AND r < 3", "r > b"))
+        order = f"ORDER BY {self.rng.choice(('b', 'c DESC', 'a'))}, id"
         inner = f"SELECT w.*, ROW_NUMBER() OVER (PARTITION BY {keys} {order}) r, {functions[0]} f FROM w{self.where()}"
         return f"SELECT * FROM ({inner}) x WHERE {condition} ORDER BY id"
 
-    # ---- rounds ----
+    # ---- cases ----
 
     def rows(self):
-        few = self.chance.choice((2, 4, 9))
+        few = self.rng.choice((2, 4, 9))
         return [
             (
                 at,
-                *(None if self.chance.random() < 0.15 else self.chance.randrange(0, few) for _ in range(3)),
-                None if self.chance.random() < 0.15 else self.chance.choice(WORDS),
+                *(None if self.rng.random() < 0.15 else self.rng.randrange(0, few) for _ in range(3)),
+                None if self.rng.random() < 0.15 else self.rng.choice(WORDS),
             )
-            for at in range(1, self.chance.choice(SIZES) + 1)
+            for at in range(1, self.rng.choice(SIZES) + 1)
         ]
 
     @staticmethod
     def fill(rows, keys):
-        """What makes the table."""
+        """Returns the statements that create and fill the table."""
         values = ", ".join(f"({', '.join('NULL' if value is None else repr(value) for value in row)})" for row in rows)
         insert = [f"INSERT INTO w VALUES {values}"] if rows else []
         return ["DROP TABLE IF EXISTS w", CREATE.format(keys), *insert]
 
     def answers(self, cursor, rows, keys, query):
-        """(theirs, SQLite's)"""
+        """Returns Tessera's answer and SQLite's."""
         for statement in self.fill(rows, keys):
             cursor.execute(statement)
-        return ask(cursor, query), told(lite_with(self.fill(rows, "")), query)
+        return run_sql(cursor, query), told(lite_with(self.fill(rows, "")), query)
 
     def case(self, cursor, number):
-        self.chance = random.Random(f"{self.seed} windows {number}")
-        rows, keys = self.rows(), self.chance.choice(KEYS)
+        self.rng = random.Random(f"{self.seed} windows {number}")
+        rows, keys = self.rows(), self.rng.choice(KEYS)
         lite = lite_with(self.fill(rows, ""))
         for statement in self.fill(rows, keys):
             cursor.execute(statement)
         for _ in range(QUERIES):
             query = self.query()
             self.asked += 1
-            is_right = rows_equal(ask(cursor, query), told(lite, query))
+            is_right = rows_equal(run_sql(cursor, query), told(lite, query))
             if not is_right and not self.known.covers([query]):
                 raise self.smallest(cursor, rows, keys, query)
 
     def smallest(self, cursor, rows, keys, query):
-        """With as few rows as show it."""
+        """Returns the Difference with as few rows as still show it."""
         step = max(1, len(rows) // 2)
         while step:
             at = 0

@@ -1,12 +1,16 @@
-"""Clients that write while daemons fail, and remember what they were told.
+"""Clients that write while daemons fail, and that record the answer to every transaction.
 
-Every acknowledged transaction has to be there exactly once and whole, and none that was answered 1213.
+Each transaction inserts a pair of rows. Afterwards every acknowledged pair must exist, no pair may
+be incomplete, and no pair may exist whose transaction failed with ER_LOCK_DEADLOCK (1213).
 """
+import math
 import random
 import threading
 import time
 
 import pymysql
+
+from live import Stopwatch
 
 RETRIABLE = {1213, 1205}
 LOST = {2006, 2013, 2003, 0}
@@ -24,12 +28,13 @@ def create(port):
 
 
 class Client(threading.Thread):
-    """Inserts pairs of rows, in one statement or in two of one transaction. `lost`: errors that may end its connection."""
+    """Inserts pairs of rows, either in one statement or in two statements of a transaction. `lost`
+    lists the connection errors that the test tolerates."""
 
     def __init__(self, port, number, lost=()):
         super().__init__(daemon=True)
         self.port, self.number, self.lost = port, number, lost
-        self.acknowledged, self.refused, self.odd = set(), set(), []
+        self.acknowledged, self.refused, self.unexpected = set(), set(), []
         self.next = number * 10**9
         self.last_ok = time.monotonic()
         self.stops = False
@@ -57,7 +62,7 @@ class Client(threading.Thread):
             self.on_error(first, error)
         except OSError as error:
             if not self.lost:
-                self.odd.append(repr(error))
+                self.unexpected.append(repr(error))
             self.connection = None
 
     def on_error(self, first, error):
@@ -71,14 +76,14 @@ class Client(threading.Thread):
             except (pymysql.err.MySQLError, OSError):
                 pass
         elif number not in self.lost:
-            self.odd.append(str(error)[:200])
+            self.unexpected.append(str(error)[:200])
         self.connection = None
         time.sleep(0.02)
 
     def run(self):
-        chance = random.Random(self.number)
+        rng = random.Random(self.number)
         while not self.stops:
-            self.once(chance.randrange(2))
+            self.once(rng.randrange(2))
 
 
 def start_clients(port, count, lost=()):
@@ -88,24 +93,24 @@ def start_clients(port, count, lost=()):
     return clients
 
 
-def stall(clients, since):
-    """Seconds from `since` until somebody was acknowledged."""
-    until = time.monotonic() + 20
-    while time.monotonic() < until:
-        newest = max(client.last_ok for client in clients)
-        if newest > since:
-            return newest - since
+def stall(clients):
+    """Returns the seconds on a Stopwatch from now until a client's next transaction is acknowledged."""
+    watch = Stopwatch()
+    while max(client.last_ok for client in clients) <= watch.start:
+        if time.monotonic() > watch.start + 60:
+            return math.inf
         time.sleep(0.005)
-    return 20.0
+    return watch.seconds()
 
 
-def check(port, clients, fact):
-    """Ends the clients, and compares what they were told with what is there."""
+def verify(port, clients, check):
+    """Stops the clients and compares their records with the table. `check` is the fixture of that
+    name."""
     for client in clients:
         client.stops = True
     for client in clients:
         client.join(40)
-    fact("every client ended", not any(client.is_alive() for client in clients))
+    check("every client ended", not any(client.is_alive() for client in clients))
     with connect(port).cursor() as cursor:
         cursor.execute("SELECT id, first FROM pair")
         found = {}
@@ -116,9 +121,9 @@ def check(port, clients, fact):
     missing = [first for first in acknowledged if first not in found]
     torn = [first for first, keys in found.items() if sorted(keys) != [first, first + 1]]
     undead = [first for first in refused if first in found]
-    odd = [text for client in clients for text in client.odd]
-    fact(f"{len(acknowledged)} acknowledged transactions are there", acknowledged and not missing, f"{len(missing)}: {missing[:5]}")
-    fact("every transaction is whole", not torn, f"{len(torn)}: {torn[:5]}")
-    fact(f"{len(refused)} transactions answered 1213 are not there", not undead, f"{len(undead)}: {undead[:5]}")
-    fact("no other errors", not odd, f"{len(odd)}: {sorted(set(odd))[:5]}")
+    unexpected = [text for client in clients for text in client.unexpected]
+    check(f"{len(acknowledged)} acknowledged transactions are there", acknowledged and not missing, f"{len(missing)}: {missing[:5]}")
+    check("every transaction is whole", not torn, f"{len(torn)}: {torn[:5]}")
+    check(f"{len(refused)} transactions answered 1213 are not there", not undead, f"{len(undead)}: {undead[:5]}")
+    check("no other errors", not unexpected, f"{len(unexpected)}: {sorted(set(unexpected))[:5]}")
     print(f"{len(acknowledged)} acknowledged, {len(refused)} refused, {len(found)} found", flush=True)

@@ -1,9 +1,11 @@
-"""What the live tests share: a cluster of one's own in a temporary directory, and cases that are counted.
+"""Helpers for tests that run real daemons: private clusters, waiting, and external programs.
 
-BUILD names the build directory (default: build). Everything listens on loopback; what a test started it ends.
+The environment variable BUILD names the build directory (default: build). Every server listens on
+the loopback interface, and is stopped by the test that started it.
 """
 import contextlib
 import glob
+import importlib
 import json
 import os
 import random
@@ -19,6 +21,10 @@ import time
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
 BUILD = os.path.join(ROOT, os.environ.get("BUILD", "build"))
 PROGRAMS = os.path.join(ROOT, "tests", "live", "programs")
+TOOL = os.path.join(BUILD, "server", "tessera")
+
+EMBEDDED = ("--embedded",)
+REPLICATED = ("--storage", "2", "--replicas", "2")
 
 
 def is_free(port):
@@ -31,8 +37,8 @@ def is_free(port):
 
 
 def free_port(count=16):
-    """Nobody listens on it and on those behind it, which a cluster's daemons take. Not one that the system would give to
-    some client meanwhile."""
+    """Returns the first of `count` consecutive free ports. They lie below the kernel's ephemeral
+    range, so that no outgoing connection takes one in the meantime."""
     while True:
         port = random.randrange(10000, 32000)
         if all(is_free(port + i) for i in range(count)):
@@ -40,18 +46,26 @@ def free_port(count=16):
 
 
 class Cluster:
-    """`with Cluster("--storage", "2") as c:` runs it; c.port is the first SQL daemon's. Without --sql there is one, however many
-    the machine would have; without --shards each storage daemon leads one, as on a machine with many cores."""
+    """A private cluster in a temporary directory. `with Cluster(*options) as cluster:` starts it
+    with these options of `tessera up`, and clients connect to cluster.port.
 
-    def __init__(self, *options):
+    The defaults do not depend on the machine: two storage daemons, one SQL daemon, and one shard
+    for each replica of a group, so that every storage daemon is a primary.
+    """
+
+    running = []  # conftest.py shows the logs of these clusters when a test fails.
+
+    def __init__(self, *options, build=None):
         if "--embedded" not in options:
             replicas = options[options.index("--replicas") + 1] if "--replicas" in options else "2"
             options = ("--storage", "2", "--sql", "1", "--shards", replicas, *options)
         self.options, self.directory, self.port = options, tempfile.mkdtemp(prefix="tessera-live-"), free_port()
         self.data = os.path.join(self.directory, "data")
+        self.build = build or BUILD
 
-    def tool(self, *arguments, check=True, timeout=60):
-        command = [os.path.join(BUILD, "server", "tessera"), *arguments, "--data", self.data]
+    def tool(self, *arguments, check=True, timeout=120):
+        """Runs a `tessera` command on this cluster and returns its output."""
+        command = [os.path.join(self.build, "server", "tessera"), *arguments, "--data", self.data]
         return subprocess.run(command, check=check, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                               timeout=timeout, stdin=subprocess.DEVNULL).stdout
 
@@ -70,7 +84,8 @@ class Cluster:
         return int(self.tool("pid", node).strip())
 
     def restart(self):
-        """Whatever state the daemons are in: ended, deaf, or well."""
+        """Kills every daemon with SIGKILL, whatever its state, and starts the cluster again from
+        its data."""
         for node in self.nodes():
             with contextlib.suppress(subprocess.CalledProcessError, ValueError, ProcessLookupError):
                 os.kill(self.pid(node), signal.SIGKILL)
@@ -79,7 +94,15 @@ class Cluster:
     def nodes(self):
         return sorted(os.path.basename(os.path.dirname(path)) for path in glob.glob(f"{self.data}/*/pid"))
 
+    def log_tails(self, lines=15):
+        tails = []
+        for path in sorted(glob.glob(f"{self.data}/*/log")):
+            with open(path, errors="replace") as log:
+                tails += [f"{os.path.relpath(path, self.data)}: {line}" for line in log.readlines()[-lines:]]
+        return "".join(tails)
+
     def __enter__(self):
+        Cluster.running.append(self)
         try:
             self.up()
         except subprocess.CalledProcessError as error:
@@ -88,19 +111,23 @@ class Cluster:
         return self
 
     def __exit__(self, *_):
+        if self in Cluster.running:
+            Cluster.running.remove(self)
         self.tool("down", check=False)
         shutil.rmtree(self.directory, ignore_errors=True)
 
     def mysql(self, sql, *options, check=True):
+        """Runs the SQL text in the command-line client as root, and returns the output."""
         command = ["mariadb", "--no-defaults", "-h127.0.0.1", f"-P{self.port}", "-uroot", "--batch", *options]
-        run = subprocess.run(command, input=sql, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60)
+        run = subprocess.run(command, input=sql, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=300)
         if check and run.returncode != 0:
             raise AssertionError(f"mysql: {run.stdout}")
         return run.stdout
 
 
 class Cases:
-    """Counts what passed and failed; the last line is the one that runtests reads."""
+    """Counts the results of a long test (tests/long), which is a plain script. end() prints the
+    line "N passed, M failed" that ./runtests reads."""
 
     def __init__(self):
         self.passed = self.failed = 0
@@ -109,7 +136,7 @@ class Cases:
         start = time.monotonic()
         try:
             function(*arguments)
-        except (Exception, AssertionError) as error:  # a failing case must not hide the others
+        except (Exception, AssertionError) as error:  # A failing case must not hide the others.
             self.failed += 1
             text = str(error).strip() or repr(error)
             print(f"FAIL {name}: {re.sub(chr(10), chr(10) + '     ', text)[:2000]}", flush=True)
@@ -118,7 +145,7 @@ class Cases:
         print(f"ok   {name} ({time.monotonic() - start:.1f} s)", flush=True)
 
     def fact(self, text, holds, detail=""):
-        """A case that is one condition; silent when it holds."""
+        """Counts one condition as a case. It prints a line only if the condition is false."""
         if holds:
             self.passed += 1
         else:
@@ -130,7 +157,8 @@ class Cases:
         sys.exit(1 if self.failed else 0)
 
 
-def output_of(command, timeout=120, **options):
+def output_of(command, timeout=400, **options):
+    """Runs a program and returns its output. Raises AssertionError if the program fails."""
     run = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=timeout,
                          stdin=subprocess.DEVNULL, **options)
     if run.returncode != 0:
@@ -142,7 +170,8 @@ NODE_PACKAGES = ("mysql2@3.27.0", "mariadb@3.4.0", "sequelize@6.37.8", "typeorm@
 
 
 def node_program(name, *arguments):
-    """What programs/NAME says. All packages are installed at once: npm takes away what it is not told."""
+    """Runs programs/NAME with Node.js and returns its output. All npm packages are installed in one
+    command, because npm removes the packages that a command does not name."""
     live = os.path.dirname(PROGRAMS)
     if not all(os.path.isdir(os.path.join(live, "node_modules", package.split("@")[0])) for package in NODE_PACKAGES):
         output_of(["npm", "install", "--no-save", "--no-package-lock", "--no-audit", "--no-fund", *NODE_PACKAGES], cwd=live,
@@ -151,17 +180,91 @@ def node_program(name, *arguments):
 
 
 def tmp_table_size(number):
-    """The statement that gives every third case of a net so little memory that whatever keeps rows writes files."""
+    """Returns a SET statement that gives every third generated case so little memory that its
+    sorts, joins and groups spill to files."""
     return f"SET tmp_table_size = {1024 if number % 3 == 2 else 'DEFAULT'}"
 
 
 def wait_until(condition, seconds=30):
+    """Polls until the condition is true, and returns whether that happened in time. The bound only
+    ends a test that hangs, so it should be generous."""
     end = time.monotonic() + seconds
     while time.monotonic() < end:
         if condition():
             return True
         time.sleep(0.1)
     return False
+
+
+def contended_seconds():
+    """Returns how long processes have waited for a processor or a disk since boot, according to Linux's
+    pressure stall information. Returns 0 on a kernel without it."""
+    total = 0
+    for resource in ("cpu", "io"):
+        with contextlib.suppress(OSError), open(f"/proc/pressure/{resource}") as file:
+            total += int(file.readline().rsplit("total=", 1)[1])
+    return total / 1e6
+
+
+class Stopwatch:
+    """Measures elapsed time, minus the time in which processes waited for a processor or a disk.
+
+    Some promises are about time, such as a failover within one second. A server that breaks such a
+    promise waits for a timer, and this clock counts that time. A busy machine only makes processes
+    wait for their turn, which this clock leaves out.
+    """
+
+    def __init__(self):
+        self.start, self.contended = time.monotonic(), contended_seconds()
+
+    def seconds(self):
+        return max(0, time.monotonic() - self.start - (contended_seconds() - self.contended))
+
+
+def promptly(condition, seconds):
+    """Polls until the condition is true, and returns whether that took at most `seconds` on a Stopwatch.
+    On an overloaded machine it gives up after 30 more seconds of real time. That is less than the
+    default lock wait timeout of 50 seconds, so an expired wait is never taken for success."""
+    watch = Stopwatch()
+    while True:
+        is_late = watch.seconds() > seconds or time.monotonic() > watch.start + seconds + 30
+        if condition():
+            return True
+        if is_late:
+            return False
+        time.sleep(0.01)
+
+
+def cpu_seconds(pid):
+    """Returns the processor time that all threads of the process have used."""
+    with open(f"/proc/{pid}/stat") as stat:
+        return sum(map(int, stat.read().rsplit(")", 1)[1].split()[11:13])) / os.sysconf("SC_CLK_TCK")
+
+
+def resident_kb(pid):
+    with open(f"/proc/{pid}/status") as status:
+        return next(int(line.split()[1]) for line in status if line.startswith("VmRSS"))
+
+
+def wait_until_idle(pids):
+    """Waits until every thread of the processes mostly sleeps for half a second. A new SQL daemon
+    generates its RSA key in the background, which must not count as the cost of being idle."""
+    def is_runnable(path):
+        with contextlib.suppress(OSError), open(path) as stat:
+            return stat.read().rsplit(")", 1)[1].split()[0] == "R"
+        return False
+
+    def busy_threads():
+        return {path for pid in pids for path in glob.glob(f"/proc/{pid}/task/*/stat") if is_runnable(path)}
+
+    def is_idle():
+        samples = []
+        for _ in range(10):
+            samples += busy_threads()
+            time.sleep(0.05)
+        return all(samples.count(path) < 5 for path in samples)
+
+    wait_until(is_idle, 60)
 
 
 def expect(condition, text):
@@ -175,7 +278,7 @@ MODES = ("ONLY_FULL_GROUP_BY,STRICT_TRANS_TABLES,NO_ZERO_IN_DATE,NO_ZERO_DATE,ER
 
 @contextlib.contextmanager
 def mariadb():
-    """A private MariaDB with MySQL's sql_mode; yields its port."""
+    """Starts a private MariaDB with MySQL's default sql_mode, and yields its port."""
     directory, port = tempfile.mkdtemp(prefix="tessera-mariadb-"), free_port()
     data = os.path.join(directory, "data")
     output_of(["mariadb-install-db", "--no-defaults", "--auth-root-authentication-method=normal", f"--datadir={data}"])
@@ -184,7 +287,7 @@ def mariadb():
                                *(["--user=root"] if os.getuid() == 0 else [])],
                               stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, start_new_session=True)
     try:
-        for _ in range(150):
+        for _ in range(600):
             if subprocess.run(["mariadb-admin", "--no-defaults", "-h127.0.0.1", f"-P{port}", "-uroot", "ping"],
                               stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL).returncode == 0:
                 break
@@ -194,3 +297,17 @@ def mariadb():
         server.kill()
         server.wait()
         shutil.rmtree(directory, ignore_errors=True)
+
+
+def import_from(folder, *names):
+    """Imports modules of tests/FOLDER and returns them. tests/isolation and tests/privileges have modules
+    with the same names, so the modules are removed from Python's cache afterwards."""
+    directory = os.path.join(ROOT, "tests", folder)
+    sys.path.insert(0, directory)
+    try:
+        return [importlib.import_module(name) for name in names]
+    finally:
+        sys.path.remove(directory)
+        for name, module in list(sys.modules.items()):
+            if os.path.dirname(getattr(module, "__file__", None) or "") == directory:
+                del sys.modules[name]

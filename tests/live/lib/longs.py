@@ -1,7 +1,9 @@
-"""Values of a given size on their ways in and out, for tests/live/limits/test_long_values.py and tests/long/gibibyte.py.
+"""Sends and reads very long values, for tests/live/limits/test_long_values.py and
+tests/long/gibibyte.py.
 
-A value is a block of a prime length, again and again, so that parts in a wrong order show. No client holds it whole but for a literal:
-what is read is compared by its digest as it comes."""
+A value repeats a block whose length is prime, so pieces that arrive in the wrong order change its
+digest. Values are streamed and compared by digest. Only a literal is held in memory whole.
+"""
 import hashlib
 import multiprocessing
 import random
@@ -24,11 +26,11 @@ def connect(port, database="d"):
 
 
 class Value:
-    """Any bytes, or with `letters` a text of those."""
+    """A value of random bytes or, with `letters`, a string of those characters."""
 
     def __init__(self, size, seed, letters=None):
-        chance = random.Random(seed)
-        self.block = chance.randbytes(BLOCK_BYTES) if letters is None else "".join(chance.choices(letters, k=BLOCK_BYTES)).encode()
+        rng = random.Random(seed)
+        self.block = rng.randbytes(BLOCK_BYTES) if letters is None else "".join(rng.choices(letters, k=BLOCK_BYTES)).encode()
         self.count = size // len(self.block)
         self.size = self.count * len(self.block)
         self.expression = f"REPEAT(X'{self.block.hex()}', {self.count})"
@@ -46,7 +48,8 @@ class Value:
 
 
 def send(connection, command, *parts):
-    """As one packet; PyMySQL copies what is left of it for each piece."""
+    """Sends the parts as one command. PyMySQL is too slow here, because it copies the rest of a
+    payload for each packet."""
     whole, sequence = memoryview(b"".join((bytes([command]), *parts))), 0
     for at in range(0, len(whole) + 1, PIECE_BYTES):
         piece = whole[at:at + PIECE_BYTES]
@@ -62,10 +65,10 @@ def by_literal(connection, before, value, behind):
 
 
 def prepare(connection, sql):
-    """A statement with one parameter and no result."""
+    """Prepares a statement that has one parameter and no result set."""
     connection._execute_command(COMMAND.COM_STMT_PREPARE, sql)
     statement = struct.unpack("<xI", connection._read_packet()._data[:5])[0]
-    for _ in range(2):  # the parameter's definition, and an end
+    for _ in range(2):  # Skip the parameter's definition and the EOF packet.
         connection._read_packet()
     return statement
 
@@ -85,9 +88,10 @@ def by_long_data(connection, sql, value):
 
 
 def digest_of(connection, sql):
-    """Of the only value of the only row, which is longer than a packet's piece."""
+    """Returns the digest of the single value that the query returns. The value must be longer than
+    one packet."""
     connection._execute_command(COMMAND.COM_QUERY, sql)
-    for _ in range(3):  # the count of columns, a definition, an end
+    for _ in range(3):  # Skip the column count, the column definition and the EOF packet.
         connection._read_packet()
     digest, size, skipped = hashlib.sha1(), PIECE_BYTES, 9
     while size == PIECE_BYTES:
@@ -107,12 +111,13 @@ def answers(connection, sql, *expected):
 
 
 def row_bytes(cluster):
-    """The most that a storage daemon has in its rows."""
+    """Returns the row memory of the storage daemon that uses the most."""
     return max(node["detail"]["store"]["memory_used"] for node in cluster.status() if node["role"] == "storage")
 
 
 class Bystander(multiprocessing.Process):
-    """Another session, which writes small rows in all shards meanwhile. A thread would wait for this process's own long copies."""
+    """Another session that writes small rows to all shards. It is a process, because a thread would
+    wait for the test's own long copies."""
 
     def __init__(self, port):
         super().__init__(daemon=True)
@@ -131,7 +136,7 @@ class Bystander(multiprocessing.Process):
             self.longest_s.value = max(self.longest_s.value, time.monotonic() - start)
 
     def end(self):
-        """Its worst wait."""
+        """Stops the session and returns its longest wait."""
         self.is_over.set()
         self.join()
         expect(self.exitcode == 0, "another session got an error")

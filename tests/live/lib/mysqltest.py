@@ -1,9 +1,10 @@
-"""The language of MySQL's and MariaDB's .test files, as far as files about SQL need it.
+"""An interpreter for the SQL-related part of the mysqltest language, in which MySQL and MariaDB
+write their tests.
 
-A file is a list of commands. One that begins with `--` ends with its line; every other ends with the delimiter.
-Player runs them against a server and keeps what the original program would have written: a list of Step, each the
-echo of a statement and what came of it. What belongs to the server's machine (exec, perl, files, restarts) raises
-Unsupported, and the file ends there.
+A file is a list of commands. A command that starts with `--` ends with its line, and any other
+command ends with the delimiter. Player runs the commands against a server and records what
+mysqltest would print, as one Step for each statement. Commands that act on the server's machine
+(exec, perl, files, restarts) raise Unsupported, which ends the file.
 """
 import os
 import re
@@ -29,25 +30,26 @@ WORDS = """append_file cat_file change_user character_set chmod connect connecti
 NOTHING_HERE = re.compile(r"(en|dis)able_(async_client|connect_log|cursor_protocol|non_blocking_api|prepare_warnings|ps2?_protocol"
                           r"|reconnect|rpl_parse|service_connection|session_track_info|view_protocol|abort_on_error)$|start_timer$"
                           r"|remove_files?(_wildcard)?$|write_file$|append_file$|mkdir$|rmdir$|result_format$|end_timer$|character_set$|ping$|lowercase_result$|optimizer_trace$")
-# Files that ask whether the server, or the run, is one that the test is for.
+# These include files only check whether a test applies to the server.
 ASKED = re.compile(r"(have_(innodb|utf8|ucs|utf16|utf32|latin|cp|sjis|gb|big5|euc|ujis|case|log_bin|sequence|metadata|partition|csv|profiling)"
                    r"|not_(embedded|windows|valgrind|msan|asan)|no_(valgrind_without_big|view_protocol|protocol)|long_test|default_"
                    r"|count_sessions|wait_until_(count|disconnected))")
-STATEMENTS_MAX = 20000  # of one file: a loop that waits for what never comes ends
+STATEMENTS_MAX = 20000  # This bound ends a polling loop whose condition never holds.
 
 
 class Unsupported(Exception):
-    """The file goes on with what is not the server's business, or stops itself (skip, exit)."""
+    """The file needs something other than SQL, or ends itself with skip or exit."""
 
 
 class Command:
     def __init__(self, word, text, line):
         self.word, self.text, self.line, self.block = word, text, line, None
-        self.delimiter = ";"  # behind it
+        self.delimiter = ";"  # the delimiter that follows the command
 
 
 class Reader:
-    """Text to commands: quotes hide the delimiter, comments stand between commands only."""
+    """Splits a file into commands. A delimiter inside quotes does not count, and comments occur
+    only between commands."""
 
     def __init__(self, text):
         self.lines, self.at, self.delimiter = text.split("\n"), 0, ";"
@@ -124,7 +126,8 @@ class Reader:
         return command
 
     def end_of(self, line, quote, parts):
-        """Where the command ends in the line: (end of its text, begin of what follows); and the quote that stays open."""
+        """Finds the end of the command in the line. Returns where its text ends and where the rest
+        begins, and the quote that is still open."""
         head = re.match(r"(if|while)\s*\(", "".join(parts) + line)
         depth, i = 0, 0
         while i < len(line):
@@ -147,14 +150,16 @@ class Reader:
 
 
 class Step:
-    """What one command has written: its echo and the lines behind it; state is None or (number, SQLSTATE) of an error."""
+    """The output of one command: its echo and the lines after it. `state` is None, or the number
+    and SQLSTATE of an error."""
 
     def __init__(self, echo, sql="", expected_errors=()):
         self.echo, self.sql, self.output, self.error, self.expected_errors = echo, sql, [], None, expected_errors
 
 
 class Player:
-    """connect(name of the user, password, database) gives a new connection to the server. Ends after some seconds."""
+    """Runs commands for a limited time. connect(user, password, database) must return a new
+    connection."""
 
     def __init__(self, connect, root, error_numbers, seconds):
         self.connect, self.root, self.error_numbers = connect, root, error_numbers
@@ -330,7 +335,7 @@ class Player:
     do_dirty_close = do_disconnect
 
     def do_change_user(self, text):
-        """A connection that forgets what it was is a new one."""
+        """Emulates COM_CHANGE_USER with a new connection."""
         user, password, database = ([self.expand(part).strip().strip("'\"") for part in text.split(",")] + [""] * 3)[:3]
         self.connection().close()
         self.connections[self.current] = self.connect(user or "root", password, database or None)

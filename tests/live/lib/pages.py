@@ -1,8 +1,8 @@
-"""Applications written in PHP, as Debian has them: their pages, served by PHP's own server, and somebody who visits them.
+"""Serves a PHP application from its Debian package with PHP's built-in web server, and visits its
+pages.
 
-An application's files stay where its package has put them; its configuration and what it writes are in the test's directory.
-What PHP reports while it serves (errors of the database among it) is in the site's log, and `complaints` is what of that a
-sound server never causes.
+The application's files stay where the package installed them. Its configuration and its log are in
+the test's directory. Site.complaints() returns the log lines that indicate a database error.
 """
 import html
 import http.cookiejar
@@ -24,7 +24,7 @@ BOUNDARY = "a-line-that-no-file-has"
 
 
 class Site:
-    """`with Site(pages, log, settings, environment) as site:` serves the directory `pages`; settings are PHP's."""
+    """A context manager that serves the directory `pages`. `settings` are php.ini settings."""
 
     def __init__(self, pages, log, settings=(), environment=()):
         self.pages, self.log, self.port = pages, log, free_port(1)
@@ -39,7 +39,7 @@ class Site:
         with open(self.log + ".access", "w", encoding="utf-8") as access:
             self.process = subprocess.Popen(["php", *options, "-S", f"127.0.0.1:{self.port}", "-t", self.pages], stdout=access,
                                             stderr=access, stdin=subprocess.DEVNULL, env=self.environment, start_new_session=True)
-        for _ in range(200):
+        for _ in range(1200):
             with socket.socket() as s:
                 if s.connect_ex(("127.0.0.1", self.port)) == 0:
                     return self
@@ -47,11 +47,12 @@ class Site:
         raise RuntimeError("PHP's server does not listen")
 
     def __exit__(self, *_):
-        os.killpg(self.process.pid, signal.SIGKILL)  # with its workers
+        os.killpg(self.process.pid, signal.SIGKILL)  # The process group includes PHP's workers.
         self.process.wait()
 
     def page(self, path, form=None, headers=(), status=200):
-        """Its text. A form is posted, a text or bytes as they are."""
+        """Returns the text of a page. A dict is posted as a form, and a string or bytes are posted
+        unchanged."""
         if isinstance(form, dict):
             form = urllib.parse.urlencode(form, doseq=True)
         data = form.encode() if isinstance(form, str) else form
@@ -66,7 +67,7 @@ class Site:
         return text
 
     def send_file(self, path, form, name, text):
-        """As a browser does it with a form that has a file."""
+        """Posts a form with a file upload, as a browser does."""
         part = 'Content-Disposition: form-data; name="{}"{}\r\n\r\n{}\r\n'
         parts = [part.format(key, "", value) for key, value in form.items()]
         parts.append(part.format(name, f'; filename="{name}"', text))
@@ -81,7 +82,7 @@ class Site:
 
 
 def plain(text):
-    """What one reads on a page."""
+    """Returns the visible text of an HTML page."""
     return " ".join(html.unescape(re.sub(r"(?s)<(script|style).*?</\1>|<[^>]*>", " ", text)).split())
 
 

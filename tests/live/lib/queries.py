@@ -1,4 +1,4 @@
-"""One statement over a PyMySQL connection: its rows, or the number of its error."""
+"""Runs one statement on a PyMySQL connection and returns its rows or its error number."""
 import pymysql
 
 
@@ -9,7 +9,7 @@ def run(connection, sql):
 
 
 def error_of(connection, sql):
-    """None if there was none."""
+    """Returns the error number of the statement, or None if it succeeds."""
     try:
         run(connection, sql)
     except pymysql.err.Error as error:

@@ -1,8 +1,10 @@
-#!/usr/bin/python3
-"""Memory, temporary tables and spill files: one account takes all that it can get, in a cluster of --memory 256M.
+"""Tests that one account cannot exhaust the memory, temporary tables or spill files of a cluster
+with `--memory 256M`.
 
-Each time it must get an error that names the limit, another account must be served, and root must be able to see the use and
-end it. The SQL daemon's peak of resident memory is checked at the end, because it also shows memory that was not charged."""
+Each attempt must end with an error that names the limit. Another account must still be served, and
+root must be able to see the use and end it. The SQL daemon's peak of resident memory is checked
+last, because it also reveals memory that was not charged to an account.
+"""
 import contextlib
 import os
 import struct
@@ -11,12 +13,12 @@ import sys
 import tempfile
 
 import pymysql
+import pytest
 from pymysql.constants import COMMAND
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
-import longs  # noqa: E402
-from live import Cases, Cluster, expect, wait_until  # noqa: E402
-from queries import error_of, run  # noqa: E402
+import longs
+from live import Cluster, output_of, wait_until
+from queries import error_of, run
 
 MIB = 1 << 20
 SHARE = 24 * MIB  # Most cases lower the share to this, to be quick.
@@ -24,8 +26,8 @@ TEXT = "REPEAT('a', 1000000)"
 THOUSAND = "(SELECT a.n * 100 + b.n * 10 + c.n AS n FROM ten a, ten b, ten c) thousand"
 
 
-def connect(c, user, **options):
-    return pymysql.connect(host="127.0.0.1", port=c.port, user=user, database="d", autocommit=True, read_timeout=120, **options)
+def connect(cluster, user, **options):
+    return pymysql.connect(host="127.0.0.1", port=cluster.port, user=user, database="d", autocommit=True, read_timeout=120, **options)
 
 
 def used(connection, resource):
@@ -42,20 +44,20 @@ def refusal_of(function, *arguments):
     raise AssertionError("nothing was refused")
 
 
-def exhausts(c, resource, attack, error=1226):
-    with connect(c, "other") as other:
-        hog = connect(c, "hog")
+def exhausts(cluster, resource, attack, error=1226):
+    with connect(cluster, "other") as other:
+        hog = connect(cluster, "hog")
         number, message = refusal_of(attack, hog)
-        expect(number == error and (error != 1226 or f"tessera_account_max_{resource}" in message), f"{number}: {message}")
+        assert number == error and (error != 1226 or f"tessera_account_max_{resource}" in message), f"{number}: {message}"
         run(hog, "SET NAMES utf8mb4")
-        expect(run(hog, "SELECT 1") == ((1,),), "the connection did not survive")
-        expect(run(other, f"SELECT LENGTH({TEXT})") == ((1000000,),), "another account is not served")
+        assert run(hog, "SELECT 1") == ((1,),), "the connection did not survive"
+        assert run(other, f"SELECT LENGTH({TEXT})") == ((1000000,),), "another account is not served"
         run(other, f"CREATE TEMPORARY TABLE own SELECT n, REPEAT('x', 1000) AS text FROM {THOUSAND}")
         run(other, "SET tmp_table_size = 1024")
-        expect(len(run(other, "SELECT n FROM own ORDER BY CONCAT(text, n)")) == 1000, "another account cannot sort")
-    with connect(c, "root") as root:
+        assert len(run(other, "SELECT n FROM own ORDER BY CONCAT(text, n)")) == 1000, "another account cannot sort"
+    with connect(cluster, "root") as root:
         run(root, f"KILL {hog.thread_id()}")
-        expect(wait_until(lambda: used(root, resource) == 0), f"{used(root, resource)} bytes stay")
+        assert wait_until(lambda: used(root, resource) == 0), f"{used(root, resource)} bytes stay"
     hog._force_close()
 
 
@@ -80,7 +82,7 @@ def protocol_cursors(connection):
     for _ in range(100):
         statement = prepare(connection, f"SELECT {TEXT} FROM ten")
         connection._execute_command(COMMAND.COM_STMT_EXECUTE, struct.pack("<IBI", statement, 1, 1))
-        for _ in range(3):  # the count of columns, a definition, an end
+        for _ in range(3):  # Skip the column count, the column definition and the EOF packet.
             connection._read_packet()
 
 
@@ -127,43 +129,75 @@ ATTACKS = {
 }
 
 
-def memory_is_given_back(c):
-    """The same statements in a loop, each of which undoes the one before."""
-    with connect(c, "hog") as hog:
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster("--memory", "256M") as cluster:
+        set_up(cluster).close()
+        cluster.first_pid = cluster.pid("sql1")
+        yield cluster
+
+
+@pytest.fixture
+def root(cluster):
+    """A session of root. The per-account limits return to their defaults after the test."""
+    with connect(cluster, "root") as connection:
+        yield connection
+        for resource in ("memory", "temporary", "spill"):
+            run(connection, f"SET GLOBAL tessera_account_max_{resource}_bytes = DEFAULT")
+
+
+@pytest.fixture
+def small_share(root):
+    run(root, f"SET GLOBAL tessera_account_max_memory_bytes = {SHARE}")
+
+
+def test_the_default_share_limits_user_variables(cluster):
+    exhausts(cluster, "memory_bytes", ATTACKS["user variables"])
+
+
+@pytest.mark.parametrize("attack", ATTACKS)
+def test_the_memory_share_limits(cluster, small_share, attack):
+    exhausts(cluster, "memory_bytes", ATTACKS[attack])
+
+
+def test_memory_is_given_back(cluster, small_share):
+    """Each statement of the loop frees what the one before it allocated, so the loop must stay
+    within the share."""
+    with connect(cluster, "hog") as hog:
         name = "x" * 200000
         run(hog, "BEGIN")
         for _ in range(150):
             for text in (f"SAVEPOINT {name}", f"SET @a = {TEXT}", "SET @a = NULL"):
                 run(hog, text)
-        expect(error_of(hog, f"SELECT JSON_ARRAYAGG({TEXT}) FROM {THOUSAND}") == 1226, "no refusal")
-        expect(used(hog, "memory_bytes") < MIB, f"{used(hog, 'memory_bytes')} bytes stay")
+        assert error_of(hog, f"SELECT JSON_ARRAYAGG({TEXT}) FROM {THOUSAND}") == 1226, "no refusal"
+        assert used(hog, "memory_bytes") < MIB, f"{used(hog, 'memory_bytes')} bytes stay"
 
 
-def sorts_spill_earlier(c):
-    with connect(c, "hog") as hog:
+def test_a_sort_spills_before_it_reaches_the_share(cluster, small_share):
+    with connect(cluster, "hog") as hog:
         run(hog, "SET tmp_table_size = 1 << 30")
         rows = run(hog, f"SELECT n FROM {THOUSAND} ORDER BY CONCAT(n, REPEAT('x', 30000)), MD5(n)")
-        expect(len(rows) == 1000, f"{len(rows)} rows")
+        assert len(rows) == 1000, f"{len(rows)} rows"
 
 
-def file_is_read_at_the_pace_of_its_statement(c):
-    with tempfile.NamedTemporaryFile() as file, connect(c, "hog", local_infile=True) as hog:
+def test_a_file_is_not_buffered_while_its_statement_waits(cluster, small_share):
+    with tempfile.NamedTemporaryFile() as file, connect(cluster, "hog", local_infile=True) as hog:
         file.write((b"x" * 999 + b"\n") * 40000)
         file.flush()
         run(hog, "CREATE TEMPORARY TABLE lengths (n INT)")
         run(hog, f"LOAD DATA LOCAL INFILE '{file.name}' INTO TABLE lengths (@t) SET n = IF(@s, 1, @s := 1 + SLEEP(0.3))")
-        expect(run(hog, "SELECT COUNT(*) FROM lengths") == ((40000,),), "rows are missing")
+        assert run(hog, "SELECT COUNT(*) FROM lengths") == ((40000,),), "rows are missing"
 
 
-def limits_of_mysql(c, root):
+def test_the_variables_of_mysql_limit_connections(cluster, root, small_share):
     run(root, "SET GLOBAL connection_memory_limit = 8000000")
-    exhausts(c, "memory_bytes", statements(LONG), 4082)
-    with connect(c, "hog") as hog:
-        expect(error_of(hog, "SET connection_memory_limit = 1 << 40") == 1227, "an account raised its own limit")
-    with connect(c, "root") as exempt:
+    exhausts(cluster, "memory_bytes", statements(LONG), 4082)
+    with connect(cluster, "hog") as hog:
+        assert error_of(hog, "SET connection_memory_limit = 1 << 40") == 1227, "an account raised its own limit"
+    with connect(cluster, "root") as exempt:
         run(exempt, LONG)
     run(root, "SET GLOBAL connection_memory_limit = DEFAULT, GLOBAL global_connection_memory_limit = 17000000")
-    exhausts(c, "memory_bytes", statements("SET @a = REPEAT('a', 9000000)"), 4081)
+    exhausts(cluster, "memory_bytes", statements("SET @a = REPEAT('a', 9000000)"), 4081)
     run(root, "SET GLOBAL global_connection_memory_limit = DEFAULT")
 
 
@@ -173,36 +207,40 @@ def fill_temporary(connection):
         run(connection, f"INSERT INTO filled SELECT REPEAT('x', 1900) FROM {THOUSAND}")
 
 
-def temporary_tables_of_five_connections(c):
-    """With the default shares."""
+def test_five_connections_share_the_default_limit_of_temporary_tables(cluster):
     with contextlib.ExitStack() as stack:
         for _ in range(5):
-            hog = stack.enter_context(connect(c, "hog"))
+            hog = stack.enter_context(connect(cluster, "hog"))
             number, message = refusal_of(fill_temporary, hog)
-            expect(number == 1226 and "tessera_account_max_temporary_bytes" in message, f"{number}: {message}")
-        with connect(c, "other") as other:
+            assert number == 1226 and "tessera_account_max_temporary_bytes" in message, f"{number}: {message}"
+        with connect(cluster, "other") as other:
             run(other, f"CREATE TEMPORARY TABLE own SELECT REPEAT('x', 8000) AS t FROM {THOUSAND}")
 
 
 def refused_rows_stay_refused(connection):
     refusal_of(fill_temporary, connection)
     errors = [error_of(connection, "INSERT INTO filled VALUES (REPEAT('y', 60000))") for _ in range(120)]
-    expect(errors[100:] == [1226] * 20, f"{errors}")
+    assert errors[100:] == [1226] * 20, f"{errors}"
     run(connection, "CREATE TEMPORARY TABLE more (n INT)")
 
 
-def leave_unread(c, root):
+def test_the_share_of_temporary_tables(cluster, root, small_share):
+    run(root, "SET GLOBAL tessera_account_max_temporary_bytes = 8000000")
+    exhausts(cluster, "temporary_bytes", refused_rows_stay_refused)
+
+
+def leave_unread(cluster, root):
     """Returns a connection whose sorted result of about 30 MB waits in spill files."""
-    hog = connect(c, "hog")
+    hog = connect(cluster, "hog")
     run(hog, "SET tmp_table_size = 1000000")
     hog._execute_command(COMMAND.COM_QUERY, f"SELECT CONCAT(n, REPEAT('x', 30000)) FROM {THOUSAND} ORDER BY MD5(n)")
     hog._sock.recv(1)
-    expect(wait_until(lambda: used(root, "spill_bytes") > 25000000), f"{used(root, 'spill_bytes')} bytes are in files")
+    assert wait_until(lambda: used(root, "spill_bytes") > 25000000), f"{used(root, 'spill_bytes')} bytes are in files"
     return hog
 
 
-def unread_results_count(c, root):
-    reader = leave_unread(c, root)
+def test_unread_results_count_against_the_spill_share(cluster, root, small_share):
+    reader = leave_unread(cluster, root)
     run(root, f"SET GLOBAL tessera_account_max_spill_bytes = {used(root, 'spill_bytes') + MIB}")
 
     def attack(hog):
@@ -210,14 +248,14 @@ def unread_results_count(c, root):
             statements("SET tmp_table_size = 1024", f"SELECT REPEAT('x', 9000), n FROM {THOUSAND} ORDER BY MD5(n)")(hog)
         finally:
             run(root, f"KILL {reader.thread_id()}")
-    exhausts(c, "spill_bytes", attack)
+    exhausts(cluster, "spill_bytes", attack)
 
 
-def set_up(c):
-    c.mysql("SET GLOBAL local_infile = ON; CREATE DATABASE d; USE d; CREATE TABLE ten (n INT PRIMARY KEY);"
+def set_up(cluster):
+    cluster.mysql("SET GLOBAL local_infile = ON; CREATE DATABASE d; USE d; CREATE TABLE ten (n INT PRIMARY KEY);"
             "INSERT INTO ten VALUES (0), (1), (2), (3), (4), (5), (6), (7), (8), (9);"
             "CREATE USER hog, other; GRANT ALL ON d.* TO hog, other")
-    root = connect(c, "root")
+    root = connect(cluster, "root")
     run(root, f"CREATE PROCEDURE cursors() BEGIN DECLARE c CURSOR FOR SELECT {TEXT} FROM ten; OPEN c; CALL cursors(); END")
     run(root, "CREATE PROCEDURE stubborn() BEGIN DECLARE i INT DEFAULT 0; DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END;"
               f"WHILE i < 1000 DO SET i = i + 1, @s = CONCAT('SET @v', i, ' = ', {TEXT!r}); PREPARE s FROM @s; EXECUTE s; END WHILE;"
@@ -229,61 +267,36 @@ def on_small_disk(directory):
     """Runs in a mount namespace. Another writer fills the disk while an unread result holds much of it."""
     subprocess.run(["mount", "-t", "tmpfs", "-o", "size=400M,mode=700", "tmpfs", directory], check=True)
     tempfile.tempdir = directory
-    with Cluster("--embedded") as c:
-        root, pid = set_up(c), c.pid("sql1")
+    with Cluster("--embedded") as cluster:
+        root, pid = set_up(cluster), cluster.pid("sql1")
 
         def free_bytes():
             return os.statvfs(directory).f_bavail * os.statvfs(directory).f_frsize
-        with connect(c, "root") as large:
+        with connect(cluster, "root") as large:
             number, message = refusal_of(run, large, f"SELECT REPEAT('x', 500000), n FROM {THOUSAND} ORDER BY MD5(n)")
-            expect(number == 1226 and "spill_bytes of all accounts" in message, f"{number}: {message}")
-        hog = leave_unread(c, root)
+            assert number == 1226 and "spill_bytes of all accounts" in message, f"{number}: {message}"
+        hog = leave_unread(cluster, root)
         with open(os.path.join(directory, "other"), "wb") as file:
             os.posix_fallocate(file.fileno(), 0, free_bytes() - 5 * MIB)
-        expect(wait_until(lambda: free_bytes() > 25 * MIB), f"only {free_bytes()} bytes are free")
+        assert wait_until(lambda: free_bytes() > 25 * MIB), f"only {free_bytes()} bytes are free"
         hog._force_close()
         run(root, "INSERT INTO ten VALUES (10)")
-        expect(c.pid("sql1") == pid, "the daemon has ended")
+        assert cluster.pid("sql1") == pid, "the daemon has ended"
 
 
-def small_disk():
-    with tempfile.TemporaryDirectory() as directory:
-        done = subprocess.run(["unshare", "-rm", sys.executable, os.path.abspath(__file__), directory], check=False, text=True,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=200)
-        expect(done.returncode == 0, done.stdout[-1500:])
+def test_spill_files_leave_room_on_a_small_disk(tmp_path):
+    if subprocess.run(["unshare", "-rm", "true"], check=False, stderr=subprocess.DEVNULL).returncode != 0:
+        pytest.skip("the test needs a mount namespace")
+    program = f"import {__name__}; {__name__}.on_small_disk({str(tmp_path)!r})"
+    output_of(["unshare", "-rm", sys.executable, "-c", program], env={**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)})
 
 
-def peak_is_within_the_budget(c):
-    with open(f"/proc/{c.pid('sql1')}/status", encoding="ascii") as file:
+def test_the_daemon_stayed_within_its_memory(cluster):
+    with open(f"/proc/{cluster.pid('sql1')}/status", encoding="ascii") as file:
         status = {line.split()[0]: line.split()[1] for line in file if line.startswith("Vm")}
     is_sanitized = int(status["VmSize:"]) > 1 << 32  # ASan reserves terabytes, and keeps freed memory.
-    expect(is_sanitized or int(status["VmHWM:"]) < 256 * 1024, f"{status['VmHWM:']} KiB were resident")
+    assert is_sanitized or int(status["VmHWM:"]) < 256 * 1024, f"{status['VmHWM:']} KiB were resident"
 
 
-def main():
-    cases = Cases()
-    with Cluster("--memory", "256M") as c:
-        root, pid = set_up(c), c.pid("sql1")
-        cases.run("the default share ends user variables", exhausts, c, "memory_bytes", ATTACKS["user variables"])
-        cases.run("five connections do not take all temporary tables", temporary_tables_of_five_connections, c)
-        run(root, f"SET GLOBAL tessera_account_max_memory_bytes = {SHARE}")
-        for name, attack in ATTACKS.items():
-            cases.run(f"the share of memory ends {name}", exhausts, c, "memory_bytes", attack)
-        cases.run("memory is given back", memory_is_given_back, c)
-        cases.run("a sort spills before it reaches the share", sorts_spill_earlier, c)
-        cases.run("a file is not buffered while its statement waits", file_is_read_at_the_pace_of_its_statement, c)
-        cases.run("MySQL's variables limit connections", limits_of_mysql, c, root)
-        run(root, "SET GLOBAL tessera_account_max_temporary_bytes = 8000000")
-        cases.run("the share of temporary tables", exhausts, c, "temporary_bytes", refused_rows_stay_refused)
-        cases.run("unread results count against the share of spill files", unread_results_count, c, root)
-        cases.run("the daemon stayed within its memory", peak_is_within_the_budget, c)
-        cases.fact("the SQL daemon has not ended", c.pid("sql1") == pid)
-    if subprocess.run(["unshare", "-rm", "true"], check=False, stderr=subprocess.DEVNULL).returncode == 0:
-        cases.run("spill files leave room on a small disk", small_disk)
-    else:
-        print("skipped: spill files on a small disk, which needs a mount namespace")
-    cases.end()
-
-
-if __name__ == "__main__":
-    on_small_disk(sys.argv[1]) if len(sys.argv) > 1 else main()
+def test_the_daemon_has_not_restarted(cluster):
+    assert cluster.pid("sql1") == cluster.first_pid

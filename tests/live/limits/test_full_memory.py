@@ -1,41 +1,37 @@
-#!/usr/bin/env bash
-# full.sh: memory that is used up. Who needs more is told 1114, everybody else is served, and nothing is lost.
-. "$(dirname "$(readlink -f "$0")")/lib/facts.sh"
+"""Tests a server whose row memory is full.
 
-sql() { timeout 60 mysql --no-defaults -h 127.0.0.1 -P "${ports[0]}" -u root -N -B -e "$*" d; }
-fills() {
-    local i
-    for ((i = 0; i < 60; i++)); do
-        sql 'INSERT INTO t (b, c) SELECT CONCAT(RAND(), REPEAT("x", 60)), a FROM t LIMIT 60000' || return
-    done
-}
-# within SECONDS COMMAND...
-within() {
-    local until=$((SECONDS + $1))
-    "${@:2}" || return
-    [ $SECONDS -le $until ]
-}
-frees() { # the collector works behind DELETE
-    local i
-    for ((i = 0; i < 50; i++)); do
-        sql 'INSERT INTO t (b) VALUES ("again")' && return
-        sleep 0.1
-    done
-    return 1
-}
+A write that needs more memory must fail with ER_RECORD_FILE_FULL (1114). Reads and deletes must
+still work, and a restart must recover all rows within the same memory.
+"""
+from commands import sql, sql_error
+from live import EMBEDDED, Cluster, Stopwatch, promptly
 
-starts one --embedded --memory 128M
-mysql --no-defaults -h 127.0.0.1 -P "${ports[0]}" -u root -e 'CREATE DATABASE d'
-sql 'CREATE TABLE t (a INT AUTO_INCREMENT PRIMARY KEY, b VARCHAR(100), c INT); INSERT INTO t (b) VALUES ("first")'
-fact "rows that find no memory are refused" refuses 'ERROR 1114' fills
-count=$(sql 'SELECT COUNT(*) FROM t')
-fact "readers are served" is first sql 'SELECT b FROM t WHERE a = 1'
-fact "an index that does not fit is refused, and nobody waits for it" within 20 refuses 'ERROR 1114' sql 'CREATE INDEX wide ON t (b)'
-fact "it leaves nothing behind" refuses 'ERROR 1176' sql 'SELECT COUNT(*) FROM t FORCE INDEX (wide)'
-fact "what is deleted makes room" sql 'DELETE FROM t WHERE a > 1 AND a < 50000'
-fact "for rows" frees
-rest=$(sql 'SELECT COUNT(*) FROM t')
-fact "rows went, and one came" test "$rest" -lt "$count"
-fact "the node ends" "$tool" kill sql1 --data "$work/one"
-fact "and comes back in the same memory" "$tool" start sql1 --data "$work/one"
-fact "with its rows" is "$rest" sql 'SELECT COUNT(*) FROM t'
+ER_RECORD_FILE_FULL, ER_KEY_DOES_NOT_EXIST = 1114, 1176
+GROW = "INSERT INTO d.t (b, c) SELECT CONCAT(RAND(), REPEAT('x', 60)), a FROM d.t LIMIT 60000"
+COUNT = "SELECT COUNT(*) FROM d.t"
+
+
+def test_a_full_server_refuses_writes_and_recovers(check):
+    with Cluster(*EMBEDDED, "--memory", "128M") as cluster:
+        port = cluster.port
+        sql(port, "CREATE DATABASE d; CREATE TABLE d.t (a INT AUTO_INCREMENT PRIMARY KEY, b VARCHAR(100), c INT);"
+                  "INSERT INTO d.t (b) VALUES ('first')")
+        error = next(filter(None, (sql_error(port, GROW) for _ in range(60))), None)
+        check("rows that do not fit are refused", error == ER_RECORD_FILE_FULL, error)
+        count = int(sql(port, COUNT))
+        check("reads still work", sql(port, "SELECT b FROM d.t WHERE a = 1") == "first")
+
+        watch = Stopwatch()
+        error = sql_error(port, "CREATE INDEX wide ON d.t (b)")
+        check("an index that does not fit is refused promptly", error == ER_RECORD_FILE_FULL and watch.seconds() < 20, error)
+        check("the refused index is gone", sql_error(port, f"{COUNT} FORCE INDEX (wide)") == ER_KEY_DOES_NOT_EXIST)
+
+        check("DELETE still works", sql_error(port, "DELETE FROM d.t WHERE a > 1 AND a < 50000") is None)
+        # The garbage collector frees the memory some time after the DELETE.
+        check("DELETE makes room", promptly(lambda: sql_error(port, "INSERT INTO d.t (b) VALUES ('again')") is None, 5))
+        rest = int(sql(port, COUNT))
+        check("the deleted rows are gone", rest < count, rest)
+
+        cluster.tool("kill", "sql1")
+        cluster.tool("start", "sql1")
+        check("a restart recovers all rows", int(sql(port, COUNT)) == rest)

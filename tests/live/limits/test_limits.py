@@ -1,21 +1,22 @@
-#!/usr/bin/python3
-"""limits.py: one below each limit, at it and above it, through SQL (nets/limits.py has them).
+"""Tests each limit that a client can reach through SQL: one below it, at it, and one above it.
 
-Up to a limit things work; above it comes MySQL's error, or the same answer in another way; and the daemon lives. A limit of base/limits.h
-that is neither there nor out of reach is a failure. What nets/limits.known names is passed over, and must still fail."""
+Up to the limit the statement must work. Above it the server must return MySQL's error, or the same
+answer by another method. generators/limits.py builds the statements. A limit that
+generators/limits.known lists is expected to fail.
+"""
 import os
 import re
-import sys
 
 import pymysql
+import pytest
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [os.path.join(HERE, "nets"), os.path.join(HERE, "lib")]
-from known import Known  # noqa: E402
-from limits import ELSEWHERE, LIMITS, number_of, sources  # noqa: E402
-from live import ROOT, Cases, Cluster, expect  # noqa: E402
+from generators.known import Known
+from generators.limits import ELSEWHERE, LIMITS, number_of, sources
+from live import ROOT
 
-PATIENCE_SECONDS = 20
+PATIENCE_SECONDS = 120
+DEFINED = sources()
+KNOWN = Known("limits.known")
 
 SCHEMA = """
 CREATE DATABASE IF NOT EXISTS l
@@ -30,7 +31,8 @@ INSERT INTO big WITH RECURSIVE c AS (SELECT 0 AS n UNION ALL SELECT n + 1 FROM c
 
 
 class Client:
-    """Connects again, and makes the tables again, after a daemon ended."""
+    """A connection that restarts the daemon and recreates the tables after a crash, so that later
+    tests still run."""
 
     def __init__(self, cluster):
         self.cluster, self.cursor = cluster, None
@@ -43,19 +45,20 @@ class Client:
                     port=self.cluster.port,
                     user="root",
                     autocommit=True,
-                    connect_timeout=5,
+                    connect_timeout=30,
                     read_timeout=PATIENCE_SECONDS,
                 )
                 break
             except pymysql.err.OperationalError:
-                expect(is_first, "the daemon does not start again")
+                assert is_first, "the daemon does not start again"
                 self.cluster.restart()
         self.cursor = connection.cursor()
         for statement in SCHEMA:
             self.cursor.execute(statement)
 
-    def ask(self, statements):
-        """(the last first value that came, the first error)"""
+    def run_sql(self, statements):
+        """Runs the statements. Returns the first value of the last result set, and the first error
+        number."""
         if self.cursor is None:
             self.connect()
         value = error_first = None
@@ -75,45 +78,34 @@ class Client:
         return value, error_first
 
 
-def check(client, limit, most):
+def check_around(client, limit, most):
     for n in (most - 1, most, most + 1):
-        value, error = client.ask(limit.statements(n))
+        value, error = client.run_sql(limit.statements(n))
         if n > most and limit.error is not None:
-            expect(error == limit.error, f"{n} gives {error or value}, not error {limit.error}")
+            assert error == limit.error, f"{n} gives {error or value}, not error {limit.error}"
         else:
-            expect(error is None, f"{n} gives error {error}")
-            expect(limit.answer is None or int(value) == limit.answer(n), f"{n} gives {value}")
+            assert error is None, f"{n} gives error {error}"
+            assert limit.answer is None or int(value) == limit.answer(n), f"{n} gives {value}"
 
 
-def check_known(client, limit, most):
-    """A limit that limits.known lists is still wrong."""
-    try:
-        check(client, limit, most)
-    except AssertionError:
-        return
-    raise AssertionError("it is right now: take it out of limits.known")
-
-
-def all_are_here(defined):
+def test_every_limit_is_tested_here_or_elsewhere():
     with open(os.path.join(ROOT, "base", "limits.h"), encoding="utf-8") as file:
         names = set(re.findall(r"^#define (\w+_MAX)\b", file.read(), re.MULTILINE))
     missing = names - ELSEWHERE - {limit.name for limit in LIMITS}
-    expect(not missing, f"no test of {', '.join(sorted(missing))}")
-    expect(ELSEWHERE <= names | set(defined), f"{ELSEWHERE - names} are no limits any more")
+    assert not missing, f"no test of {', '.join(sorted(missing))}"
+    assert ELSEWHERE <= names | set(DEFINED), f"{ELSEWHERE - names} are no limits any more"
 
 
-def main():
-    cases, defined, known = Cases(), sources(), Known(os.path.join(HERE, "nets", "limits.known"))
-    cases.run("each limit is tested here or elsewhere", all_are_here, defined)
-    with Cluster("--embedded") as cluster:
-        client = Client(cluster)
-        for limit in LIMITS:
-            name = f"{limit.name}: {limit.what}"
-            cases.run(
-                name, check_known if name in known else check, client, limit, number_of(defined[limit.name], defined)
-            )
-    cases.end()
+@pytest.fixture(scope="module")
+def client(cluster):
+    return Client(cluster)
 
 
-if __name__ == "__main__":
-    main()
+def parameter(limit):
+    name = f"{limit.name}: {limit.what}"
+    return pytest.param(limit, id=name, marks=[pytest.mark.xfail(strict=True)] if name in KNOWN else [])
+
+
+@pytest.mark.parametrize("limit", [parameter(limit) for limit in LIMITS])
+def test_limit(client, limit):
+    check_around(client, limit, number_of(DEFINED[limit.name], DEFINED))

@@ -1,87 +1,94 @@
-#!/usr/bin/python3
-"""Values of 100 MB, with max_allowed_packet raised: every way in gives the same bytes back, and their memory is given back.
+"""Tests values of 100 MB on two replicas, with a raised max_allowed_packet.
 
-On two storage daemons that hold the same rows. tests/suite/changes/long_values.test has what SQL does with them."""
-import os
+Every way of sending a value must store the same bytes, and deleting a value must free its memory.
+tests/suite/changes/long_values.test covers the SQL operations on long values.
+"""
 import subprocess
-import sys
 import threading
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
-import longs  # noqa: E402
-from live import Cases, Cluster, expect, wait_until  # noqa: E402
-from longs import Value, answers, digest_of  # noqa: E402
-from queries import error_of, run  # noqa: E402
+import pytest
+
+import longs
+from live import REPLICATED, Cluster, wait_until
+from longs import Value, answers, digest_of
+from queries import error_of, run
 
 SIZE = 100_000_000
 NODES = ("store1", "store2", "sql1")
 
 
-def ways_in(connection):
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster(*REPLICATED, "--memory", "3G") as cluster:
+        cluster.first_pids = [cluster.pid(node) for node in NODES]
+        cluster.mysql("SET GLOBAL max_allowed_packet = 268435456; CREATE DATABASE d;"
+                      "CREATE TABLE d.t (id INT PRIMARY KEY, bytes LONGBLOB, text LONGTEXT, more LONGBLOB, most LONGBLOB)")
+        yield cluster
+
+
+@pytest.fixture(scope="module")
+def connection(cluster):
+    return longs.connect(cluster.port)
+
+
+@pytest.fixture
+def long_row(connection):
+    """Makes sure that the table has the row with id 1, which holds a long value."""
+    if not run(connection, "SELECT id FROM t WHERE id = 1"):
+        longs.by_parameter(connection, "INSERT INTO t (id, bytes) VALUES (1, ?)", Value(SIZE, 3))
+
+
+def test_a_literal_a_parameter_and_long_data_are_stored_intact(connection):
     first, second, third = Value(SIZE, 1), Value(SIZE, 2, "abc 'ä€"), Value(SIZE, 3)
     longs.by_literal(connection, "INSERT INTO t (id, bytes) VALUES (1, _binary", first, ")")
-    expect(digest_of(connection, "SELECT bytes FROM t WHERE id = 1") == first.digest(), "a literal")
+    assert digest_of(connection, "SELECT bytes FROM t WHERE id = 1") == first.digest(), "a literal"
     longs.by_parameter(connection, "REPLACE INTO t (id, text) VALUES (1, ?)", second)
-    expect(digest_of(connection, "SELECT text FROM t") == second.digest(), "a parameter")
+    assert digest_of(connection, "SELECT text FROM t") == second.digest(), "a parameter"
     longs.by_long_data(connection, "UPDATE t SET text = NULL, bytes = ? WHERE id = 1", third)
     answers(connection, "SELECT SHA1(bytes), text FROM t", (third.digest(), None))
 
 
-def usual_budget(c):
-    """Who has not raised it is told, where two copies are too much for him."""
-    c.mysql("SET GLOBAL max_allowed_packet = 67108864")
-    connection = longs.connect(c.port)
-    c.mysql("SET GLOBAL max_allowed_packet = 268435456")
-    expect(error_of(connection, "UPDATE t SET text = '', id = 2, bytes = bytes, more = bytes, most = bytes") == 1038, "no 1038")
+def test_the_statement_budget_follows_max_allowed_packet(cluster, long_row):
+    """A session with the default max_allowed_packet cannot copy the value twice, and gets
+    ER_OUT_OF_SORTMEMORY (1038)."""
+    cluster.mysql("SET GLOBAL max_allowed_packet = 67108864")
+    connection = longs.connect(cluster.port)
+    cluster.mysql("SET GLOBAL max_allowed_packet = 268435456")
+    assert error_of(connection, "UPDATE t SET text = '', id = 2, bytes = bytes, more = bytes, most = bytes") == 1038, \
+        "no 1038"
     answers(connection, "SELECT id, LENGTH(more) FROM t", (1, None))
 
 
-def dumped(c, connection):
+def test_a_dump_can_be_restored(cluster, connection, long_row):
     (before,) = run(connection, "SELECT CRC32(bytes) FROM t")
-    options = ["--no-defaults", "-h127.0.0.1", f"-P{c.port}", "-uroot", "--max-allowed-packet=1G", "d"]
+    options = ["--no-defaults", "-h127.0.0.1", f"-P{cluster.port}", "-uroot", "--max-allowed-packet=1G", "d"]
     dump = subprocess.run(["mariadb-dump", *options, "t"], stdout=subprocess.PIPE, check=True, timeout=120).stdout
     subprocess.run(["mariadb", *options], input=dump, check=True, timeout=120)
     answers(connection, "SELECT CRC32(bytes) FROM t", before)
 
 
-def killed(c, connection):
-    """Between its parts."""
-    victim, errors, before = longs.connect(c.port), [], longs.row_bytes(c)
+def test_a_killed_insert_leaves_nothing(cluster, connection):
+    """KILL QUERY arrives after the first pieces of the values have reached storage."""
+    victim, errors, before = longs.connect(cluster.port), [], longs.row_bytes(cluster)
     (victim_id,), = run(victim, "SELECT CONNECTION_ID()")
     run(victim, "BEGIN")
     insert = "INSERT INTO t (id, bytes) SELECT n, REPEAT('k', 70000000) FROM (VALUES ROW(2), ROW(3), ROW(4), ROW(5)) AS four (n)"
     thread = threading.Thread(target=lambda: errors.append(error_of(victim, insert)))
     thread.start()
-    while thread.is_alive() and longs.row_bytes(c) < before + 1_000_000:
+    while thread.is_alive() and longs.row_bytes(cluster) < before + 1_000_000:
         pass
     run(connection, f"KILL QUERY {victim_id}")
     thread.join()
     run(victim, "COMMIT")
-    expect(errors in ([1317], [None]), f"{errors}")
+    assert errors in ([1317], [None]), f"{errors}"
     answers(connection, "SELECT COUNT(*), SUM(LENGTH(bytes)) FROM t WHERE id > 1", (0, None) if errors[0] else (4, 280000000))
 
 
-def given_back(c, connection):
-    expect(longs.row_bytes(c) > 0.9 * SIZE, f"{longs.row_bytes(c)} bytes before")
+def test_delete_frees_the_memory(cluster, connection, long_row):
+    assert longs.row_bytes(cluster) > 0.9 * SIZE, f"{longs.row_bytes(cluster)} bytes before"
     run(connection, "DELETE FROM t")
-    expect(wait_until(lambda: longs.row_bytes(c) < 1_000_000), f"{longs.row_bytes(c)} bytes stay")
+    assert wait_until(lambda: longs.row_bytes(cluster) < 1_000_000), f"{longs.row_bytes(cluster)} bytes stay"
 
 
-def main():
-    cases = Cases()
-    with Cluster("--storage", "2", "--replicas", "2", "--memory", "3G") as c:
-        pids = {node: c.pid(node) for node in NODES}
-        c.mysql("SET GLOBAL max_allowed_packet = 268435456; CREATE DATABASE d;"
-                "CREATE TABLE d.t (id INT PRIMARY KEY, bytes LONGBLOB, text LONGTEXT, more LONGBLOB, most LONGBLOB)")
-        connection = longs.connect(c.port)
-        cases.run("a literal, a parameter and long data are read as they were sent", ways_in, connection)
-        cases.run("the budget of a statement follows max_allowed_packet", usual_budget, c)
-        cases.run("a dump is read again", dumped, c, connection)
-        cases.run("a killed INSERT leaves nothing", killed, c, connection)
-        cases.run("DELETE gives the memory back", given_back, c, connection)
-        cases.fact("no daemon has ended", {node: c.pid(node) for node in NODES} == pids)
-    cases.end()
-
-
-if __name__ == "__main__":
-    main()
+def test_no_daemon_has_restarted(cluster):
+    assert [cluster.pid(node) for node in NODES] == cluster.first_pids

@@ -51,7 +51,7 @@ async function use(db) {
     same((await manager.findOne('User', { where: { id: ann.id }, lock: { mode: 'pessimistic_write' } })).version, 7);
   });
   const parts = db.getTreeRepository('Part');
-  const root = await parts.save({ name: 'car', children: [{ name: 'door', children: [{ name: 'handle' }] }] });
+  const root = await parts.save({ name: 'car', children: [{ name: 'seat', children: [{ name: 'handle' }] }] });
   same(await parts.countDescendants(root), 3);
 }
 

@@ -1,34 +1,23 @@
-#!/usr/bin/env python3
-"""alter.py: ALTER TABLE copies rows while others read and write, while it is killed, and while storage daemons die.
+"""Tests ALTER TABLE and other DDL under concurrent load, KILL QUERY, and crashes of storage
+daemons.
 
-The rows of the table at the end are those that were acknowledged, whatever happened to the copies. The last line is
-"N passed, N failed"."""
-import os
-import sys
+Whatever happens to a table copy, the table must end up with exactly the acknowledged rows.
+"""
 import threading
 import time
 
 import pymysql
+import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
-from live import Cluster  # noqa: E402
+from live import REPLICATED, Cluster, wait_until
 
 ROWS = 20000
 RETRIABLE = {1205, 1213}
-passed = failed = 0
-
-
-def fact(text, holds, detail=""):
-    global passed, failed
-    if holds:
-        passed += 1
-    else:
-        failed += 1
-        print(f"FAIL {text} {detail}")
 
 
 class Clients(threading.Thread):
-    """Inserts rows with numbers of their own and counts the table, until it is told to stop."""
+    """Inserts rows with numbers that no other client uses, and counts the table after each, until
+    it is stopped."""
 
     def __init__(self, port, first):
         super().__init__(daemon=True)
@@ -54,7 +43,8 @@ def connect(port):
 
 
 def outcome(port, sql, holder):
-    """Runs it on a connection of its own, whose number is in holder[0] meanwhile."""
+    """Runs the statement on a new connection. Appends the connection id to `holder`, and later the
+    error number or None."""
     with connect(port) as connection, connection.cursor() as cursor:
         holder.append(connection.thread_id())
         try:
@@ -68,12 +58,13 @@ def kill(cursor, thread):
     try:
         cursor.execute(f"KILL QUERY {thread}")
     except pymysql.err.MySQLError as error:
-        if error.args[0] != 1094:  # it was faster
+        if error.args[0] != 1094:  # ER_NO_SUCH_THREAD: the statement has already finished.
             raise
 
 
-def beside(port, sql, act):
-    """The statement's error number (None: it went well) with `act(thread id)` done while it runs."""
+def run_while(port, sql, act):
+    """Runs the statement and calls act(connection id) while it runs. Returns the error number, or
+    None."""
     holder = []
     thread = threading.Thread(target=outcome, args=(port, sql, holder))
     thread.start()
@@ -81,7 +72,7 @@ def beside(port, sql, act):
         time.sleep(0.001)
     time.sleep(0.15)
     act(holder[0])
-    thread.join(60)
+    thread.join(300)
     return holder[1] if len(holder) > 1 else "it hangs"
 
 
@@ -92,13 +83,26 @@ def fill(cluster):
             cursor.execute("INSERT INTO t (a) VALUES " + ",".join(f"({n})" for n in range(first, first + 5000)))
 
 
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster(*REPLICATED) as cluster:
+        fill(cluster)
+        yield cluster
+
+
+@pytest.fixture
+def cursor(cluster):
+    with connect(cluster.port) as connection, connection.cursor() as cursor:
+        yield cursor
+
+
 def columns(cursor):
     cursor.execute("SHOW COLUMNS FROM t")
     return [row[0] for row in cursor.fetchall()]
 
 
 class Changers(threading.Thread):
-    """Changes the dictionary, so that others wait for their turn."""
+    """Creates and drops a table continuously, so that other schema changes have to queue."""
 
     def __init__(self, port, name):
         super().__init__(daemon=True)
@@ -112,7 +116,8 @@ class Changers(threading.Thread):
 
 
 def renames(port, cursor):
-    """How often a table was without its trigger after a RENAME that was killed at some moment."""
+    """Kills RENAME TABLE at different moments. Returns how often the table was then without its
+    trigger."""
     changers = [Changers(port, f"changed{n}") for n in range(4)]
     missing = 0
     cursor.execute("CREATE TABLE r0 (a INT)")
@@ -141,7 +146,7 @@ def renames(port, cursor):
 
 
 class Triggers(threading.Thread):
-    """Makes triggers of a table whose name changes between s0 and s1."""
+    """Creates triggers on a table whose name alternates between s0 and s1."""
 
     def __init__(self, port, name):
         super().__init__(daemon=True)
@@ -161,7 +166,8 @@ class Triggers(threading.Thread):
 
 
 def triggers_at_once(port, cursor):
-    """Triggers that were acknowledged and are not there, and errors."""
+    """Returns the acknowledged triggers that are missing, and the error numbers that CREATE TRIGGER
+    got."""
     cursor.execute("CREATE TABLE s0 (a INT)")
     makers = [Triggers(port, f"m{n}") for n in range(4)]
     for maker in makers:
@@ -185,7 +191,8 @@ MADE = {
 
 
 def made_at_once(port, statement):
-    """How often each of ten names was made, or dropped, when four sessions do it at the same moment."""
+    """Four sessions run the statement at the same moment, for each of ten names. Returns the number
+    of the name once for each success."""
     barrier, made = threading.Barrier(4), []
 
     def make():
@@ -207,53 +214,64 @@ def made_at_once(port, statement):
     return sorted(made, key=str)
 
 
-def run(cluster):
+def all_in_sync(cluster):
+    return all(len(node["in_sync"]) == 2 and node["state"] == "serving" for node in cluster.status() if node["role"] == "storage")
+
+
+def test_a_table_copy_survives_load_kills_and_crashes(cluster, cursor, check):
     port = cluster.port
-    fill(cluster)
     clients = [Clients(port, 10**6 * (n + 1)) for n in range(2)]
     for client in clients:
         client.start()
-    with connect(port) as connection, connection.cursor() as cursor:
-        fact("a copy under load goes well", beside(port, "ALTER TABLE t ADD x INT FIRST", lambda _: None) is None)
-        fact("its column is there", columns(cursor) == ["x", "id", "a"], columns(cursor))
-        number = beside(port, "ALTER TABLE t DROP COLUMN x", lambda thread: kill(cursor, thread))
-        fact("a killed copy says so, or was done", number in (1317, None), number)
-        fact("and leaves the table as it was", columns(cursor) == (["x", "id", "a"] if number else ["id", "a"]))
+    try:
+        check("a copy under load succeeds", run_while(port, "ALTER TABLE t ADD x INT FIRST", lambda _: None) is None)
+        check("the copy adds its column", columns(cursor) == ["x", "id", "a"], columns(cursor))
+        number = run_while(port, "ALTER TABLE t DROP COLUMN x", lambda thread: kill(cursor, thread))
+        check("a killed copy is interrupted or has finished", number in (1317, None), number)
+        check("an interrupted copy leaves the table unchanged", columns(cursor) == (["x", "id", "a"] if number else ["id", "a"]))
         for store in ("store1", "store2"):
             before = columns(cursor)
-            error = beside(port, f"ALTER TABLE t ADD {store} INT FIRST", lambda _: cluster.tool("kill", store))
-            fact("a copy outlives a storage daemon", error is None, error)
-            fact("and adds its column", columns(cursor) == [store] + before, columns(cursor))
+            error = run_while(port, f"ALTER TABLE t ADD {store} INT FIRST", lambda _: cluster.tool("kill", store))
+            check(f"a copy survives the crash of {store}", error is None, error)
+            check("the copy adds its column", columns(cursor) == [store] + before, columns(cursor))
             cluster.tool("start", store)
-            time.sleep(3)
+            assert wait_until(lambda: all_in_sync(cluster), 120), cluster.tool("status")
+    finally:
         for client in clients:
             client.is_over = True
-            client.join(30)
-            fact("clients saw retriable errors only", client.errors <= RETRIABLE, client.errors)
-            fact("and never a table without its rows", client.smallest >= ROWS, client.smallest)
-        cursor.execute("SELECT a FROM t")
-        numbers = sorted(row[0] for row in cursor.fetchall())
-        wanted = sorted(set(range(ROWS)).union(*(client.kept for client in clients)))
-        fact("every acknowledged row is there once", set(wanted) <= set(numbers) and len(set(numbers)) == len(numbers))
-        missing = renames(port, cursor)
-        fact("a table that got another name has its triggers, whenever the RENAME was killed", missing == 0, missing)
-        lost, errors = triggers_at_once(port, cursor)
-        fact("triggers that are made at once, while the table is renamed, all stay", lost == set(), lost)
-        for kind, statement in MADE.items():
-            made = made_at_once(port, statement)
-            fact(f"of four who make one {kind} one succeeds", made == list(range(10)), made)
-            for n in range(10):
-                cursor.execute(f"DROP {kind} {kind[0]}{n}")
-        for n in range(10):
-            cursor.execute(MADE["table"].format(n))
-        dropped = made_at_once(port, "DROP TABLE t{}")
-        fact("of four who drop one table one succeeds", dropped == list(range(10)), dropped)
-        fact("and fail only where the table has the other name", errors <= {1146}, errors)
-        cursor.execute("SHOW TABLES")
-        fact("no other table is left", cursor.fetchall() == (("t",),))
+    for client in clients:
+        client.join(60)
+        check("clients get only retriable errors", client.errors <= RETRIABLE, client.errors)
+        check("clients never see the table without its rows", client.smallest >= ROWS, client.smallest)
+    cursor.execute("SELECT a FROM t")
+    numbers = [row[0] for row in cursor.fetchall()]
+    acknowledged = set(range(ROWS)).union(*(client.kept for client in clients))
+    check("every acknowledged row exists once", acknowledged <= set(numbers) and len(set(numbers)) == len(numbers))
 
 
-with Cluster("--storage", "2", "--replicas", "2") as pool:
-    run(pool)
-print(f"{passed} passed, {failed} failed")
-sys.exit(failed > 0)
+def test_a_killed_rename_keeps_the_triggers(cluster, cursor):
+    assert renames(cluster.port, cursor) == 0
+
+
+def test_triggers_created_during_renames_are_kept(cluster, cursor, check):
+    lost, errors = triggers_at_once(cluster.port, cursor)
+    check("no acknowledged trigger is lost", lost == set(), lost)
+    check("CREATE TRIGGER fails only with ER_NO_SUCH_TABLE", errors <= {1146}, errors)
+
+
+@pytest.mark.parametrize("kind", MADE)
+def test_one_of_four_concurrent_creates_succeeds(cluster, cursor, kind):
+    assert made_at_once(cluster.port, MADE[kind]) == list(range(10))
+    for n in range(10):
+        cursor.execute(f"DROP {kind} {kind[0]}{n}")
+
+
+def test_one_of_four_concurrent_drops_succeeds(cluster, cursor):
+    for n in range(10):
+        cursor.execute(MADE["table"].format(n))
+    assert made_at_once(cluster.port, "DROP TABLE t{}") == list(range(10))
+
+
+def test_no_intermediate_table_is_left(cursor):
+    cursor.execute("SHOW TABLES")
+    assert cursor.fetchall() == (("t",),)

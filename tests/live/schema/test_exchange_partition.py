@@ -1,27 +1,34 @@
-#!/usr/bin/python3
-"""exchange.py [SECONDS]: EXCHANGE PARTITION beside writers and readers of two SQL daemons.
+"""Tests ALTER TABLE ... EXCHANGE PARTITION with concurrent writers and readers on two SQL daemons.
 
-Rows only change sides, so one statement over both tables sees each exactly once: beside exchanges, KILL QUERY, and after kill -9
-of all daemons. Once with tables that are stored alike, once with those whose rows are copied. The last line is "N passed, N failed".
+An exchange only moves rows between two tables, so a statement that reads both must see each row
+exactly once. That must hold during exchanges, after KILL QUERY, and after a crash of all daemons.
+Each test runs once with tables whose storage can be swapped, and once with tables whose rows must
+be copied.
 """
 import contextlib
 import itertools
-import os
 import random
-import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pymysql
+import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
-from live import Cases, Cluster, expect, wait_until  # noqa: E402
-from queries import error_of, run  # noqa: E402
+from live import Cluster, wait_until
+from queries import error_of, run
 
-SECONDS = float(sys.argv[1]) if len(sys.argv) > 1 else 0.5
+SECONDS = 0.5
+PARTITION_EXPRESSIONS = {"swap": "id", "copy": "id + 2"}
 EXCHANGE = "ALTER TABLE parted EXCHANGE PARTITION p0 WITH TABLE plain"
 KILLED, STRAY_ROW = 1317, 1737
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster("--sql", "2") as cluster:
+        cluster.mysql("CREATE DATABASE x")
+        yield cluster
 
 
 def connect(cluster, daemon=0, database="x"):
@@ -29,24 +36,25 @@ def connect(cluster, daemon=0, database="x"):
                            read_timeout=60)
 
 
-def create(connection, chooser):
-    """Even ids belong in p0."""
+def create(connection, expression):
+    """Creates both tables. Rows with even ids belong in partition p0."""
     columns = "(id INT PRIMARY KEY, n INT, UNIQUE KEY (n, id))"
     run(connection, "DROP TABLE IF EXISTS parted, plain")
-    run(connection, f"CREATE TABLE parted {columns} PARTITION BY HASH ({chooser}) PARTITIONS 2")
+    run(connection, f"CREATE TABLE parted {columns} PARTITION BY HASH ({expression}) PARTITIONS 2")
     run(connection, f"CREATE TABLE plain {columns}")
 
 
 def check_rows(connection, written):
     before = set(written)
     ids = [row[0] for row in run(connection, "SELECT id FROM parted UNION ALL SELECT id FROM plain")]
-    expect(len(ids) == len(set(ids)), "a row is on both sides")
-    expect(before <= set(ids), f"lost: {sorted(before - set(ids))[:5]}")
+    assert len(ids) == len(set(ids)), "a row is on both sides"
+    assert before <= set(ids), f"lost: {sorted(before - set(ids))[:5]}"
 
 
-def beside_writers(cluster, chooser):
+@pytest.mark.parametrize("expression", PARTITION_EXPRESSIONS.values(), ids=PARTITION_EXPRESSIONS)
+def test_every_row_is_seen_once_during_exchanges_and_a_crash(cluster, expression, seconds):
     changer, stops, written, ids, outcomes = connect(cluster), threading.Event(), [], itertools.count(0, 2), []
-    create(changer, chooser)
+    create(changer, expression)
 
     def write(connection):
         id_ = next(ids)
@@ -65,16 +73,16 @@ def beside_writers(cluster, chooser):
         while not stops.is_set():
             step(connection)
 
-    steps = [(write, connect(cluster)), (write, connect(cluster, 1)), (lambda c: check_rows(c, written), connect(cluster, 1)),
+    steps = [(write, connect(cluster)), (write, connect(cluster, 1)), (lambda reader: check_rows(reader, written), connect(cluster, 1)),
              (kill, connect(cluster)), (exchange, changer)]
     with ThreadPoolExecutor(len(steps)) as pool:
         running = [pool.submit(repeat, *step) for step in steps]
-        time.sleep(SECONDS)
-        is_enough = wait_until(lambda: outcomes.count(None) >= 3 and len(written) >= 20)
+        time.sleep(seconds)
+        is_enough = wait_until(lambda: outcomes.count(None) >= 3 and len(written) >= 20, 120)
         stops.set()
     for each in running:
         each.result()
-    expect(is_enough and set(outcomes) <= {None, KILLED}, f"{len(written)} rows, exchanges: {outcomes}")
+    assert is_enough and set(outcomes) <= {None, KILLED}, f"{len(written)} rows, exchanges: {outcomes}"
 
     with ThreadPoolExecutor() as pool:
         pool.submit(lambda: any(error_of(changer, EXCHANGE) for _ in range(1000)))
@@ -87,10 +95,12 @@ def beside_writers(cluster, chooser):
     check_rows(after, written)
 
 
-def behind_a_transaction(cluster, chooser):
-    """It waits, can be killed there, and checks what was committed meanwhile."""
+@pytest.mark.parametrize("expression", PARTITION_EXPRESSIONS.values(), ids=PARTITION_EXPRESSIONS)
+def test_an_exchange_waits_for_an_open_transaction(cluster, expression):
+    """The waiting exchange can be killed, and it validates the rows that were committed while it
+    waited."""
     changer, writer = connect(cluster), connect(cluster, 1)
-    create(changer, chooser)
+    create(changer, expression)
     run(writer, "BEGIN")
     run(writer, "INSERT INTO plain VALUES (1, 1)")
     with ThreadPoolExecutor() as pool, contextlib.closing(writer):
@@ -99,19 +109,6 @@ def behind_a_transaction(cluster, chooser):
             wait_until(lambda: any(EXCHANGE in row for row in run(writer, "SHOW FULL PROCESSLIST")))
             time.sleep(0.1)
             run(writer, statement)
-            expect(outcome.result(20) == number, f"{outcome.result()} after {statement}")
+            assert outcome.result(20) == number, f"{outcome.result()} after {statement}"
     run(changer, "INSERT INTO parted VALUES (2, 2)")
-    expect(run(changer, "SELECT parted.id, plain.id FROM parted, plain") == ((2, 1),), "rows have moved")
-
-
-def main():
-    cases = Cases()
-    with Cluster("--sql", "2") as cluster:
-        run(connect(cluster, database=None), "CREATE DATABASE x")
-        for way, chooser in (("swap", "id"), ("copy", "id + 2")):
-            cases.run(f"{way} behind a transaction", behind_a_transaction, cluster, chooser)
-            cases.run(f"{way} beside writers, and a restart", beside_writers, cluster, chooser)
-    cases.end()
-
-
-main()
+    assert run(changer, "SELECT parted.id, plain.id FROM parted, plain") == ((2, 1),), "rows have moved"

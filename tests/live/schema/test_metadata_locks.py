@@ -1,17 +1,15 @@
-#!/usr/bin/python3
-"""Metadata locks across two SQL daemons (V4), a SQL daemon that is paused until it is declared dead (V5), and KILL
-racing with commits (X7)."""
+"""Tests metadata locks across two SQL daemons (V4), a SQL daemon that is paused until it is
+declared dead (V5), and KILL racing with commits (X7)."""
 import concurrent.futures
 import os
 import random
 import signal
-import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
-from live import Cases, Cluster, expect, wait_until  # noqa: E402
+import pymysql
+import pytest
 
-import pymysql  # noqa: E402
+from live import Cluster, wait_until
 
 WAITING = "Waiting for table metadata lock"
 CLOSED = {2006, 2013}
@@ -49,28 +47,35 @@ class Session:
         return self.rows(f"SELECT state FROM information_schema.processlist WHERE id = {other.id}")[0][0]
 
     def await_state(self, other, state):
-        expect(wait_until(lambda: self.state_of(other) == state), f"its state is {self.state_of(other)}")
+        assert wait_until(lambda: self.state_of(other) == state), f"its state is {self.state_of(other)}"
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster("--sql", "2") as cluster:
+        cluster.mysql("CREATE DATABASE d")
+        yield cluster
 
 
 def fresh(ports):
-    """Returns a session of the first daemon and two of the second, beside a new table."""
+    """Recreates the table. Returns one session on the first SQL daemon and two on the second."""
     sessions = [Session(ports[0]), Session(ports[1]), Session(ports[1])]
     sessions[0].do("DROP TABLE IF EXISTS t, moved", "CREATE TABLE t (id INT PRIMARY KEY, v INT, KEY k (v))",
                    "INSERT INTO t VALUES (1, 10)")
     return sessions
 
 
-def no_update_is_lost(ports):
+def test_no_update_is_lost(ports):
     holder, changer, watcher = fresh(ports)
     holder.do("BEGIN", "SELECT v FROM t WHERE id = 1 FOR UPDATE")
     changed = changer.start("ALTER TABLE t MODIFY v BIGINT", "UPDATE t SET v = v + 5")
     watcher.await_state(changer, WAITING)
     holder.do("UPDATE t SET v = 11 WHERE id = 1", "COMMIT")
-    expect(changed.result() is None, f"the change fails with {changed.result()}")
-    expect(watcher.rows("SELECT v FROM t") == [(16,)], "an update is lost")
+    assert changed.result() is None, f"the change fails with {changed.result()}"
+    assert watcher.rows("SELECT v FROM t") == [(16,)], "an update is lost"
 
 
-def transactions_stay_whole(ports):
+def test_transactions_stay_whole(ports):
     for change, count, expected in [("TRUNCATE t", "t", 0), ("RENAME TABLE t TO moved", "moved", 21), ("DROP INDEX k ON t", "t", 21),
                                     ("LOCK TABLES t WRITE", "t", 21)]:
         holder, changer, watcher = fresh(ports)
@@ -78,13 +83,13 @@ def transactions_stay_whole(ports):
         changed = changer.start(change, "UNLOCK TABLES")
         watcher.await_state(changer, WAITING)
         holder.do(*(f"INSERT INTO t VALUES ({i}, 0)" for i in range(3, 22)))
-        expect(not changed.done(), f"{change} does not wait")
+        assert not changed.done(), f"{change} does not wait"
         holder.do("COMMIT")
-        expect(changed.result() is None, f"{change} fails with {changed.result()}")
-        expect(watcher.rows(f"SELECT COUNT(*) FROM {count}") == [(expected,)], f"{change} keeps part of a transaction")
+        assert changed.result() is None, f"{change} fails with {changed.result()}"
+        assert watcher.rows(f"SELECT COUNT(*) FROM {count}") == [(expected,)], f"{change} keeps part of a transaction"
 
 
-def later_statements_queue_until_a_kill(ports):
+def test_later_statements_queue_until_a_kill(ports):
     holder, changer, watcher = fresh(ports)
     later = Session(ports[0])
     holder.do("BEGIN", "SELECT * FROM t")
@@ -93,29 +98,32 @@ def later_statements_queue_until_a_kill(ports):
     inserted = later.start("INSERT INTO t VALUES (2, 0)")
     watcher.await_state(later, WAITING)
     watcher.do("CREATE TABLE moved (id INT)", f"KILL QUERY {changer.id}")
-    expect((changed.result(), inserted.result()) == (1317, None), f"{changed.result()}, {inserted.result()}")
+    assert (changed.result(), inserted.result()) == (1317, None), f"{changed.result()}, {inserted.result()}"
     holder.do("COMMIT")
 
 
-def accounts_change_while_a_table_change_waits(ports):
+def test_accounts_change_while_a_table_change_waits(ports):
     sleeper, changer, watcher = fresh(ports)
     slept = sleeper.start("DO SLEEP(60)")
-    expect(wait_until(lambda: watcher.rows("SELECT 1 FROM information_schema.processlist WHERE info = 'DO SLEEP(60)'")), "it does not run")
+    assert wait_until(lambda: watcher.rows("SELECT 1 FROM information_schema.processlist WHERE info = 'DO SLEEP(60)'")), \
+        "it does not run"
     changed = changer.start("ALTER TABLE t ADD KEY (v, id)")
     watcher.do("SET lock_wait_timeout = 1")
     try:
-        expect(wait_until(lambda: watcher.error("CREATE OR REPLACE VIEW queued AS SELECT 1") == 1205), "no change is under way")
+        assert wait_until(lambda: watcher.error("CREATE OR REPLACE VIEW queued AS SELECT 1") == 1205), \
+            "no change is under way"
         error = watcher.error("SET lock_wait_timeout = 10", "CREATE USER intruder", "GRANT ALL ON d.* TO intruder",
                               "ALTER USER intruder ACCOUNT LOCK", "REVOKE ALL ON d.* FROM intruder", "DROP USER intruder")
-        expect(error is None and not changed.done(), f"the accounts cannot be changed: {error}")
+        assert error is None and not changed.done(), f"the accounts cannot be changed: {error}"
     finally:
         watcher.do(f"KILL QUERY {sleeper.id}")
         slept.result()
-    expect(changed.result() is None, f"the change fails with {changed.result()}")
+    assert changed.result() is None, f"the change fails with {changed.result()}"
 
 
-def no_cycle_through_a_waiting_change(ports):
-    """The awaited transaction needs a row of a second one, which then wants the table."""
+def test_no_cycle_through_a_waiting_change(ports):
+    """TRUNCATE waits for a transaction that needs a row of a second transaction, and the second one
+    then uses the table."""
     holder, changer, second = fresh(ports)
     holder.do("CREATE TABLE moved (id INT PRIMARY KEY)", "BEGIN", "UPDATE t SET v = 1 WHERE id = 1")
     second.do("BEGIN", "INSERT INTO moved VALUES (1)")
@@ -123,10 +131,10 @@ def no_cycle_through_a_waiting_change(ports):
     holder.await_state(changer, WAITING)
     finished = holder.start("REPLACE INTO moved VALUES (1)", "COMMIT")
     second.do("INSERT INTO t VALUES (2, 0)", "COMMIT")
-    expect((finished.result(), changed.result()) == (None, None), f"{finished.result()}, {changed.result()}")
+    assert (finished.result(), changed.result()) == (None, None), f"{finished.result()}, {changed.result()}"
 
 
-def table_locks_exclude_each_other(ports):
+def test_table_locks_exclude_each_other(ports):
     def increment(port):
         session = Session(port)
         for _ in range(10):
@@ -134,28 +142,28 @@ def table_locks_exclude_each_other(ports):
             session.do(f"UPDATE t SET v = {session.rows('SELECT v FROM t')[0][0] + 1}", "UNLOCK TABLES")
     watcher = fresh(ports)[0]
     list(pool.map(increment, ports * 3))
-    expect(watcher.rows("SELECT v FROM t") == [(70,)], "an increment is lost")
+    assert watcher.rows("SELECT v FROM t") == [(70,)], "an increment is lost"
 
 
-def errors_mean_not_committed(ports):
-    killer, chance = fresh(ports)[0], random.Random(1)
+def test_errors_mean_not_committed(ports):
+    killer, rng = fresh(ports)[0], random.Random(1)
     outcomes = {}
     for race in range(RACES):
         victim, first = Session(ports[race % 2]), 10 * (race + 1)
-        sql = "INSERT INTO t VALUES " + ", ".join(f"({first + i}, {first})" for i in range(chance.choice((1, 4))))
-        if chance.random() < 0.4:
+        sql = "INSERT INTO t VALUES " + ", ".join(f"({first + i}, {first})" for i in range(rng.choice((1, 4))))
+        if rng.random() < 0.4:
             victim.do("BEGIN", sql)
             sql = "COMMIT"
         outcome = victim.start(sql)
-        time.sleep(chance.random() ** 2 * 0.002)
-        killer.do(f"KILL {chance.choice(('QUERY', 'CONNECTION', 'CONNECTION'))} {victim.id}")
+        time.sleep(rng.random() ** 2 * 0.002)
+        killer.do(f"KILL {rng.choice(('QUERY', 'CONNECTION', 'CONNECTION'))} {victim.id}")
         outcomes[first] = outcome.result()
     present = {row[0] for row in killer.rows("SELECT v FROM t")}
     wrong = {first: error for first, error in outcomes.items() if error not in CLOSED and (first in present) != (error is None)}
-    expect(not wrong, f"answers that are not true: {wrong}")
+    assert not wrong, f"answers that are not true: {wrong}"
 
 
-def a_dead_daemon_commits_nothing(cluster, ports):
+def test_a_dead_daemon_commits_nothing(cluster, ports):
     """Each statement sleeps between its plan and its write, and the daemon is stopped meanwhile."""
     changer = Session(ports[1])
     changer.do("CREATE TABLE parent (id INT PRIMARY KEY)", "CREATE TABLE idle (id INT)", "CREATE TABLE locked (id INT)",
@@ -180,24 +188,7 @@ def a_dead_daemon_commits_nothing(cluster, ports):
     for name, outcome in outcomes.items():
         error = outcome.result()
         broken = changer.rows(f"SELECT * FROM {name} WHERE id = 1 AND v + 0 < 0")
-        expect(not broken, f"{name} has {broken} after the answer {error}")
-    expect(wait_until(lambda: Session(ports[0]).error("SELECT * FROM parent") is None), "the daemon does not come back")
-    expect(idle.error("SELECT * FROM idle") == 1213, "a transaction outlives its incarnation")
-    expect(locker.error("INSERT INTO locked VALUES (2)") == 1689, "a table lock outlives its incarnation")
-
-
-def main():
-    cases = Cases()
-    with Cluster("--sql", "2") as cluster:
-        cluster.mysql("CREATE DATABASE d")
-        ports = cluster.sql_ports()
-        for case in (no_update_is_lost, transactions_stay_whole, later_statements_queue_until_a_kill,
-                     accounts_change_while_a_table_change_waits,
-                     no_cycle_through_a_waiting_change, table_locks_exclude_each_other, errors_mean_not_committed):
-            cases.run(case.__name__.replace("_", " "), case, ports)
-        cases.run("a dead daemon commits nothing", a_dead_daemon_commits_nothing, cluster, ports)
-    cases.end()
-
-
-if __name__ == "__main__":
-    main()
+        assert not broken, f"{name} has {broken} after the answer {error}"
+    assert wait_until(lambda: Session(ports[0]).error("SELECT * FROM parent") is None), "the daemon does not come back"
+    assert idle.error("SELECT * FROM idle") == 1213, "a transaction outlives its incarnation"
+    assert locker.error("INSERT INTO locked VALUES (2)") == 1689, "a table lock outlives its incarnation"

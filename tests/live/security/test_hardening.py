@@ -3,10 +3,10 @@ import json
 import os
 import platform
 import re
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
-from live import BUILD, Cases, output_of  # noqa: E402
+import pytest
+
+from live import BUILD, output_of
 
 PROGRAMS = ("tessera", "tessera-sqld", "tessera-stored", "tessera-metad")
 PAGE_BYTES = 4096
@@ -26,20 +26,41 @@ def largest_stack_step(path):
     return max(int(size, 16) for size in re.findall(r"\bsub +\$0x([0-9a-f]{1,8}),%rsp", code))
 
 
-def main():
-    cases = Cases()
-    for name in sys.argv[1:] or PROGRAMS:
-        path = os.path.join(BUILD, "server", name)
-        elf = output_of(["readelf", "--wide", "--file-header", "--program-headers", "--dynamic", "--dyn-syms", path],
-                        env={**os.environ, "LC_ALL": "C"})
-        cases.fact(f"{name} is position-independent", re.search(r"Type: +DYN", elf))
-        cases.fact(f"{name} has no executable stack", re.search(r"GNU_STACK .* RW +0", elf))
-        cases.fact(f"{name} has full RELRO", "GNU_RELRO" in elf and "BIND_NOW" in elf)
-        cases.fact(f"{name} has the stack protector", "__stack_chk_fail" in elf)
-        cases.fact(f"{name} has FORTIFY_SOURCE", "__vsnprintf_chk" in elf or not must_be_fortified())
-        cases.fact(f"{name} uses no longjmp, which FORTIFY_SOURCE forbids between fibers", "longjmp" not in elf)
-        cases.fact(f"{name} has stack-clash protection", largest_stack_step(path) <= PAGE_BYTES)
-    cases.end()
+@pytest.fixture(scope="module", params=PROGRAMS)
+def path(request):
+    return os.path.join(BUILD, "server", request.param)
 
 
-main()
+@pytest.fixture(scope="module")
+def elf(path):
+    return output_of(["readelf", "--wide", "--file-header", "--program-headers", "--dynamic", "--dyn-syms", path],
+                     env={**os.environ, "LC_ALL": "C"})
+
+
+def test_is_position_independent(elf):
+    assert re.search(r"Type: +DYN", elf)
+
+
+def test_has_no_executable_stack(elf):
+    assert re.search(r"GNU_STACK .* RW +0", elf)
+
+
+def test_has_full_relro(elf):
+    assert "GNU_RELRO" in elf and "BIND_NOW" in elf
+
+
+def test_has_the_stack_protector(elf):
+    assert "__stack_chk_fail" in elf
+
+
+def test_has_fortify_source(elf):
+    assert "__vsnprintf_chk" in elf or not must_be_fortified()
+
+
+def test_uses_no_longjmp(elf):
+    """FORTIFY_SOURCE would abort a longjmp between the stacks of two fibers."""
+    assert "longjmp" not in elf
+
+
+def test_has_stack_clash_protection(path):
+    assert largest_stack_step(path) <= PAGE_BYTES

@@ -1,6 +1,8 @@
-"""Tests that other users of the machine get nothing from a cluster's directories, sockets and processes.
+"""Tests that other users of the machine get nothing from a cluster's directories, sockets and
+processes.
 
-The cases with a second user need root, and use numeric ids that need no account. Without root they are skipped.
+The tests with a second user need root, and use numeric ids that need no account. Without root they
+are skipped.
 """
 import contextlib
 import glob
@@ -10,18 +12,18 @@ import shutil
 import socket
 import stat
 import subprocess
-import sys
 import tempfile
 import threading
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
-from live import BUILD, ROOT, Cases, expect, wait_until  # noqa: E402
+import pytest
+
+from live import BUILD, ROOT, wait_until
 
 OWNER, STRANGER = 65534, 65533
 DAEMONS = ("tessera-sqld", "tessera-stored", "tessera-metad")
 COMMANDS = (("up", "--background"), ("start",), ("down",), ("status",), ("reset-root",), ("keep", "sql1"),
             *((name, "sql1") for name in ("stop", "kill", "pause", "resume", "pid")))
-EMBEDDED = ("up", "--background", "--port", "0", "--embedded", "--memory", "256M")
+UP_EMBEDDED = ("up", "--background", "--port", "0", "--embedded", "--memory", "256M")
 
 
 class Machine:
@@ -56,13 +58,14 @@ class Machine:
 
     def tool(self, data, *arguments, **options):
         run = self.run("tessera", data, *arguments, **options)
-        expect(run.returncode == 0, f"{arguments} failed: {run.stdout}")
+        assert run.returncode == 0, f"{arguments} failed: {run.stdout}"
         return run.stdout
 
     def refuses(self, words, data, *arguments, program="tessera", **options):
         run = self.run(program, data, *arguments, **options)
-        expect(run.returncode > 0 and words in run.stdout, f"{program} {arguments} must say '{words}': {run.returncode} {run.stdout}")
-        expect(read(self.victim) == b"precious", f"{program} {arguments} changed a file elsewhere")
+        assert run.returncode > 0 and words in run.stdout, \
+            f"{program} {arguments} must say '{words}': {run.returncode} {run.stdout}"
+        assert read(self.victim) == b"precious", f"{program} {arguments} changed a file elsewhere"
 
     def all_refuse(self, words, data, **options):
         for command in COMMANDS:
@@ -110,7 +113,8 @@ def mode(path, bits):
 
 @contextlib.contextmanager
 def impostor(path, user=None):
-    """Listens on a socket and echoes, which reflects each challenge and each proof. Yields the bytes that it received."""
+    """Listens on a socket and echoes, which reflects each authentication challenge and response.
+    Yields the bytes that it received."""
     received = bytearray()
 
     def echo():
@@ -138,97 +142,116 @@ def impostor(path, user=None):
             os.unlink(path)
 
 
+@pytest.fixture
+def machine():
+    with tempfile.TemporaryDirectory(prefix="tessera-", dir="/tmp") as directory:
+        machine = Machine(directory)
+        yield machine
+        for data in machine.clusters:
+            machine.run("tessera", data, "down")
+
+
+@pytest.fixture
+def data(machine):
+    """The directory of a running cluster that was started with a umask of 0."""
+    path = machine.data("own")
+    machine.tool(path, "up", "--background", "--port", "0", "--storage", "2", "--sql", "2", "--memory", "512M", umask=0)
+    return path
+
+
+needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="a second user needs root")
+
+
 # ---- one user ----
 
-def files_are_private(m, data):
-    m.tool(data, "up", "--background", "--port", "0", "--storage", "2", "--sql", "2", "--memory", "512M", umask=0)
+def test_files_are_private_whatever_the_umask(machine, data):
     for path in [data, *files_of(data)]:
         with contextlib.suppress(FileNotFoundError):  # The daemons still rename files.
             bits = stat.S_IMODE(os.lstat(path).st_mode)
-            expect(bits == 0o777 if path.endswith("mysql.sock") else bits & 0o077 == 0, f"{path} has mode {bits:o}")
+            assert bits == 0o777 if path.endswith("mysql.sock") else bits & 0o077 == 0, f"{path} has mode {bits:o}"
 
 
-def secret_is_not_shown(m, data):
+def test_arguments_environment_logs_and_status_hide_the_secret(machine, data):
     secret = read(f"{data}/secret")
     places = [f"/proc/{pid}/{name}" for pid in pids_of(data) for name in ("cmdline", "environ")] + glob.glob(f"{data}/*/log")
-    expect(len(secret) == 64 and len(places) == 25, f"the test looks at {places}")
+    assert len(secret) == 64 and len(places) == 25, f"the test looks at {places}"
     for place in places:
-        expect(secret not in read(place), f"the secret is in {place}")
-    expect(secret.decode() not in m.tool(data, "status", "--json"), "the secret is in the status")
+        assert secret not in read(place), f"the secret is in {place}"
+    assert secret.decode() not in machine.tool(data, "status", "--json"), "the secret is in the status"
 
 
-def impostor_gets_no_secret(m, data):
+def test_an_impostor_gets_no_secret(machine, data):
     secret, path = read(f"{data}/secret"), f"{data}/store2/peer.sock"
-    m.tool(data, "pause", "store2")
-    m.tool(data, "kill", "store2")
+    machine.tool(data, "pause", "store2")
+    machine.tool(data, "kill", "store2")
     os.unlink(path)
     with impostor(path) as received:
-        expect(wait_until(lambda: len(received) > 1000), "the SQL daemons do not connect, or they accept their own proofs")
-    expect(secret not in received and bytes.fromhex(secret.decode()) not in received, "a daemon sent the secret")
+        assert wait_until(lambda: len(received) > 1000), "the SQL daemons do not connect, or they accept their own proofs"
+    assert secret not in received and bytes.fromhex(secret.decode()) not in received, "a daemon sent the secret"
     os.rename(f"{data}/sql1/peer.sock", f"{data}/sql1/real.sock")
-    m.tool(data, "stop", "sql2")
+    machine.tool(data, "stop", "sql2")
     with impostor(f"{data}/sql1/peer.sock") as received:
-        m.tool(data, "status")
-    expect(received and secret not in received, f"the tool sent {received}")
+        machine.tool(data, "status")
+    assert received and secret not in received, f"the tool sent {received}"
     if os.geteuid() == 0:
         with impostor(f"{data}/sql1/peer.sock", STRANGER) as received:
-            m.tool(data, "status")
-        expect(not received, "the tool talks to another user's socket")
+            machine.tool(data, "status")
+        assert not received, "the tool talks to another user's socket"
 
 
-def writable_directories(m, data):
-    m.tool(data, "down")
+def test_all_programs_refuse_a_directory_that_others_can_write(machine, data):
+    machine.tool(data, "down")
     for bits in (0o770, 0o707, 0o1777):
         with mode(data, bits):
-            m.all_refuse("chmod go-w", data)
-    with mode(m.directory, 0o777):
-        m.all_refuse("chmod go-w", data)
+            machine.all_refuse("chmod go-w", data)
+    with mode(machine.directory, 0o777):
+        machine.all_refuse("chmod go-w", data)
     with mode(f"{data}/store1", 0o777):
-        m.refuses("chmod go-w", data, "up", "--background")
+        machine.refuses("chmod go-w", data, "up", "--background")
     with mode(f"{data}/secret", 0o644):
-        m.refuses("chmod 600", data, "start")
+        machine.refuses("chmod 600", data, "start")
 
 
-def client_socket_directory(m):
-    os.mkdir(m.path("public"))
-    os.chmod(m.path("public"), 0o1777)
-    m.refuses("chmod go-w", m.path("alone"), "--embedded", "--port=0", f"--socket={m.path('public', 's')}", program="tessera-sqld")
+def test_the_client_socket_needs_a_private_directory(machine):
+    os.mkdir(machine.path("public"))
+    os.chmod(machine.path("public"), 0o1777)
+    machine.refuses("chmod go-w", machine.path("alone"), "--embedded", "--port=0", f"--socket={machine.path('public', 's')}", program="tessera-sqld")
 
 
-def planted_entries(m):
-    data = m.data("links")
-    m.tool(data, *EMBEDDED)
-    m.tool(data, "down")
-    plants = {"symbolic link": lambda path, _: os.symlink(m.victim, path), "hard link": lambda path, _: os.link(m.victim, path),
+def test_links_and_fifos_in_the_data_directory_are_refused(machine):
+    data = machine.data("links")
+    machine.tool(data, *UP_EMBEDDED)
+    machine.tool(data, "down")
+    plants = {"symbolic link": lambda path, _: os.symlink(machine.victim, path), "hard link": lambda path, _: os.link(machine.victim, path),
               "FIFO": lambda path, _: os.mkfifo(path)}
     log = os.path.relpath(glob.glob(f"{data}/sql1/store/log-*")[0], data)
     for words, plant in plants.items():
         for name in ("cluster.conf", "secret", "up.lock", "tls/server-key.pem", "sql1/log", "sql1/pid", "sql1/keeper",
                      "sql1/meta.sqlite", log):
             with replaced(f"{data}/{name}", plant):
-                m.refuses(f"{name}: it is a {words}", data, "up", "--background")
+                machine.refuses(f"{name}: it is a {words}", data, "up", "--background")
         with replaced(f"{data}/sql1/pid", plant):
-            m.refuses(words, data, "down")
+            machine.refuses(words, data, "down")
     for name in ("sql1", "tls", "sql1/store"):
         with replaced(f"{data}/{name}", lambda path, aside: os.symlink(aside, path)):
-            m.refuses(f"{name}: it is a symbolic link", data, "start")
-    os.symlink(data, m.path("own-link"))
-    m.tool(m.path("own-link"), "up", "--background")
-    m.tool(data, "down")
+            machine.refuses(f"{name}: it is a symbolic link", data, "start")
+    os.symlink(data, machine.path("own-link"))
+    machine.tool(machine.path("own-link"), "up", "--background")
+    machine.tool(data, "down")
 
 
-def short_socket_directory(m):
-    data = m.data("long" * 25)
-    sockets = re.search(r"(/tmp/tessera-\d+-[0-9a-f]+)/", m.tool(data, *EMBEDDED))[1]
+def test_the_short_directory_for_sockets_is_checked(machine):
+    data = machine.data("long" * 25)
+    sockets = re.search(r"(/tmp/tessera-\d+-[0-9a-f]+)/", machine.tool(data, *UP_EMBEDDED))[1]
     try:
-        m.tool(data, "down")
+        machine.tool(data, "down")
         with mode(sockets, 0o777):
-            m.refuses("shorter path", data, "up", "--background")
+            machine.refuses("shorter path", data, "up", "--background")
         with replaced(sockets, lambda path, aside: os.symlink(aside, path)):
-            m.refuses("shorter path", data, "start")
+            machine.refuses("shorter path", data, "start")
         if os.geteuid() == 0:
             os.chown(sockets, STRANGER, STRANGER)
-            m.refuses("another user", data, "up", "--background")
+            machine.refuses("another user", data, "up", "--background")
     finally:
         shutil.rmtree(sockets)
 
@@ -238,77 +261,86 @@ def short_socket_directory(m):
 def expect_owner(data):
     for pid in pids_of(data):
         status = dict(line.split(":", 1) for line in read(f"/proc/{pid}/status").decode().splitlines())
-        expect(status["Uid"].split() == [str(OWNER)] * 4 and "0" not in status["Gid"].split(), f"{pid} runs with {status}")
-        expect(not status["Groups"].split() and int(status["CapPrm"], 16) == 0, f"{pid} keeps rights: {status}")
+        assert status["Uid"].split() == [str(OWNER)] * 4 and "0" not in status["Gid"].split(), f"{pid} runs with {status}"
+        assert not status["Groups"].split() and int(status["CapPrm"], 16) == 0, f"{pid} keeps rights: {status}"
     expect_owners_files(data)
 
 
 def expect_owners_files(data):
     for path in files_of(data):
         with contextlib.suppress(FileNotFoundError):
-            expect(os.lstat(path).st_uid == OWNER, f"{path} is not the owner's")
+            assert os.lstat(path).st_uid == OWNER, f"{path} is not the owner's"
 
 
-def root_runs_as_owner(m, data):
-    with open(m.victim, encoding="utf8") as held:
-        m.tool(data, *EMBEDDED, extra_groups=[0, 4], env={**os.environ, "TOKEN": "of root"}, pass_fds=[held.fileno()])
+@needs_root
+def test_commands_of_root_run_as_the_owner(machine):
+    data = machine.data("owned", OWNER)
+    with open(machine.victim, encoding="utf8") as held:
+        machine.tool(data, *UP_EMBEDDED, extra_groups=[0, 4], env={**os.environ, "TOKEN": "of root"}, pass_fds=[held.fileno()])
     expect_owner(data)
     for pid in pids_of(data):
         with contextlib.suppress(PermissionError, FileNotFoundError):  # Root in a container may lack CAP_SYS_PTRACE.
-            expect(b"TOKEN" not in read(f"/proc/{pid}/environ"), "the owner can read root's environment")
-            expect(m.victim not in map(os.readlink, glob.glob(f"/proc/{pid}/fd/*")), "the owner has a file of root's")
-    m.tool(data, "stop", "sql1", user=OWNER)
-    m.tool(data, "start")
+            assert b"TOKEN" not in read(f"/proc/{pid}/environ"), "the owner can read root's environment"
+            assert machine.victim not in map(os.readlink, glob.glob(f"/proc/{pid}/fd/*")), "the owner has a file of root's"
+    machine.tool(data, "stop", "sql1", user=OWNER)
+    machine.tool(data, "start")
     expect_owner(data)
-    expect("serving" in m.tool(data, "status"), "root's status does not show the daemon")
-    m.tool(data, "down", user=OWNER)
-    m.tool(data, "up", "--background", user=OWNER)
-    m.tool(data, "down")
+    assert "serving" in machine.tool(data, "status"), "root's status does not show the daemon"
+    machine.tool(data, "down", user=OWNER)
+    machine.tool(data, "up", "--background", user=OWNER)
+    machine.tool(data, "down")
     expect_owners_files(data)
 
 
-def daemon_runs_as_owner(m):
-    data = m.data("meta", OWNER)
-    with subprocess.Popen([m.path("tessera-metad"), "--data", data], stderr=subprocess.PIPE, text=True) as daemon:
+@needs_root
+def test_a_daemon_that_root_starts_runs_as_the_owner(machine):
+    data = machine.data("meta", OWNER)
+    with subprocess.Popen([machine.path("tessera-metad"), "--data", data], stderr=subprocess.PIPE, text=True) as daemon:
         try:
-            expect("serves" in daemon.stderr.readline(), "the daemon does not start")
-            expect(f"Uid:\t{OWNER}\t{OWNER}\t{OWNER}".encode() in read(f"/proc/{daemon.pid}/status"), "the daemon is still root")
+            assert "serves" in daemon.stderr.readline(), "the daemon does not start"
+            assert f"Uid:\t{OWNER}\t{OWNER}\t{OWNER}".encode() in read(f"/proc/{daemon.pid}/status"), \
+                "the daemon is still root"
             expect_owner(data)
         finally:
             daemon.terminate()
 
 
-def others_are_refused(m, data):
-    m.all_refuse("another user", data, user=STRANGER)
-    m.refuses("another user", f"{data}/inner", *EMBEDDED)
-    os.symlink(m.data("of-root", 0), m.path("planted"))
-    os.lchown(m.path("planted"), STRANGER, STRANGER)
-    m.all_refuse("another user", m.path("planted"))
-    expect(not os.listdir(m.path("of-root")), "root wrote through another user's link")
+@needs_root
+def test_directories_links_and_files_of_other_users_are_refused(machine):
+    data = machine.data("owned", OWNER)
+    machine.tool(data, *UP_EMBEDDED)
+    machine.tool(data, "down")
+    machine.all_refuse("another user", data, user=STRANGER)
+    machine.refuses("another user", f"{data}/inner", *UP_EMBEDDED)
+    os.symlink(machine.data("of-root", 0), machine.path("planted"))
+    os.lchown(machine.path("planted"), STRANGER, STRANGER)
+    machine.all_refuse("another user", machine.path("planted"))
+    assert not os.listdir(machine.path("of-root")), "root wrote through another user's link"
     os.chown(f"{data}/sql1/meta.sqlite", STRANGER, STRANGER)
-    m.refuses("another user", data, "start")
+    machine.refuses("another user", data, "start")
     os.chown(f"{data}/cluster.conf", 0, 0)  # as after a chown without -R
-    m.refuses("chown -R", data, "status")
+    machine.refuses("chown -R", data, "status")
     os.chown(f"{data}/cluster.conf", OWNER, OWNER)
 
 
-def owner_cannot_use_root(m):
-    data = m.data("trap", OWNER)
+@needs_root
+def test_links_of_the_owner_do_not_make_root_write_elsewhere(machine):
+    data = machine.data("trap", OWNER)
     for name in ("up.lock", "cluster.conf.new", "secret.new"):
-        os.symlink(m.victim, f"{data}/{name}")
-        m.refuses("symbolic link", data, *EMBEDDED)
+        os.symlink(machine.victim, f"{data}/{name}")
+        machine.refuses("symbolic link", data, *UP_EMBEDDED)
         os.unlink(f"{data}/{name}")
 
 
-def quickstart_directory(m, name, parent=(0o755, -1), tree=(0o755, -1)):
+def quickstart_directory(machine, name, parent=(0o755, -1), tree=(0o755, -1)):
     """Makes a source tree in a parent directory, each with a mode and an owner. Returns the directory that
     ./quickstart chooses there, after a cluster has started in it."""
-    path, home = m.path(name, "tree"), m.path("home")
+    path, home = machine.path(name, "tree"), machine.path("home")
     os.makedirs(f"{path}/build/server")
     os.makedirs(home, 0o700, exist_ok=True)
     for program in ("tessera", *DAEMONS):
-        os.link(m.path(program), f"{path}/build/server/{program}")
-    for directory, (bits, owner) in ((m.path(name), parent), (path, tree), (f"{path}/build", (0o755, -1)), (f"{path}/build/server", (0o755, -1))):
+        os.link(machine.path(program), f"{path}/build/server/{program}")
+    for directory, (bits, owner) in ((machine.path(name), parent), (path, tree), (f"{path}/build", (0o755, -1)), (f"{path}/build/server", (0o755, -1))):
         os.chmod(directory, bits)
         os.chown(directory, owner, owner)
 
@@ -317,58 +349,24 @@ def quickstart_directory(m, name, parent=(0o755, -1), tree=(0o755, -1)):
                                        env={"PATH": os.environ["PATH"], "HOME": home}).strip()
 
     chosen = call("data_directory_choose build/server/tessera")
-    data = m.data(os.path.join(path, chosen))
-    m.tool(data, *EMBEDDED)
-    m.tool(data, "down")
-    os.chmod(m.path(name), 0o755)
-    expect(call("data_directory_find") == chosen, f"a later run must find {chosen}, although the tree may be safe by then")
+    data = machine.data(os.path.join(path, chosen))
+    machine.tool(data, *UP_EMBEDDED)
+    machine.tool(data, "down")
+    os.chmod(machine.path(name), 0o755)
+    assert call("data_directory_find") == chosen, f"a later run must find {chosen}, although the tree may be safe by then"
     return chosen
 
 
-def quickstart_avoids_writable_tree(m):
-    expect(quickstart_directory(m, "safe") == "tessera-data", "a safe tree holds its own data")
-    expect(quickstart_directory(m, "open", parent=(0o777, -1)).startswith(m.path("home")), "below an open directory")
+def test_quickstart_avoids_a_tree_that_others_can_replace(machine):
+    assert quickstart_directory(machine, "safe") == "tessera-data", "a safe tree holds its own data"
+    assert quickstart_directory(machine, "open", parent=(0o777, -1)).startswith(machine.path("home")), \
+        "below an open directory"
 
 
-def quickstart_as_root(m):
-    expect(quickstart_directory(m, "theirs", tree=(0o755, OWNER)) == "tessera-data", "another user's tree holds that user's data")
+@needs_root
+def test_quickstart_finds_a_place_for_root_in_trees_of_another_user(machine):
+    assert quickstart_directory(machine, "theirs", tree=(0o755, OWNER)) == "tessera-data", \
+        "another user's tree holds that user's data"
     for name, parent, tree in (("unreachable", (0o700, 0), (0o755, OWNER)), ("below", (0o755, OWNER), (0o755, 0))):
-        expect(quickstart_directory(m, name, parent, tree).startswith(m.path("home")), f"the tree '{name}' cannot hold the data")
-
-
-def several_users(m):
-    """Returns the number of failures. Passes are not counted, because tests/count must also hold without root."""
-    cases, data = Cases(), m.data("owned", OWNER)
-    cases.run("root's commands run as the owner, and the owner's down works", root_runs_as_owner, m, data)
-    cases.run("a daemon that root starts runs as the owner", daemon_runs_as_owner, m)
-    cases.run("directories, links and files of other users are refused", others_are_refused, m, data)
-    cases.run("the owner's links do not make root write elsewhere", owner_cannot_use_root, m)
-    cases.run("quickstart finds a place for root in and below directories of another user", quickstart_as_root, m)
-    return cases.failed
-
-
-def main():
-    cases = Cases()
-    with tempfile.TemporaryDirectory(prefix="tessera-", dir="/tmp") as directory:
-        m = Machine(directory)
-        try:
-            data = m.data("own")
-            cases.run("files are private whatever the umask is", files_are_private, m, data)
-            cases.run("arguments, environment, logs and status do not show the secret", secret_is_not_shown, m, data)
-            cases.run("an impostor gets no secret from daemons or from the tool", impostor_gets_no_secret, m, data)
-            cases.run("all programs refuse a directory that others can write or replace", writable_directories, m, data)
-            cases.run("so does a SQL daemon for its client socket", client_socket_directory, m)
-            cases.run("links and FIFOs in a cluster's directory are refused", planted_entries, m)
-            cases.run("the short directory for sockets is checked", short_socket_directory, m)
-            cases.run("quickstart keeps the data out of a tree that others can replace", quickstart_avoids_writable_tree, m)
-            if os.geteuid() == 0:
-                cases.failed += several_users(m)
-            else:
-                print("skipped: the cases with a second user need root")
-        finally:
-            for data in m.clusters:
-                m.run("tessera", data, "down")
-    cases.end()
-
-
-main()
+        assert quickstart_directory(machine, name, parent, tree).startswith(machine.path("home")), \
+            f"the tree '{name}' cannot hold the data"

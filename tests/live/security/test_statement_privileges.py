@@ -1,22 +1,20 @@
-#!/usr/bin/python3
-"""statement_privileges.py: runs every kind of statement and protocol command as an account without privileges.
+"""Runs every kind of statement and protocol command as an account without privileges.
 
-The kinds are read from the server's sources, so a new kind fails this test until it has an expectation here. Each statement runs
-against a database that exists and against one that does not, as text and prepared. The answers must not tell the two apart, and
-must not contain a name that the statement did not supply.
+The kinds are read from the server's sources, so a new kind fails this test until it has an
+expectation here. Each statement runs against a database that exists and against one that does not,
+as text and prepared. The answers must not tell the two apart, and must not contain a name that the
+statement did not supply.
 """
 import os
 import re
 import struct
-import sys
 import threading
 
 import pymysql
+import pytest
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "lib"))
-from live import Cases, Cluster, expect, wait_until  # noqa: E402
-from queries import error_of, run  # noqa: E402
+from live import ROOT, Cluster, wait_until
+from queries import error_of, run
 
 OK = None
 DATABASE_DENIED, ACCOUNT_DENIED, TABLE_DENIED, PRIVILEGE_DENIED, ROUTINE_DENIED = 1044, 1045, 1142, 1227, 1370
@@ -187,7 +185,7 @@ COMMANDS = {
 
 
 def source_between(path, start, end):
-    with open(os.path.join(HERE, "..", "..", path)) as file:
+    with open(os.path.join(ROOT, path)) as file:
         text = file.read()
     text = text[text.index(start):]
     return text[:text.index(end)]
@@ -195,11 +193,11 @@ def source_between(path, start, end):
 
 def command_codes():
     """Returns the commands that a client can send, whose code is one byte."""
-    listed = source_between("protocol/protocol.h", "COMMAND_QUIT = ", "};")
-    return {name: int(code) for name, code in re.findall(r"COMMAND_(\w+) = (\d+)", listed) if int(code) < 256}
+    enum = source_between("protocol/protocol.h", "COMMAND_QUIT = ", "};")
+    return {name: int(code) for name, code in re.findall(r"COMMAND_(\w+) = (\d+)", enum) if int(code) < 256}
 
 
-def every_kind_has_an_expectation():
+def test_every_kind_has_an_expectation():
     header = "sql/parse/ast_statement.h"
     for expected, kinds in (
             (STATEMENTS, re.findall(r"\bS\((\w+),", source_between(header, "#define AST_STATEMENT_LIST", "AST_STATEMENT_ENUM"))),
@@ -207,7 +205,7 @@ def every_kind_has_an_expectation():
             (XA, re.findall(r"AST_XA_(\w+)", source_between(header, "enum ast_xa_kind {", "};"))),
             (FLUSHES, re.findall(r'"([A-Z_ ]+)"', source_between("sql/statement/admin.c", "accepted[] = {", "};"))),
             (COMMANDS, command_codes())):
-        expect(set(kinds) == set(expected), f"kinds and expectations differ in {set(kinds) ^ set(expected)}")
+        assert set(kinds) == set(expected), f"kinds and expectations differ in {set(kinds) ^ set(expected)}"
 
 
 def connect(port, user, **options):
@@ -226,7 +224,7 @@ def send(connection, code, payload):
 
 def answer(connection, sql, way):
     """Returns the error number and all that the session was told. The session is reset first."""
-    expect(send(connection, RESET_CONNECTION, b"") is OK, "the session cannot be reset")
+    assert send(connection, RESET_CONNECTION, b"") is OK, "the session cannot be reset"
     number, told = OK, ""
     try:
         if way == "prepared":
@@ -237,44 +235,62 @@ def answer(connection, sql, way):
     return number, told + repr(run(connection, "SHOW WARNINGS"))
 
 
-def walk(cases, stranger, root_id):
-    for sql, expected in (item for table in (STATEMENTS, SHOWS, XA, FLUSHES) for kind in table.values() for item in kind.items()):
-        for way in ("text", "prepared"):
-            text = sql.replace("ROOT", str(root_id))
-            number, told = answer(stranger, text.replace("$", "there"), way)
-            if way == "prepared" and number == 1295:  # ER_UNSUPPORTED_PS
-                continue
-            cases.fact(f"{sql} ({way}) gives {expected}", number == expected and "hidden" not in told, f"{number} {told[:200]}")
-            if "$" in sql:
-                absent = answer(stranger, text.replace("$", "absent"), way)
-                cases.fact(f"{sql} ({way}) does not tell what exists", absent == (number, told.replace("there", "absent")), absent)
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster("--sql", "2") as cluster:
+        cluster.mysql(SETUP)
+        yield cluster
 
 
-def walk_commands(cases, port, root_id):
-    for name, code in command_codes().items():
-        if COMMANDS.get(name) is not None:
-            payload, expected = COMMANDS[name]
-            with connect(port, "stranger") as stranger:
-                number = send(stranger, code, payload.replace(b"ROOT", struct.pack("<I", root_id)))
-            cases.fact(f"COM_{name} gives {expected}", number == expected, number)
+@pytest.fixture(scope="module")
+def root(ports):
+    return connect(ports[0], "root")
 
 
-def field_list_needs_the_table(c):
-    c.mysql("CREATE USER caller; GRANT EXECUTE ON there.* TO caller")
-    caller = connect(c.port, "caller", database="there")
+@pytest.fixture(scope="module")
+def stranger(ports):
+    return connect(ports[0], "stranger")
+
+
+EXPECTED = [item for table in (STATEMENTS, SHOWS, XA, FLUSHES) for kind in table.values() for item in kind.items()]
+
+
+@pytest.mark.parametrize("sql, expected", EXPECTED)
+def test_statement(root, stranger, sql, expected, check):
+    text = sql.replace("ROOT", str(root.thread_id()))
+    for way in ("text", "prepared"):
+        number, told = answer(stranger, text.replace("$", "there"), way)
+        if way == "prepared" and number == 1295:  # ER_UNSUPPORTED_PS
+            continue
+        check(f"as {way}, it gives {expected}", number == expected and "hidden" not in told, f"{number} {told[:200]}")
+        if "$" in sql:
+            absent = answer(stranger, text.replace("$", "absent"), way)
+            check(f"as {way}, it does not reveal what exists", absent == (number, told.replace("there", "absent")), absent)
+
+
+@pytest.mark.parametrize("name", [name for name, case in COMMANDS.items() if case is not None])
+def test_protocol_command(ports, root, name):
+    payload, expected = COMMANDS[name]
+    with connect(ports[0], "stranger") as stranger:
+        assert send(stranger, command_codes()[name], payload.replace(b"ROOT", struct.pack("<I", root.thread_id()))) == expected
+
+
+def test_field_list_needs_the_table(cluster):
+    cluster.mysql("CREATE USER caller; GRANT EXECUTE ON there.* TO caller")
+    caller = connect(cluster.port, "caller", database="there")
     numbers = [send(caller, command_codes()["FIELD_LIST"], name + b"\0") for name in (b"t", b"v", b"absent")]
-    expect(numbers == [TABLE_DENIED] * 3, numbers)
+    assert numbers == [TABLE_DENIED] * 3, numbers
 
 
-def information_schema_shows_nothing(root, stranger):
+def test_information_schema_shows_nothing(root, stranger):
     for (table,) in run(root, "SELECT table_name FROM information_schema.tables WHERE table_schema = 'information_schema'"):
         told = answer(stranger, f"SELECT * FROM information_schema.{table}", "text")[1]
-        expect("hidden" not in told and "'there'" not in told, f"{table}: {told[:300]}")
+        assert "hidden" not in told and "'there'" not in told, f"{table}: {told[:300]}"
 
 
-def process_list_hides_passwords(c):
+def test_process_list_hides_passwords(cluster):
     """The statements wait for a named lock, so that both daemons can be asked while they run."""
-    ports = c.sql_ports()
+    ports = cluster.sql_ports()
     viewers = [connect(port, "root") for port in ports]
     run(viewers[0], "DO GET_LOCK('walk', 0)")
     texts = ["DO GET_LOCK('walk', 60); CREATE USER a IDENTIFIED BY 'hidden'", "DO GET_LOCK('walk', 60); set\npassword for a = 'hidden'",
@@ -288,46 +304,25 @@ def process_list_hides_passwords(c):
         seen = [run(viewer, shown) for viewer in viewers]
         run(viewers[0], f"KILL {client.thread_id()}")
         thread.join()
-        expect(all(rows and rows[0][0].endswith("<secret>") and "hidden" not in rows[0][0] for rows in seen), seen)
+        assert all(rows and rows[0][0].endswith("<secret>") and "hidden" not in rows[0][0] for rows in seen), seen
     told = answer(viewers[1], "CREATE USR a IDENTIFIED BY 'hidden'", "text")
-    expect(told[0] == 1064 and "hidden" not in told[1], told)
-    for directory, _, names in os.walk(c.data):
+    assert told[0] == 1064 and "hidden" not in told[1], told
+    for directory, _, names in os.walk(cluster.data):
         for name in (name for name in names if name == "log" or name.endswith(".log")):
             with open(os.path.join(directory, name), "rb") as file:
-                expect(b"'hidden'" not in file.read(), f"{name} holds a password")
+                assert b"'hidden'" not in file.read(), f"{name} holds a password"
 
 
-def kill_respects_system_user(c):
-    c.mysql("CREATE USER operator; GRANT CONNECTION_ADMIN ON *.* TO operator")
-    operator = connect(c.port, "operator")
-    for port in c.sql_ports():
+def test_kill_respects_system_user(cluster):
+    cluster.mysql("CREATE USER operator; GRANT CONNECTION_ADMIN ON *.* TO operator")
+    operator = connect(cluster.port, "operator")
+    for port in cluster.sql_ports():
         root, stranger = connect(port, "root"), connect(port, "stranger")
-        expect(error_of(operator, f"KILL {root.thread_id()}") == KILL_DENIED, "a system session was killed")
-        expect(error_of(operator, f"KILL {stranger.thread_id()}") is OK, "a regular session was not killed")
+        assert error_of(operator, f"KILL {root.thread_id()}") == KILL_DENIED, "a system session was killed"
+        assert error_of(operator, f"KILL {stranger.thread_id()}") is OK, "a regular session was not killed"
 
 
-def longest_password_logs_in(c):
-    c.mysql(f"CREATE USER lengthy IDENTIFIED BY '{'a' * 256}'")
-    connection = connect(c.port, "lengthy", password="a" * 256, ssl={"check_hostname": False})
-    expect(error_of(connection, f"SET PASSWORD = '{'a' * 257}'") == 1396, "a longer password was accepted")
-
-
-def main():
-    cases = Cases()
-    cases.run("every kind has an expectation", every_kind_has_an_expectation)
-    with Cluster("--sql", "2") as c:
-        c.mysql(SETUP)
-        port = c.sql_ports()[0]
-        root, stranger = connect(port, "root"), connect(port, "stranger")
-        walk(cases, stranger, root.thread_id())
-        walk_commands(cases, port, root.thread_id())
-        cases.run("information_schema shows nothing of others", information_schema_shows_nothing, root, stranger)
-        cases.run("COM_FIELD_LIST needs a privilege on the table", field_list_needs_the_table, c)
-        cases.run("the process list, errors and logs hide passwords", process_list_hides_passwords, c)
-        cases.run("KILL respects SYSTEM_USER on every daemon", kill_respects_system_user, c)
-        cases.run("a password of 256 bytes logs in", longest_password_logs_in, c)
-    cases.end()
-
-
-if __name__ == "__main__":
-    main()
+def test_longest_password_logs_in(cluster):
+    cluster.mysql(f"CREATE USER lengthy IDENTIFIED BY '{'a' * 256}'")
+    connection = connect(cluster.port, "lengthy", password="a" * 256, ssl={"check_hostname": False})
+    assert error_of(connection, f"SET PASSWORD = '{'a' * 257}'") == 1396, "a longer password was accepted"

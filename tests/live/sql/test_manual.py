@@ -1,18 +1,19 @@
-#!/usr/bin/python3
-"""Walks the statements, functions, types and variables of MySQL's manual (nets/manual.txt) against docs/reference/mysql-compatibility.md.
+"""Tries the statements, functions, types and variables of MySQL's manual (manual.txt), and compares
+the results with docs/reference/mysql-compatibility.md.
 
-Each one is carried out, unless the table "What is refused" names it: then it must answer the error that stands there. That
-table names nothing that the list lacks, and each test that the document cites exists."""
+Each item must work, unless that page lists it as refused. Then it must return the error that the
+page states. The page may list nothing that manual.txt lacks, and every test that it cites must
+exist.
+"""
 import collections
 import fnmatch
 import os
 import re
-import sys
 
 import pymysql
+import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
-from live import ROOT, Cases, Cluster, expect  # noqa: E402
+from live import ROOT
 
 USES = {
     "statement": ("{}",),
@@ -57,6 +58,18 @@ def answer_of(cursor, kind, item):
     return "no row" if kind == "status" and counts == [0] else "works"
 
 
+@pytest.fixture(scope="module")
+def document():
+    return text_of("docs/reference/mysql-compatibility.md")
+
+
+@pytest.fixture(scope="module")
+def cursor(cluster):
+    cursor = pymysql.connect(host="127.0.0.1", port=cluster.port, user="root", autocommit=True, read_timeout=60).cursor()
+    cursor.execute("CREATE DATABASE walk")
+    return cursor
+
+
 def walk(cursor, kind, items, refused):
     wrong = [f"{pattern}: not in the list" for pattern in refused if not any(names(pattern, item) for item in items)]
     for item in items:
@@ -64,24 +77,14 @@ def walk(cursor, kind, items, refused):
         got = answer_of(cursor, kind, item)
         if got != said:
             wrong.append(f"{item}: {got}, not {said}")
-    expect(items and not wrong, "\n".join(wrong))
+    assert items and not wrong, "\n".join(wrong)
 
 
-def cited_tests_exist(document):
+def test_cited_tests_exist(document):
     missing = [path for path in re.findall(r"\btests/[\w/]+\.\w+", document) if not os.path.exists(os.path.join(ROOT, path))]
-    expect(not missing, ", ".join(missing))
+    assert not missing, ", ".join(missing)
 
 
-def main():
-    cases, document, items = Cases(), text_of("docs/reference/mysql-compatibility.md"), listed()
-    cases.run("cited tests exist", cited_tests_exist, document)
-    with Cluster("--embedded") as cluster:
-        cursor = pymysql.connect(host="127.0.0.1", port=cluster.port, user="root", autocommit=True, read_timeout=20).cursor()
-        cursor.execute("CREATE DATABASE walk")
-        for kind in USES:
-            cases.run(f"{kind}: {len(items[kind])}", walk, cursor, kind, items[kind], refusals(document, kind))
-    cases.end()
-
-
-if __name__ == "__main__":
-    main()
+@pytest.mark.parametrize("kind", USES)
+def test_items_work_or_are_documented_as_refused(cursor, document, kind):
+    walk(cursor, kind, listed()[kind], refusals(document, kind))

@@ -1,16 +1,13 @@
-#!/usr/bin/python3
 """Statements for which MySQL reads a few rows must not read whole tables here. Their answers are MySQL 8.4's.
 
 The work is counted on one shard, where reading a table costs a request for each 1,000 rows. The answers are also checked on
 eight shards, and under SERIALIZABLE, where a loose index scan reads the whole index."""
-import os
 import re
-import sys
 
 import pymysql
+import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
-from live import Cases, Cluster, expect  # noqa: E402
+from live import Cluster
 
 REQUESTS_MAX = 16
 BYTES_MAX = 30000
@@ -65,7 +62,7 @@ STATEMENTS = {
         ("SELECT p.id, r.id FROM (SELECT id FROM post ORDER BY made DESC LIMIT 3) p LEFT JOIN reply r ON r.post=p.id",
          "2857,5714 2857,5715 5714,11428 5714,11429 8571,17142 8571,17143"),
     ),
-    "the rare end of EXISTS and IN leads": (
+    "the selective side of EXISTS and IN drives the join": (
         ("SELECT COUNT(*) FROM usr o WHERE EXISTS (SELECT 1 FROM post p WHERE p.usr=o.id AND EXISTS (SELECT 1 FROM label l "
          "WHERE l.post=p.id AND l.name='t77'))",
          "5"),
@@ -92,7 +89,7 @@ STATEMENTS = {
          "l.name='t77' AND p.usr=u.id))",
          "2077 4077 6077 77 8077"),
     ),
-    "few rows ask a large subquery": (
+    "few rows probe a large subquery": (
         ("SELECT id FROM post WHERE id=5 AND id IN (SELECT post FROM reply)", "5"),
         ("SELECT id FROM post WHERE usr=5 AND id IN (SELECT post FROM reply WHERE score>0)", "10005 5"),
         ("SELECT id FROM post WHERE usr=5 AND id NOT IN (SELECT post FROM label)", ""),
@@ -108,7 +105,7 @@ STATEMENTS = {
         ("SELECT id FROM usr u WHERE id IN (SELECT p.usr FROM post p JOIN reply r ON r.post=p.id) ORDER BY id LIMIT 3",
          "0 1 2"),
     ),
-    "a first page reads that page": (
+    "LIMIT reads only the first rows": (
         ("SELECT DISTINCT p.id, p.title FROM post p LEFT JOIN reply r ON r.post=p.id ORDER BY p.id DESC LIMIT 2",
          "19999,title 19998,title"),
         ("SELECT DISTINCT p.id, p.title FROM post p JOIN reply r ON r.post=p.id ORDER BY p.id LIMIT 2 OFFSET 20",
@@ -152,7 +149,7 @@ STATEMENTS = {
         ("SELECT DISTINCT p.id, COUNT(*) FROM post p JOIN reply r ON r.post=p.id GROUP BY p.id ORDER BY p.id LIMIT 3",
          "0,2 1,2 2,2"),
     ),
-    "few values of an index are sought": (
+    "loose index scans": (
         ("SELECT symbol, MAX(id) FROM quote GROUP BY symbol ORDER BY symbol", "s0,39995 s1,39996 s2,39997 s3,39998 s4,39999"),
         ("SELECT symbol, MIN(at), MAX(at) FROM quote GROUP BY symbol",
          "s0,2020-01-01T00:00:00,2020-01-28T18:35:00 s1,2020-01-01T00:01:00,2020-01-28T18:36:00 "
@@ -195,6 +192,17 @@ def cursor_of(cluster):
     return pymysql.connect(host="127.0.0.1", port=cluster.port, user="root", database="d", autocommit=True).cursor()
 
 
+@pytest.fixture(scope="module")
+def one_shard(cluster):
+    return cursor_of(cluster)
+
+
+@pytest.fixture(scope="module")
+def eight_shards():
+    with Cluster("--storage", "2", "--shards", "4", "--replicas", "1") as cluster:
+        yield cursor_of(cluster)
+
+
 def answer(cursor, statement):
     cursor.execute(statement)
     rows = [",".join("NULL" if value is None else str(value).replace(" ", "T") for value in row) for row in cursor.fetchall()]
@@ -204,42 +212,53 @@ def answer(cursor, statement):
 def answers_are_right(cursor, statements):
     for statement, expected in statements:
         got = answer(cursor, statement)
-        expect(got == expected, f"{statement}\ngives {got[:300]}\nnot   {expected}")
+        assert got == expected, f"{statement}\ngives {got[:300]}\nnot   {expected}"
 
 
 def work_is_little(cursor, statement):
     cursor.execute(f"EXPLAIN ANALYZE {statement}")
     plan = cursor.fetchall()[0][0]
     requests, size = map(int, re.search(r"requests=(\d+) bytes=(\d+)", plan).groups())
-    expect(requests <= REQUESTS_MAX and size <= BYTES_MAX, f"{statement}\n{plan}")
+    assert requests <= REQUESTS_MAX and size <= BYTES_MAX, f"{statement}\n{plan}"
 
 
-def few_rows_are_read(cursor, statements):
-    answers_are_right(cursor, statements)
-    for statement, _ in statements:
-        work_is_little(cursor, statement)
+@pytest.mark.parametrize("group", STATEMENTS)
+def test_few_rows_are_read(one_shard, group):
+    answers_are_right(one_shard, STATEMENTS[group])
+    for statement, _ in STATEMENTS[group]:
+        work_is_little(one_shard, statement)
 
 
-def answers_with_locks(cursor):
+@pytest.mark.parametrize("group", STATEMENTS)
+def test_answers_are_right_on_eight_shards(eight_shards, group):
+    answers_are_right(eight_shards, STATEMENTS[group])
+
+
+def test_a_loose_index_scan_is_right_with_locking_reads(eight_shards):
+    cursor = eight_shards
     cursor.execute("SET TRANSACTION ISOLATION LEVEL SERIALIZABLE")
     cursor.execute("BEGIN")
-    answers_are_right(cursor, STATEMENTS["few values of an index are sought"][:3])
+    answers_are_right(cursor, STATEMENTS["loose index scans"][:3])
     cursor.execute("COMMIT")
 
 
-def more_values_than_estimated(cursor):
-    """The kept plan expects seven countries and meets a thousand, so it stops seeking and reads the rest."""
+def test_a_loose_index_scan_survives_a_wrong_estimate(eight_shards):
+    """The cached plan expects seven countries and meets a thousand, so it stops seeking and reads
+    the rest."""
+    cursor = eight_shards
     statement = "SELECT COUNT(*), SUM(m) FROM (SELECT country, MAX(id) m FROM usr {} GROUP BY country) d"
     answer(cursor, statement.format(""))
     cursor.execute("BEGIN")
     cursor.execute("UPDATE usr SET country = CONV(id DIV 3, 10, 36) WHERE id < 3000")
     got, expected = answer(cursor, statement.format("")), answer(cursor, statement.format("IGNORE INDEX (country)"))
     cursor.execute("ROLLBACK")
-    expect(got == expected, f"{got}, not {expected}")
+    assert got == expected, f"{got}, not {expected}"
 
 
-def repeated_local_time(cursor):
-    """Two moments have the same local time when summer time ends, so it is no key of a TIMESTAMP in such a zone."""
+def test_a_repeated_local_time_finds_both_moments(one_shard):
+    """When daylight saving time ends, two moments have the same local time. A local time therefore
+    cannot serve as the lookup key of a TIMESTAMP."""
+    cursor = one_shard
     statement = "SELECT COUNT(*) FROM quote a JOIN quote b ON b.symbol = a.symbol AND b.at = a.at WHERE a.id = 0"
     cursor.execute("BEGIN")
     cursor.execute("SET time_zone = '+00:00'")
@@ -251,32 +270,12 @@ def repeated_local_time(cursor):
     cursor.execute("SET time_zone = DEFAULT")
 
 
-def undecided_rows_are_sampled(cluster, cursor):
+def test_statistics_include_undecided_rows(cluster, one_shard):
     """The rows of a bulk load may still be undecided in the shards when ANALYZE TABLE follows."""
+    cursor = one_shard
     cursor.execute("CREATE TABLE loaded (id INT PRIMARY KEY, symbol VARCHAR(9), KEY (symbol, id))")
     cursor.execute("BEGIN")
     cursor.execute("INSERT INTO loaded SELECT id, symbol FROM quote WHERE id < 5000")
     plan = cluster.mysql("USE d; ANALYZE TABLE loaded; EXPLAIN SELECT symbol, MAX(id) FROM loaded GROUP BY symbol")
     cursor.execute("ROLLBACK")
-    expect("Using index for group-by" in plan, plan)
-
-
-def main():
-    cases = Cases()
-    with Cluster("--embedded") as cluster:
-        cursor = cursor_of(cluster)
-        for name, statements in STATEMENTS.items():
-            cases.run(name, few_rows_are_read, cursor, statements)
-        cases.run("a repeated local time finds both moments", repeated_local_time, cursor)
-        cases.run("statistics see rows that are not decided yet", undecided_rows_are_sampled, cluster, cursor)
-    with Cluster("--storage", "2", "--shards", "4", "--replicas", "1") as cluster:
-        cursor = cursor_of(cluster)
-        for name, statements in STATEMENTS.items():
-            cases.run(f"{name}, on eight shards", answers_are_right, cursor, statements)
-        cases.run("a loose index scan reads all where reads lock", answers_with_locks, cursor)
-        cases.run("a loose index scan survives a wrong estimate", more_values_than_estimated, cursor)
-    cases.end()
-
-
-if __name__ == "__main__":
-    main()
+    assert "Using index for group-by" in plan, plan

@@ -1,21 +1,14 @@
-#!/usr/bin/env python3
-"""contention.py: a long queue on one row, the choice of a deadlock's victim, and CHECK TABLE while another session writes.
-
-    contention.py [WAITERS]
-
-The last line is "N passed, N failed".
-"""
-import os
+"""Tests a long queue of waiters on one row, the choice of a deadlock victim, and CHECK TABLE during
+writes."""
 import resource
-import sys
 import threading
 
 import pymysql
+import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
-from live import Cases, Cluster, expect, wait_until  # noqa: E402
+from live import Cluster, wait_until
 
-WAITERS = int(sys.argv[1]) if len(sys.argv) > 1 else 1200
+WAITERS = 1200
 ROWS = 8
 TABLES = f"""CREATE DATABASE c; USE c; CREATE TABLE t (id INT PRIMARY KEY, v INT); CREATE TABLE other (id INT PRIMARY KEY, v INT);
 CREATE TABLE log (id INT AUTO_INCREMENT PRIMARY KEY, a INT, KEY (a), KEY (a, id), KEY (id, a));
@@ -29,7 +22,7 @@ class Session:
         self.connection = pymysql.connect(host="127.0.0.1", port=port, user="root", database="c", autocommit=True,
                                           ssl_disabled=True, init_command="SET innodb_lock_wait_timeout = 600")
 
-    def ask(self, sql):
+    def run_sql(self, sql):
         with self.connection.cursor() as cursor:
             cursor.execute(sql)
             return cursor.fetchall()
@@ -46,9 +39,19 @@ class Session:
         return 0
 
 
+@pytest.fixture(scope="module")
+def cluster():
+    most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+    with Cluster("--shards", "4", "--sql", "2") as cluster:
+        cluster.mysql(TABLES)
+        yield cluster
+
+
 def await_waiters(observer, count):
     query = "SELECT COUNT(*) FROM information_schema.processlist WHERE state LIKE '%row lock%'"
-    expect(wait_until(lambda: observer.ask(query)[0][0] == count, 120), f"{observer.ask(query)} wait instead of {count}")
+    assert wait_until(lambda: observer.run_sql(query)[0][0] == count, 120), \
+        f"{observer.run_sql(query)} wait instead of {count}"
 
 
 def terms(cluster):
@@ -56,79 +59,63 @@ def terms(cluster):
     return {(shard["id"], shard["term"]) for store in stores for shard in store["shards"]}
 
 
-def lighter_is_victim(ports):
+def test_the_lighter_transaction_is_the_deadlock_victim(ports):
     """The heavy transaction closes the cycle. Its rows are spread over the shards, and so are the pairs of locked rows."""
     heavy, light, observer = Session(ports[0]), Session(ports[1]), Session(ports[0])
     for row in range(1, ROWS):
-        heavy.ask("BEGIN")
-        heavy.ask("INSERT INTO log (a) VALUES (1), (2), (3)")
-        heavy.ask("SELECT * FROM t WHERE id = 0 FOR UPDATE")
-        light.ask("BEGIN")
-        light.ask(f"UPDATE t SET v = 1 WHERE id = {row}")
+        heavy.run_sql("BEGIN")
+        heavy.run_sql("INSERT INTO log (a) VALUES (1), (2), (3)")
+        heavy.run_sql("SELECT * FROM t WHERE id = 0 FOR UPDATE")
+        light.run_sql("BEGIN")
+        light.run_sql(f"UPDATE t SET v = 1 WHERE id = {row}")
         light.send("UPDATE t SET v = 1 WHERE id = 0")
         await_waiters(observer, 1)
-        heavy.ask(f"UPDATE t SET v = 1 WHERE id = {row}")
-        expect(light.error() == 1213, "the light transaction goes on")
-        heavy.ask("ROLLBACK")
+        heavy.run_sql(f"UPDATE t SET v = 1 WHERE id = {row}")
+        assert light.error() == 1213, "the light transaction goes on"
+        heavy.run_sql("ROLLBACK")
 
 
-def queue_hurts_no_others(cluster, ports):
+def test_a_long_queue_on_one_row_delays_no_other_row(cluster, ports):
     before = terms(cluster)
     holder, observer, last = Session(ports[0]), Session(ports[1]), Session(ports[1])
     waiters = [Session(ports[i % 2]) for i in range(WAITERS)]
-    holder.ask("BEGIN")
-    holder.ask("UPDATE t SET v = v + 1 WHERE id = 0")
+    holder.run_sql("BEGIN")
+    holder.run_sql("UPDATE t SET v = v + 1 WHERE id = 0")
     for waiter in waiters:
         waiter.send("UPDATE t SET v = v + 1 WHERE id = 0")
     await_waiters(observer, WAITERS)
-    for row in range(ROWS):  # a deadlock through the end of the queue, with a row of each shard
-        observer.ask(f"UPDATE other SET v = v + 1 WHERE id = {row}")
-        last.ask("BEGIN")
-        last.ask(f"SELECT * FROM other WHERE id = {row} FOR UPDATE")
+    for row in range(ROWS):  # Close a cycle through the last waiter, with a row of each shard.
+        observer.run_sql(f"UPDATE other SET v = v + 1 WHERE id = {row}")
+        last.run_sql("BEGIN")
+        last.run_sql(f"SELECT * FROM other WHERE id = {row} FOR UPDATE")
         last.send("UPDATE t SET v = v + 1 WHERE id = 0")
-        holder.ask(f"UPDATE other SET v = v + 1 WHERE id = {row}")
-        expect(last.error() == 1213, "the last waiter goes on")
-    holder.ask("COMMIT")
+        holder.run_sql(f"UPDATE other SET v = v + 1 WHERE id = {row}")
+        assert last.error() == 1213, "the last waiter goes on"
+    holder.run_sql("COMMIT")
     errors = {waiter.error() for waiter in waiters}
-    expect(errors == {0}, errors)
-    expect(observer.ask("SELECT v FROM t WHERE id = 0") == ((WAITERS + 1,),), "an update is lost")
-    expect(terms(cluster) == before, "a shard has failed over")
+    assert errors == {0}, errors
+    assert observer.run_sql("SELECT v FROM t WHERE id = 0") == ((WAITERS + 1,),), "an update is lost"
+    assert terms(cluster) == before, "a shard has failed over"
 
 
-def check_table_beside_writer(ports):
+def test_check_table_during_writes(ports):
     checker, writer, stop = Session(ports[0]), Session(ports[1]), threading.Event()
 
     def write():
         while not stop.is_set():
-            writer.ask("INSERT INTO log (a) VALUES (1)")
+            writer.run_sql("INSERT INTO log (a) VALUES (1)")
 
     thread = threading.Thread(target=write)
     thread.start()
     try:
         for level in ("READ UNCOMMITTED", "READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"):
-            checker.ask(f"SET SESSION TRANSACTION ISOLATION LEVEL {level}")
+            checker.run_sql(f"SET SESSION TRANSACTION ISOLATION LEVEL {level}")
             for i in range(20):
-                checker.ask(f"SET autocommit = {i % 2}")
-                result = checker.ask("CHECK TABLE log")
-                expect(result[0][2:] == ("status", "OK"), f"{level}: {result}")
-                expect(not checker.connection.server_status & 1, f"{level}: a transaction stays open")
+                checker.run_sql(f"SET autocommit = {i % 2}")
+                result = checker.run_sql("CHECK TABLE log")
+                assert result[0][2:] == ("status", "OK"), f"{level}: {result}"
+                assert not checker.connection.server_status & 1, f"{level}: a transaction stays open"
     finally:
-        checker.ask("ROLLBACK")
+        checker.run_sql("ROLLBACK")
         stop.set()
         thread.join()
-
-
-def main():
-    most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
-    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
-    cases = Cases()
-    with Cluster("--shards", "4", "--sql", "2") as cluster:
-        cluster.mysql(TABLES)
-        ports = cluster.sql_ports()
-        cases.run("the lighter transaction is the victim", lighter_is_victim, ports)
-        cases.run("CHECK TABLE beside a writer", check_table_beside_writer, ports)
-        cases.run(f"{WAITERS} waiters on one row", queue_hurts_no_others, cluster, ports)
-    cases.end()
-
-
-main()

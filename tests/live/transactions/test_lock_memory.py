@@ -1,19 +1,18 @@
-#!/usr/bin/python3
-"""large_copy.py: a statement that writes locks what it reads, but not with one lock for each row (RANGE-LOCK-6).
+"""Tests that a writing statement locks the rows it reads without taking one lock per row
+(RANGE-LOCK-6).
 
-Locks and rows share the memory of a storage daemon, so a lock for each row read would make the copy of a large table fail
-with ER_RECORD_FILE_FULL (1114). Each case counts the locks of an open transaction, and checks that they still keep writers out."""
-import os
-import sys
-
+Locks and rows share the memory of a storage daemon. With one lock for each row read, the copy of a
+large table would fail with ER_RECORD_FILE_FULL (1114). Each test counts the locks of an open
+transaction, and checks that they still block writers.
+"""
 import pymysql
+import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
-from live import Cases, Cluster, expect  # noqa: E402
+from live import Cluster
 
 ROWS = 2 ** 17
-SCAN_LOCKS_MAX = 12000  # some 5,000 in each of the two shards
-LOOKUP_LOCKS_MAX = 60000  # look-ups may also take 1% of the memory in each shard
+SCAN_LOCKS_MAX = 12000  # Each of the two shards takes about 5,000.
+LOOKUP_LOCKS_MAX = 60000  # Lookups may also fill 1% of the memory of each shard.
 ER_LOCK_NOWAIT = 3572
 
 # The planner expects few rows to pass this condition, so it joins them by look-ups.
@@ -38,12 +37,20 @@ def fill(cluster):
                   "CREATE TABLE t (id INT PRIMARY KEY, v INT, KEY (v)) SELECT id, id AS v FROM ids; ANALYZE TABLE ids, t")
 
 
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster("--storage", "1", "--replicas", "1", "--shards", "2", "--memory", "128M") as cluster:
+        fill(cluster)
+        yield cluster
+
+
 def lock_count(cluster):
     stores = [node["detail"]["store"] for node in cluster.status() if node["role"] == "storage"]
     return sum(shard["locks"] for store in stores for shard in store["shards"])
 
 
-def locks_are_few(cluster, sql, locks_max):
+@pytest.mark.parametrize("sql, locks_max", STATEMENTS)
+def test_few_locks_cover_all_rows_read(cluster, sql, locks_max):
     with connect(cluster) as copier, connect(cluster) as writer:
         copier.begin()
         copier.query(sql)
@@ -54,18 +61,5 @@ def locks_are_few(cluster, sql, locks_max):
         except pymysql.MySQLError as refusal:
             error = refusal.args[0]
         copier.rollback()
-        expect(count <= locks_max, f"{count} locks")
-        expect(error == ER_LOCK_NOWAIT, f"the last row that was read is not locked: {error}")
-
-
-def main():
-    cases = Cases()
-    with Cluster("--storage", "1", "--replicas", "1", "--shards", "2", "--memory", "128M") as cluster:
-        fill(cluster)
-        for sql, locks_max in STATEMENTS:
-            cases.run(sql, locks_are_few, cluster, sql, locks_max)
-    cases.end()
-
-
-if __name__ == "__main__":
-    main()
+        assert count <= locks_max, f"{count} locks"
+        assert error == ER_LOCK_NOWAIT, f"the last row that was read is not locked: {error}"

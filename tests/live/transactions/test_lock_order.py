@@ -1,18 +1,18 @@
-#!/usr/bin/python3
-"""lock_order.py: on eight shards, locks are taken and rows are returned in the order of the index (X15, X16).
+"""Tests that locks are taken and rows are returned in index order on eight shards (X15, X16).
 
-Four clients run patterns that never deadlock on InnoDB, so any error fails the test. The other cases check which rows a
-statement has locked, with NOWAIT from a second SQL daemon. With MYSQL_PORT they run against that server instead."""
+Four clients run patterns that never deadlock on InnoDB, so any error fails the test. The other
+tests check which rows a statement has locked, with NOWAIT from a second SQL daemon. If MYSQL_PORT
+is set, the tests run against that server instead.
+"""
 import contextlib
 import os
 import random
-import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import pymysql
+import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
-from live import Cases, Cluster, expect, wait_until  # noqa: E402
+from live import Cluster, wait_until
 
 CLIENTS, TRIES = 4, 400
 ER_LOCK_WAIT_TIMEOUT, ER_LOCK_NOWAIT = 1205, 3572
@@ -32,6 +32,15 @@ def client(port):
             run("CREATE DATABASE lock_order")
         run("USE lock_order")
         yield run
+
+
+@pytest.fixture(scope="module")
+def ports():
+    if "MYSQL_PORT" in os.environ:
+        yield [int(os.environ["MYSQL_PORT"])]
+    else:
+        with Cluster("--storage", "4", "--shards", "4", "--sql", "2") as cluster:
+            yield cluster.sql_ports()
 
 
 def fill(run, table, count):
@@ -60,32 +69,33 @@ def queue(run, _, options=""):
     return run(f"DELETE FROM t WHERE id = {jobs[0]}")
 
 
-def queue_that_skips(run, chance):
-    return queue(run, chance, "SKIP LOCKED")
+def queue_that_skips(run, rng):
+    return queue(run, rng, "SKIP LOCKED")
 
 
 def purge(run, _):
     return run("DELETE FROM t WHERE v > 0 ORDER BY id LIMIT 2")
 
 
-def sorted_batch(run, chance):
-    ids = sorted(chance.sample(range(1, 25), 5))
-    listed = ",".join(map(str, ids))
-    for sql in chance.choice([[f"SELECT id FROM t WHERE id IN ({listed}) ORDER BY id FOR UPDATE"],
-                              [f"UPDATE t SET v = v + 1 WHERE id IN ({listed})"],
+def sorted_batch(run, rng):
+    ids = sorted(rng.sample(range(1, 25), 5))
+    id_list = ",".join(map(str, ids))
+    for sql in rng.choice([[f"SELECT id FROM t WHERE id IN ({id_list}) ORDER BY id FOR UPDATE"],
+                              [f"UPDATE t SET v = v + 1 WHERE id IN ({id_list})"],
                               [f"UPDATE t SET v = v + 1 WHERE id BETWEEN {ids[0]} AND {ids[2]}"],
                               [f"UPDATE t SET v = v + 1 WHERE id = {i}" for i in ids]]):
         run(sql)
     return 0
 
 
-def never_deadlocks(ports, pattern, deleted_each):
+@pytest.mark.parametrize("pattern, deleted_each", [(queue, 1), (queue_that_skips, 1), (purge, 2), (sorted_batch, 0)])
+def test_pattern_never_deadlocks(ports, pattern, deleted_each):
     def work(number):
-        chance, deleted = random.Random(number), 0
+        rng, deleted = random.Random(number), 0
         with client(ports[number % len(ports)]) as run:
             for _ in range(TRIES):
                 run("BEGIN")
-                deleted += pattern(run, chance)
+                deleted += pattern(run, rng)
                 run("COMMIT")
         return deleted
 
@@ -93,111 +103,11 @@ def never_deadlocks(ports, pattern, deleted_each):
     with client(ports[0]) as run, ThreadPoolExecutor(CLIENTS) as pool:
         fill(run, "t", expected + 100)
         deleted = sum(pool.map(work, range(CLIENTS)))
-        expect(deleted == expected, f"{deleted} rows were deleted, not {expected}")
-        expect(run("SELECT COUNT(*) FROM t") == [100], "a row was deleted twice")
+        assert deleted == expected, f"{deleted} rows were deleted, not {expected}"
+        assert run("SELECT COUNT(*) FROM t") == [100], "a row was deleted twice"
 
 
 # ---- which rows are locked ----
-
-def locks_exactly(ports, level, sql, expected):
-    with client(ports[0]) as a, client(ports[-1]) as b:
-        fill(a, "t", 40)
-        fill(a, "other", 40)
-        a(f"SET TRANSACTION ISOLATION LEVEL {level}")
-        a("BEGIN")
-        a(sql)
-        a("SELECT COUNT(*) FROM t")  # follows the release of the rejected rows to every shard
-        locked = locked_among(b, range(1, 41))
-        a("ROLLBACK")
-        expect(locked == expected, f"locked {locked}")
-
-
-def waiter_holds_only_earlier_rows(ports):
-    with client(ports[0]) as a, client(ports[-1]) as b:
-        fill(a, "t", 40)
-        a("BEGIN")
-        a("SELECT id FROM t WHERE id = 5 FOR UPDATE")
-        b("SET innodb_lock_wait_timeout = 1")
-        b("BEGIN")
-        expect(error_of(b, "UPDATE t SET v = 0") == ER_LOCK_WAIT_TIMEOUT, "the UPDATE did not wait")
-        locked = locked_among(a, range(1, 41))
-        expect(locked == [1, 2, 3, 4], f"locked {locked}")
-        a("INSERT INTO t VALUES (41,0,0)")
-
-
-def blocked_at_other(ports, sql, expected):
-    """The statement waits for row 3 of `other`, which belongs to row 3 of t."""
-    with client(ports[0]) as a, client(ports[-1]) as b, client(ports[0]) as probe, ThreadPoolExecutor(1) as pool:
-        fill(a, "t", 40)
-        fill(a, "other", 40)
-        a("BEGIN")
-        a("SELECT id FROM other WHERE id = 3 FOR UPDATE")
-        b("BEGIN")
-        waiter = pool.submit(b, sql)
-        await_waiter(probe)
-        locked = locked_among(a, range(1, 41))  # A holds these from now on, so B would deadlock if it had locked ahead.
-        a("COMMIT")
-        expect(locked == [1, 2, 3], f"locked {locked}")
-        expect(waiter.result() == expected, f"the statement returned {waiter.result()}")
-
-
-def await_waiter(run):
-    waits = "SELECT 1 FROM performance_schema.data_lock_waits" if "MYSQL_PORT" in os.environ else (
-        "SELECT 1 FROM information_schema.processlist WHERE state = 'Waiting for row lock'")
-    expect(wait_until(lambda: run(waits), 30), "no statement waits")
-
-
-def restart_does_not_show(ports):
-    """A restart neither burns ids, nor runs a handler, nor repeats an assignment."""
-    with client(ports[0]) as a, client(ports[-1]) as b, client(ports[0]) as probe, ThreadPoolExecutor(1) as pool:
-        fill(a, "t", 10)
-        fill(a, "other", 10)
-        a("CREATE TABLE copy (n INT PRIMARY KEY AUTO_INCREMENT, v INT)")
-        a("CREATE TRIGGER copied AFTER INSERT ON copy FOR EACH ROW BEGIN DECLARE CONTINUE HANDLER FOR SQLEXCEPTION SET @failed = 1; "
-          "UPDATE other SET v = -v WHERE id = NEW.v; END")
-        for sql in "INSERT INTO copy (v) SELECT v FROM t", "UPDATE t STRAIGHT_JOIN other USING (id) SET t.v = 0 WHERE @n := @n + t.id":
-            b("SET @n = 0")
-            a("BEGIN")
-            a("SELECT id FROM other WHERE id = 7 FOR UPDATE")
-            waiter = pool.submit(b, sql)
-            await_waiter(probe)
-            a("COMMIT")
-            expect(waiter.result() == 10, f"{waiter.result()} rows were written")
-        expect(b("SELECT n FROM copy") == list(range(1, 11)), "the ids have a gap")
-        expect(b("SELECT SUM(v) FROM other") == [-55], "a trigger did not run exactly once")
-        expect(b("SELECT CONCAT_WS(' ', @n, @failed)") == ["55"], "a side effect of the first run has stayed")
-
-
-def waiting_child_is_unwritten(ports):
-    with client(ports[0]) as a, client(ports[-1]) as b, client(ports[0]) as probe, ThreadPoolExecutor(1) as pool:
-        a("CREATE TABLE parent (id INT PRIMARY KEY)")
-        a("CREATE TABLE child (id INT PRIMARY KEY, p INT, v INT, FOREIGN KEY (p) REFERENCES parent (id))")
-        a("INSERT INTO parent VALUES (1)")
-        a("BEGIN")
-        a("SELECT id FROM parent WHERE id = 1 FOR UPDATE")
-        waiter = pool.submit(b, "INSERT INTO child VALUES (5, 1, 0)")
-        await_waiter(probe)
-        expect(a("UPDATE child FORCE INDEX (p) SET v = 1 WHERE p = 1") == 0, "the child is there too early")
-        expect(error_of(probe, "SELECT v FROM child WHERE id = 5 FOR UPDATE NOWAIT") == ER_LOCK_NOWAIT, "the child's key is free")
-        a("COMMIT")
-        expect(waiter.result() == 1, "the child was not inserted")
-
-
-def large_copy_locks_its_source(ports):
-    """The source is large enough for its ranges to stand for the row locks."""
-    with client(ports[0]) as a, client(ports[-1]) as b:
-        fill(a, "t", 40000)
-        fill(a, "other", 0)
-        a("BEGIN")
-        a("INSERT INTO other SELECT * FROM t WHERE id <= 39000")
-        locked = locked_among(b, [1, 20000, 38998, 38999, 39000, 39500])
-        expect(locked == [1, 20000, 38998, 38999, 39000], f"locked {locked}")
-        expect(b("SELECT v FROM t WHERE id = 38999 FOR SHARE NOWAIT") == [38999], "a reader was kept out")
-        a("COMMIT")
-        expect(b("SELECT id FROM other") == list(range(1, 39001)), "a scan is not in key order")
-        joined = b("SELECT t.id FROM t STRAIGHT_JOIN other o ON o.id = 39001 - t.v WHERE t.id BETWEEN 1 AND 3000")
-        expect(joined == list(range(1, 3001)), "a join is not in the order of its first table")
-
 
 REPEATABLE, COMMITTED = "REPEATABLE READ", "READ COMMITTED"
 LOCKED_ROWS = [
@@ -226,25 +136,105 @@ SEVERAL_STEPS = [
 ]
 
 
-def main():
-    cases = Cases()
-    with contextlib.ExitStack() as stack:
-        if "MYSQL_PORT" in os.environ:
-            ports = [int(os.environ["MYSQL_PORT"])]
-        else:
-            ports = stack.enter_context(Cluster("--storage", "4", "--shards", "4", "--sql", "2")).sql_ports()
-        for pattern, deleted_each in (queue, 1), (queue_that_skips, 1), (purge, 2), (sorted_batch, 0):
-            cases.run(f"no deadlock: {pattern.__name__}", never_deadlocks, ports, pattern, deleted_each)
-        for level, sql, expected in LOCKED_ROWS:
-            cases.run(f"{level}: {sql}", locks_exactly, ports, level, sql, expected)
-        cases.run("a waiter holds only the rows before the locked one", waiter_holds_only_earlier_rows, ports)
-        for sql, expected in SEVERAL_STEPS:
-            cases.run(f"a waiter holds only earlier rows: {sql}", blocked_at_other, ports, sql, expected)
-        cases.run("a restart does not show", restart_does_not_show, ports)
-        cases.run("a child that waits for its parent is not written yet", waiting_child_is_unwritten, ports)
-        cases.run("a large copy locks its source and keeps its order", large_copy_locks_its_source, ports)
-    cases.end()
+@pytest.mark.parametrize("level, sql, expected", LOCKED_ROWS, ids=[f"{level}: {sql}" for level, sql, _ in LOCKED_ROWS])
+def test_statement_locks_exactly_these_rows(ports, level, sql, expected):
+    with client(ports[0]) as a, client(ports[-1]) as b:
+        fill(a, "t", 40)
+        fill(a, "other", 40)
+        a(f"SET TRANSACTION ISOLATION LEVEL {level}")
+        a("BEGIN")
+        a(sql)
+        a("SELECT COUNT(*) FROM t")  # This read reaches every shard after the release of the rejected rows.
+        locked = locked_among(b, range(1, 41))
+        a("ROLLBACK")
+        assert locked == expected, f"locked {locked}"
 
 
-if __name__ == "__main__":
-    main()
+def test_a_waiter_holds_only_earlier_rows(ports):
+    with client(ports[0]) as a, client(ports[-1]) as b:
+        fill(a, "t", 40)
+        a("BEGIN")
+        a("SELECT id FROM t WHERE id = 5 FOR UPDATE")
+        b("SET innodb_lock_wait_timeout = 1")
+        b("BEGIN")
+        assert error_of(b, "UPDATE t SET v = 0") == ER_LOCK_WAIT_TIMEOUT, "the UPDATE did not wait"
+        locked = locked_among(a, range(1, 41))
+        assert locked == [1, 2, 3, 4], f"locked {locked}"
+        a("INSERT INTO t VALUES (41,0,0)")
+
+
+@pytest.mark.parametrize("sql, expected", SEVERAL_STEPS, ids=[sql for sql, _ in SEVERAL_STEPS])
+def test_a_waiter_on_a_second_table_holds_only_earlier_rows(ports, sql, expected):
+    """The statement waits for row 3 of `other`, which belongs to row 3 of t."""
+    with client(ports[0]) as a, client(ports[-1]) as b, client(ports[0]) as probe, ThreadPoolExecutor(1) as pool:
+        fill(a, "t", 40)
+        fill(a, "other", 40)
+        a("BEGIN")
+        a("SELECT id FROM other WHERE id = 3 FOR UPDATE")
+        b("BEGIN")
+        waiter = pool.submit(b, sql)
+        await_waiter(probe)
+        locked = locked_among(a, range(1, 41))  # A holds these from now on, so B would deadlock if it had locked ahead.
+        a("COMMIT")
+        assert locked == [1, 2, 3], f"locked {locked}"
+        assert waiter.result() == expected, f"the statement returned {waiter.result()}"
+
+
+def await_waiter(run):
+    waits = "SELECT 1 FROM performance_schema.data_lock_waits" if "MYSQL_PORT" in os.environ else (
+        "SELECT 1 FROM information_schema.processlist WHERE state = 'Waiting for row lock'")
+    assert wait_until(lambda: run(waits), 30), "no statement waits"
+
+
+def test_a_statement_restart_is_invisible(ports):
+    """A statement that restarts after a lock wait must not skip AUTO_INCREMENT values, run a
+    handler, or repeat an assignment."""
+    with client(ports[0]) as a, client(ports[-1]) as b, client(ports[0]) as probe, ThreadPoolExecutor(1) as pool:
+        fill(a, "t", 10)
+        fill(a, "other", 10)
+        a("CREATE TABLE copy (n INT PRIMARY KEY AUTO_INCREMENT, v INT)")
+        a("CREATE TRIGGER copied AFTER INSERT ON copy FOR EACH ROW BEGIN DECLARE CONTINUE HANDLER FOR SQLEXCEPTION SET @failed = 1; "
+          "UPDATE other SET v = -v WHERE id = NEW.v; END")
+        for sql in "INSERT INTO copy (v) SELECT v FROM t", "UPDATE t STRAIGHT_JOIN other USING (id) SET t.v = 0 WHERE @n := @n + t.id":
+            b("SET @n = 0")
+            a("BEGIN")
+            a("SELECT id FROM other WHERE id = 7 FOR UPDATE")
+            waiter = pool.submit(b, sql)
+            await_waiter(probe)
+            a("COMMIT")
+            assert waiter.result() == 10, f"{waiter.result()} rows were written"
+        assert b("SELECT n FROM copy") == list(range(1, 11)), "the ids have a gap"
+        assert b("SELECT SUM(v) FROM other") == [-55], "a trigger did not run exactly once"
+        assert b("SELECT CONCAT_WS(' ', @n, @failed)") == ["55"], "a side effect of the first run has stayed"
+
+
+def test_a_child_row_that_waits_for_its_parent_is_not_written_yet(ports):
+    with client(ports[0]) as a, client(ports[-1]) as b, client(ports[0]) as probe, ThreadPoolExecutor(1) as pool:
+        a("CREATE TABLE parent (id INT PRIMARY KEY)")
+        a("CREATE TABLE child (id INT PRIMARY KEY, p INT, v INT, FOREIGN KEY (p) REFERENCES parent (id))")
+        a("INSERT INTO parent VALUES (1)")
+        a("BEGIN")
+        a("SELECT id FROM parent WHERE id = 1 FOR UPDATE")
+        waiter = pool.submit(b, "INSERT INTO child VALUES (5, 1, 0)")
+        await_waiter(probe)
+        assert a("UPDATE child FORCE INDEX (p) SET v = 1 WHERE p = 1") == 0, "the child is there too early"
+        assert error_of(probe, "SELECT v FROM child WHERE id = 5 FOR UPDATE NOWAIT") == ER_LOCK_NOWAIT, \
+            "the child's key is free"
+        a("COMMIT")
+        assert waiter.result() == 1, "the child was not inserted"
+
+
+def test_a_large_copy_locks_its_source_and_keeps_its_order(ports):
+    """The source is so large that range locks replace its row locks."""
+    with client(ports[0]) as a, client(ports[-1]) as b:
+        fill(a, "t", 40000)
+        fill(a, "other", 0)
+        a("BEGIN")
+        a("INSERT INTO other SELECT * FROM t WHERE id <= 39000")
+        locked = locked_among(b, [1, 20000, 38998, 38999, 39000, 39500])
+        assert locked == [1, 20000, 38998, 38999, 39000], f"locked {locked}"
+        assert b("SELECT v FROM t WHERE id = 38999 FOR SHARE NOWAIT") == [38999], "a reader was kept out"
+        a("COMMIT")
+        assert b("SELECT id FROM other") == list(range(1, 39001)), "a scan is not in key order"
+        joined = b("SELECT t.id FROM t STRAIGHT_JOIN other o ON o.id = 39001 - t.v WHERE t.id BETWEEN 1 AND 3000")
+        assert joined == list(range(1, 3001)), "a join is not in the order of its first table"

@@ -1,17 +1,22 @@
-#!/usr/bin/python3
-"""named_locks.py: GET_LOCK has one holder while real daemons are killed and paused (rule X14)."""
+"""Tests that a GET_LOCK lock has only one holder while daemons are killed and paused (X14)."""
 import contextlib
 import os
 import signal
-import sys
 
 import pymysql
+import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
-from live import Cases, Cluster, expect, wait_until  # noqa: E402
-from queries import error_of, run  # noqa: E402
+from live import EMBEDDED, REPLICATED, Cluster, wait_until
+from queries import error_of, run
 
 LOCK_WAIT_TIMEOUT = 1205
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster(*REPLICATED, "--sql", "2") as cluster:
+        cluster.mysql("CREATE DATABASE d; CREATE TABLE d.t (id INT PRIMARY KEY)")
+        yield cluster
 
 
 def connect(port):
@@ -22,9 +27,9 @@ def value(connection, expression):
     return run(connection, f"SELECT {expression}")[0][0]
 
 
-def system_shard(c):
+def system_shard(cluster):
     """Returns the name of the system shard's primary, and the number of its in-sync replicas."""
-    nodes = {node["name"]: node for node in c.status()}
+    nodes = {node["name"]: node for node in cluster.status()}
     meta = nodes["meta1"]["detail"]["meta"]
     names = {node["node"]: node["name"] for node in meta["nodes"]}
     return names.get(meta["shards"][0]["primary"]), len(meta["shards"][0]["in_sync"])
@@ -45,65 +50,50 @@ def killed(pid):
     yield
 
 
-def holder_outlasts_the_system_primary(c, fault):
-    wait_until(lambda: system_shard(c)[1] == 2)
-    holder, table_holder, other = (connect(port) for port in (c.sql_ports()[0], *c.sql_ports()))
-    expect(value(holder, "GET_LOCK('job', 0)") == 1, "the lock is not free")
+@pytest.mark.parametrize("fault", [killed, paused])
+def test_a_holder_outlasts_the_system_primary(cluster, fault):
+    wait_until(lambda: system_shard(cluster)[1] == 2)
+    holder, table_holder, other = (connect(port) for port in (cluster.sql_ports()[0], *cluster.sql_ports()))
+    assert value(holder, "GET_LOCK('job', 0)") == 1, "the lock is not free"
     run(table_holder, "LOCK TABLES t WRITE")
     run(other, "SET lock_wait_timeout = 1")
-    with fault(c.pid(system_shard(c)[0])):
-        expect(value(other, "GET_LOCK('job', 0)") == 0, "the lock has two holders")
-        expect(value(other, "IS_USED_LOCK('job')") == value(holder, "CONNECTION_ID()"), "the holder has changed")
-        expect(error_of(other, "SELECT * FROM t") == LOCK_WAIT_TIMEOUT, "the table lock is gone")
-        expect(value(holder, "RELEASE_LOCK('job')") == 1, "the holder has lost its lock")
-        expect(value(other, "GET_LOCK('job', 0)") == 1, "the lock was not released")
+    with fault(cluster.pid(system_shard(cluster)[0])):
+        assert value(other, "GET_LOCK('job', 0)") == 0, "the lock has two holders"
+        assert value(other, "IS_USED_LOCK('job')") == value(holder, "CONNECTION_ID()"), "the holder has changed"
+        assert error_of(other, "SELECT * FROM t") == LOCK_WAIT_TIMEOUT, "the table lock is gone"
+        assert value(holder, "RELEASE_LOCK('job')") == 1, "the holder has lost its lock"
+        assert value(other, "GET_LOCK('job', 0)") == 1, "the lock was not released"
     run(table_holder, "UNLOCK TABLES")
     run(other, "DO RELEASE_ALL_LOCKS()")
 
 
-def paused_holder_is_disconnected(c):
-    holder, other = (connect(port) for port in c.sql_ports())
-    expect(value(holder, "GET_LOCK('job', 0)") == 1, "the lock is not free")
-    with paused(c.pid("sql1")):
-        expect(value(other, "GET_LOCK('job', 50)") == 1, "a dead daemon keeps its lock")
-        holder._execute_command(pymysql.constants.COMMAND.COM_QUERY, "INSERT INTO t VALUES (1)")
-    with contextlib.suppress(pymysql.err.MySQLError):
-        holder._read_query_result()
-    expect(error_of(holder, "INSERT INTO t VALUES (2)") is not None, "the old holder goes on")
-    expect(run(other, "SELECT * FROM t") == (), "the old holder has written")
-
-
-def read_lock_outlasts_the_system_primary(c):
-    wait_until(lambda: system_shard(c)[1] == 2)
-    holder, other = (connect(port) for port in c.sql_ports())
+def test_a_global_read_lock_outlasts_the_system_primary(cluster):
+    wait_until(lambda: system_shard(cluster)[1] == 2)
+    holder, other = (connect(port) for port in cluster.sql_ports())
     run(holder, "FLUSH TABLES WITH READ LOCK")
     run(other, "SET lock_wait_timeout = 1")
-    with killed(c.pid(system_shard(c)[0])):
-        expect(run(other, "SELECT * FROM t") == (), "readers are kept out")
-        expect(error_of(other, "INSERT INTO t VALUES (3)") == LOCK_WAIT_TIMEOUT, "the read lock is gone")
+    with killed(cluster.pid(system_shard(cluster)[0])):
+        assert run(other, "SELECT * FROM t") == (), "readers are kept out"
+        assert error_of(other, "INSERT INTO t VALUES (3)") == LOCK_WAIT_TIMEOUT, "the read lock is gone"
     run(holder, "UNLOCK TABLES")
 
 
-def restart_frees_locks(c):
-    c.mysql("CREATE DATABASE d")
-    holder = connect(c.port)
-    expect(value(holder, "GET_LOCK('job', 0)") == 1, "the lock is not free")
-    c.restart()
-    expect(value(connect(c.port), "GET_LOCK('job', 50)") == 1, "the lock has outlived its server")
+def test_a_holder_that_was_declared_dead_writes_nothing(cluster):
+    holder, other = (connect(port) for port in cluster.sql_ports())
+    assert value(holder, "GET_LOCK('job', 0)") == 1, "the lock is not free"
+    with paused(cluster.pid("sql1")):
+        assert value(other, "GET_LOCK('job', 50)") == 1, "a dead daemon keeps its lock"
+        holder._execute_command(pymysql.constants.COMMAND.COM_QUERY, "INSERT INTO t VALUES (1)")
+    with contextlib.suppress(pymysql.err.MySQLError):
+        holder._read_query_result()
+    assert error_of(holder, "INSERT INTO t VALUES (2)") is not None, "the old holder goes on"
+    assert run(other, "SELECT * FROM t") == (), "the old holder has written"
 
 
-def main():
-    cases = Cases()
-    with Cluster("--storage", "2", "--replicas", "2", "--sql", "2") as c:
-        c.mysql("CREATE DATABASE d; CREATE TABLE d.t (id INT PRIMARY KEY)")
-        cases.run("a holder outlasts kill -9 of the system primary", holder_outlasts_the_system_primary, c, killed)
-        cases.run("a holder outlasts a pause of the system primary", holder_outlasts_the_system_primary, c, paused)
-        cases.run("a global read lock outlasts kill -9 of the system primary", read_lock_outlasts_the_system_primary, c)
-        cases.run("a holder that was declared dead writes nothing", paused_holder_is_disconnected, c)
-    with Cluster("--embedded") as c:
-        cases.run("a restart frees the locks in the log", restart_frees_locks, c)
-    cases.end()
-
-
-if __name__ == "__main__":
-    main()
+def test_a_restart_frees_the_locks():
+    with Cluster(*EMBEDDED) as cluster:
+        cluster.mysql("CREATE DATABASE d")
+        holder = connect(cluster.port)
+        assert value(holder, "GET_LOCK('job', 0)") == 1, "the lock is not free"
+        cluster.restart()
+        assert value(connect(cluster.port), "GET_LOCK('job', 50)") == 1, "the lock has outlived its server"

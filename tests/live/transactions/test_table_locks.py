@@ -1,54 +1,104 @@
-#!/usr/bin/env bash
-# locks.sh: LOCK TABLES and FLUSH TABLES WITH READ LOCK between two SQL daemons, and when one of them dies with its locks.
-# Prints one line a failed fact; the last line is "N passed, N failed".
-. "$(dirname "$(readlink -f "$0")")/lib/facts.sh"
+"""Tests LOCK TABLES, FLUSH TABLES WITH READ LOCK and cached AUTO_INCREMENT ranges across two SQL daemons."""
+from concurrent.futures import ThreadPoolExecutor
 
-sql() { timeout 60 mysql --no-defaults -h 127.0.0.1 -P "$1" -u root -N -B d -e "$2"; }
-gives() { is "$1" sql "$2" "$3"; }            # gives EXPECTED PORT SQL
-fails() { refuses "ERROR $1 " sql "$2" "$3"; } # fails NUMBER PORT SQL
-# holds PORT SECONDS SQL: a session that runs it and then stays for a while.
-holds() {
-    sql "$1" "$3; SELECT SLEEP($2)" >/dev/null 2>&1 &
-    sleep 1
-}
+import pymysql
+import pytest
 
-starts pool --storage 2 --shards 2 --sql 2
-one=${ports[1]} two=${ports[2]} # the first is that of both
-mysql --no-defaults -h 127.0.0.1 -P "$one" -u root -e 'CREATE DATABASE d; CREATE TABLE d.t (a INT PRIMARY KEY); INSERT INTO d.t VALUES (1)'
+from live import Cluster, wait_until
+from queries import error_of, run
 
-holds "$one" 4 'LOCK TABLES t WRITE; INSERT INTO t VALUES (2)'
-fact "a write lock keeps the other daemon's readers out" fails 1205 "$two" 'SET lock_wait_timeout = 1; SELECT * FROM t'
-fact "and its writers" fails 1205 "$two" 'SET lock_wait_timeout = 1; INSERT INTO t VALUES (3)'
-fact "who waits long enough gets in when the session ends" gives 2 "$two" 'SELECT COUNT(*) FROM t'
-wait
+ER_LOCK_WAIT_TIMEOUT = 1205
+COUNT = "SELECT COUNT(*) FROM t"
 
-holds "$one" 4 'LOCK TABLES t READ'
-fact "a read lock lets the other daemon read" gives 2 "$two" 'SELECT COUNT(*) FROM t'
-fact "but not write" fails 1205 "$two" 'SET lock_wait_timeout = 1; DELETE FROM t'
-fact "nor change the table" fails 1205 "$two" 'SET lock_wait_timeout = 1; ALTER TABLE t ADD COLUMN b INT'
-wait
 
-sql "$two" 'BEGIN; INSERT INTO t VALUES (4); SELECT SLEEP(3); COMMIT' >/dev/null 2>&1 &
-sleep 1
-holds "$one" 4 'FLUSH TABLES WITH READ LOCK; CREATE TABLE IF NOT EXISTS never (a INT)'
-fact "what is not committed is not seen" gives 2 "$one" 'SELECT COUNT(*) FROM t'
-fact "a dump's preamble" gives 2 "$one" 'FLUSH TABLES WITH READ LOCK; START TRANSACTION WITH CONSISTENT SNAPSHOT; UNLOCK TABLES; SELECT COUNT(*) FROM t; COMMIT'
-wait
-fact "it is committed when the lock is gone" gives 3 "$one" 'SELECT COUNT(*) FROM t'
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster("--sql", "2") as cluster:
+        cluster.mysql("CREATE DATABASE d")
+        yield cluster
 
-# Values of AUTO_INCREMENT: each daemon keeps a range, and one takes a value out of the other's by its name.
-sql "$one" 'CREATE TABLE n (id INT AUTO_INCREMENT PRIMARY KEY, a INT) AUTO_ID_CACHE = 16'
-sql "$one" 'INSERT INTO n (a) VALUES (1)'
-next=$(sql "$two" 'INSERT INTO n (a) VALUES (2); SELECT LAST_INSERT_ID() + 1')
-fact "a value of the other daemon's range may be named" sql "$one" "INSERT INTO n VALUES ($next, 3), ($next + 2, 3)"
-fact "who comes upon it draws again" sql "$two" 'INSERT INTO n (a) VALUES (4), (5)'
-fact "REPLACE replaces no row that it did not mean" sql "$two" 'REPLACE INTO n (a) VALUES (6)'
-fact "nothing is lost" gives 7 "$one" 'SELECT COUNT(*) FROM n'
-fact "values of one statement follow each other" gives 1 "$one" 'SELECT MAX(id) - MIN(id) FROM n WHERE a IN (4, 5)'
 
-holds "$one" 60 'LOCK TABLES t WRITE'
-"$tool" kill sql1 --data "$work/pool" >/dev/null
-fact "locks die with their daemon" gives 3 "$two" 'SELECT COUNT(*) FROM t'
-fact "and may be taken anew" sql "$two" 'LOCK TABLES t WRITE; INSERT INTO t VALUES (5); UNLOCK TABLES'
-"$tool" start sql1 --data "$work/pool" >/dev/null
-fact "the daemon that comes back has none" gives 4 "$one" 'SELECT COUNT(*) FROM t'
+def connect(port):
+    return pymysql.connect(host="127.0.0.1", port=port, user="root", database="d", autocommit=True, read_timeout=120)
+
+
+@pytest.fixture
+def one(ports):
+    """A session on the first SQL daemon. The table t is new and has one row."""
+    connection = connect(ports[0])
+    for sql in ("DROP TABLE IF EXISTS t", "CREATE TABLE t (a INT PRIMARY KEY)", "INSERT INTO t VALUES (1)"):
+        run(connection, sql)
+    yield connection
+    connection._force_close()
+
+
+@pytest.fixture
+def two(ports):
+    """A session on the second SQL daemon."""
+    with connect(ports[1]) as connection:
+        yield connection
+
+
+def wait_until_running(port, connection):
+    shown = f"SELECT 1 FROM information_schema.processlist WHERE id = {connection.thread_id()} AND info IS NOT NULL"
+    with connect(port) as observer:
+        assert wait_until(lambda: run(observer, shown)), "the statement does not wait"
+
+
+@pytest.mark.parametrize("mode, sql", [("WRITE", "SELECT * FROM t"), ("WRITE", "INSERT INTO t VALUES (3)"),
+                                       ("READ", "DELETE FROM t"), ("READ", "ALTER TABLE t ADD COLUMN b INT")])
+def test_a_table_lock_blocks_the_other_daemon(one, two, mode, sql):
+    run(one, f"LOCK TABLES t {mode}")
+    run(two, "SET lock_wait_timeout = 1")
+    assert error_of(two, sql) == ER_LOCK_WAIT_TIMEOUT
+
+
+def test_a_read_lock_lets_the_other_daemon_read(one, two):
+    run(one, "LOCK TABLES t READ")
+    assert run(two, COUNT) == ((1,),)
+
+
+def test_a_waiter_proceeds_when_the_holder_disconnects(ports, one, two):
+    run(one, "LOCK TABLES t WRITE")
+    run(one, "INSERT INTO t VALUES (2)")
+    with ThreadPoolExecutor(1) as pool:
+        counted = pool.submit(run, two, COUNT)
+        wait_until_running(ports[1], two)
+        one.close()
+        assert counted.result() == ((2,),)
+
+
+def test_a_dump_can_take_its_snapshot_while_a_transaction_is_open(one, two, check):
+    run(two, "BEGIN")
+    run(two, "INSERT INTO t VALUES (4)")
+    run(one, "FLUSH TABLES WITH READ LOCK")
+    assert error_of(one, "CREATE TABLE never (a INT)") is not None
+    check("the uncommitted row is invisible", run(one, COUNT) == ((1,),))
+    run(one, "START TRANSACTION WITH CONSISTENT SNAPSHOT")
+    run(one, "UNLOCK TABLES")
+    run(two, "COMMIT")
+    check("the snapshot outlasts the lock", run(one, COUNT) == ((1,),))
+    run(one, "COMMIT")
+    check("the transaction commits after the lock is released", run(one, COUNT) == ((2,),))
+
+
+def test_an_explicit_value_may_come_from_the_cached_range_of_another_daemon(one, two, check):
+    run(one, "CREATE TABLE n (id INT AUTO_INCREMENT PRIMARY KEY, a INT) AUTO_ID_CACHE = 16")
+    run(one, "INSERT INTO n (a) VALUES (1)")
+    run(two, "INSERT INTO n (a) VALUES (2)")
+    (taken,), = run(two, "SELECT LAST_INSERT_ID() + 1")
+    check("the explicit values are accepted", error_of(one, f"INSERT INTO n VALUES ({taken}, 3), ({taken} + 2, 3)") is None)
+    check("INSERT skips the values that are taken", error_of(two, "INSERT INTO n (a) VALUES (4), (5)") is None)
+    check("REPLACE succeeds", error_of(two, "REPLACE INTO n (a) VALUES (6)") is None)
+    check("no row was replaced", run(one, "SELECT COUNT(*) FROM n") == ((7,),))
+    check("the values of one statement are consecutive", run(one, "SELECT MAX(id) - MIN(id) FROM n WHERE a IN (4, 5)") == ((1,),))
+
+
+def test_table_locks_end_with_their_daemon(cluster, ports, one, two, check):
+    run(one, "LOCK TABLES t WRITE")
+    cluster.tool("kill", "sql1")
+    check("the other daemon can read", run(two, COUNT) == ((1,),))
+    statements = ("LOCK TABLES t WRITE", "INSERT INTO t VALUES (5)", "UNLOCK TABLES")
+    check("the other daemon can lock the table", not any(error_of(two, sql) for sql in statements))
+    cluster.tool("start", "sql1")
+    check("the restarted daemon holds no lock", run(connect(ports[0]), COUNT) == ((2,),))

@@ -1,21 +1,19 @@
-#!/usr/bin/python3
-"""upserts.py [TRIES]: concurrent upserts queue instead of deadlocking, and AUTO_INCREMENT values rise.
+"""Tests that concurrent upserts queue instead of deadlocking, and that AUTO_INCREMENT values rise.
 
-The cluster has 8 shards and two SQL daemons. Four clients run each pattern TRIES times in all. InnoDB takes the locks of
-every pattern in one order, so any error, above all ER_LOCK_DEADLOCK (1213), is a failure. The cost of upserts is measured
-in requests, which the SQL daemons count."""
-import os
+The cluster has eight shards and two SQL daemons. Four clients run each pattern TRIES times in all.
+InnoDB takes the locks of every pattern in one order, so any error, above all ER_LOCK_DEADLOCK
+(1213), is a failure. The cost of upserts is measured in requests, which the SQL daemons count.
+"""
 import random
-import sys
 import threading
 
 import pymysql
+import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
-from live import Cases, Cluster, expect, wait_until  # noqa: E402
-from queries import error_of, run  # noqa: E402
+from live import Cluster, wait_until
+from queries import error_of, run
 
-TRIES = int(sys.argv[1]) if len(sys.argv) > 1 else 400
+TRIES = 400
 CLIENTS, KEYS = 4, 12
 COUNT = "ON DUPLICATE KEY UPDATE n = n + 1"
 BY_PRIMARY = "k INT PRIMARY KEY, u INT, n INT"
@@ -23,20 +21,26 @@ BY_UNIQUE = "id INT AUTO_INCREMENT PRIMARY KEY, k INT UNIQUE, u INT, n INT"
 BY_TWO = "id INT AUTO_INCREMENT PRIMARY KEY, k INT UNIQUE, u INT UNIQUE, n INT"
 
 
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster("--storage", "4", "--shards", "4", "--sql", "2") as cluster:
+        yield cluster
+
+
 def connect(port):
     return pymysql.connect(host="127.0.0.1", port=port, user="root", database="d", autocommit=True, read_timeout=60)
 
 
-def fresh(c, columns, options=""):
-    c.mysql(f"CREATE DATABASE IF NOT EXISTS d; USE d; DROP TABLE IF EXISTS t; CREATE TABLE t ({columns}) {options}")
+def fresh(cluster, columns, options=""):
+    cluster.mysql(f"CREATE DATABASE IF NOT EXISTS d; USE d; DROP TABLE IF EXISTS t; CREATE TABLE t ({columns}) {options}")
 
 
 def into(keys):
     return "INTO t (k, u, n) VALUES " + ", ".join(f"({key}, {key}, 1)" for key in keys)
 
 
-def one_key(chance, _):
-    return [chance.randrange(2)]
+def one_key(rng, _):
+    return [rng.randrange(2)]
 
 
 def new_key(_, attempt):
@@ -44,41 +48,52 @@ def new_key(_, attempt):
     return [attempt]
 
 
-def sorted_keys(chance, _):
-    return sorted(chance.sample(range(KEYS), chance.randint(2, 8)))
+def sorted_keys(rng, _):
+    return sorted(rng.sample(range(KEYS), rng.randint(2, 8)))
 
 
-def sorted_new_keys(chance, attempt):
-    return [2 * attempt + key for key in sorted_keys(chance, attempt)]
+def sorted_new_keys(rng, attempt):
+    return [2 * attempt + key for key in sorted_keys(rng, attempt)]
 
 
-def counting(chance, keys):
-    if chance.random() < 0.3:
+def counting(rng, keys):
+    if rng.random() < 0.3:
         return [f"INSERT {into([key])} {COUNT}" for key in keys]
     return [f"INSERT {into(keys)} {COUNT}"]
 
 
-def mixed(chance, keys):
+def mixed(rng, keys):
     """Every statement visits the keys in rising order."""
     upserts = [f"INSERT {into(keys)} {COUNT}", f"REPLACE {into(keys)}", f"INSERT IGNORE {into(keys)}"]
-    if chance.random() < 0.6:
-        return [chance.choice(upserts)]
-    other = chance.choice(["UPDATE t SET n = n + 1 WHERE k = {}", "DELETE FROM t WHERE k = {}",
+    if rng.random() < 0.6:
+        return [rng.choice(upserts)]
+    other = rng.choice(["UPDATE t SET n = n + 1 WHERE k = {}", "DELETE FROM t WHERE k = {}",
                            "SELECT n FROM t WHERE k = {} FOR UPDATE"])
     return [other.format(key) for key in keys]
 
 
-def no_deadlock(c, ports, columns, keys_of, statements_of):
-    fresh(c, columns)
+PATTERNS = {
+    "one row by a unique key": (BY_UNIQUE, one_key, counting),
+    "a new row by two unique keys": (BY_TWO, new_key, counting),
+    "one row with other statements": (BY_UNIQUE, one_key, mixed),
+    "sorted batches by the primary key": (BY_PRIMARY, sorted_keys, mixed),
+    "sorted batches of new rows by two unique keys": (BY_TWO, sorted_new_keys, counting),
+    "sorted batches with other statements": (BY_UNIQUE, sorted_keys, mixed),
+}
+
+
+@pytest.mark.parametrize("columns, keys_of, statements_of", PATTERNS.values(), ids=PATTERNS)
+def test_pattern_never_deadlocks(cluster, ports, columns, keys_of, statements_of):
+    fresh(cluster, columns)
     errors, counts = [], []
 
     def client(number):
-        chance = random.Random(number)
+        rng = random.Random(number)
         with connect(ports[number % len(ports)]) as connection:
             for attempt in range(TRIES // CLIENTS):
-                keys = keys_of(chance, attempt)
-                statements = statements_of(chance, keys)
-                if len(statements) > 1 or chance.random() < 0.5:
+                keys = keys_of(rng, attempt)
+                statements = statements_of(rng, keys)
+                if len(statements) > 1 or rng.random() < 0.5:
                     statements = ["BEGIN", *statements, "COMMIT"]
                 for sql in statements:
                     error = error_of(connection, sql)
@@ -94,16 +109,16 @@ def no_deadlock(c, ports, columns, keys_of, statements_of):
         thread.start()
     for thread in clients:
         thread.join()
-    expect(not errors, f"{len(errors)} of {TRIES} tries failed: {errors[:3]}")
-    expect(len(counts) == TRIES, f"{len(counts)} of {TRIES} tries ended")
+    assert not errors, f"{len(errors)} of {TRIES} tries failed: {errors[:3]}"
+    assert len(counts) == TRIES, f"{len(counts)} of {TRIES} tries ended"
     if statements_of is counting:
-        total = run(connect(c.port), "SELECT SUM(n) FROM t")[0][0]
-        expect(total == sum(counts), f"the rows count {total} upserts of {sum(counts)}")
+        total = run(connect(cluster.port), "SELECT SUM(n) FROM t")[0][0]
+        assert total == sum(counts), f"the rows count {total} upserts of {sum(counts)}"
 
 
-def requests_of(c, connection, statements):
+def requests_of(cluster, connection, statements):
     def sent():
-        return sum(node["detail"]["cluster"]["requests"] for node in c.status() if node["name"].startswith("sql"))
+        return sum(node["detail"]["cluster"]["requests"] for node in cluster.status() if node["name"].startswith("sql"))
 
     before = sent()
     for sql in statements:
@@ -111,18 +126,19 @@ def requests_of(c, connection, statements):
     return sent() - before
 
 
-def batches_cost_at_most_two_inserts(c, ports, columns):
-    fresh(c, columns)
+@pytest.mark.parametrize("columns", [BY_PRIMARY, BY_UNIQUE], ids=["primary", "unique"])
+def test_a_batch_costs_at_most_two_inserts(cluster, ports, columns):
+    fresh(cluster, columns)
     connection = connect(ports[0])
     batches = [into(range(first, first + 200)) for first in range(0, 4000, 200)]
-    insert = requests_of(c, connection, [f"INSERT {batch}" for batch in batches])
+    insert = requests_of(cluster, connection, [f"INSERT {batch}" for batch in batches])
     for form in f"INSERT {{}} {COUNT}", "REPLACE {}", "INSERT IGNORE {}":
-        cost = requests_of(c, connection, [form.format(batch) for batch in batches])
-        expect(cost <= 2 * insert, f"{form}: {cost} requests, but {insert} for INSERT")
+        cost = requests_of(cluster, connection, [form.format(batch) for batch in batches])
+        assert cost <= 2 * insert, f"{form}: {cost} requests, but {insert} for INSERT"
     form = "INSERT INTO t (k, u, n) SELECT k, u, n FROM s ON DUPLICATE KEY UPDATE n = t.n + s.n"
-    c.mysql("USE d; DROP TABLE IF EXISTS s; CREATE TABLE s SELECT k, u, n FROM t")
-    cost = requests_of(c, connection, [form])
-    expect(cost <= 2 * insert, f"{form}: {cost} requests, but {insert} for INSERT")
+    cluster.mysql("USE d; DROP TABLE IF EXISTS s; CREATE TABLE s SELECT k, u, n FROM t")
+    cost = requests_of(cluster, connection, [form])
+    assert cost <= 2 * insert, f"{form}: {cost} requests, but {insert} for INSERT"
 
 
 def insert_id(connection):
@@ -131,65 +147,41 @@ def insert_id(connection):
         return cursor.lastrowid
 
 
-def values_rise_across_daemons(c, ports):
-    fresh(c, BY_UNIQUE)
+def test_auto_increment_values_rise_across_daemons(cluster, ports):
+    fresh(cluster, BY_UNIQUE)
     connections = [connect(port) for port in ports]
     ids = [insert_id(connections[i % 2]) for i in range(200)]
-    expect(ids == list(range(1, 201)), f"{ids}")
+    assert ids == list(range(1, 201)), f"{ids}"
     run(connections[0], "INSERT INTO t (id) VALUES (500)")
-    expect(insert_id(connections[1]) == 501, "an explicit value did not raise the counter")
-    fresh(c, "n INT")
+    assert insert_id(connections[1]) == 501, "an explicit value did not raise the counter"
+    fresh(cluster, "n INT")
     for i in range(20):
         run(connections[i % 2], f"INSERT INTO t VALUES ({i})")
-    expect(run(connections[0], "SELECT n FROM t") == tuple((i,) for i in range(20)), "rows without a key are out of order")
+    assert run(connections[0], "SELECT n FROM t") == tuple((i,) for i in range(20)), "rows without a key are out of order"
 
 
-def cached_ranges_belong_to_one_daemon(c, ports):
-    fresh(c, BY_UNIQUE, "AUTO_ID_CACHE = 100")
+def test_a_cached_range_belongs_to_one_daemon(cluster, ports):
+    fresh(cluster, BY_UNIQUE, "AUTO_ID_CACHE = 100")
     connections = [connect(port) for port in ports]
     ids = [insert_id(connections[i % 2]) for i in range(4)]
-    expect(ids == [1, 101, 2, 102], f"{ids}")
+    assert ids == [1, 101, 2, 102], f"{ids}"
     run(connections[1], "INSERT INTO t (id) VALUES (3)")
     run(connections[0], f"INSERT INTO t (n) VALUES (1) {COUNT}")
-    expect(run(connections[0], "SELECT n FROM t WHERE id = 3") == ((None,),), "an upsert met its own generated value")
+    assert run(connections[0], "SELECT n FROM t WHERE id = 3") == ((None,),), "an upsert met its own generated value"
     run(connections[0], "ALTER TABLE t AUTO_ID_CACHE = 0")
     ids = [insert_id(connections[i % 2]) for i in range(4)]
-    expect(ids == list(range(ids[0], ids[0] + 4)) and ids[0] > 200, f"{ids}")
+    assert ids == list(range(ids[0], ids[0] + 4)) and ids[0] > 200, f"{ids}"
 
 
-def the_counter_is_set_back_for_good(c, ports):
-    fresh(c, BY_UNIQUE, "AUTO_ID_CACHE = 10")
+def test_a_lowered_counter_survives_a_restart(cluster, ports):
+    fresh(cluster, BY_UNIQUE, "AUTO_ID_CACHE = 10")
     connections = [connect(port) for port in ports]
     for i in range(6):
         insert_id(connections[i % 2])
     run(connections[0], "DELETE FROM t WHERE id > 2")
     run(connections[0], "ALTER TABLE t AUTO_INCREMENT = 1")
-    expect(insert_id(connections[1]) == 3, "a daemon kept its range")
+    assert insert_id(connections[1]) == 3, "a daemon kept its range"
     run(connections[1], "ALTER TABLE t AUTO_INCREMENT = 1, AUTO_ID_CACHE = 0")
-    c.restart()
-    wait_until(lambda: error_of(connect(c.port), "SELECT * FROM t") is None)
-    expect(insert_id(connect(c.port)) == 4, "the counter did not stay where it was set")
-
-
-def main():
-    cases = Cases()
-    with Cluster("--storage", "4", "--shards", "4", "--sql", "2") as c:
-        ports = c.sql_ports()
-        for name, columns, keys_of, statements_of in [
-            ("one row by a unique key", BY_UNIQUE, one_key, counting),
-            ("a new row by two unique keys", BY_TWO, new_key, counting),
-            ("one row beside other statements", BY_UNIQUE, one_key, mixed),
-            ("sorted batches by the primary key", BY_PRIMARY, sorted_keys, mixed),
-            ("sorted batches of new rows by two unique keys", BY_TWO, sorted_new_keys, counting),
-            ("sorted batches beside other statements", BY_UNIQUE, sorted_keys, mixed),
-        ]:
-            cases.run(f"no deadlock: {name}", no_deadlock, c, ports, columns, keys_of, statements_of)
-        for name, columns in ("primary", BY_PRIMARY), ("unique", BY_UNIQUE):
-            cases.run(f"batches by a {name} key cost at most two inserts", batches_cost_at_most_two_inserts, c, ports, columns)
-        for case in values_rise_across_daemons, cached_ranges_belong_to_one_daemon, the_counter_is_set_back_for_good:
-            cases.run(case.__name__.replace("_", " "), case, c, ports)
-    cases.end()
-
-
-if __name__ == "__main__":
-    main()
+    cluster.restart()
+    wait_until(lambda: error_of(connect(cluster.port), "SELECT * FROM t") is None)
+    assert insert_id(connect(cluster.port)) == 4, "the counter did not stay where it was set"

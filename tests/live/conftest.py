@@ -1,0 +1,103 @@
+"""The fixtures, options and reports that all live tests share.
+
+The environment variable BUILD names the build directory whose programs are tested (default: build).
+docs/internals/testing.md explains how to run a live test and how to add one.
+"""
+import collections
+import os
+import signal
+
+import pytest
+
+from live import EMBEDDED, Cluster
+
+
+def pytest_addoption(parser):
+    parser.addoption("--seconds", type=float, help="how long each test with a random workload runs")
+    parser.addoption("--seed", type=int, default=1, help="the seed of the random workloads")
+    parser.addoption("--matching", action="append", metavar="TEXT", help="run only tests whose names contain the text")
+
+
+def pytest_collection_modifyitems(config, items):
+    """Applies --matching. Unlike -k it takes any text, and it knows a SQL file by its path."""
+    def matches(item, pattern):
+        is_sql_file = item.path.name == "test_suite.py"
+        return pattern in f"tests/live/{item.nodeid}" or (is_sql_file and pattern in f"tests/suite/{item.callspec.id}")
+
+    if patterns := config.getoption("matching"):
+        items[:] = [item for item in items if any(matches(item, pattern) for pattern in patterns)]
+
+
+def pytest_configure():
+    os.umask(0o022)  # Tessera refuses a data directory that its group can write.
+    # meson ends a test that exceeds its timeout with SIGTERM. Treating that like Ctrl-C lets the
+    # fixtures stop their daemons, which are not in the test's process group.
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    """An embedded server that the tests of one file share. A file that needs another deployment
+    defines its own fixture with this name."""
+    with Cluster(*EMBEDDED) as embedded:
+        yield embedded
+
+
+@pytest.fixture(scope="module")
+def ports(cluster):
+    """The private port of each SQL daemon, for tests that must reach a particular daemon."""
+    return cluster.sql_ports()
+
+
+@pytest.fixture
+def seconds(request):
+    """The duration of a random workload: the option --seconds, or else SECONDS of the test's file."""
+    return request.config.getoption("seconds") or request.module.SECONDS
+
+
+@pytest.fixture
+def seed(request):
+    return request.config.getoption("seed")
+
+
+@pytest.fixture
+def check(request):
+    """Returns check(claim, holds, detail), a soft assertion for long scenarios. The test goes on
+    after a failed check and fails at its end, so one run shows every broken promise."""
+    results = request.node.check_results = []
+
+    def record(claim, holds, detail=""):
+        results.append(None if holds else f"{claim}: {detail}")
+
+    return record
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport(item, call):
+    """Fails a test that has failed soft checks, and attaches the daemons' logs to each failure,
+    because the data directories are deleted afterwards."""
+    report = (yield).get_result()
+    results = getattr(item, "check_results", []) if call.when == "call" else []
+    if results:
+        report.user_properties.append(("checks", len(results)))
+    if failures := "\n".join(filter(None, results)):
+        if report.passed:
+            report.outcome, report.longrepr = "failed", f"Failed checks:\n{failures}"
+        else:
+            report.sections.append(("Failed checks", failures))
+    if report.failed:
+        for running in Cluster.running:
+            report.sections.append((f"Logs in {running.data}", running.log_tails()))
+
+
+def pytest_terminal_summary(terminalreporter):
+    """Prints the line that tests/report.py reads. A test that runs a file of SQL tests states their
+    number in its property "tests"."""
+    totals = collections.Counter()
+    for outcome in ("passed", "failed", "error", "skipped"):
+        for report in terminalreporter.stats.get(outcome, []):
+            properties = dict(getattr(report, "user_properties", []))
+            totals[outcome] += properties.get("tests", 1) if outcome == "passed" else 1
+            totals["checks"] += properties.get("checks", 1) if outcome != "skipped" else 0
+    terminalreporter.write_line(f"Totals: {totals['passed']} passed, {totals['failed'] + totals['error']} failed, "
+                                f"{totals['skipped']} skipped, {totals['checks']} checks")
