@@ -10,4 +10,4 @@ executable('bench_parse', 'bench_parse.c', dependencies: sql_dep, build_by_defau
 
 # What bench/sysbench and bench/scaling start.
 executable('bench_canned', 'bench_canned.c', dependencies: io_dep)
-executable('bench_replay', 'bench_replay.c', dependencies: io_dep)
+bench_replay = executable('bench_replay', 'bench_replay.c', dependencies: io_dep)

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# common.sh: what ./quickstart and ./runtests share. Sourced by bash, from the root of the tree.
+# Functions that ./quickstart and ./runtests share. Bash sources this file in the root of the tree.
 
 say() { printf '== %s\n' "$*"; }
 die() {
@@ -7,9 +7,9 @@ die() {
     exit 1
 }
 
-# packages_missing LIST...: the packages of the lists that dpkg does not have, one a line. Of
-# `npm (command npm)` only the command has to be there, whoever built it: Debian's package conflicts
-# with other builds of the same program.
+# packages_missing LIST...: prints the listed packages that are not installed, one on each line. For
+# an entry such as `npm (command npm)` any installation of the command is enough, because Debian's
+# package would conflict with one from another source.
 packages_missing() {
     local package command
     sed -e 's/#.*//' -e '/^[[:space:]]*$/d' "$@" | sort -u | while read -r package _ command; do
@@ -19,27 +19,29 @@ packages_missing() {
     done
 }
 
-# packages_install LIST...: touches neither the network nor root when nothing is missing.
+# packages_install LIST...: installs the missing packages. If none is missing, it needs neither the
+# network nor root.
 packages_install() {
     local missing=() root=()
     if ! command -v dpkg-query >/dev/null; then
-        say "no dpkg here: install what $* name by hand"
+        say "this system has no dpkg, so install the packages of $* by hand"
         return
     fi
     mapfile -t missing < <(packages_missing "$@")
     [ ${#missing[@]} -gt 0 ] || return 0
     if [ "$(id -u)" != 0 ]; then
-        command -v sudo >/dev/null || die "install these as root, then run me again: ${missing[*]}"
+        command -v sudo >/dev/null || die "install these as root, then run the command again: ${missing[*]}"
         root=(sudo)
     fi
     say "installing ${missing[*]}"
-    "${root[@]}" apt-get update -q || say "apt-get update failed; trying with the lists that are here"
+    "${root[@]}" apt-get update -q || say "apt-get update failed; trying the existing package lists"
     "${root[@]}" env DEBIAN_FRONTEND=noninteractive \
         apt-get install -y -q --no-install-recommends "${missing[@]}" || die "could not install: ${missing[*]}"
 }
 
-# build_setup DIR COMPILER [MESON OPTION]...: makes DIR, or gives it these options if it is there. gold links the 150 test
-# programs in a third of the time that ld takes; of clang's sanitizers it has much to say.
+# build_setup DIR COMPILER [MESON OPTION]...: creates the build directory, or applies the options to
+# an existing one. gcc links with gold, which takes a third of ld's time for the test programs. clang
+# keeps ld, because gold prints many warnings about clang's sanitizer libraries.
 build_setup() {
     local dir=$1 compiler=$2 stamp=$1/.options linker=bfd
     shift 2

@@ -58,6 +58,7 @@ server_programs = {
     'tessera': ['tessera.c', [io_dep, wire_dep, row_dep, base_dep]],
     'tessera-sqld': ['sqld.c', server_below],
 }
+server_executables = []
 foreach program, parts : server_programs
-    executable(program, parts[0], link_with: server_lib, dependencies: parts[1])
+    server_executables += executable(program, parts[0], link_with: server_lib, dependencies: parts[1])
 endforeach

@@ -31,5 +31,5 @@ endif
 
 # The simulator's main(), not part of the library.
 if fs.exists('main.c')
-    executable('tessera-sim', 'main.c', dependencies: sim_dep)
+    sim_executable = executable('tessera-sim', 'main.c', dependencies: sim_dep)
 endif

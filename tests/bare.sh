@@ -1,24 +1,23 @@
 #!/usr/bin/env bash
-# bare.sh: the two commands on a machine that has nothing yet. It makes a root of Debian 12's
-# minimal packages, puts a clean clone of the committed tree into it, and runs ./quickstart there,
-# whose cluster has to answer, and ./runtests: a package that our lists forget and every developer
-# has is missed here.
+# Runs ./quickstart and ./runtests on a minimal Debian 12, to find packages that our lists forget.
+# The script builds a chroot with mmdebstrap and clones the committed tree into it. It needs root.
 #
-#   tests/bare.sh                     both commands; as root, in about half an hour
-#   tests/bare.sh --quickstart-only   the first, in some minutes
-#   tests/bare.sh --cache DIR         ./runtests' compilers use the cache of ccache in DIR, too
-#   tests/bare.sh --root DIR          makes the root in DIR, a new directory; else below $TMPDIR
-#   tests/bare.sh --keep              leaves the root there
+#   tests/bare.sh                     both commands, with the time that each takes
+#   tests/bare.sh --all               runs `./runtests --all` instead of `./runtests`
+#   tests/bare.sh --quickstart-only   only ./quickstart
+#   tests/bare.sh --cache DIR         shares the ccache directory DIR (only --all installs ccache)
+#   tests/bare.sh --root DIR          builds the chroot in the new directory DIR, not below $TMPDIR
+#   tests/bare.sh --keep              keeps the chroot afterwards
 #
-# The root uses this machine's network, and the archives, proxies and certificates that apt and npm
-# use on it. Both commands' output is shown; the last line is "N passed, N failed".
+# The chroot uses this machine's network, and its archives, proxies and certificates for apt and npm.
+# The last line is "N passed, M failed".
 set -uo pipefail
 cd "$(dirname "$(readlink -f "$0")")/.." || exit 1
 . etc/common.sh
 
 usage() { sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0"; }
 
-debian='' cache='' keep=0 quickstart_only=0
+debian='' cache='' keep=0 quickstart_only=0 test_options=()
 while [ $# -gt 0 ]; do
     case $1 in
     --root)
@@ -29,6 +28,7 @@ while [ $# -gt 0 ]; do
         cache=$(readlink -e "${2:?--cache needs a directory}") || die "no directory $2"
         shift
         ;;
+    --all) test_options=(--all) ;;
     --keep) keep=1 ;;
     --quickstart-only) quickstart_only=1 ;;
     -h | --help)
@@ -39,10 +39,10 @@ while [ $# -gt 0 ]; do
     esac
     shift
 done
-[ "$(id -u)" = 0 ] || die "making a root takes root"
+[ "$(id -u)" = 0 ] || die "building a chroot needs root"
 
-# finish: what runs in the root, and what is mounted there, ends with the first process of its
-# namespace (see inside), some moments after that was killed.
+# finish: removes the chroot. Its processes and mounts disappear shortly after the first process of
+# their namespace is killed, so the removal is retried.
 finish() {
     local tries
     if [ -n "$running" ]; then
@@ -60,7 +60,7 @@ finish() {
     say "could not remove $debian"
 }
 
-# read_settings: what apt and npm need here to reach their archives, wherever that is written.
+# read_settings: collects the settings with which apt and npm reach their archives on this machine.
 read_settings() {
     local name value
     # shellcheck disable=SC2016 # apt's variables
@@ -78,8 +78,8 @@ read_settings() {
     done
 }
 
-# make_root: the certificates that this machine trusts become local ones, which ca-certificates
-# takes in when it is installed. Our lists have to bring it, unless apt itself needs it.
+# make_root: builds the chroot. This machine's trusted certificates are copied to where the package
+# ca-certificates picks them up. That package is preinstalled only if apt itself needs it.
 make_root() {
     local include=() bundle=/etc/ssl/certs/ca-certificates.crt
     local certificates=$debian/usr/local/share/ca-certificates
@@ -95,8 +95,8 @@ make_root() {
     mkdir "$debian/ccache"
 }
 
-# inside COMMAND...: in the clone in the root, with the kernel's file systems. It has namespaces of
-# its own, so nobody else sees the mounts, and the daemons that it leaves behind end with it.
+# inside COMMAND...: runs the command in the clone in the chroot. It gets its own mount and PID
+# namespaces, so its mounts are private and any daemon that it leaves ends with it.
 inside() {
     local result
     # shellcheck disable=SC2016 # the inner shell's
@@ -114,9 +114,9 @@ inside() {
     return $result
 }
 
-# fact TEXT COMMAND...
+# fact TEXT COMMAND...: runs one test, and prints its duration.
 fact() {
-    local text=$1
+    local text=$1 from=$SECONDS
     shift
     say "$text"
     if "$@"; then
@@ -125,9 +125,10 @@ fact() {
         failed=$((failed + 1))
         printf 'FAILED %s\n' "$text"
     fi
+    say "$text took $(((SECONDS - from) / 60)) min $(((SECONDS - from) % 60)) s"
 }
 
-# Runs in the root. The client's line is the one that quickstart tells the user.
+# Runs in the chroot, and connects with the command line that ./quickstart prints for the user.
 quickstart_answers() {
     local client
     ./quickstart --port 0 | tee /tmp/said || return 1
@@ -143,7 +144,7 @@ if [ -n "$cache" ]; then environment+=(CCACHE_DIR=/ccache CCACHE_NOHASHDIR=1); f
 environment+=(PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin)
 packages_install <(printf '%s\n' mmdebstrap git)
 read_settings
-# Never a directory that was there: finish removes it.
+# The directory must be new, because finish removes it.
 if [ -n "$debian" ]; then mkdir "$debian"; else debian=$(mktemp -d); fi || exit 1
 trap finish EXIT
 trap 'exit 130' HUP INT TERM
@@ -152,7 +153,7 @@ say "making a root of Debian 12's minimal packages"
 make_root
 fact "./quickstart" inside bash -c \
     "set -o pipefail; $(declare -f say quickstart_answers); quickstart_answers"
-if [ $quickstart_only = 0 ]; then fact "./runtests" inside ./runtests; fi
+if [ $quickstart_only = 0 ]; then fact "./runtests ${test_options[*]}" inside ./runtests "${test_options[@]}"; fi
 say "$((SECONDS / 60)) min $((SECONDS % 60)) s"
 printf '%d passed, %d failed\n' $passed $failed
 [ $failed = 0 ]

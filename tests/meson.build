@@ -1,13 +1,24 @@
+# Every test is registered with `meson test`. Its first suite names its kind: lint, unit, sql-suite,
+# simulator, live, fuzz or long. Tests in the suite `extended` are slow or need more packages, and
+# run only with `--setup all`. docs/internals/testing.md describes the kinds.
 criterion_dep = dependency('criterion', required: get_option('tests'))
 
 if criterion_dep.found()
+    add_test_setup('core', exclude_suites: ['extended', 'long'], is_default: true)
+    add_test_setup('all', exclude_suites: ['long'])
+
+    # Debian's interpreter comes first, because only it sees the python3-* packages.
+    python = find_program('/usr/bin/python3', 'python3')
+    source_root = meson.project_source_root()
+    # By default `meson test` makes malloc overwrite all memory, which would distort the tests that
+    # measure a daemon's resident size.
+    live_env = {'BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0'}
+
     foreach dir : ['base', 'row', 'wire', 'storage', 'meta', 'cluster', 'sql', 'protocol', 'io',
-                   'server', 'sim']
-        if fs.exists(dir / 'meson.build')
-            subdir(dir)
-        endif
+                   'server', 'sim', 'lint', 'live', 'long']
+        subdir(dir)
     endforeach
 endif
-if get_option('fuzzers') and fs.exists('fuzz/meson.build')
+if get_option('fuzzers')
     subdir('fuzz')
 endif

@@ -33,5 +33,5 @@ foreach name : base_tests
     test(name,
         executable('test_' + fs.name(name), fs.parent(name) / 'test_' + fs.name(name) + '.c',
             dependencies: [base_dep, criterion_dep]),
-        suite: 'base', timeout: 120)
+        suite: ['unit', 'base'], timeout: 120)
 endforeach

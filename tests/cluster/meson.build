@@ -29,5 +29,5 @@ foreach name : cluster_tests
         executable('test_' + fs.name(name), fs.parent(name) / 'test_' + fs.name(name) + '.c',
             link_with: fixture_lib,
             dependencies: [cluster_dep, storage_dep, meta_dep, criterion_dep]),
-        suite: 'cluster', timeout: 300)
+        suite: ['unit', 'cluster'], timeout: 300)
 endforeach

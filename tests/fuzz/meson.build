@@ -14,6 +14,7 @@ fuzzers = {
 }
 
 foreach name, library : fuzzers
-    executable('fuzz_' + name, 'fuzz_' + name + '.c',
+    fuzzer = executable('fuzz_' + name, 'fuzz_' + name + '.c',
         dependencies: library, link_args: ['-fsanitize=fuzzer'])
+    test('fuzz_' + name, find_program('run.sh'), args: [fuzzer, '5'], suite: 'fuzz', timeout: 120)
 endforeach

@@ -19,7 +19,7 @@ foreach name : io_tests
     test(name,
         executable('test_' + name, 'test_' + name + '.c',
             dependencies: [io_dep, criterion_dep]),
-        suite: 'io', timeout: 120)
+        suite: ['unit', 'io'], timeout: 120)
 endforeach
 
 # Threads are tested by plain programs thread_<name>.c, which run under TSan as well: Criterion would run
@@ -33,5 +33,5 @@ io_thread_tests = [
 foreach name : io_thread_tests
     test('thread_' + name,
         executable('thread_' + name, 'thread_' + name + '.c', dependencies: io_dep),
-        suite: ['io', 'threads'], timeout: 120)
+        suite: ['unit', 'io', 'threads'], timeout: 120)
 endforeach

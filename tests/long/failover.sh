@@ -1,3 +1,3 @@
 #!/usr/bin/env bash
-# failover.sh SECONDS: tests/live/failures/test_failover.py for that long.
-exec "$(command -v /usr/bin/python3 || command -v python3)" "$(dirname "$0")/../live/failures/test_failover.py" "$1"
+# failover.sh SECONDS: kills and pauses daemons under load for that long.
+exec "$(command -v /usr/bin/python3 || command -v python3)" -m pytest -q "$(dirname "$0")/../live/failures/test_failover.py" --seconds "$1"

@@ -12,5 +12,5 @@ foreach name : meta_tests
     test(name,
         executable('test_' + name, 'test_' + name + '.c', link_with: meta_world_lib,
             dependencies: [meta_dep, criterion_dep]),
-        suite: 'meta', timeout: 120)
+        suite: ['unit', 'meta'], timeout: 120)
 endforeach

@@ -15,7 +15,7 @@ foreach name : protocol_tests
     test(name,
         executable('test_' + name, 'test_' + name + '.c',
             dependencies: [protocol_dep, criterion_dep]),
-        suite: 'protocol', timeout: 120)
+        suite: ['unit', 'protocol'], timeout: 120)
 endforeach
 
 # The fuzzer's seeds, without the fuzzer.
@@ -31,4 +31,4 @@ test('replay',
         '../fuzz/protocol/login_tls',
         '../fuzz/protocol/squeezed',
     ),
-    suite: 'protocol', timeout: 120)
+    suite: ['unit', 'protocol'], timeout: 120)

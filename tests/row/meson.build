@@ -25,5 +25,5 @@ foreach name : row_tests
     test(name,
         executable('test_' + fs.name(name), fs.parent(name) / 'test_' + fs.name(name) + '.c',
             dependencies: [row_dep, criterion_dep]),
-        suite: 'row', timeout: 120)
+        suite: ['unit', 'row'], timeout: 120)
 endforeach

@@ -16,6 +16,6 @@ foreach room, names : server_tests
         test(room + '/' + name,
             executable('test_' + room + '_' + name, room / 'test_' + name + '.c', server_fakes.get(name, []),
                 link_with: server_lib, dependencies: server_test_below),
-            suite: 'server', timeout: 120)
+            suite: ['unit', 'server'], timeout: 120)
     endforeach
 endforeach

@@ -31,7 +31,7 @@ foreach room, names : sql_tests
         test(room + '/' + name,
             executable('test_' + room + '_' + name, room / 'test_' + name + '.c',
                 dependencies: [sql_dep, criterion_dep]),
-            suite: 'sql', timeout: 120)
+            suite: ['unit', 'sql'], timeout: 120)
     endforeach
 endforeach
 
@@ -49,16 +49,16 @@ foreach room, names : sql_pool_tests
         test(room + '/' + name,
             executable('test_' + room + '_' + name, room / 'test_' + name + '.c',
                 link_with: sql_pool_lib, dependencies: [sim_dep, criterion_dep]),
-            suite: 'sql', timeout: 300)
+            suite: ['unit', 'sql'], timeout: 300)
     endforeach
 endforeach
 
 test('expr/geometry',
     executable('test_expr_geometry', 'expr/test_geometry.c', '../fuzz/fuzz_geometry.c',
         dependencies: [sql_dep, criterion_dep]),
-    suite: 'sql', timeout: 120)
+    suite: ['unit', 'sql'], timeout: 120)
 
 test('expr/match',
     executable('test_expr_match', 'expr/test_match.c', '../fuzz/fuzz_match.c',
         dependencies: [sql_dep, criterion_dep]),
-    suite: 'sql', timeout: 120)
+    suite: ['unit', 'sql'], timeout: 120)

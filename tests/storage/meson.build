@@ -17,7 +17,7 @@ foreach name : [
     test('rows/' + name,
         executable('test_rows_' + name, 'rows/test_' + name + '.c',
             dependencies: [storage_dep, criterion_dep]),
-        suite: 'storage', timeout: 120)
+        suite: ['unit', 'storage'], timeout: 120)
 endforeach
 
 # These run on a fake disk, beside a model of what must survive.
@@ -26,7 +26,7 @@ foreach name : ['checkpoint', 'log_tail', 'record', 'recovery', 'redo']
     test('log/' + name,
         executable('test_log_' + name, 'log/test_' + name + '.c',
             link_with: log_world_lib, dependencies: [storage_dep, criterion_dep]),
-        suite: 'storage', timeout: 300)
+        suite: ['unit', 'storage'], timeout: 300)
 endforeach
 
 # These drive whole storage nodes by events.
@@ -49,5 +49,5 @@ foreach name, source : shard_tests
     test(name,
         executable('test_' + name.underscorify(), source,
             link_with: [shard_world_lib, log_world_lib], dependencies: [storage_dep, criterion_dep]),
-        suite: 'storage', timeout: 300)
+        suite: ['unit', 'storage'], timeout: 300)
 endforeach

@@ -9,5 +9,5 @@ foreach name : wire_tests
     test(name,
         executable('test_' + name, 'test_' + name + '.c',
             dependencies: [wire_dep, criterion_dep]),
-        suite: 'wire', timeout: 120)
+        suite: ['unit', 'wire'], timeout: 120)
 endforeach

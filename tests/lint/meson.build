@@ -1,0 +1,14 @@
+lint_tests = {
+    'tidy': files('tidy.py'),
+    'tidy-self-test': [files('tidy.py'), '--self-test'],
+    'recursion': files('recursion.py'),
+    'symbols-self-test': [files('symbols.py'), '--self-test'],
+    'registration': [files('registration.py'), meson.project_build_root()],
+}
+foreach name, arguments : lint_tests
+    test(name, python, args: arguments, suite: 'lint', priority: 100, workdir: source_root, timeout: 300)
+endforeach
+
+# This linter reads the static libraries, which are built with the programs.
+test('symbols', python, args: [files('symbols.py'), meson.project_build_root()],
+    depends: server_executables, suite: 'lint', priority: 100, workdir: source_root, timeout: 300)

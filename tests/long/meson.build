@@ -1,0 +1,28 @@
+# The long tests of `./runtests --full`. Each script takes the seconds that it may use as its
+# argument, which `meson test --suite long --test-args SECONDS` passes.
+foreach script : [
+    'catchup.py',
+    'differential.sh',
+    'ends.py',
+    'failover.sh',
+    'fuzz.sh',
+    'fuzzers.sh',
+    'gibibyte.py',
+    'intruders.sh',
+    'isolation.sh',
+    'large.py',
+    'mariadb.py',
+    'mediawiki.py',
+    'memory.py',
+    'plans.py',
+    'privileges.sh',
+    'schemas.py',
+    'simulator.sh',
+    'sqllogic.py',
+    'stalls.py',
+    'updates.py',
+]
+    test('long/' + fs.stem(script), script.endswith('.py') ? python : find_program('bash'), args: files(script),
+        depends: [server_executables, sim_executable], env: live_env, workdir: source_root,
+        suite: 'long', is_parallel: false, timeout: 0)
+endforeach

@@ -1,0 +1,7 @@
+#!/usr/bin/env bash
+# simulator.sh SECONDS: runs the simulator on new seeds, until the time is over or a seed fails.
+from=$(date +%s)000
+while [ $SECONDS -lt "$1" ]; do
+    "${BUILD:-build}/sim/tessera-sim" --seeds 1000 --from "$from" || exit 1
+    from=$((from + 1000))
+done
