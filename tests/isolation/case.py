@@ -19,6 +19,7 @@ import re
 DEADLOCK = "error 1213"
 CONSTRAINT_ERRORS = ("error 1062", "error 1451", "error 1452", "error 1761", "error 1762")  # duplicate and foreign keys
 CONTROL = re.compile(r"(BEGIN|START TRANSACTION|COMMIT|ROLLBACK$|XA )")
+INTERRUPT = "KILL QUERY"  # as a step: the player ends the connection's blocked statement through another connection
 ENDING = re.compile(r"(COMMIT|ROLLBACK$|XA COMMIT|XA ROLLBACK)")
 
 

@@ -7,6 +7,7 @@ from rules import Divergence, has_dirty_source, rule_for
 from serial import serial_mismatch
 
 MYSQL_TRIES = 3
+PATIENCE = 5  # the factor for the player's time-outs in a second play on Tessera
 
 
 @dataclasses.dataclass
@@ -17,6 +18,7 @@ class Verdict:
     fault: str = ""  # the kind of difference; empty if the trace is acceptable
     detail: str = ""
     rule: str = ""  # the deliberate difference that was met
+    was_retried: bool = False  # whether a first play failed only because a time-out was too short
     step: int = -1  # the statement that met it
 
     def report(self):
@@ -49,11 +51,33 @@ def judge(reference, case, mysql, tessera):
     return dataclasses.replace(verdict, rule=rule, step=max(statements, default=-1))
 
 
+def may_come_from_time_out(verdict):
+    """Returns whether the player may have caused the fault by taking a slow statement for a blocked one. That can happen while
+    DDL runs, and while Tessera still looks for a deadlock or spreads an XA decision. Other faults may be real races in
+    Tessera, so they count even if they do not recur."""
+    has_ddl = any(step.is_ddl for step in verdict.case.steps)
+    return verdict.fault == "blocks only on Tessera" or bool(verdict.fault) and has_ddl
+
+
+def with_patient_retry(verdict_with):
+    """Returns verdict_with(patience), which plays a case on Tessera. If a time-out may have caused a fault, the verdict on
+    a second play with longer time-outs counts instead."""
+    verdict = verdict_with(1)
+    if not may_come_from_time_out(verdict):
+        return verdict
+    verdict = verdict_with(PATIENCE)
+    return dataclasses.replace(verdict, was_retried=not verdict.fault)
+
+
 def compare(mysql_server, tessera_server, case):
+    return with_patient_retry(lambda patience: compare_once(mysql_server, tessera_server, case, patience))
+
+
+def compare_once(mysql_server, tessera_server, case, patience):
     """Plays the case on both servers. MySQL is not quite deterministic, because its purge thread and the statements that
     a commit wakes run concurrently. So Tessera's trace is a fault only if it fits none of several plays on MySQL."""
     mysql = play(mysql_server, case)
-    tessera = play(tessera_server, case, mysql)
+    tessera = play(tessera_server, case, mysql, patience)
     verdict = judge(mysql_server, case, mysql, tessera)
     for _ in range(MYSQL_TRIES - 1):
         if verdict.fault and (again := play(mysql_server, case)) != mysql:

@@ -14,7 +14,7 @@ import contextlib
 import select
 import time
 
-from case import DEADLOCK, Event, Trace
+from case import DEADLOCK, INTERRUPT, Event, Trace
 from client import SqlError
 from servers import rows_text
 
@@ -31,8 +31,9 @@ def outcome_of(step, answer):
 
 
 class Player:
-    def __init__(self, server, case, expected):
+    def __init__(self, server, case, expected, patience):
         self.server, self.case, self.expected = server, case, expected
+        self.patience = patience  # a factor for the time-outs
         self.trace = Trace()
         self.unsent = list(range(len(case.steps)))
         self.running = {}  # connection -> step
@@ -40,7 +41,7 @@ class Player:
     def play(self):
         self.server.prepare(self.case)
         while self.unsent or self.running:
-            number = next((i for i in self.unsent if self.case.steps[i].connection not in self.running), None)
+            number = next(filter(self.can_send, self.unsent), None)
             if number is not None:
                 self.send(number)
             elif not self.collect(STUCK_SECONDS):
@@ -50,12 +51,27 @@ class Player:
         self.trace.final_rows = self.server.final_rows(self.case)
         return self.trace
 
+    def can_send(self, number):
+        step = self.case.steps[number]
+        return step.connection not in self.running or step.sql == INTERRUPT and number == self.unsent[0]
+
     def send(self, number):
         step = self.case.steps[number]
         self.unsent.remove(number)
-        self.running[step.connection] = number
         self.trace.events.append(Event(number))
+        if step.sql == INTERRUPT:
+            self.interrupt(step.connection)
+            self.trace.events[-1].outcomes[number] = "ok 0"
+            return
+        self.running[step.connection] = number
         self.server.connections[step.connection].send(self.server.localised(step.sql))
+
+    def interrupt(self, name):
+        """Kills the blocked statement of a connection. The server undoes the statement, but its transaction keeps the locks."""
+        if name in self.running:
+            self.server.monitors[0].query(f"KILL QUERY {self.server.connections[name].id}")
+        while name in self.running and self.collect(STUCK_SECONDS):
+            pass
 
     def collect(self, seconds):
         """Reads what arrives within that time. Returns whether anything did."""
@@ -93,7 +109,7 @@ class Player:
             if self.collect(POLL_SECONDS_MAX if is_expected is False else delay):
                 since, delay = time.monotonic(), POLL_SECONDS_FIRST
                 continue
-            waits = self.waits(is_expected, time.monotonic() - since)
+            waits = self.waits(is_expected, (time.monotonic() - since) / self.patience)
             if waits is not None and not self.collect(0):
                 known = [wait for event in self.trace.events for wait in event.waits]
                 self.trace.events[-1].waits += [wait for wait in waits if wait not in known]
@@ -118,9 +134,9 @@ class Player:
         return self.trace
 
 
-def play(server, case, expected=None):
+def play(server, case, expected=None, patience=1):
     """Tessera aborts a commit if one of its shards is silent for 200 ms (X4 in docs/internals/protocol.md), which happens on an
     overloaded machine. The case is then played once more."""
-    trace = Player(server, case, expected).play()
+    trace = Player(server, case, expected, patience).play()
     was_aborted = any(outcome == DEADLOCK and case.steps[number].is_control for number, outcome in trace.outcomes.items())
-    return Player(server, case, expected).play() if was_aborted else trace
+    return Player(server, case, expected, patience).play() if was_aborted else trace

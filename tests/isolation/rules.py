@@ -4,10 +4,11 @@ A rule looks at the first event in which the two traces differ, and at the lock 
 It excuses only that event. The rest of the history must still pass the checks in compare.py.
 """
 import dataclasses
+import itertools
 import re
 from typing import Callable
 
-from case import CONSTRAINT_ERRORS, DEADLOCK, Case, Trace, Wait
+from case import CONSTRAINT_ERRORS, DEADLOCK, INTERRUPT, Case, Step, Trace, Wait
 from servers import has_cycle
 
 
@@ -287,12 +288,16 @@ def racers(divergence):
     return blocked | {divergence.mysql.events[divergence.at].step} if "; " in divergence.step.sql else blocked
 
 
+def is_one_queue(waits):
+    """Returns whether all these waits are for an exclusive lock on the same record."""
+    return len({(wait.table, wait.index, wait.record) for wait in waits}) == 1 and all(wait.mode[0] == "X" for wait in waits)
+
+
 def wake_order(divergence):
     """Statements that one commit wakes race with each other, on MySQL too. Waiters for one exclusive lock do not."""
     blocked = racers(divergence)
     waits = [wait for wait in divergence.waits if wait.step in blocked]
-    is_one_queue = len({(wait.table, wait.index, wait.record) for wait in waits}) == 1 and all(wait.mode[0] == "X" for wait in waits)
-    return len(blocked) > 1 and (not is_one_queue or "; " in divergence.step.sql) and divergence.steps <= blocked
+    return len(blocked) > 1 and (not is_one_queue(waits) or "; " in divergence.step.sql) and divergence.steps <= blocked
 
 
 RULES = {
@@ -312,6 +317,49 @@ RULES = {
     "first-error": first_error,
     "dirty-batches": dirty_batches,
 }
+
+
+def races(divergence):
+    """Yields (event number, blocked steps) for each event up to the divergence that woke a statement on MySQL while others
+    were blocked too. Waiters for one exclusive lock do not race, because they get the lock in turn."""
+    trace = divergence.mysql
+    for at, event in enumerate(trace.events[:divergence.at + 1]):
+        blocked = trace.blocked_after(at)
+        has_woken = blocked & (event.outcomes.keys() | {wait.step for wait in event.waits})
+        waits = {wait.step: wait for earlier in trace.events[:at] for wait in earlier.waits if wait.step in blocked}.values()
+        if has_woken and len(blocked) > 1 and not is_one_queue(waits):
+            yield at, blocked
+
+
+def with_late_arrivals(divergence, at, late):
+    """Returns a variation of the case in which the blocked steps `late` lose the race in event `at`.
+
+    Each of them is killed before that event, which leaves its locks in place, and is sent again after the event. MySQL then
+    behaves as if the statement's thread had been descheduled just before it requested the contended lock. The variation stops
+    at the divergence and only ends the transactions, so that a later, unrelated deadlock proves nothing."""
+    case = divergence.case
+    sent = [event.step for event in divergence.mysql.events[:divergence.at + 1]]
+    steps = []
+    for place, number in enumerate(sent):
+        step = case.steps[number]
+        if number in late and case.is_autocommit(step.connection):
+            steps.append(Step(step.connection, "BEGIN"))
+        if place != at:
+            steps.append(step)
+            continue
+        steps += [*(Step(case.steps[i].connection, INTERRUPT) for i in late), step]
+        for again in (case.steps[i] for i in late):
+            steps.append(Step(again.connection, again.statement))
+            steps += [Step(again.connection, "COMMIT")] * case.is_autocommit(again.connection)
+    endings = (step for number, step in enumerate(case.steps) if number not in sent and step.is_control)
+    return dataclasses.replace(case, steps=(*steps, *endings))
+
+
+def deadlocks_in_other_wake_order(divergence):
+    """Returns whether MySQL has the deadlock too if other statements win one of its races."""
+    return any(divergence.deadlocks_on_mysql(with_late_arrivals(divergence, at, late))
+               for at, blocked in races(divergence) for count in range(1, len(blocked))
+               for late in itertools.permutations(sorted(blocked), count))
 
 
 def is_deadlock_of_timing(divergence):
@@ -338,7 +386,7 @@ def is_deadlock_of_timing(divergence):
         order = [*(number for number in sent if number != late), late, *(i for i in range(len(case.steps)) if i not in sent)]
         if divergence.deadlocks_on_mysql(dataclasses.replace(case, steps=tuple(case.steps[number] for number in order))):
             return "wake-order"
-    return None
+    return "wake-order" if deadlocks_in_other_wake_order(divergence) else None
 
 
 def has_dirty_source(case, mysql):

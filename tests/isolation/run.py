@@ -58,6 +58,8 @@ def run_deployment(options, mysql, tessera, cases):
             continue
         for verdict in compare_all(mysql, tessera, case):
             tally["failed" if verdict.fault else verdict.rule or "equal"] += 1
+            if verdict.was_retried:
+                print(f"# case {verdict.case.name} passed only with longer time-outs", flush=True)
             if verdict.fault or options.verbose:
                 print((verdict if options.no_shrink or not verdict.fault else shrink(verdict, verdict_of)).report(), flush=True)
         if tally["failed"] >= options.differences:

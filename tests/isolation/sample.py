@@ -11,7 +11,7 @@ import os
 
 import launch
 from case import parse
-from compare import compare_all, judge
+from compare import compare_all, judge, with_patient_retry
 from generate import SEEDS_PER_SCHEMA, generate
 from player import play
 from servers import MySQL, Tessera
@@ -31,7 +31,7 @@ def load():
 
 
 def check(tessera, case, recorded):
-    return judge(tessera, case, recorded, play(tessera, case, recorded))
+    return with_patient_retry(lambda patience: judge(tessera, case, recorded, play(tessera, case, recorded, patience)))
 
 
 def check_on_new_tables(tessera, verdict):
