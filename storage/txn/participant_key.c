@@ -17,16 +17,30 @@
  */
 #include "storage/txn/run.h"
 
+/* Returns whether the running request has waited for this lock, in any mode. */
+static bool has_waited_for(const struct run *run, struct lock_name name) {
+    const struct awaited_lock *awaited = &run->txn->awaited;
+    return run->request != NULL && awaited->request_number == run->txn->request_count &&
+           awaited->name.table_id == name.table_id && awaited->name.key_hash == name.key_hash;
+}
+
 /* Releases the lock if this request has waited for it in another mode. An upgraded lock stays, and
  * so does one that an earlier op of the request has asked for again. */
 static void give_back_awaited(struct run *run, const struct txn_lock *lock) {
     struct awaited_lock *awaited = &run->txn->awaited;
-    bool is_awaited = run->request != NULL && awaited->request_number == run->txn->request_count &&
-                      awaited->name.table_id == lock->name.table_id &&
-                      awaited->name.key_hash == lock->name.key_hash;
-    if (!is_awaited || awaited->mode == lock->mode) return;
+    if (!has_waited_for(run, lock->name) || awaited->mode == lock->mode) return;
     lock_release_unneeded(run->shard->locks, lock->name, run->txn->slot);
     awaited->request_number = 0;
+}
+
+/* Under READ COMMITTED, InnoDB releases a row that the filter rejects unless the search has waited
+ * for it. A wait for a transaction that was already committing or rolling back must not count,
+ * because that transaction's client may have had its answer, and InnoDB would not have waited. */
+static void forget_wait_for_ending(struct run *run, struct lock_name name) {
+    struct awaited_lock *awaited = &run->txn->awaited;
+    if (!has_waited_for(run, name) || !awaited->is_for_ending) return;
+    lock_forget_wait(run->shard->locks, name, run->txn->slot);
+    awaited->is_for_ending = false;
 }
 
 void txn_choose_search_lock(struct run *run, const struct shard_table *table,
@@ -38,8 +52,10 @@ void txn_choose_search_lock(struct run *run, const struct shard_table *table,
     if (!is_search) return;
     if (fragment_key_is_vacant(table->fragment, key))
         lock_io->mode = (read_flags & READ_LOCK_RANGES) != 0 ? LOCK_SHARED : LOCK_NONE;
+    if (run->txn == NULL) return;
     /* Two searches that waited for a vacant key would otherwise both upgrade, and deadlock. */
-    if (run->txn != NULL) give_back_awaited(run, lock_io);
+    give_back_awaited(run, lock_io);
+    if ((read_flags & READ_RELEASE_FILTERED) != 0) forget_wait_for_ending(run, lock_io->name);
 }
 
 /* Whether a key that the transaction has locked holds a row. The transaction may have deleted it.

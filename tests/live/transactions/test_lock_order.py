@@ -224,6 +224,20 @@ def test_a_child_row_that_waits_for_its_parent_is_not_written_yet(ports):
         assert waiter.result() == 1, "the child was not inserted"
 
 
+def test_read_committed_releases_a_rejected_row_that_was_just_inserted(ports):
+    """The shards release an insert's locks after its client has the answer, so the update often
+    waits for a moment. That wait must not make the update keep the lock."""
+    with client(ports[0]) as a, client(ports[-1]) as b:
+        fill(a, "t", 0)
+        b("SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED")
+        for first in range(0, 2000, 10):
+            b("BEGIN")
+            a("INSERT INTO t VALUES " + ",".join(f"({first + i},0,5)" for i in range(10)))
+            b(f"UPDATE t SET state = 1 WHERE id = {first} AND v < 4")
+            assert locked_among(a, [first]) == []
+            b("COMMIT")
+
+
 def test_a_large_copy_locks_its_source_and_keeps_its_order(ports):
     """The source is so large that range locks replace its row locks."""
     with client(ports[0]) as a, client(ports[-1]) as b:
