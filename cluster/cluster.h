@@ -391,10 +391,10 @@ MUST_USE enum status cluster_branch_decide(struct cluster *cluster, struct waite
 struct txn_error {
     enum status status;
     const struct table *table;
-    uint32_t index;   /* DUPLICATE: place in definition->indexes */
-    uint32_t op;      /* ordinal of the write op */
-    uint32_t column;  /* conversion statuses: column of the table */
-    bool is_at_range; /* LOCK_NOWAIT of a write: it has met a range, not a row */
+    uint32_t index;           /* DUPLICATE: place in definition->indexes */
+    uint32_t op;              /* ordinal of the write op */
+    uint32_t column;          /* conversion statuses: column of the table */
+    enum met_range met_range; /* LOCK_NOWAIT of a write: the kind of range that it has met */
     struct slice row; /* DUPLICATE: the row that was to be written; in the statement's arena */
 };
 const struct txn_error *txn_error(const struct txn *txn);

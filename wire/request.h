@@ -182,13 +182,20 @@ enum change_kind { CHANGE_UPDATE = 1, CHANGE_DELETE = 2 };
     F(u32, row_limit)                                                                              \
     F(u32, lock_round) F(bytes, program) F(bytes, parameters) F(bytes, positions) F(bytes, resume)
 
+/* Whether a refused write has met a range that another transaction has locked (X12). */
+enum met_range {
+    MET_RANGE_NONE,
+    MET_RANGE_PRIMARY, /* The new row's primary key lies in a locked range. */
+    MET_RANGE_OTHER,   /* A secondary key does, or a range stands for the existing row's lock. */
+};
+
 /* WRITTEN: the answer to WRITE and CHANGE. On a refusal nothing of the request stays. error_detail:
  * ordinal of the op (WRITE) or of the assigned column (CHANGE). timestamp: of the commit, with
- * COMMIT_AFTER. is_at_range: a refused op has met another transaction's range (X12). */
+ * COMMIT_AFTER. met_range: an enum met_range. */
 #define WRITTEN_FIELDS(F)                                                                          \
     F(u8, status)                                                                                  \
     F(u32, error_detail)                                                                           \
-    F(u8, is_at_range)                                                                             \
+    F(u8, met_range)                                                                               \
     F(u32, matched) F(u32, changed) F(u8, more) F(u64, timestamp) F(bytes, resume)
 
 /* ROLL_BACK: undo all statements >= statement_number; locks stay (as InnoDB). Requests of the

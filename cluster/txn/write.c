@@ -473,7 +473,7 @@ static enum status batch_fail(struct write_batch *batch, const struct write_grou
     const struct write_spec *spec = batch->spec;
     struct txn_error error = {
         .status = status, .table = spec->table, .index = origin.index, .op = origin.write};
-    error.is_at_range = status == STATUS_LOCK_NOWAIT && group->rpc.answer.written.is_at_range;
+    if (status == STATUS_LOCK_NOWAIT) error.met_range = group->rpc.answer.written.met_range;
     if (status == STATUS_DUPLICATE) error.row = spec->writes[origin.write].row;
     txn_set_error(batch->txn, &error);
     txn_undo_from(batch->txn, batch->statement_first); /* WRITE-1 */
@@ -494,7 +494,8 @@ static enum status batch_meet_lock(struct write_batch *batch, const struct write
     if (status != STATUS_OK) return batch_fail(batch, group, status);
     batch->locked_at = MAX(group_origin(group).write, batch->write_first);
     batch->write_end = MAX(batch->locked_at, batch->write_first + 1);
-    batch->checks_entries = group->target->index == 0 && group->rpc.answer.written.is_at_range;
+    batch->checks_entries =
+        group->target->index == 0 && group->rpc.answer.written.met_range != MET_RANGE_NONE;
     return batch_take_back(batch);
 }
 

@@ -713,8 +713,9 @@ static enum status lock_key(const struct dml_sending *sending, const struct writ
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-/* Writes the row. It waits for its keys, but returns LOCK_NOWAIT instead of waiting for a range,
- * because InnoDB checks a parent before it enters the foreign key's index. */
+/* Writes the row. It waits for its keys and for a range of the primary key, but returns
+ * LOCK_NOWAIT if it first meets a range of a secondary index. The reason is that InnoDB checks the
+ * parent after it has entered the primary index, and before it enters the foreign key's index. */
 static enum status write_outside_ranges(const struct dml_sending *sending,
                                         const struct write_spec *spec) {
     struct txn *txn = sending->txn;
@@ -725,7 +726,8 @@ static enum status write_outside_ranges(const struct dml_sending *sending,
         return status;
     }
     txn_undo_attempt(txn);
-    return txn_error(txn)->is_at_range ? status : txn_write(txn, spec, sending->arena);
+    return txn_error(txn)->met_range == MET_RANGE_OTHER ? status
+                                                        : txn_write(txn, spec, sending->arena);
 }
 
 /* Writes the row, and checks its parents without waiting. Returns LOCK_NOWAIT if one is locked; the

@@ -96,6 +96,7 @@ enum status txn_enter(struct run *run, const struct txn_request *request) {
     if (request->request_number != run->txn->request_count + 1) return STATUS_WRONG_ORDER;
     run->txn->request_count++;
     run->txn->gate_since_us = 0;
+    run->txn->met_range = MET_RANGE_NONE;
     txn_note_statement(run->txn, request);
     lock_enter_round(shard->locks, run->txn->slot, request->lock_round);
     return STATUS_OK;

@@ -93,6 +93,7 @@ struct shard_txn {
     struct log_waiter waiter;
     uint64_t gate;          /* hash of the last gate that it waited for (RANGE-LOCK-2); 0: none */
     uint64_t gate_since_us; /* since when its request waits for gates, one after the other */
+    uint8_t met_range;      /* enum met_range: the last range that its current request has met */
     uint64_t lookup_lock_count; /* locks that its shared look-ups of primary keys have taken */
     struct awaited_lock awaited;
     struct request *suspended;               /* PARTICIPANT-2: waits, or is ready */

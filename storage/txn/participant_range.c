@@ -111,9 +111,11 @@ static bool arrival_is_barred(const struct run *run, const struct txn_arrival *a
 enum lock_outcome txn_pass_ranges(struct run *run, const struct txn_arrival *arrival) {
     uint32_t index_count = fragment_schema_of(arrival->table->fragment)->definition->index_count;
     struct lock_name gate;
-    for (uint32_t i = 0; i < index_count; i++)
-        if (arrival_is_barred(run, arrival, i, &gate))
-            return txn_wait_for_gate(run, gate, arrival->wait_policy, arrival->wait_ms);
+    for (uint32_t i = 0; i < index_count; i++) {
+        if (!arrival_is_barred(run, arrival, i, &gate)) continue;
+        run->txn->met_range = i == 0 ? MET_RANGE_PRIMARY : MET_RANGE_OTHER;
+        return txn_wait_for_gate(run, gate, arrival->wait_policy, arrival->wait_ms);
+    }
     return LOCK_GRANTED;
 }
 
@@ -156,6 +158,7 @@ enum lock_outcome txn_lock_row(struct run *run, const struct shard_table *table,
     bool is_covered = lock->mode == LOCK_EXCLUSIVE && range_is_any(locks, table->table_id) &&
                       txn_finds_row_covered(run, run->txn->slot, table, key, &gate) &&
                       lock_held(locks, lock->name, run->txn->slot) != LOCK_EXCLUSIVE;
-    if (is_covered) return txn_wait_for_gate(run, gate, lock->wait_policy, lock->wait_ms);
-    return txn_lock(run, lock);
+    if (!is_covered) return txn_lock(run, lock);
+    run->txn->met_range = MET_RANGE_OTHER;
+    return txn_wait_for_gate(run, gate, lock->wait_policy, lock->wait_ms);
 }

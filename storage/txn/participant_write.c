@@ -42,7 +42,7 @@ static struct run_end write_failed(struct run *run, enum status status, uint32_t
         return (struct run_end){RUN_WAIT_MEMORY, WRITER_NONE};
     struct written written = {.status = (uint8_t)status,
                               .error_detail = detail,
-                              .is_at_range = run->txn != NULL && run->txn->gate_since_us != 0};
+                              .met_range = run->txn != NULL ? run->txn->met_range : MET_RANGE_NONE};
     answer_written(run, &written);
     return run_done();
 }
