@@ -1,7 +1,7 @@
 """The comparison: decides whether Tessera's trace of a case is acceptable, given MySQL's."""
 import dataclasses
 
-from case import DEADLOCK, Case, Trace
+from case import Case, Trace
 from player import play
 from rules import Divergence, has_dirty_source, rule_for
 from serial import serial_mismatch
@@ -40,7 +40,7 @@ def judge(reference, case, mysql, tessera):
             return verdict
         is_excused = has_dirty_source(case, mysql)
         return dataclasses.replace(verdict, rule="dirty-batches") if is_excused else dataclasses.replace(verdict, fault="other final rows")
-    divergence = Divergence(case, mysql, tessera, at, lambda other: DEADLOCK in play(reference, other).outcomes.values())
+    divergence = Divergence(case, mysql, tessera, at, lambda other: play(reference, other))
     rule = rule_for(divergence)
     if rule is None:
         step = case.steps[mysql.events[at].step]

@@ -22,7 +22,7 @@ class Divergence:
     mysql: Trace
     tessera: Trace
     at: int
-    deadlocks_on_mysql: Callable  # plays another case there, and returns whether a transaction gets ER_LOCK_DEADLOCK
+    play_on_mysql: Callable  # plays a variation of the case on MySQL, and returns the trace
     has_own_waits: bool = True  # whether `waits` includes those of the statement that the event has sent
 
     def __post_init__(self):
@@ -61,6 +61,9 @@ class Divergence:
         """The ids of the rows that only Tessera has returned."""
         ours, theirs = (set(re.findall(r"\((\d+),", "".join(outcomes.values()))) for outcomes in (self.actual, self.expected))
         return ours - theirs
+
+    def deadlocks_on_mysql(self, case):
+        return DEADLOCK in self.play_on_mysql(case).outcomes.values()
 
     def sent_by(self, connection):
         steps = (self.case.steps[event.step] for event in self.mysql.events[:self.at + 1])
@@ -164,6 +167,9 @@ def no_index_locks(divergence):
     if any(wait.index == "u" and wait.holder_mode[0] == "S" and wait.step in divergence.early and any(
             re.search(r"^INSERT (IGNORE )?INTO t |SET u", step.statement) for step in divergence.sent_by(wait.holder)) for wait in divergence.waits):
         return True  # the reverse: a duplicate has locked the entry, which a scan does not need here
+    if any(wait.index == "t_id" and divergence.actual.get(wait.step) == "error 1451" and not any(
+            re.search(r"^DELETE|^REPLACE|SET (t_)?id|INTO c ", step.statement) for step in divergence.sent_by(wait.holder)) for wait in divergence.waits):
+        return True  # On MySQL a scan has locked the child's entry. RESTRICT does not wait here, because the child keeps its parent.
     waiting = {steps[number].connection for number in divergence.mysql.blocked_after(divergence.at)}
     return any(wait.index not in ("PRIMARY", "") and (
         wait.holder in waiting or any("SKIP LOCKED" in step.sql or "NOWAIT" in step.sql for step in divergence.sent_by(wait.holder)))
@@ -266,6 +272,23 @@ def prepared_branch(divergence):
         divergence.case.steps[step].statement.startswith("UPDATE") for step in divergence.late)
 
 
+def read_only_branch(divergence):
+    """MySQL releases the locks of an XA branch that has written nothing at XA PREPARE. As proof, MySQL must behave like Tessera
+    if the branch is not prepared, and so keeps its locks until it ends."""
+    case, at = divergence.case, divergence.at
+    for name in "ABCD":
+        sent = [event.step for event in divergence.mysql.events[:at + 1] if case.steps[event.step].connection == name]
+        is_prepared = bool(sent) and case.steps[sent[-1]].sql.startswith("XA PREPARE")
+        if not is_prepared or any(re.fullmatch(r"ok [1-9]\d*", divergence.mysql.outcomes[number]) for number in sent):
+            continue
+        changes = {f"XA PREPARE 'xid{name}'": "DO 0", f"XA END 'xid{name}'": "DO 0", **{
+            f"XA {ending} 'xid{name}'": f"XA END 'xid{name}'; XA ROLLBACK 'xid{name}'" for ending in ("COMMIT", "ROLLBACK")}}
+        steps = tuple(Step(step.connection, changes.get(step.sql, step.sql)) for step in case.steps)
+        if divergence.play_on_mysql(dataclasses.replace(case, steps=steps)).events[:at + 1] == divergence.tessera.events[:at + 1]:
+            return True
+    return False
+
+
 def escalated_queue(divergence):
     """A writer that waits for an escalated shared scan is in no row's queue, so a later reader does not queue after it."""
     waiting = {divergence.case.steps[number].connection for number in divergence.mysql.blocked_after(divergence.at)}
@@ -311,6 +334,7 @@ RULES = {
     "rejected-key-rows": rejected_key_rows,
     "ddl-queue": ddl_queue,
     "prepared-branch": prepared_branch,
+    "read-only-branch": read_only_branch,
     "escalated-queue": escalated_queue,
     "ddl-snapshot": ddl_snapshot,
     "wake-order": wake_order,
