@@ -19,13 +19,13 @@ import re
 DEADLOCK = "error 1213"
 CONSTRAINT_ERRORS = ("error 1062", "error 1451", "error 1452", "error 1761", "error 1762")  # duplicate and foreign keys
 CONTROL = re.compile(r"(BEGIN|START TRANSACTION|COMMIT|ROLLBACK$|XA )")
-INTERRUPT = "KILL QUERY"  # as a step: the player ends the connection's blocked statement through another connection
+INTERRUPT = "KILL QUERY"  # This step makes the player kill the blocked statement of the step's connection.
 ENDING = re.compile(r"(COMMIT|ROLLBACK$|XA COMMIT|XA ROLLBACK)")
 
 
 @dataclasses.dataclass(frozen=True)
 class Step:
-    """One round trip. It may hold several statements, of which the last one gives the outcome."""
+    """One request that a connection sends. It may hold several statements, and the last one gives the outcome."""
     connection: str
     sql: str
 
@@ -79,7 +79,8 @@ class Case:
 
 @dataclasses.dataclass(frozen=True)
 class Wait:
-    """A lock wait on MySQL, in the terms of performance_schema.data_locks. A metadata lock has the mode METADATA."""
+    """A lock wait on MySQL, with the fields of performance_schema.data_locks. The wait for a metadata lock has the
+    mode METADATA."""
     step: int
     table: str
     index: str
@@ -91,7 +92,8 @@ class Wait:
 
 @dataclasses.dataclass
 class Event:
-    """The player sent `step`, and the steps in `outcomes` finished before all others were blocked."""
+    """Everything that happened from sending `step` until all running statements were blocked. `outcomes` maps the
+    steps that finished in that time to their results."""
     step: int
     outcomes: dict = dataclasses.field(default_factory=dict)
     waits: list = dataclasses.field(default_factory=list, compare=False)
@@ -99,6 +101,7 @@ class Event:
 
 @dataclasses.dataclass
 class Trace:
+    """The history of playing a case on one server."""
     events: list = dataclasses.field(default_factory=list)
     final_rows: dict = dataclasses.field(default_factory=dict)
 
@@ -112,7 +115,7 @@ class Trace:
         return {event.step for event in events} - {step for event in events for step in event.outcomes}
 
     def text(self):
-        """The form that parse() reads, after the text of the case."""
+        """Returns the trace in the format that parse() reads after the text of a case."""
         lines = []
         for event in self.events:
             lines.append("|".join([f"sent {event.step}", *(f"{step}={outcome}" for step, outcome in event.outcomes.items())]))
@@ -120,7 +123,8 @@ class Trace:
         return "\n".join(lines + [f"final {table} {rows}" for table, rows in self.final_rows.items()])
 
     def story(self, case):
-        """The form for people: each statement with its outcome, in the order of events."""
+        """Returns the trace as lines for a person to read: each statement with its outcome, in the order of the
+        events."""
         lines = []
         for event in self.events:
             step = case.steps[event.step]

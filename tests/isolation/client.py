@@ -1,7 +1,7 @@
-"""A minimal MySQL client whose reads never block, for accounts without a password.
+"""A minimal MySQL client that can read an answer piece by piece. It supports only accounts without a password.
 
-The usual drivers block from the first byte of an answer to its last. That does not do here, because a server sends the
-first result of a multi-statement packet while the second statement waits for a lock.
+The usual drivers block from the first byte of an answer to its last. The player cannot use them, because a server
+sends the first result of a multi-statement request while the second statement is still waiting for a lock.
 """
 import socket
 import struct
@@ -41,7 +41,8 @@ def row_of(packet):
 
 
 def read_answer():
-    """A coroutine that is sent packets. It returns the last statement's rows, count of changed rows, or SqlError."""
+    """Parses one answer. This is a coroutine that receives one packet for each send(). It returns the result of the
+    last statement, which is a list of rows, a count of changed rows, or a SqlError."""
     status = MORE_RESULTS
     while status & MORE_RESULTS:
         packet = yield
@@ -49,7 +50,7 @@ def read_answer():
             answer, at = integer_at(packet, 1)
             status = packet[integer_at(packet, at)[1]]
             continue
-        while packet[0] not in (EOF, ERR):  # the definitions of the columns
+        while packet[0] not in (EOF, ERR):  # Skip the column definitions.
             packet = yield
         answer = []
         while packet[0] != ERR and (packet := (yield))[0] not in (EOF, ERR):
@@ -74,7 +75,7 @@ class Connection:
             return SqlError(greeting)
         self.write(1, struct.pack("<IIB23x", CAPABILITIES, 1 << 24, UTF8MB4) + user.encode() + b"\0\0caching_sha2_password\0")
         packet = yield
-        if packet[0] == EOF:  # the account has another authentication method, for which the password is empty too
+        if packet[0] == EOF:  # The server asks for another authentication method. The password is empty for that one too.
             self.write(3, b"")
             packet = yield
         return struct.unpack_from("<I", greeting, greeting.index(0) + 1)[0] if packet[0] == OK else SqlError(packet)

@@ -1,4 +1,4 @@
-"""The comparison: decides whether Tessera's trace of a case is acceptable, given MySQL's."""
+"""Decides whether Tessera's trace of a case is acceptable, given MySQL's trace of the same case."""
 import dataclasses
 
 from case import Case, Trace
@@ -7,7 +7,7 @@ from rules import Divergence, has_dirty_source, rule_for
 from serial import serial_mismatch
 
 MYSQL_TRIES = 3
-PATIENCE = 5  # the factor for the player's time-outs in a second play on Tessera
+PATIENCE = 5  # The player's time-outs are multiplied by this in a second play on Tessera.
 
 
 @dataclasses.dataclass
@@ -15,14 +15,15 @@ class Verdict:
     case: Case
     mysql: Trace
     tessera: Trace
-    fault: str = ""  # the kind of difference; empty if the trace is acceptable
+    fault: str = ""  # The kind of difference. It is empty if the trace is acceptable.
     detail: str = ""
-    rule: str = ""  # the deliberate difference that was met
-    was_retried: bool = False  # whether a first play failed only because a time-out was too short
-    step: int = -1  # the statement that met it
+    rule: str = ""  # The name of the rule that has excused a difference.
+    was_retried: bool = False  # The first play failed, and the play with longer time-outs passed.
+    step: int = -1  # The number of the step that the rule has excused.
 
     def report(self):
-        """A file with this text can be replayed, because everything except the case is a comment."""
+        """Returns the case, followed by the verdict and both traces as comments, so that run.py --replay can read
+        the text."""
         lines = [f"DIFFERENCE: {self.fault}" if self.fault else f"accepted: {self.rule or 'equal'}", *filter(None, [self.detail]),
                  "MySQL:", *("    " + line for line in self.mysql.story(self.case)),
                  "Tessera:", *("    " + line for line in self.tessera.story(self.case))]
@@ -30,7 +31,8 @@ class Verdict:
 
 
 def judge(reference, case, mysql, tessera):
-    """`reference` is the server that replays a history serially: MySQL, or Tessera itself when there is no MySQL."""
+    """Returns the verdict on two traces. `reference` is the server that plays the serial replay and the variations
+    that rules ask for. It is MySQL, except in the recorded sample, where Tessera stands in."""
     verdict = Verdict(case, mysql, tessera)
     if "stuck" in tessera.outcomes.values():
         return dataclasses.replace(verdict, fault="a statement never ends")
@@ -70,12 +72,13 @@ def with_patient_retry(verdict_with):
 
 
 def compare(mysql_server, tessera_server, case):
+    """Plays the case on both servers, and returns the verdict."""
     return with_patient_retry(lambda patience: compare_once(mysql_server, tessera_server, case, patience))
 
 
 def compare_once(mysql_server, tessera_server, case, patience):
-    """Plays the case on both servers. MySQL is not quite deterministic, because its purge thread and the statements that
-    a commit wakes run concurrently. So Tessera's trace is a fault only if it fits none of several plays on MySQL."""
+    """MySQL is not quite deterministic, because its purge thread and the statements that a commit wakes run
+    concurrently. So Tessera's trace is a fault only if it fits none of several plays on MySQL."""
     mysql = play(mysql_server, case)
     tessera = play(tessera_server, case, mysql, patience)
     verdict = judge(mysql_server, case, mysql, tessera)
@@ -86,8 +89,9 @@ def compare_once(mysql_server, tessera_server, case, patience):
 
 
 def compare_all(mysql_server, tessera_server, case):
-    """Yields the verdict on the case. If a rule excused a statement, the later ones were not compared step by step, so
-    the case is played again without that statement, and so on."""
+    """Yields the verdict on the case and on its reductions. After a rule has excused a statement, the later
+    statements cannot be compared step by step. The case is therefore played again without that statement, until no
+    statement needs an excuse."""
     while True:
         try:
             verdict = compare(mysql_server, tessera_server, case)

@@ -1,14 +1,15 @@
-"""The generator: turns a seed into a case.
+"""The generator, which turns a seed into a test case.
 
-Every schema has a parent table t, a child table c, and a table log that statements and triggers only append to. Keys,
-foreign key actions, triggers, partitions and AUTO_INCREMENT vary. Consecutive seeds share a schema, because creating
-tables costs more than playing a case.
+Every schema has a parent table `t`, a child table `c`, and a table `log` that statements and triggers only append
+to. Keys, foreign key actions, triggers, partitions and AUTO_INCREMENT vary. Consecutive seeds share a schema,
+because creating tables costs more than playing a case.
 
-Each case draws its statements from a few kinds only, and aims most of them at two hot rows. This is swarm testing
-(Groce et al., ISSTA 2012): three upserts of one key are common that way, and rare in a uniform mix.
+Each case uses only a few kinds of statements, and aims most of them at two hot rows. This is swarm testing (Groce et
+al., ISSTA 2012). It makes combinations such as three upserts of one key common, which would be rare in a uniform
+mix.
 
-The locks that InnoDB takes depend on the plan, and on tiny tables its optimizer prefers full scans. So every statement
-names its index and its join order, and reads a column that no secondary index covers.
+The locks that InnoDB takes depend on the query plan, and MySQL's optimizer prefers full scans of tiny tables. So
+every statement forces its index and its join order, and reads a column that no secondary index covers.
 """
 import random
 import re
@@ -18,7 +19,7 @@ from case import Case, Step
 SEEDS_PER_SCHEMA = 16
 GENERATED_ID_FIRST = 1000000  # AUTO_INCREMENT values start here, so that the player can recognise them
 LEVELS = {"REPEATABLE READ": 5, "READ COMMITTED": 3, "SERIALIZABLE": 2, "READ UNCOMMITTED": 1}
-FILLER_ROWS = {0: 92, 400: 7, 16000: 1}  # further rows of t; the last is more than 1,000 for each of eight shards
+FILLER_ROWS = {0: 92, 400: 7, 16000: 1}  # Extra rows in t, with weights. 16,000 gives each of eight shards over 1,000.
 COLUMNS = {"t": "id, u, k, v", "c": "id, t_id, v"}
 TRIGGERS = (
     "BEFORE INSERT ON c FOR EACH ROW SET NEW.v = NEW.v + COALESCE((SELECT v FROM t WHERE id = NEW.t_id), 0)",
@@ -36,25 +37,25 @@ DDL = (
 )
 
 
-def weighted(chance, weights):
-    return chance.choices(list(weights), list(weights.values()))[0]
+def weighted(rng, weights):
+    return rng.choices(list(weights), list(weights.values()))[0]
 
 
 class Schema:
-    def __init__(self, chance):
-        self.is_partitioned = chance.random() < 0.15  # MySQL allows no foreign key then, and no unique key without id
-        self.has_unique = not self.is_partitioned and chance.random() < 0.75
-        self.has_counter = chance.random() < 0.35
+    def __init__(self, rng):
+        self.is_partitioned = rng.random() < 0.15  # MySQL then allows no foreign key, and no unique key that lacks id.
+        self.has_unique = not self.is_partitioned and rng.random() < 0.75
+        self.has_counter = rng.random() < 0.35
         parent = f"id INT PRIMARY KEY{' AUTO_INCREMENT' * self.has_counter}, u INT, k INT, v INT NOT NULL, KEY k (k)"
         parent += ", UNIQUE KEY u (u)" * self.has_unique
         options = f" AUTO_INCREMENT = {GENERATED_ID_FIRST}" * self.has_counter
         if self.is_partitioned:
             options += " PARTITION BY RANGE (id) (PARTITION p0 VALUES LESS THAN (33), PARTITION p1 VALUES LESS THAN MAXVALUE)"
         child = "id INT PRIMARY KEY, t_id INT, v INT NOT NULL, KEY t_id (t_id)"
-        if not self.is_partitioned and chance.random() < 0.5:
-            on_delete, on_update = chance.choices(("CASCADE", "RESTRICT", "SET NULL"), (2, 1, 1), k=2)
+        if not self.is_partitioned and rng.random() < 0.5:
+            on_delete, on_update = rng.choices(("CASCADE", "RESTRICT", "SET NULL"), (2, 1, 1), k=2)
             child += f", FOREIGN KEY (t_id) REFERENCES t (id) ON DELETE {on_delete} ON UPDATE {on_update}"
-        triggers = chance.sample(TRIGGERS, chance.choice((0, 0, 0, 1, 1, 2)))
+        triggers = rng.sample(TRIGGERS, rng.choice((0, 0, 0, 1, 1, 2)))
         self.statements = (
             f"CREATE TABLE t ({parent}){options}",
             f"CREATE TABLE c ({child})",
@@ -75,48 +76,49 @@ def filler(count):
 
 
 class Statements:
-    """Makes the statements of one case. Keys that exist at first are multiples of 10; others end in 5."""
+    """Generates the statements of one case. The keys of the initial rows are multiples of 10, and absent keys end in
+    5."""
 
-    def __init__(self, chance, schema):
-        self.chance, self.schema = chance, schema
-        self.keys = [10 * i for i in range(1, chance.randint(3, 9) + 1)]
-        self.hot = chance.sample(self.keys, 2)
-        self.absent_share = chance.choice((0, 0.1, 0.4))
+    def __init__(self, rng, schema):
+        self.rng, self.schema = rng, schema
+        self.keys = [10 * i for i in range(1, rng.randint(3, 9) + 1)]
+        self.hot = rng.sample(self.keys, 2)
+        self.absent_share = rng.choice((0, 0.1, 0.4))
 
     def first_rows(self):
-        chance = self.chance
-        unique = chance.sample(self.keys, len(self.keys))
-        parents = [(key, u, chance.choice(self.keys), chance.randrange(10)) for key, u in zip(self.keys, unique)]
-        children = [(key, chance.choice(self.keys + self.hot), chance.randrange(10)) for key in self.keys[:5]]
+        rng = self.rng
+        unique = rng.sample(self.keys, len(self.keys))
+        parents = [(key, u, rng.choice(self.keys), rng.randrange(10)) for key, u in zip(self.keys, unique)]
+        children = [(key, rng.choice(self.keys + self.hot), rng.randrange(10)) for key in self.keys[:5]]
         return [f"INSERT INTO t VALUES {values(parents)}", f"INSERT INTO c VALUES {values(children)}"]
 
     def key(self, absent_share=None):
-        key = self.chance.choice(self.hot if self.chance.random() < 0.6 else self.keys)
-        return key + 5 * (self.chance.random() < (self.absent_share if absent_share is None else absent_share))
+        key = self.rng.choice(self.hot if self.rng.random() < 0.6 else self.keys)
+        return key + 5 * (self.rng.random() < (self.absent_share if absent_share is None else absent_share))
 
     def some_keys(self, absent_share=None):
-        return sorted({self.key(absent_share) for _ in range(self.chance.randint(2, 5))})
+        return sorted({self.key(absent_share) for _ in range(self.rng.randint(2, 5))})
 
     def number(self):
-        return self.chance.randint(1, 9)
+        return self.rng.randint(1, 9)
 
     def table(self):
-        return self.chance.choice("tttc")
+        return self.rng.choice("tttc")
 
     def access(self, table, alias=""):
         """Returns an index, its column, and a condition that this index serves."""
-        chance = self.chance
+        rng = self.rng
         columns = ["id", "id", "t_id"] if table == "c" else ["id", "id", "id", "k"] + ["u"] * self.schema.has_unique
-        column, low = chance.choice(columns), self.key()
-        condition = weighted(chance, {
+        column, low = rng.choice(columns), self.key()
+        condition = weighted(rng, {
             f"= {low}": 5,
             f"IN ({', '.join(map(str, self.some_keys()))})": 2,
-            f"BETWEEN {low - chance.choice((0, 7, 10))} AND {low + chance.choice((7, 10, 20, 30))}": 3,
-            f"{chance.choice(('<', '<=', '>', '>='))} {low}": 1,
+            f"BETWEEN {low - rng.choice((0, 7, 10))} AND {low + rng.choice((7, 10, 20, 30))}": 3,
+            f"{rng.choice(('<', '<=', '>', '>='))} {low}": 1,
             "> 0": 1})
         condition = f"{alias}{column} {condition}"
-        if chance.random() < 0.25:
-            condition += f" AND {alias}v {chance.choice(('<', '>'))} {self.number()}"
+        if rng.random() < 0.25:
+            condition += f" AND {alias}v {rng.choice(('<', '>'))} {self.number()}"
         return "PRIMARY" if column == "id" else column, column, condition
 
     def source(self, table):
@@ -124,28 +126,28 @@ class Statements:
         return f"{table} FORCE INDEX ({index}) WHERE {condition}"
 
     def order(self, column):
-        direction = " DESC" * (self.chance.random() < 0.25 and not self.schema.is_partitioned)  # there MySQL may sort instead
+        direction = " DESC" * (self.rng.random() < 0.25 and not self.schema.is_partitioned)  # MySQL may sort partitions for DESC.
         return f" ORDER BY {column}{direction}" + f", id{direction}" * (column not in ("id", "u"))
 
     def limit(self):
-        return f" LIMIT {self.chance.randint(1, 3)}"
+        return f" LIMIT {self.rng.randint(1, 3)}"
 
     def lock(self):
-        return self.chance.choice((" FOR UPDATE", " FOR UPDATE", " FOR SHARE"))
+        return self.rng.choice((" FOR UPDATE", " FOR UPDATE", " FOR SHARE"))
 
     def new_row(self, table, key):
         if table == "c":
             return key, self.key(), self.number()
-        return "NULL" if self.schema.has_counter and self.chance.random() < 0.4 else key, self.key(0.7), self.key(), self.number()
+        return "NULL" if self.schema.has_counter and self.rng.random() < 0.4 else key, self.key(0.7), self.key(), self.number()
 
     def new_rows(self, table, absent_share):
-        keys = [self.key(absent_share)] if self.chance.random() < 0.6 else self.some_keys(absent_share)
+        keys = [self.key(absent_share)] if self.rng.random() < 0.6 else self.some_keys(absent_share)
         return f"INTO {table} ({COLUMNS[table]}) VALUES {values(self.new_row(table, key) for key in keys)}"
 
     def join(self):
-        outer, inner, index, on = self.chance.choice((("c", "t", "PRIMARY", "t.id = c.t_id"), ("t", "c", "t_id", "c.t_id = t.id")))
+        outer, inner, index, on = self.rng.choice((("c", "t", "PRIMARY", "t.id = c.t_id"), ("t", "c", "t_id", "c.t_id = t.id")))
         outer_index, _, condition = self.access(outer, f"{outer}.")
-        if re.match(r"\w\.(id|u) (= \d+|IN \(\d+\))", condition):  # MySQL reads such tables before it tests any condition
+        if re.match(r"\w\.(id|u) (= \d+|IN \(\d+\))", condition):  # MySQL locks a const table before it tests any filter.
             condition = condition.split(" AND ")[0]
         return f"{outer} FORCE INDEX ({outer_index}) STRAIGHT_JOIN {inner} FORCE INDEX ({index}) ON {on}", condition
 
@@ -158,13 +160,13 @@ class Statements:
     def locking_read(self):
         table = self.table()
         index, column, condition = self.access(table)
-        order = self.order(column) if self.chance.random() < 0.5 else ""
+        order = self.order(column) if self.rng.random() < 0.5 else ""
         return f"SELECT {COLUMNS[table]} FROM {table} FORCE INDEX ({index}) WHERE {condition}{order}{self.lock()}"
 
     def queue_read(self):
-        index, column = self.chance.choice((("PRIMARY", "id"), ("k", "k")))
-        condition = f"{column} > {self.chance.choice((0, 0, self.key()))}" + self.chance.choice(("", f" AND v > {self.number() // 2}"))
-        policy = self.chance.choice(("", "", " SKIP LOCKED", " SKIP LOCKED", " NOWAIT"))
+        index, column = self.rng.choice((("PRIMARY", "id"), ("k", "k")))
+        condition = f"{column} > {self.rng.choice((0, 0, self.key()))}" + self.rng.choice(("", f" AND v > {self.number() // 2}"))
+        policy = self.rng.choice(("", "", " SKIP LOCKED", " SKIP LOCKED", " NOWAIT"))
         return (f"SELECT {COLUMNS['t']} FROM t FORCE INDEX ({index}) WHERE {condition}"
                 f"{self.order(column)}{self.limit()}{self.lock()}{policy}")
 
@@ -178,11 +180,11 @@ class Statements:
     def update(self):
         table = self.table()
         index, column, condition = self.access(table)
-        tail = self.order(column) + self.limit() if self.chance.random() < 0.2 else ""
+        tail = self.order(column) + self.limit() if self.rng.random() < 0.2 else ""
         return f"UPDATE {table} FORCE INDEX ({index}) SET v = v * 2 + {self.number()} WHERE {condition}{tail}"
 
     def key_update(self):
-        table, column = self.chance.choice((("t", "id"), ("t", "u"), ("t", "k"), ("c", "t_id")))
+        table, column = self.rng.choice((("t", "id"), ("t", "u"), ("t", "k"), ("c", "t_id")))
         return f"UPDATE {table} SET {column} = {self.key(0.1 if table == 'c' else 0.7)} WHERE id = {self.key()}"
 
     def sorted_batch(self):
@@ -192,17 +194,17 @@ class Statements:
     def delete(self):
         table = self.table()
         index, column, condition = self.access(table)
-        tail = self.order(column) + self.limit() if self.chance.random() < 0.3 else ""
+        tail = self.order(column) + self.limit() if self.rng.random() < 0.3 else ""
         return f"DELETE /*+ INDEX({table} `{index}`) */ FROM {table} WHERE {condition}{tail}"
 
     def insert(self):
-        return f"INSERT {'IGNORE ' * (self.chance.random() < 0.2)}{self.new_rows(self.table(), 0.85)}"
+        return f"INSERT {'IGNORE ' * (self.rng.random() < 0.2)}{self.new_rows(self.table(), 0.85)}"
 
     def upsert(self):
         return f"INSERT {self.new_rows(self.table(), 0.3)} ON DUPLICATE KEY UPDATE v = v + {self.number()}"
 
     def unique_upsert(self):
-        key = "NULL" if self.schema.has_counter else self.chance.randrange(101, 999)
+        key = "NULL" if self.schema.has_counter else self.rng.randrange(101, 999)
         return (f"INSERT INTO t ({COLUMNS['t']}) VALUES ({key}, {self.key()}, {self.key()}, 0) "
                 f"ON DUPLICATE KEY UPDATE v = v + {self.number()}")
 
@@ -210,7 +212,7 @@ class Statements:
         return f"REPLACE {self.new_rows(self.table(), 0.4)}"
 
     def insert_select(self):
-        return self.chance.choice((
+        return self.rng.choice((
             f"INSERT INTO log (id, v) SELECT id, v FROM {self.source(self.table())}",
             f"INSERT INTO log (id, v) SELECT COUNT(*), SUM(v) FROM {self.source(self.table())}",
             f"INSERT INTO c ({COLUMNS['c']}) SELECT id + {self.number()}, id, v FROM {self.source('t')}",
@@ -223,7 +225,7 @@ class Statements:
 
     def joined_update(self):
         tables, condition = self.join()
-        return f"UPDATE {tables} SET {self.chance.choice(('c.v = c.v + t.v', 't.v = t.v + 1'))} WHERE {condition} AND c.v >= 0"
+        return f"UPDATE {tables} SET {self.rng.choice(('c.v = c.v + t.v', 't.v = t.v + 1'))} WHERE {condition} AND c.v >= 0"
 
     def joined_delete(self):
         tables, condition = self.join()
@@ -234,7 +236,7 @@ class Statements:
     def subquery_write(self):
         index, _, condition = self.access("c")
         parent = "(SELECT v FROM t WHERE t.id = c.t_id)"
-        return self.chance.choice((
+        return self.rng.choice((
             f"UPDATE c FORCE INDEX ({index}) SET v = v + COALESCE({parent}, 0) WHERE {condition}",
             f"DELETE /*+ INDEX(c `{index}`) */ FROM c WHERE {condition} AND {parent} > {self.number() // 2}",
             f"UPDATE t SET v = (SELECT COALESCE(SUM(v), 0) FROM {self.source('c')}) WHERE id = {self.key(0)}",
@@ -246,40 +248,42 @@ class Statements:
     # ---- transactions ----
 
     def undone_part(self, kinds):
-        """The statement after the rollback shares its packet, so that it reaches the shards while they still undo."""
-        write, after = (self.chance.choice(kinds)(self) for _ in range(2))
-        if self.chance.random() < 0.6:
+        """Returns a savepoint, a write, and a rollback to the savepoint. Another statement follows the rollback in
+        the same request, so that it reaches the shards while they are still undoing the write."""
+        write, after = (self.rng.choice(kinds)(self) for _ in range(2))
+        if self.rng.random() < 0.6:
             write = f"UPDATE t FORCE INDEX (PRIMARY) SET v = v + {self.number()} WHERE id > 0"
-        if self.chance.random() < 0.6:
-            after = self.chance.choice((f"SELECT {COLUMNS['t']}", "INSERT INTO log (id, v) SELECT id, v")) + f" FROM {self.source('t')}"
-        snapshot = [self.plain_read()] * (self.chance.random() < 0.6)  # fetching one later would give the shards time
+        if self.rng.random() < 0.6:
+            after = self.rng.choice((f"SELECT {COLUMNS['t']}", "INSERT INTO log (id, v) SELECT id, v")) + f" FROM {self.source('t')}"
+        snapshot = [self.plain_read()] * (self.rng.random() < 0.6)  # Fetching the snapshot after the rollback would give the shards time to undo.
         return [*snapshot, "SAVEPOINT s", write, f"ROLLBACK TO SAVEPOINT s; {after}"]
 
     def transaction(self, connection, kinds, savepoint_share):
-        chance = self.chance
-        body = [chance.choice(kinds)(self) for _ in range(chance.randint(1, 4))]
-        form = weighted(chance, {"BEGIN": 12, "START TRANSACTION WITH CONSISTENT SNAPSHOT": 1, "XA": 2, "autocommit": 3})
+        rng = self.rng
+        body = [rng.choice(kinds)(self) for _ in range(rng.randint(1, 4))]
+        form = weighted(rng, {"BEGIN": 12, "START TRANSACTION WITH CONSISTENT SNAPSHOT": 1, "XA": 2, "autocommit": 3})
         if form == "autocommit":
             return body[:2]
-        if chance.random() < savepoint_share:
-            at = chance.randint(0, len(body))
+        if rng.random() < savepoint_share:
+            at = rng.randint(0, len(body))
             body[at:at] = self.undone_part(kinds)
-        ending = "COMMIT" if chance.random() < 0.8 else "ROLLBACK"
+        ending = "COMMIT" if rng.random() < 0.8 else "ROLLBACK"
         if form != "XA":
             return [form, *body, ending]
         xid = f"'xid{connection}'"
-        body.insert(0, "INSERT INTO log (id, v) VALUES (0, 0)")  # MySQL ends a branch that wrote nothing at XA PREPARE
-        if ending == "COMMIT" and chance.random() < 0.25:
+        body.insert(0, "INSERT INTO log (id, v) VALUES (0, 0)")  # At XA PREPARE, MySQL releases the locks of a branch without writes.
+        if ending == "COMMIT" and rng.random() < 0.25:
             return [f"XA START {xid}", *body, f"XA END {xid}", f"XA COMMIT {xid} ONE PHASE"]
         return [f"XA START {xid}", *body, f"XA END {xid}", f"XA PREPARE {xid}", f"XA {ending} {xid}"]
 
 
-def interleave(chance, scripts):
-    """Keeps the order within each script. Endings tend to come late, so that transactions overlap."""
+def interleave(rng, scripts):
+    """Returns a random interleaving that keeps the order of each connection's statements. COMMIT and ROLLBACK tend
+    to come late, so that the transactions overlap."""
     steps = []
     while scripts:
         weights = {name: 1 if Step(name, script[0]).is_ending else 4 for name, script in scripts.items()}
-        name = weighted(chance, weights)
+        name = weighted(rng, weights)
         steps.append(Step(name, scripts[name].pop(0)))
         if not scripts[name]:
             del scripts[name]
@@ -287,19 +291,20 @@ def interleave(chance, scripts):
 
 
 def generate(seed, has_large_tables):
-    """Without has_large_tables a table has some hundred rows at most."""
+    """Returns the case for a seed. A table may have 16,000 rows if has_large_tables is set, and about 400 at most
+    otherwise."""
     schema = Schema(random.Random(f"schema {seed // SEEDS_PER_SCHEMA}"))
-    chance = random.Random(seed)
-    statements = Statements(chance, schema)
+    rng = random.Random(seed)
+    statements = Statements(rng, schema)
     rows = statements.first_rows()
-    filler_rows = weighted(chance, FILLER_ROWS)
+    filler_rows = weighted(rng, FILLER_ROWS)
     if filler_rows:
         rows.append(filler(filler_rows if has_large_tables else min(filler_rows, 400)))
-    kinds = chance.sample(Statements.KINDS, chance.choice((1, 2, 2, 3, 4, 6)))
-    kinds += chance.sample((Statements.point_update, Statements.plain_read), chance.randint(0, 2))
+    kinds = rng.sample(Statements.KINDS, rng.choice((1, 2, 2, 3, 4, 6)))
+    kinds += rng.sample((Statements.point_update, Statements.plain_read), rng.randint(0, 2))
     savepoint_share = 0.7 if filler_rows else 0.08
-    scripts = {name: statements.transaction(name, kinds, savepoint_share) for name in "ABCD"[:chance.choice((2, 2, 3, 3, 4))]}
-    if len(scripts) < 4 and chance.random() < 0.04:
-        ddl = chance.choice(DDL)
+    scripts = {name: statements.transaction(name, kinds, savepoint_share) for name in "ABCD"[:rng.choice((2, 2, 3, 3, 4))]}
+    if len(scripts) < 4 and rng.random() < 0.04:
+        ddl = rng.choice(DDL)
         scripts["D"] = [ddl, "RENAME TABLE renamed TO log" if ddl.startswith("RENAME") else statements.point_update()]
-    return Case(str(seed), weighted(chance, LEVELS), schema.statements, tuple(rows), interleave(chance, scripts))
+    return Case(str(seed), weighted(rng, LEVELS), schema.statements, tuple(rows), interleave(rng, scripts))

@@ -46,7 +46,8 @@ def accepts_logins(port):
 
 @contextlib.contextmanager
 def private_mysql():
-    """Yields the port. The settings only make commits and DDL cheap; the binary log stays on, as it is by default."""
+    """Starts a MySQL server in a temporary directory, and yields its port. The options only make commits and DDL
+    cheaper. The binary log stays on, as it is by default."""
     program, port = os.path.join(mysql_directory(), "bin", "mysqld"), live.free_port(1)
     with tempfile.TemporaryDirectory(prefix="tessera-mysql-") as directory:
         command = [program, "--no-defaults", f"--datadir={directory}/data", "--innodb-flush-method=nosync",

@@ -1,14 +1,16 @@
-"""The player: runs the interleaving of a case on one server and returns the trace.
+"""The player, which runs the steps of a case on one server and records the trace.
 
-The player sends one step, and then waits until every running statement has finished or is blocked. It learns that
-from the server's lock state (servers.py). Steps of a blocked connection are put off until the connection is free.
-After a deadlock the player rolls the victim back and drops its remaining steps, as an application would.
+The player sends one step, and then waits until every running statement has finished or is blocked. It reads from the
+server's lock state whether a statement is blocked (servers.py). The later steps of a blocked connection are put off
+until the connection is free. After a deadlock the player rolls the victim back and drops its remaining steps, as an
+application would.
 
-Time matters in three places, and MySQL's trace tells the player how long it is worth waiting in each:
-- Tessera finds a deadlock between shards, and spreads an XA decision, in the background. So a statement that is blocked
-  there although it finished on MySQL gets GRACE_SECONDS more.
-- Tessera does not show what DDL waits for. While DDL runs, a silent statement counts as blocked after a time-out.
-- A case that makes no progress for STUCK_SECONDS ends with the outcome "stuck".
+The player uses time-outs in three situations:
+- Tessera detects a deadlock between shards, and spreads an XA decision, in the background. So a statement that is
+  blocked on Tessera but has finished in MySQL's trace gets GRACE_SECONDS more to finish.
+- Tessera's process list does not show every wait that DDL causes. While DDL runs, a statement counts as blocked when
+  it has not answered for some time. That time is shorter if the statement is blocked in MySQL's trace.
+- A case that makes no progress for STUCK_SECONDS ends, and its running statements get the outcome "stuck".
 """
 import contextlib
 import select
@@ -21,7 +23,7 @@ from servers import rows_text
 POLL_SECONDS_FIRST, POLL_SECONDS_MAX = 0.002, 0.03
 GRACE_SECONDS = 0.4
 EXPECTED_SILENCE_SECONDS, UNEXPECTED_SILENCE_SECONDS = 0.15, 1.5
-STUCK_SECONDS = 60  # a trigger for each of 16,000 rows takes a while on a busy machine
+STUCK_SECONDS = 60  # A statement that fires a trigger for each of 16,000 rows is slow on a busy machine.
 
 
 def outcome_of(step, answer):
@@ -33,10 +35,10 @@ def outcome_of(step, answer):
 class Player:
     def __init__(self, server, case, expected, patience):
         self.server, self.case, self.expected = server, case, expected
-        self.patience = patience  # a factor for the time-outs
+        self.patience = patience  # The time-outs that decide whether a statement is blocked are multiplied by this.
         self.trace = Trace()
         self.unsent = list(range(len(case.steps)))
-        self.running = {}  # connection -> step
+        self.running = {}  # Maps the name of each busy connection to the number of its step.
 
     def play(self):
         self.server.prepare(self.case)
@@ -74,7 +76,7 @@ class Player:
             pass
 
     def collect(self, seconds):
-        """Reads what arrives within that time. Returns whether anything did."""
+        """Reads the answers that arrive within that time. Returns whether any data has arrived."""
         connections = {self.server.connections[name]: name for name in self.running}
         ready = select.select(list(connections), [], [], seconds)[0]
         for connection in ready:
@@ -87,6 +89,7 @@ class Player:
         return bool(ready)
 
     def abandon(self, name):
+        """Rolls back the transaction of a deadlock victim, and drops its remaining steps."""
         rest = [i for i in self.unsent if self.case.steps[i].connection == name]
         self.unsent = [i for i in self.unsent if i not in rest]
         is_xa = any(self.case.steps[i].sql.startswith("XA ") for i in rest)
@@ -95,7 +98,8 @@ class Player:
                 self.server.connections[name].query(self.server.localised(sql))
 
     def expectation(self):
-        """Returns whether MySQL had all running steps blocked at this point, or None once the traces have parted."""
+        """Returns whether all running steps are blocked at this point of MySQL's trace. Returns None if there is no
+        such trace, or if it already differs from this one."""
         count = len(self.trace.events)
         if self.expected is None or self.expected.events[:count - 1] != self.trace.events[:-1]:
             return None
@@ -120,6 +124,7 @@ class Player:
         return True
 
     def waits(self, is_expected, silent_seconds):
+        """Returns the lock waits if all running steps count as blocked, and None if the player has to wait longer."""
         has_ddl = any(self.case.steps[number].is_ddl for number in self.running.values())
         if not self.server.reports_row_waits or (has_ddl and not self.server.reports_metadata_waits):
             return [] if silent_seconds > (EXPECTED_SILENCE_SECONDS if is_expected else UNEXPECTED_SILENCE_SECONDS) else None
@@ -135,8 +140,11 @@ class Player:
 
 
 def play(server, case, expected=None, patience=1):
-    """Tessera aborts a commit if one of its shards is silent for 200 ms (X4 in docs/internals/protocol.md), which happens on an
-    overloaded machine. The case is then played once more."""
+    """Plays the case on the server, and returns the trace. `expected` is MySQL's trace, if the server is Tessera.
+
+    Tessera may abort a commit if one of its shards is silent for 200 ms (X4 in docs/internals/protocol.md). That
+    happens on an overloaded machine, so the case is then played once more.
+    """
     trace = Player(server, case, expected, patience).play()
     was_aborted = any(outcome == DEADLOCK and case.steps[number].is_control for number, outcome in trace.outcomes.items())
     return Player(server, case, expected, patience).play() if was_aborted else trace

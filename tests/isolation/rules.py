@@ -1,7 +1,9 @@
-"""The deliberate differences from MySQL. Each rule has a line with its name in docs/reference/mysql-locking.md.
+"""Rules that recognise Tessera's deliberate differences from MySQL's locking.
 
-A rule looks at the first event in which the two traces differ, and at the lock waits that MySQL has shown until then.
-It excuses only that event. The rest of the history must still pass the checks in compare.py.
+A rule examines the first event in which the two traces differ, together with the lock waits that MySQL has reported
+up to that event. It returns whether the deliberate difference explains the event. A rule excuses only that one
+event, so the rest of the history must still pass the checks in compare.py. docs/reference/mysql-locking.md describes
+each rule under its name in RULES.
 """
 import dataclasses
 import itertools
@@ -17,17 +19,21 @@ NOWAIT = "error 3572"
 
 @dataclasses.dataclass
 class Divergence:
-    """The first event in which two traces differ."""
+    """The first event in which MySQL's trace and Tessera's trace differ. `at` is the number of that event.
+
+    The steps that differ fall into three sets. `early` steps have finished on Tessera and are blocked on MySQL,
+    `late` steps the other way round. `wrong` steps have finished on both servers with different outcomes.
+    """
     case: Case
     mysql: Trace
     tessera: Trace
     at: int
-    play_on_mysql: Callable  # plays a variation of the case on MySQL, and returns the trace
-    has_own_waits: bool = True  # whether `waits` includes those of the statement that the event has sent
+    play_on_mysql: Callable  # Plays a variation of the case on MySQL, and returns the trace.
+    has_own_waits: bool = True  # If false, `waits` leaves out the waits of the step that was sent in this event.
 
     def __post_init__(self):
         self.expected, self.actual = self.mysql.events[self.at].outcomes, self.tessera.events[self.at].outcomes
-        self.early = self.actual.keys() - self.expected.keys()  # finished on Tessera, blocked on MySQL
+        self.early = self.actual.keys() - self.expected.keys()
         self.late = self.expected.keys() - self.actual.keys()
         self.wrong = {step for step in self.expected.keys() & self.actual.keys() if self.expected[step] != self.actual[step]}
 
@@ -37,7 +43,7 @@ class Divergence:
 
     @property
     def waits(self):
-        """MySQL's waits of the statements that were running during the event."""
+        """Returns MySQL's lock waits for the statements that were running during the event."""
         running = self.mysql.blocked_after(self.at) | ({self.mysql.events[self.at].step} if self.has_own_waits else set())
         return [wait for event in self.mysql.events[:self.at + 1] for wait in event.waits if wait.step in running]
 
@@ -51,14 +57,15 @@ class Divergence:
 
     @property
     def skips_fewer_rows(self):
-        """Whether the only difference is that SKIP LOCKED or NOWAIT has met a lock on MySQL, and none here."""
+        """Returns whether the only difference is that SKIP LOCKED or NOWAIT has met a lock on MySQL but not on
+        Tessera."""
         number = self.mysql.events[self.at].step
         return self.steps == self.wrong == {number} and self.actual[number] != NOWAIT and (
             self.expected[number] == NOWAIT or "SKIP LOCKED" in self.step.sql and bool(self.further_ids))
 
     @property
     def further_ids(self):
-        """The ids of the rows that only Tessera has returned."""
+        """Returns the ids of the rows that Tessera has returned and MySQL has not."""
         ours, theirs = (set(re.findall(r"\((\d+),", "".join(outcomes.values()))) for outcomes in (self.actual, self.expected))
         return ours - theirs
 
@@ -78,15 +85,16 @@ class Divergence:
         return "other outcome" if self.wrong else "blocks only on MySQL" if self.early else "blocks only on Tessera"
 
 
-# ---- what a statement's condition covers ----
+# ---- the key range of a statement ----
 
 COLUMNS = {"t": ("id", "u", "k", "v"), "c": ("id", "t_id", "v")}
 RANGE = re.compile(r"WHERE (?:\w\.)?(id|u|k|t_id) (BETWEEN|<=|<|>=|>|=|IN) \(?(\d+)(?: AND (\d+))?")
 
 
 def values_of(case, wait, column):
-    """Returns the values that the locked record may have in the column: the one in its key, or else the row's first
-    value and every number that a later statement could have put there."""
+    """Returns the values that the record of a lock wait may have in the column. If the column is part of the
+    record's key, the wait names the value. Otherwise the result holds every value that the case inserts into that
+    row or assigns to the column."""
     key = wait.record.split(", ")
     if column in ("id", wait.index):
         text = key[-1 if column == "id" else 0]
@@ -100,11 +108,14 @@ def values_of(case, wait, column):
 
 
 def reaches_past_range(case, step, wait):
-    """InnoDB finds the end of a range by locking the first record outside it. Only an ascending scan of the primary key
-    is spared that, if it takes gap locks and the table has no partitions."""
+    """Returns whether the record of a lock wait may be one that the step locks on InnoDB outside its own range.
+
+    InnoDB finds the end of a range by locking the first record outside it. The exception is an ascending scan of the
+    primary key that takes gap locks, in a table without partitions.
+    """
     spares_primary_key = case.locks_ranges and not (wait.table == "t" and "PARTITION" in case.schema[0])
     if wait.table == "t" and "PARTITION" in case.schema[0] and re.search(r" ORDER BY |^UPDATE|^DELETE", step.statement):
-        return True  # to merge the partitions, it also reads one row ahead in each
+        return True  # To merge the partitions, MySQL also reads and locks one row ahead in each of them.
     for column, operator, first, second in RANGE.findall(step.statement):
         if column not in COLUMNS.get(wait.table, ()):
             continue
@@ -121,28 +132,33 @@ def reaches_past_range(case, step, wait):
 # ---- the rules ----
 
 def no_gap_locks(divergence):
-    """MySQL makes an insert wait for a lock on the whole gap. If the key lies in a range that was really read, and Tessera
-    lets it in, the serial replay shows the phantom. Under READ COMMITTED only a duplicate check locks a gap."""
+    """MySQL makes an insert wait for a lock on the whole gap between two index entries, while Tessera locks only the
+    range that was read. If Tessera wrongly admits a key inside that range, the serial replay (serial.py) shows the
+    phantom. Under READ COMMITTED, InnoDB locks a gap only when it checks for a duplicate."""
     return any("INSERT_INTENTION" in wait.mode and (divergence.case.locks_ranges or wait.index == "u" or any(
         re.search(r"^REPLACE|^INSERT IGNORE|ON DUPLICATE", step.statement) for step in divergence.sent_by(wait.holder))) for wait in divergence.waits)
 
 
 def checks_next_unique_key(step, wait):
-    """InnoDB's search for a duplicate in a unique index ends on the next larger entry, and locks it."""
+    """Returns whether the wait is for a unique index entry above a key that the step writes. InnoDB's search for a
+    duplicate ends on the next larger entry, and locks that entry."""
     inserted = re.findall(r"\((?:\d+|NULL), (\d+), \d+, \d+\)", step.statement) or re.findall(r"SET u = (\d+)", step.statement)
     key = wait.record.split(", ")[0]
     return wait.index == "u" and key.isdigit() and any(int(value) < int(key) for value in inserted)
 
 
 def no_next_key_locks(divergence):
+    """InnoDB also locks the first record after a range, and Tessera does not."""
     case = divergence.case
     if not case.locks_ranges and "PARTITION" in case.schema[0] and divergence.wrong and divergence.steps <= divergence.mysql.blocked_after(divergence.at):
         counts = [re.fullmatch(r"ok (\d+)", outcomes[step]) for step in divergence.wrong for outcomes in (divergence.expected, divergence.actual)]
         if len(counts) == 2 and all(counts) and int(counts[0][1]) < int(counts[1][1]):
-            return True  # the scan had read ahead in the next partition before it waited, and misses a row that came meanwhile
-    if divergence.skips_fewer_rows:  # MySQL shows no wait, so any row that it has not returned may be the locked one
+            # MySQL's scan had read ahead in the next partition before it waited, so it misses a row inserted meanwhile.
+            return True
+    if divergence.skips_fewer_rows:
+        # MySQL reports no wait for SKIP LOCKED or NOWAIT, so any row that it has not returned may be the locked one.
         if NOWAIT in divergence.expected.values() and (" DESC" in divergence.step.sql or "PARTITION" in case.schema[0]):
-            return True  # the statement itself has met the lock of a row after its range
+            return True  # On MySQL, the NOWAIT statement itself has met a locked row after its range.
         records = [Wait(0, "t", "PRIMARY", "", key, "", "") for key in divergence.further_ids]
         return any(reaches_past_range(case, step, record) for record in records for step in divergence.sent_by_others)
     return any(reaches_past_range(case, step, wait) or checks_next_unique_key(step, wait)
@@ -151,22 +167,26 @@ def no_next_key_locks(divergence):
 
 
 def no_index_locks(divergence):
-    """InnoDB locks an entry of a secondary index before its row, and keeps that lock while it waits for the row or after it
-    has skipped the row. Other statements then meet the entry's lock, even those of the row's owner."""
+    """InnoDB locks an entry of a secondary index separately from its row, while Tessera has one lock for each row.
+
+    InnoDB locks the entry first, and keeps that lock while it waits for the row or after it has skipped the row.
+    Other statements then wait for the entry, even statements of the transaction that holds the row.
+    """
     if divergence.skips_fewer_rows:
         return "INDEX (k)" in divergence.step.sql and any(re.search(r"INDEX ?\((t `)?k", other.sql) for other in divergence.sent_by_others)
     outcomes, steps = divergence.mysql.outcomes, divergence.case.steps
     has_checked_child = any(outcomes.get(event.step) == "error 1451" for event in divergence.mysql.events[:divergence.at])
     if has_checked_child and divergence.steps == divergence.late and all(re.search(r"\bc\b", steps[i].sql) for i in divergence.late):
-        return True  # RESTRICT has locked the child's entry there, and the whole child here
+        return True  # A failed RESTRICT check has locked the child's index entry on MySQL, but its whole row on Tessera.
     if divergence.steps == divergence.late and any(wait.index not in ("PRIMARY", "") and "GAP,INS" not in wait.mode for wait in divergence.waits):
-        return True  # a statement queues for an entry there and for the row here, where later statements queue after it
+        # A statement waits for an index entry on MySQL. On Tessera it waits for the row, and later statements queue after it.
+        return True
     if any(wait.index == "u" and divergence.actual.get(wait.step) in ("error 1062", "ok 0") for wait in divergence.waits) and any(
             re.search(r"INDEX ?\((t `)?u", other.sql) for other in divergence.sent_by_others):
-        return True  # a scan has locked the entry there, and only the row here, which a duplicate does not need
+        return True  # A scan has locked the unique entry on MySQL. On Tessera it has locked only the row, so a duplicate fails at once.
     if any(wait.index == "u" and wait.holder_mode[0] == "S" and wait.step in divergence.early and any(
             re.search(r"^INSERT (IGNORE )?INTO t |SET u", step.statement) for step in divergence.sent_by(wait.holder)) for wait in divergence.waits):
-        return True  # the reverse: a duplicate has locked the entry, which a scan does not need here
+        return True  # A failed duplicate has locked the unique entry. MySQL's scan waits for that entry, and Tessera's does not.
     if any(wait.index == "t_id" and divergence.actual.get(wait.step) == "error 1451" and not any(
             re.search(r"^DELETE|^REPLACE|SET (t_)?id|INTO c ", step.statement) for step in divergence.sent_by(wait.holder)) for wait in divergence.waits):
         return True  # On MySQL a scan has locked the child's entry. RESTRICT does not wait here, because the child keeps its parent.
@@ -177,7 +197,8 @@ def no_index_locks(divergence):
 
 
 def unwritten_child(divergence):
-    """An insert that waits for its parent has put its row into InnoDB's primary index already."""
+    """On InnoDB, an insert that waits for its foreign key's parent has already put its row into the primary index,
+    so a locking scan waits for that row. Tessera writes the row only after it has locked the parent."""
     blocked = {divergence.case.steps[number].connection: divergence.case.steps[number] for number in divergence.mysql.blocked_after(divergence.at)}
     for_parent = {divergence.case.steps[wait.step].connection for wait in divergence.waits if wait.table == "t" and wait.mode[0] == "S"}
     return any(wait.table == "c" and wait.step in divergence.early and wait.holder in for_parent and "INTO c " in blocked[wait.holder].sql
@@ -185,7 +206,8 @@ def unwritten_child(divergence):
 
 
 def rejected_key_rows(divergence):
-    """Under READ COMMITTED, InnoDB keeps the lock of a rejected row if a SELECT or a join has found it by a whole unique key."""
+    """Under READ COMMITTED, InnoDB keeps the lock of a row that the WHERE clause rejects if a SELECT or a join has
+    found the row by a whole unique key. Tessera releases that lock."""
     def may_keep(step):
         if " AND t.v " in step.statement and "JOIN t " in step.statement:
             return True
@@ -200,7 +222,8 @@ def rejected_key_rows(divergence):
 
 
 def no_deleted_row_locks(divergence):
-    """InnoDB keeps a deleted row until it is purged, and statements that look for the row lock that record."""
+    """InnoDB keeps a deleted row until it is purged, and statements that search for the row lock that record. On
+    Tessera the row is gone when its deletion commits."""
     case, outcomes = divergence.case, divergence.mysql.outcomes
     sent = [event.step for event in divergence.mysql.events[:divergence.at + 1]]
     ended = {case.steps[i].connection for i in sent if "COMMIT" in case.steps[i].sql or case.is_autocommit(case.steps[i].connection)}
@@ -210,7 +233,7 @@ def no_deleted_row_locks(divergence):
 
 
 def is_gone(trace, wait):
-    """Whether the final rows lack the locked record."""
+    """Returns whether the record of a lock wait is missing from the final rows of the trace."""
     key = wait.record.split(", ")
     rows = [row.split(",") for row in re.findall(r"\(([^()]*)\)", trace.final_rows.get(wait.table, ""))]
     columns = COLUMNS.get(wait.table, ())
@@ -219,18 +242,20 @@ def is_gone(trace, wait):
 
 
 def dirty_batches(divergence):
-    """A blocked statement has read ahead, and has written more or fewer rows than on MySQL. Dirty reads show both."""
+    """Tessera writes rows in batches, so a blocked statement may have written more or fewer rows than on MySQL. A
+    read under READ UNCOMMITTED sees that difference."""
     statements = [divergence.case.steps[step].statement for step in divergence.steps]
     return (divergence.case.level == "READ UNCOMMITTED" and divergence.steps == divergence.wrong
             and all("SELECT" in statement for statement in statements) and bool(divergence.mysql.blocked_after(divergence.at)))
 
 
 def first_error(divergence):
-    """A statement breaks two constraints, or fails with ER_DUP_ENTRY here before MySQL has run its foreign key actions."""
+    """A statement that breaks two constraints may report either of them. In particular, a change of a primary key
+    fails with ER_DUP_ENTRY on Tessera before any foreign key action, while InnoDB runs those actions first."""
     failed_moves = {divergence.case.steps[step].connection for step, outcome in divergence.mysql.outcomes.items()
                     if outcome == "error 1062" and divergence.case.steps[step].statement.startswith("UPDATE t SET id")}
     if any(wait.table == "c" and wait.holder in failed_moves and wait.step in divergence.early for wait in divergence.waits):
-        return True  # those actions have locked children there
+        return True  # On MySQL, the foreign key actions of the failed statement have locked children.
     if divergence.late or not all(divergence.actual[step] in CONSTRAINT_ERRORS for step in divergence.steps):
         return False
     has_foreign_key = any("FOREIGN KEY" in sql for sql in divergence.case.schema)
@@ -239,20 +264,23 @@ def first_error(divergence):
 
 
 def deadlock_victim(divergence):
+    """Both servers have a deadlock, but they roll back different transactions, or Tessera finds the deadlock later."""
     later = [outcome for event in divergence.tessera.events[divergence.at:] for outcome in event.outcomes.values()]
     return DEADLOCK in divergence.expected.values() and DEADLOCK in later
 
 
 def fewer_deadlocks(divergence):
-    """InnoDB breaks the cycle before its last wait can be seen, so nothing tells which of its further locks closed it."""
+    """MySQL has a deadlock that Tessera does not have, because InnoDB takes more locks. The rule cannot check which
+    lock closed the cycle, because InnoDB breaks the cycle before performance_schema shows the last wait."""
     return divergence.kind == "deadlock only on MySQL"
 
 
 def ddl_queue(divergence):
-    """Statements need not queue after DDL that waits. The DDL itself must wait for the writers of its table."""
+    """On Tessera, a statement need not queue after a DDL statement that is waiting. The rule does not excuse a DDL
+    statement that fails to wait for an open transaction that has written its table."""
     case, outcomes = divergence.case, divergence.tessera.outcomes
     if divergence.steps == divergence.late and all(case.steps[step].is_ddl for step in divergence.late):
-        return bool(divergence.mysql.blocked_after(divergence.at))  # DDL waits for running statements on other tables too
+        return bool(divergence.mysql.blocked_after(divergence.at))  # Tessera's DDL also waits for statements on other tables.
     waits = [wait for wait in divergence.waits if wait.mode == "METADATA"]
     for wait in waits:
         if wait.step in divergence.early and case.steps[wait.step].is_ddl and wait.holder_mode == "SHARED_WRITE":
@@ -265,7 +293,9 @@ def ddl_queue(divergence):
 
 
 def prepared_branch(divergence):
-    """A shard cannot tell whether a prepared XA branch has been committed in another shard, so it waits for the decision."""
+    """Under READ COMMITTED, InnoDB's UPDATE skips a locked row whose last committed version does not match. Tessera
+    waits if a prepared XA branch has written the row, because the branch may already have committed in another
+    shard."""
     sent = [step.sql for step in divergence.sent_by_others]
     is_prepared = any(f"XA PREPARE 'xid{name}'" in sent and not any(step.is_ending for step in divergence.sent_by(name)) for name in "ABCD")
     return is_prepared and not divergence.case.locks_ranges and divergence.steps == divergence.late and all(
@@ -290,7 +320,8 @@ def read_only_branch(divergence):
 
 
 def escalated_queue(divergence):
-    """A writer that waits for an escalated shared scan is in no row's queue, so a later reader does not queue after it."""
+    """Tessera replaces the row locks of a large shared scan with range locks. A writer that waits for such a range
+    is not in the row's lock queue, so a later reader does not queue after the writer as it does on InnoDB."""
     waiting = {divergence.case.steps[number].connection for number in divergence.mysql.blocked_after(divergence.at)}
     waits = [wait for wait in divergence.waits if wait.step in divergence.early]
     return "RECURSIVE" in divergence.case.rows[-1] and divergence.steps == divergence.early and bool(waits) and all(
@@ -298,7 +329,8 @@ def escalated_queue(divergence):
 
 
 def ddl_snapshot(divergence):
-    """MySQL refuses every use of a rebuilt table to an older snapshot. Tessera refuses only what would read that snapshot."""
+    """After DDL has rebuilt a table, MySQL fails every use of the table by a transaction with an older snapshot,
+    with ER_TABLE_DEF_CHANGED (1412). Tessera fails only the statements that would read from that snapshot."""
     has_ddl = any(step.is_ddl for step in divergence.sent_by_others)
     if any(divergence.case.steps[step].is_plain_read for step in divergence.steps) and divergence.case.level != "SERIALIZABLE":
         has_ddl = any("ADD COLUMN" in step.sql or "ADD INDEX" in step.sql for step in divergence.sent_by_others)
@@ -306,7 +338,8 @@ def ddl_snapshot(divergence):
 
 
 def racers(divergence):
-    """The statements that the event may have woken, and one that follows a rollback in the same packet."""
+    """Returns the steps that may race in the event. These are the blocked steps, and also the event's own step if it
+    is a ROLLBACK TO SAVEPOINT followed by another statement."""
     blocked = divergence.mysql.blocked_after(divergence.at)
     return blocked | {divergence.mysql.events[divergence.at].step} if "; " in divergence.step.sql else blocked
 
@@ -317,7 +350,8 @@ def is_one_queue(waits):
 
 
 def wake_order(divergence):
-    """Statements that one commit wakes race with each other, on MySQL too. Waiters for one exclusive lock do not."""
+    """Statements that one commit wakes race for their next locks, on MySQL too, so Tessera may have another winner.
+    Statements that wait for the same exclusive lock do not race, because they get the lock in turn."""
     blocked = racers(divergence)
     waits = [wait for wait in divergence.waits if wait.step in blocked]
     return len(blocked) > 1 and (not is_one_queue(waits) or "; " in divergence.step.sql) and divergence.steps <= blocked
@@ -387,19 +421,24 @@ def deadlocks_in_other_wake_order(divergence):
 
 
 def is_deadlock_of_timing(divergence):
-    """Returns the rule by which only timing has spared MySQL this deadlock, or None. Either a statement waits there for a lock
-    that Tessera deliberately lacks, so that the histories had parted unseen. Or several statements were woken at once, and MySQL
-    deadlocks too when one of them arrives a moment later."""
+    """Returns the name of the rule that explains a deadlock that only Tessera has reported, or None. There are three
+    explanations:
+
+    - MySQL has the same cycle of waits, and has not detected it yet.
+    - A statement is waiting on MySQL for a lock that Tessera deliberately lacks. It has gone further on Tessera, so
+      the histories already differed before the outcomes showed it.
+    - Several statements were woken at once, and MySQL deadlocks too when another one wins the race.
+    """
     case, at = divergence.case, divergence.at
     if has_cycle({(case.steps[wait.step].connection, wait.holder) for wait in divergence.waits if wait.mode != "METADATA"
                   and wait.step in divergence.mysql.blocked_after(at + 1) and wait.holder != case.steps[wait.step].connection}):
-        return "deadlock-victim"  # MySQL has the cycle too, and has not noticed it
+        return "deadlock-victim"
     earlier = dataclasses.replace(divergence, has_own_waits=False)
     for name in "ddl-queue", "no-next-key-locks", "no-index-locks":
         if RULES[name](earlier):
             return name
-    # Upserts of one key queue at a gap lock on MySQL, and must queue here too. So a gap lock needs proof: MySQL has to
-    # deadlock without one of its holder's statements.
+    # Upserts of one key queue at a gap lock on MySQL, and they must queue on Tessera too. So a wait for a gap lock is
+    # not enough. MySQL has to show the deadlock when one statement of the gap lock's holder is left out.
     holders = {wait.holder for wait in earlier.waits}
     causes = [number for number, step in enumerate(case.steps) if step.connection in holders and not step.is_control]
     if no_gap_locks(earlier) and any(divergence.deadlocks_on_mysql(case.without_steps({number})) for number in causes):
@@ -414,14 +453,16 @@ def is_deadlock_of_timing(divergence):
 
 
 def has_dirty_source(case, mysql):
-    """Whether a statement has written what it read under READ UNCOMMITTED while another one was blocked (dirty-batches)."""
+    """Returns whether a statement under READ UNCOMMITTED has written values that it read while another statement was
+    blocked. The final rows may then differ by the rule dirty-batches."""
     steps = (case.steps[event.step] for at, event in enumerate(mysql.events) if mysql.blocked_after(at))
     return case.level == "READ UNCOMMITTED" and any("SELECT" in step.statement[1:] or step.statement.startswith(
         ("INSERT INTO c", "REPLACE INTO c", "DELETE")) and "TRIGGER" in "".join(case.schema) for step in steps)
 
 
 def rule_for(divergence):
-    """Returns the name of the rule that excuses the divergence, or None. No rule excuses a deadlock that MySQL lacks."""
+    """Returns the name of the rule that excuses the divergence, or None. A deadlock that only Tessera reports has to
+    meet the stricter conditions of is_deadlock_of_timing."""
     if divergence.kind == "deadlock only on Tessera":
         return is_deadlock_of_timing(divergence)
     return next((name for name, applies in RULES.items() if applies(divergence)), None)

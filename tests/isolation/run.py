@@ -45,11 +45,12 @@ def cases_for(options, deployment, first_seed, seconds):
 
 
 def run_deployment(options, mysql, tessera, cases):
-    """Returns how many cases were equal, met each rule, and failed."""
+    """Plays the cases and prints the differences. Returns a count of the cases for each result: equal, failed, or
+    the name of a rule."""
     def verdict_of(case):
         try:
             return compare(mysql, tessera, case)
-        except SqlError:  # the shrinker has removed a row that another one refers to
+        except SqlError:  # The shrinker has removed a parent row that a child row needs.
             return None
 
     tally = collections.Counter()

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""The recorded sample: cases with MySQL's traces in sample.txt, so that the default test run needs no MySQL.
+"""Records and checks the sample: cases with MySQL's traces, which let the default test run work without MySQL.
 
-Run this file to record the sample anew, which is needed only to add what a changed generator makes. After fixing a
-difference, pass the saved output of run.py to --add, which records its cases in regressions.txt.
+Without options, this program records sample.txt again, which is needed only after a change to the generator. After
+fixing a difference, pass the saved output of run.py to --add, which appends its cases to regressions.txt.
 """
 import argparse
 import contextlib
@@ -35,13 +35,14 @@ def check(tessera, case, recorded):
 
 
 def check_on_new_tables(tessera, verdict):
-    """New tables have no statistics yet, so Tessera may plan the statements in another way."""
+    """Checks the case on newly created tables. They have no statistics yet, so Tessera may choose other query plans."""
     tessera.schema = None
     return check(tessera, verdict.case, verdict.mysql)
 
 
 def is_worth_keeping(verdict):
-    """The sample keeps cases in which transactions meet. It leaves out those whose trace depends on timing."""
+    """Returns whether the case belongs in the sample. It must have a lock wait, a rollback to a savepoint or SKIP
+    LOCKED, and its trace must not depend on a race."""
     case, trace = verdict.case, verdict.mysql
     blocked_counts = [len(trace.blocked_after(i)) for i in range(len(trace.events))]
     meets = max(blocked_counts) > 0 or any("ROLLBACK TO" in step.sql or "SKIP LOCKED" in step.sql for step in case.steps)
@@ -54,8 +55,8 @@ def generated_cases():
 
 
 def record(mysql, servers, cases, keeps):
-    """Yields the text of each case with its trace. A case on which Tessera fails is printed and left out: the live test
-    reports it until it is fixed."""
+    """Yields the text of each case with MySQL's trace. A case on which Tessera fails is reported and left out,
+    because the sample has to pass. run.py keeps finding such a case until the fault is fixed."""
     for case in cases:
         for verdict in compare_all(mysql, servers[0], case):
             if not keeps(verdict) or any(play(mysql, verdict.case) != verdict.mysql for _ in range(2)):

@@ -1,10 +1,10 @@
-"""The check that remains when a deliberate difference has made the two servers' histories part.
+"""The serializability check for histories that a deliberate difference has made incomparable step by step.
 
-Under REPEATABLE READ and SERIALIZABLE, statements that write or lock follow strict two-phase locking. Their outcomes and
-the final rows must therefore be those of running the transactions one after the other, in the order in which they ended
-(Bernstein, Hadzilacos and Goodman, "Concurrency Control and Recovery in Database Systems", 3.3). This module replays
-Tessera's history in that order on a reference server. A lost update, a phantom, or a stale value that was written shows
-as a mismatch.
+Under REPEATABLE READ and SERIALIZABLE, statements that write or lock follow strict two-phase locking. Their outcomes
+and the final rows must therefore be those of running the transactions one after the other, in the order in which
+they ended (Bernstein, Hadzilacos and Goodman, "Concurrency Control and Recovery in Database Systems", 3.3). This
+module replays Tessera's history in that order on a reference server. A lost update, a phantom, or a stale value that
+was written shows as a mismatch.
 """
 import dataclasses
 import itertools
@@ -30,9 +30,11 @@ def transactions_by_event(case, trace):
 
 
 def is_ordered_by_locks(case, number):
+    """Returns whether the step holds its locks until its transaction ends, so that its outcome must match the serial
+    replay."""
     step = case.steps[number]
     following = next((other for other in case.steps[number + 1:] if other.connection == step.connection), step)
-    if following.sql.startswith("ROLLBACK TO"):  # the rows that it inserted were unlocked when it was undone
+    if following.sql.startswith("ROLLBACK TO"):  # The rollback unlocks the rows that the step has inserted.
         return False
     if step.is_plain_read:
         return case.level == "SERIALIZABLE" and not case.is_autocommit(step.connection)
@@ -58,8 +60,8 @@ def mismatch_in_order(reference, case, trace, numbers):
 
 
 def serial_mismatch(reference, case, trace):
-    """Returns None if the history is serializable in commit order. Transactions that ended in the same event may have
-    ended in any order."""
+    """Returns a description of the first mismatch, or None if the history is serializable in commit order.
+    Transactions that ended in the same event may have ended in any order, so several orders are tried."""
     if not case.locks_ranges:
         return None
     first = None

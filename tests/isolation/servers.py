@@ -1,4 +1,4 @@
-"""Connections to MySQL and to Tessera, and the way in which each of them shows that statements are blocked."""
+"""The test's connections to MySQL and to Tessera, and the queries that tell whether statements are blocked."""
 import contextlib
 import hashlib
 import os
@@ -11,11 +11,14 @@ from generate import GENERATED_ID_FIRST
 
 CONNECTIONS = "ABCD"
 ROWS_SHOWN_MAX = 24
-CYCLE_SECONDS = 3  # InnoDB follows one blocker of each waiter, so it misses some cycles until another holder has ended
+# How long to wait for InnoDB to break a cycle. Its deadlock detector follows only one blocker of each waiter, so it misses
+# some cycles until another lock holder has ended.
+CYCLE_SECONDS = 3
 
 
 def rows_text(rows, is_ordered):
-    """AUTO_INCREMENT values become '*', because the gaps between them are not specified."""
+    """Returns the rows as one string for a trace. AUTO_INCREMENT values become '*', because the two servers may skip
+    different values."""
     def value_text(value):
         return "NULL" if value is None else "*" if int(value) >= GENERATED_ID_FIRST else str(int(value))
 
@@ -27,7 +30,8 @@ def rows_text(rows, is_ordered):
 
 
 class Server:
-    """A database of its own on a server, the connections of the cases, and a monitor connection for each port."""
+    """One server under test. The object owns a private database, the four connections that play the cases, and a
+    monitor connection for each port."""
     reports_row_waits = reports_metadata_waits = True
 
     def __init__(self, ports):
@@ -45,7 +49,8 @@ class Server:
         self.level = None
 
     def disconnect(self):
-        """Ends whatever a case has left behind: running statements, open transactions and prepared XA branches."""
+        """Closes the four connections, and ends the statements, transactions and prepared XA branches that a case
+        has left."""
         for connection in self.connections.values():
             with contextlib.suppress(SqlError):
                 self.monitors[0].query(f"KILL {connection.id}")
@@ -61,7 +66,8 @@ class Server:
             self.monitors[0].query(f"DROP DATABASE {self.database}")
 
     def localised(self, sql):
-        """XA names are global, so runs that share a server need their own."""
+        """Returns the SQL with XA names that are unique to this run, because XA names are global and runs may share
+        a server."""
         return sql.replace("'xid", f"'{self.database}")
 
     def prepare(self, case):
@@ -87,7 +93,8 @@ class Server:
 class MySQL(Server):
     name = "MySQL"
     cycle_since = None
-    # A row lock names the thread that created or moved it, which may be another transaction's. A table lock names its own.
+    # Finds a transaction's thread through its table locks. A row lock would not do, because it names the thread that created
+    # or moved the lock, which may belong to another transaction.
     THREAD = "(SELECT MIN(thread_id) FROM performance_schema.data_locks WHERE engine_transaction_id = {} AND lock_type = 'TABLE')"
     ROW_WAITS = f"""
         SELECT {THREAD.format("w.requesting_engine_transaction_id")}, r.object_name, r.index_name, r.lock_mode, r.lock_data,
@@ -95,7 +102,7 @@ class MySQL(Server):
         FROM performance_schema.data_lock_waits w
         JOIN performance_schema.data_locks r ON r.engine_lock_id = w.requesting_engine_lock_id AND r.engine = w.engine
         JOIN performance_schema.data_locks b ON b.engine_lock_id = w.blocking_engine_lock_id AND b.engine = w.engine"""
-    # A waiter clears PENDING only when it wakes up, so the wait counts only while another thread holds the table.
+    # A metadata lock stays PENDING until its thread wakes up, so it counts as a wait only while another thread holds the table.
     METADATA_WAITS = """
         SELECT w.owner_thread_id, w.object_name, '', 'METADATA', w.lock_type, h.lock_type, h.owner_thread_id
         FROM performance_schema.metadata_locks w JOIN performance_schema.metadata_locks h USING (object_type, object_schema, object_name)
@@ -111,13 +118,15 @@ class MySQL(Server):
         self.names = {connection.query("SELECT PS_CURRENT_THREAD_ID()")[0][0]: name for name, connection in self.connections.items()}
 
     def emptying(self, tables):
-        """DELETE would leave delete-marked records, which take part in locking until the purge thread removes them."""
+        """Returns statements that empty the tables. DELETE would not do on MySQL, because it leaves delete-marked
+        records, which take part in locking until the purge thread removes them."""
         return ["SET foreign_key_checks = 0", *(f"TRUNCATE {table}" for table in tables), "SET foreign_key_checks = 1",
                 *(f"ALTER TABLE {table} AUTO_INCREMENT = {GENERATED_ID_FIRST}" for table, sql in zip(tables, self.schema)
                   if "AUTO_INCREMENT" in sql)]
 
     def waits(self, running, has_ddl):
-        """Returns the waits of the running steps (by connection) if all of them are blocked, else None."""
+        """Returns the lock waits of the running steps if all of them are blocked, and None otherwise. `running` maps
+        connection names to step numbers."""
         rows = self.monitors[0].query(self.ROW_WAITS + f" UNION ALL {self.METADATA_WAITS}" * has_ddl)
         waits, edges = [], set()
         for thread, *texts, holder_thread in rows:
@@ -133,7 +142,7 @@ class MySQL(Server):
             self.cycle_since = None
         elif time.monotonic() - (since := self.cycle_since or time.monotonic()) < CYCLE_SECONDS:
             self.cycle_since = since
-            return None  # InnoDB is about to pick a victim
+            return None  # InnoDB is about to pick a deadlock victim.
         return list(dict.fromkeys(waits))
 
 
@@ -156,7 +165,8 @@ class Tessera(Server):
         self.reports_row_waits = self.shows_a_wait()
 
     def shows_a_wait(self):
-        """Older versions have no such state in their process list. The player falls back on time-outs for them."""
+        """Returns whether the process list shows a statement that waits for a row lock. An old build of Tessera does
+        not, and the player then uses time-outs instead."""
         holder, waiter = self.connections["A"], self.connections["B"]
         holder.query("CREATE TABLE probe (id INT PRIMARY KEY); INSERT INTO probe VALUES (1); BEGIN; DELETE FROM probe")
         waiter.send("DELETE FROM probe")
@@ -168,12 +178,16 @@ class Tessera(Server):
         return is_shown
 
     def emptying(self, tables):
-        """Children go first, and the log goes last because triggers append to it."""
+        """Returns statements that empty the tables. The child table goes before its parent, and the table `log` goes
+        last because triggers append to it."""
         return [f"DELETE FROM {table}" for table in sorted(reversed(tables), key=lambda table: table == "log")]
 
     def waits(self, running, has_ddl):
-        """A SQL daemon answers ROLLBACK before the shards have released the locks. Its question about lock waits follows
-        that release on the same links, so every daemon must be asked."""
+        """Returns an empty list if all running steps wait for row locks, and None otherwise.
+
+        A SQL daemon answers ROLLBACK before the shards have released the locks. SHOW PROCESSLIST reaches the shards
+        after that release only if it goes through the same daemon, so every daemon has to report the waits.
+        """
         wanted = {self.connections[name].id for name in running}
         for monitor in self.monitors:
             if not wanted <= {int(row[0]) for row in monitor.query("SHOW PROCESSLIST") if row[6] == "Waiting for row lock"}:

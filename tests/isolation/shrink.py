@@ -1,4 +1,4 @@
-"""The shrinker: removes parts of a failing case for as long as it shows the same kind of difference."""
+"""The shrinker, which removes parts of a failing case as long as the case shows the same kind of difference."""
 import dataclasses
 import re
 
@@ -50,10 +50,12 @@ def fewer_rows(case):
 
 
 def shrink(verdict, verdict_of):
-    """Returns the verdict on the smallest case that was found. verdict_of(case) returns None for an invalid case.
+    """Returns the verdict on the smallest failing case that was found. verdict_of(case) returns None for an invalid
+    case.
 
-    After a success a pass goes on at the same place in the new list of candidates. The earlier candidates have just
-    failed, and each try costs plays on two servers."""
+    After a successful reduction, the search continues at the same position in the new list of candidates. It does
+    not start again, because the earlier candidates have just been tried and each try plays the case on two servers.
+    """
     for candidates in (fewer_steps, simpler_schema, simpler_steps, fewer_steps, fewer_rows):
         place = 0
         while place < len(cases := list(candidates(verdict.case))):
