@@ -131,12 +131,22 @@ def reaches_past_range(case, step, wait):
 
 # ---- the rules ----
 
+def has_checked_duplicate(divergence, wait):
+    """Returns whether the holder of a gap lock can have it from a check for a duplicate key. A plain INSERT gets such a lock on
+    the primary index if it has waited for a row whose insert was then rolled back."""
+    steps = divergence.case.steps
+    has_waited = any(earlier.mode[0] == "S" and earlier.table == wait.table and steps[earlier.step].connection == wait.holder
+                     for event in divergence.mysql.events[:divergence.at] for earlier in event.waits)
+    return wait.index == "u" or (has_waited and wait.holder_mode[0] == "S") or any(
+        re.search(r"^REPLACE|^INSERT IGNORE|ON DUPLICATE", step.statement) for step in divergence.sent_by(wait.holder))
+
+
 def no_gap_locks(divergence):
     """MySQL makes an insert wait for a lock on the whole gap between two index entries, while Tessera locks only the
     range that was read. If Tessera wrongly admits a key inside that range, the serial replay (serial.py) shows the
     phantom. Under READ COMMITTED, InnoDB locks a gap only when it checks for a duplicate."""
-    return any("INSERT_INTENTION" in wait.mode and (divergence.case.locks_ranges or wait.index == "u" or any(
-        re.search(r"^REPLACE|^INSERT IGNORE|ON DUPLICATE", step.statement) for step in divergence.sent_by(wait.holder))) for wait in divergence.waits)
+    return any("INSERT_INTENTION" in wait.mode and (divergence.case.locks_ranges or has_checked_duplicate(divergence, wait))
+               for wait in divergence.waits)
 
 
 def checks_next_unique_key(step, wait):
@@ -256,6 +266,10 @@ def first_error(divergence):
                     if outcome == "error 1062" and divergence.case.steps[step].statement.startswith("UPDATE t SET id")}
     if any(wait.table == "c" and wait.holder in failed_moves and wait.step in divergence.early for wait in divergence.waits):
         return True  # On MySQL, the foreign key actions of the failed statement have locked children.
+    if divergence.steps == divergence.late and all(
+            divergence.case.steps[step].statement.startswith("UPDATE t SET id") and divergence.expected[step] == "error 1451"
+            and divergence.tessera.outcomes.get(step) in CONSTRAINT_ERRORS for step in divergence.late):
+        return True  # MySQL has failed on a child row at once. Tessera has waited for the new key first, and has then failed too.
     if divergence.late or not all(divergence.actual[step] in CONSTRAINT_ERRORS for step in divergence.steps):
         return False
     has_foreign_key = any("FOREIGN KEY" in sql for sql in divergence.case.schema)
