@@ -176,6 +176,14 @@ def no_next_key_locks(divergence):
                for step in [case.steps[wait.step], *divergence.sent_by(wait.holder)])
 
 
+def may_have_moved_children(divergence, connection):
+    """Returns whether the connection may have added a child row to a parent, or removed one."""
+    steps, outcomes = divergence.case.steps, divergence.mysql.outcomes
+    sent = (event.step for event in divergence.mysql.events[:divergence.at] if steps[event.step].connection == connection)
+    return any(re.search(r"^DELETE|^REPLACE|SET (t_)?id|INTO c ", steps[number].statement) and outcomes.get(number) != "ok 0"
+               for number in sent)
+
+
 def no_index_locks(divergence):
     """InnoDB locks an entry of a secondary index separately from its row, while Tessera has one lock for each row.
 
@@ -197,8 +205,8 @@ def no_index_locks(divergence):
     if any(wait.index == "u" and wait.holder_mode[0] == "S" and wait.step in divergence.early and any(
             re.search(r"^INSERT (IGNORE )?INTO t |SET u", step.statement) for step in divergence.sent_by(wait.holder)) for wait in divergence.waits):
         return True  # A failed duplicate has locked the unique entry. MySQL's scan waits for that entry, and Tessera's does not.
-    if any(wait.index == "t_id" and divergence.actual.get(wait.step) == "error 1451" and not any(
-            re.search(r"^DELETE|^REPLACE|SET (t_)?id|INTO c ", step.statement) for step in divergence.sent_by(wait.holder)) for wait in divergence.waits):
+    if any(wait.index == "t_id" and divergence.actual.get(wait.step) == "error 1451"
+           and not may_have_moved_children(divergence, wait.holder) for wait in divergence.waits):
         return True  # On MySQL a scan has locked the child's entry. RESTRICT does not wait here, because the child keeps its parent.
     waiting = {steps[number].connection for number in divergence.mysql.blocked_after(divergence.at)}
     return any(wait.index not in ("PRIMARY", "") and (
