@@ -1,38 +1,41 @@
-/* checkpoint.c: how does the state of all shards get into a file while they go on changing?
+/* checkpoint.c: the state machine that writes a fuzzy checkpoint while transactions continue.
+ *
+ * The algorithm is the fuzzy checkpoint of main-memory databases (Salem and Garcia-Molina,
+ * "Checkpointing Memory-Resident Databases", ICDE 1989).
  *
  *   idle -> scanning -> settling -> finishing -> publishing -> idle
  *              |           |            |
  *              +-----------+------------+--> abandoning -> idle
  *
- *   scanning:   one block of items a step, a few being written at most
- *   settling:   all items are taken; waits until the log is durable up to all that they may
- *               contain
- *   finishing:  the block with TAIL is on its way
- *   publishing: sync, rename
+ *     scanning:   collects one block of items per step, with a few block writes in flight
+ *     settling:   waits until the log is durable up to the newest change in the items
+ *     finishing:  writes the last block, which holds TAIL
+ *     publishing: syncs the file and renames it
  *
- *   (CHECKPOINT-1) start_lsn is taken before the first item: whatever is not in the items is in the
- *       log from there on.
- *   (CHECKPOINT-2) An item may be newer than the durable log; so the file is published only when
- *       the log has caught up, and end_lsn says how far a replay must get at least.
- *   (CHECKPOINT-3) Order of forgetting: published, then the log trimmed, to the start of the
- *       checkpoint before; then the ones before that removed. So a rotten newest checkpoint leaves
- *       an older one with all its log.
- *   (CHECKPOINT-4) It is synced as it is written, some blocks at a time: a disk that got a gigabyte
- *       at once would keep the log's syncs, and so all commits, waiting for it. While a sync is
- *       under way a few blocks more are made, so a slow disk slows the checkpoint down.
- *   (CHECKPOINT-5) Blocks are made when a deadline is stepped, which is when nobody else wants
- *       anything, never because one is written: of those several may be done in one turn, and who
- *       has to be answered would wait for as many new ones. Who comes late makes one more.
- *   - The bytes of a block stay untouched until its write is done (STEP-2).
+ *   (CHECKPOINT-1) start_lsn is taken before the first item. Every change that the items lack is
+ *       therefore in the log at or after start_lsn.
+ *   (CHECKPOINT-2) An item may be newer than the durable log, so the file is published only after
+ *       the log has caught up. end_lsn records how far a replay must get.
+ *   (CHECKPOINT-3) A new checkpoint is published first. Then the log is trimmed to the start of the
+ *       previous checkpoint, and older checkpoints are removed. If the newest checkpoint is
+ *       damaged, recovery still has the previous one and all of its log.
+ *   (CHECKPOINT-4) The file is synced every few blocks. Syncing a gigabyte at once would delay the
+ *       log's syncs, and with them all commits. Only a few more blocks are made during a sync, so a
+ *       slow disk slows the checkpoint down.
+ *   (CHECKPOINT-5) Blocks are made on deadline events, which the event loop delivers when it has no
+ *       other work. They are not made when a write completes, because several writes can complete
+ *       in one loop iteration, and waiting requests would be delayed by as many new blocks. A late
+ *       deadline shortens the next pause.
+ *   - The bytes of a block stay unchanged until its write completes (STEP-2).
  */
 #include "storage/log/checkpoint_private.h"
 #include "storage/log/redo_private.h"
 
 #include <inttypes.h>
 
-#define KEPT_MAX    2    /* whole checkpoints on disk */
-#define USELESS_MAX 2048 /* files to be removed with the next publishing */
-#define WORTH       2    /* times the rows' bytes of log are read sooner than a copy is made */
+#define KEPT_MAX    2    /* complete checkpoints kept on disk */
+#define USELESS_MAX 2048 /* files that the next checkpoint removes */
+#define WORTH       2    /* log to retain, in multiples of the checkpoint's size */
 
 enum checkpoint_state { IDLE, SCANNING, SETTLING, FINISHING, PUBLISHING, ABANDONING };
 
@@ -45,7 +48,8 @@ static const struct machine_state states[] = {
     [ABANDONING] = {"abandoning", TO(IDLE)},
 };
 
-/* Tags: DISK_TAG_CHECKPOINT, kind << 32 | which. */
+/* The kind of a disk operation. Its tag is disk_tag(DISK_TAG_CHECKPOINT, kind << 32 | block slot).
+ */
 enum checkpoint_tag { TAG_BLOCK, TAG_PUBLISH, TAG_REMOVE };
 
 enum block_place { BLOCK_INNER, BLOCK_LAST };
@@ -61,19 +65,20 @@ struct kept_checkpoint {
 
 struct checkpoint {
     struct checkpoint_options options;
-    struct checkpoint_source source; /* of the running one */
+    struct checkpoint_source source; /* item source of the running checkpoint */
     struct machine machine;          /* enum checkpoint_state */
     struct compressor *compressor;
-    struct arena block_arena; /* dies with each block */
+    struct arena block_arena; /* reset after each block */
     struct buffer items;
     struct block_slot slots[CHECKPOINT_BLOCKS_MAX];
-    uint64_t number; /* of the running one, or of the last */
+    uint64_t number; /* number of the running checkpoint, or else of the last */
     uint64_t start_lsn;
-    uint64_t bytes;          /* of the running file so far */
-    uint64_t unsynced_bytes; /* since the last block that was synced */
+    uint64_t bytes;          /* size of the current file so far */
+    uint64_t unsynced_bytes; /* bytes written since the last sync */
     uint32_t block_index;
-    uint64_t next_us; /* when the next block may be made */
-    /* by slot: to be synced before TAIL (CHECKPOINT-2) */
+    uint64_t next_us; /* earliest time for the next block */
+    /* For each slot of the redo log, the position that must be synced before TAIL is written
+     * (CHECKPOINT-2). */
     uint64_t settle_positions[REDO_SLOTS_MAX];
     uint64_t last_begin_lsn, last_bytes;
     uint64_t published_count;
@@ -119,8 +124,10 @@ static uint64_t checkpoint_tag(enum checkpoint_tag kind, uint32_t which) {
     return disk_tag(DISK_TAG_CHECKPOINT, (uint64_t)kind << 32 | which);
 }
 
-/* ---- when ---- */
+/* ---- scheduling ---- */
 
+/* Returns by how many bytes the log must grow between two checkpoints. The amount grows with the
+ * last checkpoint's size, which bounds the write amplification. */
 static uint64_t log_bytes_due(const struct checkpoint *checkpoint) {
     uint64_t least =
         MIN(checkpoint->options.log_bytes_min, checkpoint->options.redo->options.segment_bytes);
@@ -157,19 +164,21 @@ static bool is_any_writing(const struct checkpoint *checkpoint) {
     return false;
 }
 
-/* (CHECKPOINT-2) The log is durable up to all that the items may contain. */
+/* Returns whether the log is durable up to the newest change that the items may contain
+ * (CHECKPOINT-2). */
 static bool is_settled(const struct checkpoint *checkpoint) {
     const struct redo *redo = checkpoint->options.redo;
     CHECK(checkpoint->machine.state == SETTLING);
     if (redo->lane.state == LANE_SETTLING || redo->lane.state == LANE_OPENING) return false;
-    /* A FLOOR may name the end that the log had at the begin. Were that lost with the power, its
-     * place would be used again, for records that a replay would take for older ones. */
+    /* A FLOOR item may name the LSN at which the log ended when the checkpoint began. If a power
+     * failure lost the log before that LSN, new records would reuse the space, and a replay would
+     * skip them as too old. */
     if (redo->synced_lsn < checkpoint->last_begin_lsn) return false;
     for (uint32_t i = 0; i < redo->slot_count; i++) {
         const struct redo_slot *slot = &redo->slots[i];
         if (slot->synced < checkpoint->settle_positions[i]) return false;
         bool is_note_open = slot->floor_lsn > 0 && slot->floor_lsn >= redo->synced_lsn;
-        if (is_note_open) return false; /* the one that FLOOR names */
+        if (is_note_open) return false; /* the RESET that FLOOR names is not durable yet */
     }
     return true;
 }
@@ -184,7 +193,7 @@ uint64_t checkpoint_deadline_us(const struct checkpoint *checkpoint) {
     return checkpoint->machine.state == SCANNING ? checkpoint->next_us : UINT64_MAX;
 }
 
-/* ---- making it ---- */
+/* ---- writing ---- */
 
 static void add_head(struct checkpoint *checkpoint) {
     const struct redo *redo = checkpoint->options.redo;
@@ -239,7 +248,7 @@ static void slot_fit(struct checkpoint *checkpoint, struct block_slot *slot, siz
     CHECK(slot->bytes != NULL);
 }
 
-/* Writes the collected items as one block. */
+/* Compresses the collected items and starts writing them as one block. */
 static void write_block(struct checkpoint *checkpoint, enum block_place place,
                         struct effects *out) {
     struct block_slot *slot = free_slot(checkpoint);
@@ -267,7 +276,8 @@ static void write_block(struct checkpoint *checkpoint, enum block_place place,
     checkpoint->items = buffer_of(&checkpoint->block_arena);
 }
 
-/* (CHECKPOINT-2) What the rows hold now must be durable in the log before the file counts. */
+/* Ends the scan. Records the log positions that the rows have reached and requests a sync, because
+ * those positions must be durable before the file is published (CHECKPOINT-2). */
 static void settle(struct checkpoint *checkpoint, uint64_t now_us, struct effects *out) {
     struct redo *redo = checkpoint->options.redo;
     for (uint32_t i = 0; i < redo->slot_count; i++) {
@@ -330,7 +340,9 @@ static void add_kept(struct checkpoint *checkpoint, struct kept_checkpoint kept)
     checkpoint->kept_count++;
 }
 
-/* CHECKPOINT-3. Whoever was away finds what he missed in the log, unless a copy is less work. */
+/* Returns the LSN below which the log may be trimmed (CHECKPOINT-3). Extra log is retained so that
+ * a returning replica can catch up from it, up to the size at which a full copy would be cheaper.
+ */
 static uint64_t trim_lsn(const struct checkpoint *checkpoint) {
     const struct redo *redo = checkpoint->options.redo;
     uint64_t appended = redo_appended_lsn(redo);
@@ -360,7 +372,7 @@ static void on_published(struct checkpoint *checkpoint, struct effects *out) {
     CHECK(checkpoint->kept_count > 0);
 }
 
-/* ---- ending it ---- */
+/* ---- cancellation and events ---- */
 
 static void abandon(struct checkpoint *checkpoint, struct effects *out) {
     CHECK(checkpoint->machine.state == ABANDONING);
@@ -379,7 +391,7 @@ void checkpoint_abandon(struct checkpoint *checkpoint, struct effects *out) {
         abandon(checkpoint, out);
         return;
     case IDLE:
-    case PUBLISHING: /* it is whole, and a replay comes to what was the reason */
+    case PUBLISHING: /* the file is complete; replay will find the later change */
     case ABANDONING: return;
     }
     UNREACHABLE();
@@ -426,7 +438,7 @@ uint64_t checkpoint_published_count(const struct checkpoint *checkpoint) {
     return checkpoint->published_count;
 }
 
-/* ---- what recovery found ---- */
+/* ---- files that recovery found ---- */
 
 void checkpoint_adopt(struct checkpoint *checkpoint, const struct item_head *head, uint64_t bytes) {
     CHECK(!checkpoint_is_running(checkpoint));

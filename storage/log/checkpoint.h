@@ -1,66 +1,74 @@
-/* storage/log/checkpoint.h: the state of a store's shards as items, in a file (D4) or on the way to
- * a learner (COPY).
+/* storage/log/checkpoint.h: fuzzy checkpoints, and the items in which a shard's state is
+ * serialized.
  *
- * A checkpoint is fuzzy: it takes each row as it is when its scan comes by, with its position; the
- * log from start_lsn on brings all to the same moment. It holds confirmed rows only (R3). See
- * NOTES: Checkpoint and recovery.
+ * A checkpoint copies each row as it is when the scan reaches it, together with the log position
+ * that wrote it (D4). Replaying the redo log from start_lsn brings all rows to the same moment. A
+ * checkpoint holds only rows that the replicas have confirmed (R3). The same items carry a full
+ * copy of a shard to a learner, which is a replica that is catching up. storage/log/README.md has
+ * the design.
  *
  *   item: | u8 kind | varint size of the body | body |
  *
- * Items of a shard stand between its ITEM_SHARD and its ITEM_SHARD_END; TABLE comes before the
- * table's rows, and TERM items in rising order. In COPY.items there are no HEAD, FLOOR and TAIL;
- * SHARD is in the first part, SHARD_END in the last.
+ * The items of a shard stand between its ITEM_SHARD and its ITEM_SHARD_END. A TABLE item precedes
+ * the table's rows, and TERM items come in ascending order. COPY messages contain no HEAD, FLOOR or
+ * TAIL. Their first part holds SHARD and their last part holds SHARD_END.
  */
 #ifndef STORAGE_LOG_CHECKPOINT_H
 #define STORAGE_LOG_CHECKPOINT_H
 
 #include "storage/log/redo.h"
 
-/* HEAD, TAIL: written by checkpoint.c, first and last in a file. Replay begins at start_lsn and
- * must reach end_lsn. */
+/* HEAD is the first item of a checkpoint file and TAIL is the last. Log replay begins at start_lsn
+ * and must reach at least end_lsn. */
 #define ITEM_HEAD_FIELDS(F) F(u8, format) F(u32, reserved) F(u64, number) F(u64, start_lsn)
-#define ITEM_HEAD_RESERVED  0x10000u /* the constant value of `reserved` in format 1 */
+#define ITEM_HEAD_RESERVED  0x10000u /* the value of `reserved` in format 1 */
 #define ITEM_TAIL_FIELDS(F) F(u64, end_lsn) F(u32, block_count)
-/* FLOOR: written by checkpoint.c for every shard: its own part of the replay begins with the batch
- * at or behind `lsn`. reset_number, reset_follows: the last RESET note when the checkpoint began,
- * and what its batch follows (0: none); what that batch holds of the shard up to the note is not
- * replayed. term, position: of shard 0 alone, which has no SHARD: its last record. */
+/* FLOOR tells recovery where the log replay of one shard begins: at the first batch at or after
+ * `lsn`. reset_number identifies the shard's last RESET record before the checkpoint began, and
+ * reset_follows is the `follows` field of the batch that holds it. Both are 0 if there is none.
+ * Recovery skips the shard's records in that batch up to the RESET. term and position are set only
+ * for shard 0, which has no SHARD item, and describe its last record. */
 #define ITEM_FLOOR_FIELDS(F)                                                                       \
     F(u16, shard)                                                                                  \
     F(u64, lsn) F(u64, reset_number) F(u64, reset_follows) F(u32, term) F(u64, position)
-/* SHARD: term and position: of the last record applied when the scan of the shard began. decided:
- * L. history: H (V1). */
+/* SHARD begins the items of a shard. term and position belong to the last record that was applied
+ * when the scan began. decided is the max commit timestamp. history is the history start, below
+ * which old row versions may be missing (V1). */
 #define ITEM_SHARD_FIELDS(F)                                                                       \
     F(u16, shard) F(u32, term) F(u64, position) F(u64, decided) F(u64, history) F(u8, durability)
-/* SHARD_END: position: of the last record applied when the scan ended; no item is newer. */
+/* SHARD_END ends the items of a shard. position belongs to the last record that was applied when
+ * the scan ended, so no item is newer. */
 #define ITEM_SHARD_END_FIELDS(F) F(u16, shard) F(u64, position)
-/* TABLE: definition: row/table/table.h. */
+/* TABLE holds a table definition in the encoding of row/table/table.h. */
 #define ITEM_TABLE_FIELDS(F) F(u32, table_id) F(u32, version) F(bytes, definition)
-/* ROW: the newest confirmed version, written by the record (term, position). Applied where newer
- * (D4). */
+/* ROW holds the newest confirmed version of a row, which the log record (term, position) wrote. The
+ * receiver applies it only if it has no newer version (D4). */
 #define ITEM_ROW_FIELDS(F)                                                                         \
     F(u32, table_id) F(u32, term) F(u64, position) F(u64, timestamp) F(bytes, key) F(bytes, row)
-/* PREPARED: an open prepared transaction: its whole PREPARE record. */
+/* PREPARED holds the whole PREPARE record of a transaction whose outcome is not known yet. */
 #define ITEM_PREPARED_FIELDS(F) F(bytes, record)
-/* PART: a PART record that is applied, of a transaction that is not decided; those of a prepared
- * one come before it. */
+/* PART holds a PART record of a long transaction that is still undecided. The parts of a prepared
+ * transaction precede its PREPARED item. */
 #define ITEM_PART_FIELDS(F) F(bytes, record)
-/* OUTCOME: one that X5 still keeps; timestamp 0: aborted, or a tombstone. position: of its record.
- */
+/* OUTCOME holds a transaction's outcome that another participant may still ask for (X5). Timestamp
+ * 0 means an abort or an abort marker. position belongs to the record that logged the outcome. */
 #define ITEM_OUTCOME_FIELDS(F)                                                                     \
     F(u32, incarnation)                                                                            \
     F(u64, txn_number) F(u64, timestamp) F(u64, position) F(u32, matched) F(u32, changed)
 #define ITEM_LOW_WATERMARK_FIELDS(F) F(u32, incarnation) F(u64, low_watermark) F(bytes, exceptions)
 #define ITEM_ENDED_FIELDS(F)         F(u32, incarnation) F(u8, is_forgotten)
-/* TERM: an entry of the term history: first_position is the TERM record's. */
+/* TERM is one entry of the shard's term history. first_position is the position of the TERM record
+ * that began the term. */
 #define ITEM_TERM_FIELDS(F)       F(u32, term) F(u64, first_position)
 #define ITEM_COUNTER_FIELDS(F)    F(u64, reserved_below) F(u64, fence_count)
 #define ITEM_SEQUENCE_FIELDS(F)   F(u32, table_id) F(u64, next_value)
 #define ITEM_NAMED_LOCK_FIELDS(F) F(u32, incarnation) F(u64, owner) F(bytes, name)
-/* REVISION: as the record of that name; of shard 0, so outside of SHARD and SHARD_END. */
+/* REVISION has the fields of the REVISION log record. It belongs to shard 0, so it stands outside
+ * every pair of SHARD and SHARD_END. */
 #define ITEM_REVISION_FIELDS(F) F(u64, revision) F(bytes, configuration)
 
-/* (number, NAME, member of struct item, FIELDS). Numbers are for ever. */
+/* Lists each item kind as (number, NAME, member of struct item, FIELDS). The numbers are stored on
+ * disk, so they must never change or be reused. */
 #define ITEM_LIST(I)                                                                               \
     I(1, HEAD, head, ITEM_HEAD_FIELDS)                                                             \
     I(2, TAIL, tail, ITEM_TAIL_FIELDS)                                                             \
@@ -111,57 +119,60 @@ struct item {
 #undef ITEM_UNION
 
 void item_append(struct buffer *items, const struct item *item);
-/* Takes the first item off `items`: OK, END when there is none left, CORRUPT (foreign bytes).
- * Slices borrow. */
+/* Removes the first item from `items` and decodes it. Returns OK, END if no item is left, or
+ * CORRUPT if the bytes are malformed. The slices in item_out point into the input. */
 MUST_USE enum status item_next(struct slice *items, struct item *item_out);
 
-/* ---- making a checkpoint ---- */
+/* ---- writing a checkpoint ---- */
 
-#define CHECKPOINT_BLOCK_BYTES (64 * KIB) /* of items, before compression */
-#define CHECKPOINT_BLOCKS_MAX  16         /* being written at the same time */
-#define CHECKPOINT_SYNC_BLOCKS 16         /* as many bytes are written between two syncs */
-#define CHECKPOINT_PAUSE_US    1000       /* between two blocks, unless the log grows too fast */
+#define CHECKPOINT_BLOCK_BYTES (64 * KIB) /* item bytes per block, before compression */
+#define CHECKPOINT_BLOCKS_MAX  16         /* block writes in flight */
+#define CHECKPOINT_SYNC_BLOCKS 16         /* blocks' worth of bytes between two syncs */
+#define CHECKPOINT_PAUSE_US    1000       /* delay between blocks, unless the log grows fast */
 #define CHECKPOINT_LOG_BYTES_MIN                                                                   \
-    (64 * MIB) /* of log since the last one began; one segment if that is smaller */
+    (64 * MIB) /* log growth before the next checkpoint; at most one segment */
 
-/* What to put in. The scan that `next` goes on with was begun by whoever calls checkpoint_begin. */
+/* Supplies the items of a checkpoint. The caller of checkpoint_begin starts the scan that `next`
+ * continues. */
 struct checkpoint_source {
     void *context;
-    /* Appends whole items: stops once `items` holds `bytes` or STEP_ROWS_MAX rows were looked at.
-     * OK: more will come (it may have appended nothing); END: these were the last. */
+    /* Appends whole items until `items` holds `bytes` bytes or STEP_ROWS_MAX rows were examined.
+     * Returns OK if more items will follow, even if it appended none, and END after the last. */
     enum status (*next)(void *context, struct buffer *items, size_t bytes);
 };
 
 struct checkpoint;
 
 struct checkpoint_options {
-    struct redo *redo;           /* outlives the checkpoint machine */
-    struct chunk_source *source; /* blocks */
+    struct redo *redo;           /* must outlive the checkpoint writer */
+    struct chunk_source *source; /* supplies the memory for blocks */
     uint32_t block_bytes;        /* 0: CHECKPOINT_BLOCK_BYTES */
     uint64_t log_bytes_min;      /* 0: CHECKPOINT_LOG_BYTES_MIN */
 };
-/* Numbers and sizes of what is on disk come from recovery. */
+/* Creates an idle checkpoint writer in `arena`. Recovery later tells it which checkpoints are on
+ * disk. */
 struct checkpoint *checkpoint_open(struct arena *arena, const struct checkpoint_options *options);
 void checkpoint_close(struct checkpoint *checkpoint);
 
-/* Whether the log has grown enough since the last one began, and none is under way. */
+/* Returns whether a checkpoint should begin: none is running, and the log has grown enough since
+ * the last one began. */
 bool checkpoint_is_due(const struct checkpoint *checkpoint);
 bool checkpoint_is_running(const struct checkpoint *checkpoint);
-/* Begins now, due or not; CHECKs that none is running. `source` is copied. At its end the log is
- * synced, the file published, the log trimmed to the start of the checkpoint before it, older
- * checkpoints removed. */
+/* Begins a checkpoint even if none is due. No other checkpoint may be running. `source` is copied.
+ * When the scan ends, the writer syncs the log, publishes the file, trims the log to the start of
+ * the previous checkpoint, and removes older checkpoints. */
 void checkpoint_begin(struct checkpoint *checkpoint, const struct checkpoint_source *source,
                       uint64_t now_us, struct effects *out);
-/* Gives up one that is running: after redo_reset, or when the shard set changes. What is written of
- * it is removed. */
+/* Cancels the running checkpoint, if any, and removes its partial file. Call it after redo_reset
+ * and when the set of shards changes. */
 void checkpoint_abandon(struct checkpoint *checkpoint, struct effects *out);
-/* EVENT_DISK_DONE with a tag of DISK_TAG_CHECKPOINT, and every EVENT_DEADLINE, which makes one
- * block at most. */
+/* Advances the checkpoint. Pass every EVENT_DISK_DONE that is tagged DISK_TAG_CHECKPOINT, and every
+ * EVENT_DEADLINE. A deadline scans at most one block of items. */
 void checkpoint_step(struct checkpoint *checkpoint, const struct event *event, struct effects *out);
-/* When checkpoint_step wants to be called at the latest, UINT64_MAX: not at all. */
+/* Returns the time by which checkpoint_step must be called, or UINT64_MAX if there is no deadline.
+ */
 uint64_t checkpoint_deadline_us(const struct checkpoint *checkpoint);
-/* How many were published since open: rises by one when checkpoint_step has seen one become
- * durable. */
+/* Returns how many checkpoints have become durable since checkpoint_open. */
 uint64_t checkpoint_published_count(const struct checkpoint *checkpoint);
 void checkpoint_describe(const struct checkpoint *checkpoint, struct buffer *json);
 

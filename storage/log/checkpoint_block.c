@@ -1,16 +1,17 @@
-/* checkpoint_block.c: which bytes of a file are a block of this checkpoint?
+/* checkpoint_block.c: encoding, compression and verification of the blocks of a checkpoint file.
  *
- * header: | u32 magic | u32 crc32c of header and stored bytes behind this | u64 checkpoint number |
- *         | u32 index | u32 raw bytes | u32 stored bytes | u8 codec | u8 is last | 2 zeros |
+ *     header: | u32 magic | u32 crc32c of all following bytes of the block | u64 checkpoint number
+ *         |
+ *             | u32 index | u32 raw bytes | u32 stored bytes | u8 codec | u8 is last | 2 zeros |
  *
- * Number and index are in the checksum: a block that a disk returns from another file or place is
- * not taken.
+ * The checksum covers the checkpoint number and the block index. Recovery therefore detects a
+ * misdirected read or write, which yields an intact block of another file or offset.
  */
 #include "base/codec/crc32c.h"
 #include "storage/log/checkpoint_private.h"
 
 #define BLOCK_MAGIC        0x6b6f6c62 /* "blok" */
-#define BLOCK_LEVEL        1          /* of zstd: as fast as the disk */
+#define BLOCK_LEVEL        1          /* a zstd level that keeps up with the disk */
 #define BLOCK_CHECKED_FROM 8
 
 static_assert(BLOCK_HEADER_BYTES == 4 + 4 + 8 + 4 + 4 + 4 + 1 + 1 + 2, "disk format");
@@ -33,7 +34,7 @@ size_t block_seal(struct block *block, struct compressor *compressor, struct sli
                                .out_size = items.size};
     block->codec = BLOCK_ZSTD;
     if (compressor_pack(compressor, &job, &stored_bytes) !=
-        STATUS_OK) { /* it does not get smaller */
+        STATUS_OK) { /* incompressible, so store it raw */
         memcpy(stored, items.data, items.size);
         stored_bytes = items.size;
         block->codec = BLOCK_RAW;

@@ -1,11 +1,11 @@
-/* checkpoint_item.c: how do the parts of a shard's state become bytes, and foreign bytes parts
- * again?
+/* checkpoint_item.c: encoding and validation of the items in checkpoints and shard copies.
  *
  *     item: | u8 kind | varint size of the body | body |
- *   (CHECKPOINT-ITEM-1) A kind that is not known, a body with bytes missing or left over: CORRUPT,
- *       nothing is passed over.
- *   (CHECKPOINT-ITEM-2) A PREPARED item holds a whole valid PREPARE record, a PART item a PART;
- *       lists are verified as in record.c.
+ *
+ *   (CHECKPOINT-ITEM-1) An unknown kind, or a body with missing or extra bytes, is CORRUPT. The
+ *       decoder never skips an item.
+ *   (CHECKPOINT-ITEM-2) A PREPARED item holds a complete, valid PREPARE record, and a PART item
+ *       holds a valid PART record. record_decode verifies the lists in them.
  */
 #include "storage/log/checkpoint.h"
 
@@ -46,7 +46,8 @@ void item_append(struct buffer *items, const struct item *item) {
     items->size += size;
 }
 
-/* CHECKPOINT-ITEM-2 */
+/* Returns whether the records and lists inside a decoded item are well formed (CHECKPOINT-ITEM-2).
+ */
 static bool item_is_sound(const struct item *item) {
     CHECK(item->kind != 0);
     struct record record;

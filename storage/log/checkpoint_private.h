@@ -1,9 +1,10 @@
-/* storage/log/checkpoint_private.h: blocks of a checkpoint file, and what recovery tells the
- * checkpoint machine.
+/* storage/log/checkpoint_private.h: the blocks of a checkpoint file, and recovery's interface to
+ * the checkpoint writer.
  *
- * A file is blocks, one behind the other, numbered from 0; the last one says so. Bytes behind it do
- * not count.
- *     block: | header, 32 bytes | items, packed by zstd or as they are |
+ * A checkpoint file is a sequence of blocks, numbered from 0. A flag marks the last block, and any
+ * bytes after it are ignored.
+ *
+ *     block: | header, 32 bytes | items, compressed with zstd or raw |
  */
 #ifndef STORAGE_LOG_CHECKPOINT_PRIVATE_H
 #define STORAGE_LOG_CHECKPOINT_PRIVATE_H
@@ -13,41 +14,45 @@
 
 #define BLOCK_HEADER_BYTES 32
 #define BLOCK_RAW_BYTES_MAX                                                                        \
-    (RECORD_BYTES_MAX + MIB) /* one large item behind a block that was nearly full */
+    (RECORD_BYTES_MAX + MIB) /* a nearly full block plus one item of maximum size */
 
 enum block_codec { BLOCK_RAW = 0, BLOCK_ZSTD = 1 };
 
 struct block {
-    uint64_t number; /* of the checkpoint */
+    uint64_t number; /* number of the checkpoint */
     uint32_t index;
     uint32_t raw_bytes, stored_bytes;
     uint8_t codec; /* enum block_codec */
     uint8_t is_last;
 };
 
-/* Bytes of memory that block_seal may need for `raw_bytes`. */
+/* Returns the size of the output buffer that block_seal needs for `raw_bytes` bytes of items. */
 size_t block_bytes_max(size_t raw_bytes);
-/* Writes header and stored bytes to `out`, block_bytes_max of them at least; fills in the sizes and
- * the codec of `block`. Returns the bytes used. */
+/* Encodes `items` as a block into `out`, which must have block_bytes_max bytes. Sets the sizes and
+ * the codec in `block`. Returns the number of bytes written. */
 size_t block_seal(struct block *block, struct compressor *compressor, struct slice items,
                   uint8_t *out);
-/* The header alone, sizes verified to be possible; its checksum is that of the whole block. */
+/* Decodes a block header. Returns CORRUPT if the magic number, sizes or codec are impossible. The
+ * checksum covers the whole block, so block_is_whole verifies it separately. */
 MUST_USE enum status block_read_header(struct slice bytes, struct block *block_out);
-/* Whether header and stored bytes are whole; bytes: at least both. */
+/* Returns whether the block's checksum is correct. `bytes` must hold at least the header and the
+ * stored bytes. */
 bool block_is_whole(const struct block *block, struct slice bytes);
-/* The items of a whole block, in the arena or in `bytes`. */
+/* Returns the items of a verified block in *items_out, or CORRUPT if decompression fails. The items
+ * are allocated in `arena`, or point into `bytes` if the block is raw. */
 MUST_USE enum status block_unpack(const struct block *block, struct slice bytes,
                                   struct compressor *compressor, struct arena *arena,
                                   struct slice *items_out);
 
-/* ---- for recovery ---- */
+/* ---- called by recovery ---- */
 
-/* A whole checkpoint that is on disk: its HEAD, and how large it is. */
+/* Registers the checkpoint that recovery loaded, given its HEAD item and its file size. */
 void checkpoint_adopt(struct checkpoint *checkpoint, const struct item_head *head, uint64_t bytes);
-/* A file that the next published checkpoint makes useless: removed then. Whatever the file is
- * called, numbers of checkpoints go on above it. */
+/* Registers an obsolete file, which is removed when the next checkpoint is published. If the file
+ * is a checkpoint, new checkpoints get higher numbers than it has. */
 void checkpoint_adopt_useless(struct checkpoint *checkpoint, struct disk_file file);
-/* The log begins at `lsn`: it grows from there until a first checkpoint is due. */
+/* Records that there is no checkpoint and that the log begins at `lsn`. The log's growth from there
+ * decides when the first checkpoint is due. */
 void checkpoint_adopt_log(struct checkpoint *checkpoint, uint64_t lsn);
 
 #endif

@@ -1,10 +1,11 @@
-/* log_tail.c: a list of chunks, each with whole records one behind the other.
+/* log_tail.c: a shard's newest log records as a linked list of memory chunks.
  *
  *   oldest -> | header | record | record | .. |  -> | header | .. |  <- newest
  *
- * A record is found by walking from the nearest cursor before it. Several readers go through the
- * tail in order, each at its own place (redo, applying, copies for peers), so there are a few
- * cursors; one that nobody goes on from is used anew.
+ * Records vary in size, so a lookup walks forward from the nearest cursor before the record.
+ * Several readers go through the tail in order, each at its own position: the redo writer, the code
+ * that applies records, and the senders to peers. The tail therefore keeps several cursors and
+ * reuses the least recently used one.
  */
 #include "storage/log/log_tail.h"
 
@@ -12,13 +13,13 @@
 
 struct log_tail_chunk {
     struct log_tail_chunk *newer;
-    uint64_t first;    /* position of its first record */
-    uint32_t count;    /* records */
-    size_t size, used; /* of bytes */
+    uint64_t first;    /* position of the chunk's first record */
+    uint32_t count;    /* number of records */
+    size_t size, used; /* capacity and used length of `bytes` */
     uint8_t bytes[];
 };
 
-/* Cursors in the chunk, or above the position, are of no record any more. */
+/* Invalidates the cursors that point into `chunk` or above `position`. */
 static void cursors_forget(struct log_tail *tail, const struct log_tail_chunk *chunk,
                            uint64_t position) {
     for (uint32_t i = 0; i < LOG_TAIL_CURSOR_COUNT; i++) {
@@ -78,7 +79,8 @@ void log_tail_append(struct log_tail *tail, struct slice record) {
     tail->last++;
 }
 
-/* Offset of the record number `index` of the chunk; of its end when there are just as many. */
+/* Returns the byte offset of the chunk's record number `index`. If `index` equals the record count,
+ * returns the end of the last record. */
 static size_t chunk_offset(const struct log_tail_chunk *chunk, uint64_t index) {
     CHECK(index <= chunk->count);
     size_t offset = 0;
@@ -121,7 +123,7 @@ void log_tail_trim(struct log_tail *tail, uint64_t position, size_t bytes_kept) 
         if (chunk->first + chunk->count > position + 1) return;
         if (tail->bytes - chunk->used < bytes_kept) return;
         if (chunk == tail->newest && bytes_kept == 0 && chunk->used < chunk->size / 2) {
-            return; /* goes on filling: no chunk is taken for each record of a quiet shard */
+            return; /* keep it, or a quiet shard would allocate a chunk per record */
         }
         tail->oldest = chunk->newer;
         if (tail->newest == chunk) tail->newest = NULL;
@@ -130,8 +132,8 @@ void log_tail_trim(struct log_tail *tail, uint64_t position, size_t bytes_kept) 
     }
 }
 
-/* The nearest cursor at or before the position; when there is none, the one that was unused for
- * longest, at the start. */
+/* Returns the nearest cursor at or before `position`. If there is none, moves the least recently
+ * used cursor to the start of the tail and returns it. */
 static struct log_tail_cursor *cursor_before(struct log_tail *tail, uint64_t position) {
     struct log_tail_cursor *best = NULL, *stale = &tail->cursors[0];
     for (uint32_t i = 0; i < LOG_TAIL_CURSOR_COUNT; i++) {

@@ -1,16 +1,17 @@
-/* record.c: how does a decision become bytes, and when are foreign bytes a decision?
+/* record.c: encoding, decoding and validation of log records.
  *
  * record: | u32 size | u32 crc32c of the rest | u8 kind | u8 format | u16 shard | u32 term |
  *         | u64 position | body |
  *
- *   (RECORD-2) record_decode accepts exactly the bytes that record_encode gives: what decodes
- *       encodes to the same bytes again (the fuzzer's property). So a record is forwarded as it
- *       came, never encoded anew.
- *   (RECORD-3) Lists inside a body are verified as a whole before anybody iterates them; iteration
- *       CHECKs.
- *   (RECORD-4) Nothing outside the given bytes is read, whatever they say about sizes.
- * Codecs of bodies are made from the field lists of record.h; this file adds the header, the
- * checksum and the lists.
+ * Macros generate the codecs of the bodies from the field lists in record.h. This file adds the
+ * header, the checksum and the validation of lists.
+ *
+ *   (RECORD-2) record_decode accepts exactly the byte strings that record_encode produces, so
+ *       decoding and encoding again gives the same bytes. The fuzzer checks this. A record can
+ *       therefore be forwarded as it was received.
+ *   (RECORD-3) The lists inside a body are validated completely during decoding. Code that iterates
+ *       them later only asserts that they are valid.
+ *   (RECORD-4) The decoder never reads outside its input, whatever sizes the input declares.
  */
 #include "storage/log/record.h"
 
@@ -18,7 +19,7 @@
 
 #include "base/codec/crc32c.h"
 
-#define RECORD_CHECKED_FROM 8 /* what the checksum covers begins behind it */
+#define RECORD_CHECKED_FROM 8 /* offset at which the checksummed bytes begin */
 
 #define RECORD_CODEC(number, NAME, name, FIELDS) MESSAGE_CODEC(record_##name, FIELDS)
 RECORD_LIST(RECORD_CODEC)
@@ -47,7 +48,7 @@ static void record_body_encode(struct writer *writer, const struct record *recor
     UNREACHABLE();
 }
 
-/* False for a kind that this version does not know. */
+/* record_body_decode returns false for a record kind that this version does not know. */
 #define CASE_DECODE(number, NAME, name, FIELDS)                                                    \
     case RECORD_##NAME: record_##name##_decode(reader, &record_out->name); return true;
 static bool record_body_decode(struct reader *reader, struct record *record_out) {
@@ -61,7 +62,7 @@ static void record_body_print(struct buffer *buffer, const struct record *record
     switch ((enum record_kind)record->kind) { RECORD_LIST(CASE_PRINT) }
 }
 
-/* ---- verification ---- */
+/* ---- validation ---- */
 
 static bool op_is_sound(const struct record_op *op) {
     if (record_op_is_range(op))
@@ -72,7 +73,8 @@ static bool op_is_sound(const struct record_op *op) {
     return op->kind == RECORD_OP_PUT || (op->kind == RECORD_OP_DELETE && op->row.size == 0);
 }
 
-/* The next op, or false at the end and, with reader->failed, where the bytes are no op. */
+/* Reads the next operation. Returns false at the end of the list, and also for malformed bytes, in
+ * which case it sets reader->failed. */
 static bool op_read(struct reader *reader, struct record_op *op_out) {
     if (reader_left(reader) == 0) return false;
     op_out->table_id = reader_u32(reader);
@@ -111,7 +113,8 @@ static bool numbers_rise(struct slice numbers) {
     return true;
 }
 
-/* (RECORD-3) What the field lists alone do not say. */
+/* Returns whether the record meets the constraints that its field list cannot express, such as
+ * well-formed lists (RECORD-3). */
 static bool record_is_sound(const struct record *record) {
     if (!record_is_local(record) && (record->term == 0 || record->position == 0)) return false;
     switch ((enum record_kind)record->kind) {
@@ -142,7 +145,7 @@ static bool record_is_sound(const struct record *record) {
     return false;
 }
 
-/* ---- to bytes ---- */
+/* ---- encoding ---- */
 
 size_t record_size(const struct record *record) {
     return RECORD_HEADER_BYTES + record_body_size(record);
@@ -177,7 +180,7 @@ struct slice record_append(struct buffer *buffer, const struct record *record) {
     return writer_written(&writer);
 }
 
-/* ---- from bytes ---- */
+/* ---- decoding ---- */
 
 size_t record_frame(struct slice stream) {
     if (stream.size < sizeof(uint32_t)) return 0;
@@ -199,7 +202,7 @@ enum status record_decode(struct slice bytes, struct record *record_out) {
     record_out->shard = reader_u16(&reader);
     record_out->term = reader_u32(&reader);
     record_out->position = reader_u64(&reader);
-    CHECK(!reader.failed); /* record_frame: the header is there */
+    CHECK(!reader.failed); /* record_frame ensured that the header is complete */
     if (format != RECORD_FORMAT || !record_body_decode(&reader, record_out)) return STATUS_CORRUPT;
     if (reader.failed || reader_left(&reader) != 0) return STATUS_CORRUPT;
     return record_is_sound(record_out) ? STATUS_OK : STATUS_CORRUPT;
@@ -225,7 +228,7 @@ void record_print(struct buffer *buffer, const struct record *record) {
     record_body_print(buffer, record);
 }
 
-/* ---- ops ---- */
+/* ---- operations ---- */
 
 size_t record_op_size(const struct record_op *op) {
     return sizeof(uint32_t) + 1 + message_size_bytes(op->key) + message_size_bytes(op->row);

@@ -1,21 +1,23 @@
-/* storage/log/record.h: the logical record: the one form in which a shard's decisions are written
- * down.
+/* storage/log/record.h: the format of the logical log records that describe every change to a
+ * shard.
  *
- * The same bytes are sent to backups (APPEND.records), kept in the log, replayed at restart and
- * read by change capture.
+ * The same bytes are sent to backups in APPEND messages, stored in the redo log, and replayed at
+ * restart.
  *
  *   record: | u32 size | u32 crc32c of the rest | u8 kind | u8 format | u16 shard | u32 term |
  *           | u64 position | body |
  *
- * size counts all of it; numbers are little endian. Positions of a shard count its records from 1
- * without gaps over all terms (R4 may cut a tail, the next record then takes the first cut position
- * again, with a higher term).
- *   (RECORD-1) Kinds from RECORD_LOCAL_FIRST on are notes of one store's own log: they take no
- *       position (header position: what the note is about), never travel, and redo.c alone writes
- *       them.
- *   - Shard 0 is the store itself: its records are counted like a shard's, and are not replicated.
- *   - The format of a kind never changes; a new one gets a new kind. Kind 15 is kept for D5's cut.
- *   - A record is bounded, a transaction is not: long ones are logged in PARTs
+ * `size` includes the header, and integers are little-endian. A shard numbers its records from
+ * position 1, without gaps and across all terms. A new primary may truncate the log (R4). The next
+ * record then reuses the first truncated position, with a higher term.
+ *
+ *   (RECORD-1) Kinds from RECORD_LOCAL_FIRST upward are local records, which describe one node's
+ *       own redo log. Only redo.c writes them, and they are never replicated. They occupy no
+ *       position: the header holds the position that they refer to.
+ *   - Shard 0 stands for the store itself. Its records are numbered like those of a shard, but are
+ *     not replicated.
+ *   - The layout of a kind never changes. A new layout gets a new kind. Kind 15 is reserved.
+ *   - The size of a record is limited, so a long transaction is logged as several PART records
  *     (storage/txn/chain.h).
  */
 #ifndef STORAGE_LOG_RECORD_H
@@ -27,73 +29,87 @@
 
 #define RECORD_HEADER_BYTES 24
 #define RECORD_FORMAT       1
-#define RECORD_BYTES_MAX    (32 * MIB) /* header and body; redo_record_bytes_max may be less */
+#define RECORD_BYTES_MAX    (32 * MIB) /* with header; redo_record_bytes_max may be lower */
 #define RECORD_LOCAL_FIRST  64
 
-/* COMMIT: a transaction of this shard alone, whole. ops: op_count packed ops, see below.
- * schema_version: what the rows were written with (V3). matched, changed: what its last request
- * answers; who has lost the answer is told by the outcome. */
+/* COMMIT commits a transaction that involves only this shard. ops holds op_count encoded row
+ * changes (struct record_op). schema_version is the version with which the rows were written (V3).
+ * matched and changed are the row counts in the reply to the last request. They are logged so that
+ * a SQL daemon that lost the reply can get them with the outcome. */
 #define RECORD_COMMIT_FIELDS(F)                                                                    \
     F(u32, incarnation)                                                                            \
     F(u64, txn_number)                                                                             \
     F(u64, timestamp)                                                                              \
     F(u32, matched) F(u32, changed) F(u32, schema_version) F(u32, op_count) F(bytes, ops)
-/* PREPARE: this shard's part of a transaction over several. timestamp: the shard's own one (T3).
- * participants: packed u16, rising, in the first shard's record, else empty. op_count 0: only locks
- * are held (X6). */
+/* PREPARE holds this shard's part of a transaction that spans several shards. timestamp is this
+ * shard's proposal for the commit timestamp (T3). In the first shard's record, participants lists
+ * all shards as ascending u16 values. It is empty in the others. A shard in which the transaction
+ * only holds locks also logs a PREPARE (X6). */
 #define RECORD_PREPARE_FIELDS(F)                                                                   \
     F(u32, incarnation)                                                                            \
     F(u64, txn_number)                                                                             \
     F(u64, timestamp)                                                                              \
     F(u64, floor)                                                                                  \
     F(u16, first_shard) F(u32, schema_version) F(bytes, participants) F(u32, op_count) F(bytes, ops)
-/* COMPLETE: the outcome of a prepared transaction; timestamp 0: aborted. */
+/* COMPLETE holds the outcome of a prepared transaction: its commit timestamp, or 0 if it aborted.
+ */
 #define RECORD_COMPLETE_FIELDS(F) F(u32, incarnation) F(u64, txn_number) F(u64, timestamp)
-/* TOMBSTONE: aborted where no prepare was; one that comes later is refused for ever (X4). */
+/* ABORT_MARKER aborts a transaction that has no PREPARE in this shard. The shard then refuses a
+ * PREPARE that arrives late (X4). */
 #define RECORD_ABORT_MARKER_FIELDS(F) F(u32, incarnation) F(u64, txn_number)
-/* SCHEMA: enum schema_change of wire/meta.h; definition: row/table/table.h. */
+/* SCHEMA changes a table. schema_change is an enum schema_change (wire/meta.h), and definition is
+ * encoded as in row/table/table.h. */
 #define RECORD_SCHEMA_FIELDS(F)                                                                    \
     F(u8, schema_change) F(u32, table_id) F(u32, version) F(u16, index_id) F(bytes, definition)
-/* MARK: X5; exceptions: packed u64, rising. ENDED: meta has ended that incarnation. */
+/* LOW_WATERMARK records below which transaction number the outcomes of one SQL daemon may be
+ * forgotten (X5). exceptions lists those that must stay, as ascending u64 values. ENDED records
+ * that the controller has ended that incarnation (one run) of a SQL daemon. */
 #define RECORD_LOW_WATERMARK_FIELDS(F)                                                             \
     F(u32, incarnation) F(u64, low_watermark) F(bytes, exceptions)
 #define RECORD_ENDED_FIELDS(F) F(u32, incarnation) F(u8, is_forgotten)
-/* TERM: the first record of a new primary: who it is, the C and F that it fetched (T9). */
+/* TERM is the first record of a new primary. It names the primary, and holds the snapshot counter
+ * and the fence (the count of failovers) that it fetched from the system shard (T9). */
 #define RECORD_TERM_FIELDS(F) F(u16, node) F(u32, incarnation) F(u64, counter) F(u64, fence)
-/* COUNTER: system shard: values of C below reserved_below may be handed out; fence_count: see T9.
- */
+/* COUNTER lets the system shard hand out snapshots below reserved_below (T1). fence_count is the
+ * count of failovers that snapshots carry (T9). */
 #define RECORD_COUNTER_FIELDS(F) F(u64, reserved_below) F(u64, fence_count)
-/* SEQUENCE: system shard: AUTO_INCREMENT values of the table below next_value may be handed out
- * (X11). */
+/* SEQUENCE lets the system shard hand out the table's AUTO_INCREMENT values below next_value (X11).
+ */
 #define RECORD_SEQUENCE_FIELDS(F) F(u32, table_id) F(u64, next_value)
-/* NAMED_LOCK: system shard: the session `owner` of that SQL daemon now holds the named lock (X14).
- * Incarnation 0 frees the lock. */
+/* NAMED_LOCK records in the system shard that the session `owner` of a SQL daemon now holds a
+ * GET_LOCK() lock (X14). Incarnation 0 releases the lock. */
 #define RECORD_NAMED_LOCK_FIELDS(F) F(u32, incarnation) F(u64, owner) F(bytes, name)
-/* DURABILITY: enum durability of wire/configuration.h is in force from here on (R7). */
+/* DURABILITY sets the shard's durability mode (enum durability in wire/configuration.h) for the
+ * following records (R7). */
 #define RECORD_DURABILITY_FIELDS(F) F(u8, durability)
-/* REVISION: the configuration that the node serves (R6); configuration (wire/configuration.h) may
- * be empty. */
+/* REVISION records the revision of the cluster configuration that the node serves (R6).
+ * configuration is encoded as in wire/configuration.h and may be empty. */
 #define RECORD_REVISION_FIELDS(F) F(u64, revision) F(bytes, configuration)
-/* EMPTY: takes a position and says nothing. */
+/* The body of the record kinds that carry no data. One of them, EMPTY, only occupies a position. */
 #define RECORD_NOTHING_FIELDS(F) F(u8, spare)
-/* PART: changes of a transaction whose COMMIT or PREPARE comes later. first_position: of its
- * first part; 0: this is it. state: enum part_state. */
+/* PART holds changes of a long transaction whose COMMIT or PREPARE follows later. first_position is
+ * the position of the transaction's first PART, or 0 in that first PART itself. state is an enum
+ * part_state. */
 #define RECORD_PART_FIELDS(F) F(u64, first_position) F(u8, state) F(u32, op_count) F(bytes, ops)
 enum part_state {
     PART_MORE,
     PART_LAST, /* the next record is the transaction's COMMIT or PREPARE */
-    PART_VOID, /* the transaction has ended without one */
+    PART_VOID, /* the transaction ended without COMMIT or PREPARE */
 };
-/* Of RESET: counts them in one log, so that a checkpoint can name the last one that it includes. */
+/* RESET records are numbered within one redo log, so that a checkpoint can name the last one that
+ * it includes. */
 #define RECORD_RESET_FIELDS(F) F(u64, number)
 
-/* Local notes (RECORD-1). CONFIRMED: the shard's records up to the header's position are confirmed
- * and applied (R3). CUT: those above the header's position are void (R4). RESET: all that this log
- * held of the shard is void, and so are its rows: a full copy as of the header's position begins;
- * the next record is position + 1. OPENED: the store has recovered and goes on from here. In CUT
- * and RESET the header's term is that of the last valid record. */
+/* The local records (RECORD-1) refer to the position in their header:
+ *   - CONFIRMED: the shard's records up to the position are confirmed and applied (R3).
+ *   - CUT: the shard's records above the position are void, because the log was truncated (R4).
+ *   - RESET: all earlier records and all rows of the shard are void. A full copy as of the position
+ *     begins, and the next record has position + 1.
+ *   - OPENED: the store has finished recovery, and the log continues here.
+ * In CUT and RESET, the header's term is that of the last valid record. */
 
-/* (number, NAME, member of struct record, FIELDS). Numbers are for ever. */
+/* Lists each record kind as (number, NAME, member of struct record, FIELDS). The numbers are stored
+ * on disk, so they must never change or be reused. */
 #define RECORD_LIST(R)                                                                             \
     R(1, COMMIT, commit, RECORD_COMMIT_FIELDS)                                                     \
     R(2, PREPARE, prepare, RECORD_PREPARE_FIELDS)                                                  \
@@ -155,48 +171,55 @@ static inline bool record_is_local(const struct record *record) {
     return record->kind >= RECORD_LOCAL_FIRST;
 }
 
-/* Bytes of the whole record. */
+/* Returns the encoded size of the record in bytes, including its header. */
 size_t record_size(const struct record *record);
-/* Appends the record's bytes to `buffer` and returns them; valid until the buffer grows. CHECKs
- * that the record is one that record_decode accepts: at most RECORD_BYTES_MAX, positions and terms
- * from 1 on (0 in notes only). */
+/* Appends the encoded record to `buffer` and returns its bytes, which are valid until the buffer
+ * grows. The record must be one that record_decode accepts: at most RECORD_BYTES_MAX long, and with
+ * a nonzero term and position unless it is a local record. */
 struct slice record_append(struct buffer *buffer, const struct record *record);
-/* The same, into memory of record_size bytes at least. */
+/* Encodes the record into `writer`, which must have room for record_size bytes. */
 void record_encode(struct writer *writer, const struct record *record);
 
-/* Bytes of the record that begins `stream`, checksum not verified: 0 when its first 4 bytes are not
- * there or are no legal size. */
+/* Returns the size that the first record of `stream` declares, without verifying its checksum.
+ * Returns 0 if the stream has fewer than 4 bytes or the size is out of range. */
 size_t record_frame(struct slice stream);
-/* One whole record from foreign bytes; slices of record_out borrow from them. CORRUPT for a bad
- * checksum, an unknown kind or format, bytes missing or left over, a malformed list. What it
- * accepts needs no further verification. */
+/* Decodes and fully validates exactly one record from untrusted bytes. The slices in record_out
+ * point into `bytes`. Returns CORRUPT for a bad checksum, an unknown kind or format, missing or
+ * extra bytes, or a malformed list. */
 MUST_USE enum status record_decode(struct slice bytes, struct record *record_out);
-/* Takes the first record off `stream`: OK, END when the stream is empty, CORRUPT. bytes_out (may be
- * NULL): the record's own bytes. */
+/* Removes the first record from `stream` and decodes it. Returns OK, END if the stream is empty, or
+ * CORRUPT. If bytes_out is not NULL, it gets the encoded record. */
 MUST_USE enum status record_next(struct slice *stream, struct slice *bytes_out,
                                  struct record *record_out);
-/* One line: COMMIT shard 2 term 5 position 17: ... */
+/* Prints the record on one line, such as "COMMIT shard 2 term 5 position 17: ...". */
 void record_print(struct buffer *buffer, const struct record *record);
-/* "COMMIT", or "?" for numbers that are none. */
+/* Returns the name of a record kind, such as "COMMIT", or "?" for an unknown kind. */
 const char *record_name(uint8_t kind);
 
-/* ---- ops: the row changes of COMMIT and PREPARE, in order; of a PREPARE also its other locks ----
+/* ---- operations ----
+ *
+ * COMMIT, PREPARE and PART records list a transaction's row changes in order. A PREPARE also lists
+ * the other locks that the transaction holds.
+ *
  *     op: | u32 table id | u8 kind | varint size, primary key bytes | varint size, row bytes |
  */
 enum record_op_kind {
-    RECORD_OP_PUT = 1,    /* the row of this key is now `row`, whether or not there was one */
-    RECORD_OP_DELETE = 2, /* there is no row of this key any more; row is empty */
-    /* Changes nothing: the transaction holds the row's lock, shared or not (X6). key: 8 bytes,
-     * hash_bytes of the primary key's, as locks are named by; row is empty. */
+    RECORD_OP_PUT = 1,    /* inserts `row`, or replaces the row of this key */
+    RECORD_OP_DELETE = 2, /* deletes the row of this key; `row` is empty */
+    /* The transaction holds a shared (SHARE) or exclusive (LOCK) lock on a row that it did not
+     * change (X6). `key` is the lock's name, the 8-byte hash_bytes of the primary key. `row` is
+     * empty. */
     RECORD_OP_SHARE = 3,
     RECORD_OP_LOCK = 4,
-    /* The same: it has locked a range of an index (X12). key: | u32 index id | u8 side of its begin
-     * | u8 side of its end (enum ordered_side) | key of its begin |; row: key of its end. */
+    /* The transaction holds a lock on a range of an index (X12). `row` is the key at which the
+     * range ends. The sides are values of enum ordered_side, and `key` is:
+     *     | u32 index id | u8 side of the start | u8 side of the end | start key |
+     */
     RECORD_OP_RANGE = 5,
-    /* The first of a PREPARE's own: it is the branch of this name (X13). table 0; row is
-     * its owner, or empty. */
+    /* Marks the transaction as the XA branch named `key` (X13). It is the first operation in the
+     * PREPARE record itself. The table id is 0, and `row` is the branch's owner or empty. */
     RECORD_OP_BRANCH = 6,
-    /* As RECORD_OP_RANGE, and the range also stands for shared locks on the rows in it. */
+    /* Like RECORD_OP_RANGE, but the range also stands for shared locks on the rows in it. */
     RECORD_OP_SHARED_RANGE = 7,
 };
 #define RECORD_RANGE_HEAD_BYTES 6
@@ -204,10 +227,10 @@ enum record_op_kind {
 struct record_op {
     uint32_t table_id;
     uint8_t kind;          /* enum record_op_kind */
-    struct slice key, row; /* row/format/key.h, row/format/row.h */
+    struct slice key, row; /* encoded as in row/format/key.h and row/format/row.h */
 };
 
-/* It changes no row. */
+/* Returns whether the operation changes no row, as is the case for locks and XA branch names. */
 static inline bool record_op_is_lock(const struct record_op *op) {
     return op->kind >= RECORD_OP_SHARE && op->kind <= RECORD_OP_SHARED_RANGE;
 }
@@ -216,9 +239,11 @@ static inline bool record_op_is_range(const struct record_op *op) {
 }
 size_t record_op_size(const struct record_op *op);
 void record_op_append(struct buffer *ops, const struct record_op *op);
-/* Iterates ops of a decoded (so verified) record or of record_op_append: false at the end.
+/* Reads the next operation, or returns false at the end. The list must be valid, so it must come
+ * from a decoded record or from record_op_append.
  *     struct reader ops = reader_of(record.commit.ops);
- *     while (record_op_next(&ops, &op)) ... */
+ *     while (record_op_next(&ops, &op)) ...
+ */
 bool record_op_next(struct reader *ops, struct record_op *op_out);
 
 static_assert(RECORD_BYTES_MAX < MESSAGE_BYTES_MAX, "a record fits in one APPEND");

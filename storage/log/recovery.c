@@ -1,20 +1,22 @@
-/* recovery.c: in which order is the disk read, and what is believed of it?
+/* recovery.c: the state machine of crash recovery.
  *
  *   listing -> probing -> loading -> replaying -> searching -> finished
  *                            |           |            |
  *                            +-----------+------------+--> refusing
  *                            +-----------+------------+--> damaged
  *
- *   - One read is under way at a time; a step handles one piece. Memory: a piece, an unpacked
+ * recovery_load.c loads the checkpoint. recovery_replay.c replays the log and searches past its end
+ * for evidence of damage. This file lists and probes the files, and finally hands them to the redo
+ * log and the checkpoint writer.
+ *
+ *   (RECOVERY-1) Recovery uses the newest intact checkpoint. If a checkpoint turns out to be
+ *       damaged, recovery starts again with an older one. The log must reach back to that
+ *       checkpoint, or else the store is damaged.
+ *   - Damage is never skipped. A successful recovery has restored everything that was synced.
+ *   - Data that exceeds a limit, such as --memory, is not damage. Recovery refuses to start and
+ *     says which limit it was.
+ *   - Only one read is in flight. Recovery needs memory for that read and for one decompressed
  *     block.
- *   (RECOVERY-1) The newest checkpoint that is whole is taken. One that proves damaged in the
- *       middle makes the recovery begin again without it; the log must then reach back to an older
- *       one, else the store is damaged.
- *   - Damage is never passed over: no state that is reported as done lacks anything that was
- *     synced.
- *   - What does not fit here is no damage: the store refuses, and says which option makes room.
- *   - D5's cut will go here: after the replay, what lies above the last stored cut is dropped by
- *     the sink.
  */
 #include "storage/log/recovery_private.h"
 
@@ -98,7 +100,7 @@ void recovery_refuse(struct recovery *recovery, enum status status) {
     machine_move(&recovery->machine, RECOVERY_REFUSING);
 }
 
-/* ---- listing, probing ---- */
+/* ---- listing and probing the files ---- */
 
 static bool probe_next(struct recovery *recovery, struct effects *out) {
     struct recovery_place *place = &recovery->place;
@@ -129,8 +131,9 @@ static void on_listed(struct recovery *recovery, const struct disk_done *done,
     CHECK(recovery->machine.state != RECOVERY_LISTING);
 }
 
-/* Of two files that begin the same segment the one of the later epoch counts: the other was left
- * behind by a cut. */
+/* Resolves the case that `file` and another log file both begin the same segment. The file of the
+ * later epoch wins, because the other one is part of a torn tail that an earlier recovery
+ * discarded. */
 static void drop_double(struct recovery *recovery, struct found_file *file) {
     for (uint32_t i = 0; i < recovery->file_count; i++) {
         struct found_file *other = &recovery->files[i];
@@ -162,7 +165,7 @@ static void on_probed(struct recovery *recovery, const struct disk_done *done,
     if (!probe_next(recovery, out)) recovery_load(recovery, out);
 }
 
-/* ---- the end ---- */
+/* ---- finishing ---- */
 
 static uint64_t log_file_number_max(const struct recovery *recovery) {
     uint64_t number = 0;
@@ -174,7 +177,7 @@ static uint64_t log_file_number_max(const struct recovery *recovery) {
     return number;
 }
 
-/* A segment ends where the first batch of the next one follows. */
+/* Sets the end LSN of each segment from the `follows` field of the next segment's first batch. */
 static void set_segment_ends(struct recovery *recovery) {
     struct redo_map *map = &recovery->options.redo->map;
     for (uint32_t i = 0; i < recovery->file_count; i++) {
@@ -190,8 +193,8 @@ static void set_segment_ends(struct recovery *recovery) {
     CHECK(map->segment_count <= recovery->file_count);
 }
 
-/* Segments up to the end of the log go on living; every other file is useless once a checkpoint is
- * published. */
+/* Gives the segments up to the end of the log to the redo log. Every other file except the loaded
+ * checkpoint is obsolete, and is removed when the next checkpoint is published. */
 static void hand_over_files(struct recovery *recovery) {
     struct redo_map *map = &recovery->options.redo->map;
     uint64_t last = recovery->end_lsn == 0 ? 0 : (recovery->end_lsn - 1) / map->segment_bytes;
@@ -230,7 +233,8 @@ static void finish(struct recovery *recovery, struct effects *out) {
     CHECK(redo->epoch > recovery->epoch);
 }
 
-/* What the items hold is confirmed, so the log is, up to there. */
+/* Tells the sink that the log is confirmed up to the newest position in the checkpoint's items.
+ * This is true because a checkpoint holds only confirmed changes. */
 static enum status confirm_items(struct recovery *recovery) {
     const struct recovery_sink *sink = &recovery->options.sink;
     struct redo *redo = recovery->options.redo;
@@ -271,7 +275,7 @@ void recovery_restart(struct recovery *recovery, struct effects *out) {
     recovery_load(recovery, out);
 }
 
-/* ---- steps ---- */
+/* ---- events ---- */
 
 static enum recovery_outcome outcome(const struct recovery *recovery) {
     CHECK(recovery->machine.state <= RECOVERY_DAMAGED);

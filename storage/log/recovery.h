@@ -1,20 +1,23 @@
-/* storage/log/recovery.h: what a store finds on its disk at start, brought back to its shards.
+/* storage/log/recovery.h: crash recovery, which restores a store's shards from a checkpoint and the
+ * redo log.
  *
- * LIST, then the newest whole checkpoint, then its log from the checkpoint's
- * start to the end. Then the redo is started behind it.
+ * Recovery lists the files, loads the newest intact checkpoint, and replays the log from that
+ * checkpoint's start. Then it opens the log for writing. It passes the following to a sink, for
+ * each shard:
  *
- * What the sink gets, for each shard:
- *   - the items of the checkpoint, from SHARD to SHARD_END. They hold the shard as of SHARD's
- *     position, some rows as of later ones;
- *   - records, from the position behind SHARD's on without a gap. They wait in the shard's tail;
- *   - notes between them. CONFIRMED: records up to there may be applied to the rows, where newer
- *     (D4). CUT: drop the tail above the position. RESET: drop all of the shard, items too; it is
- *     whole again only by a full copy;
- *   - in the end CONFIRMED once more, at or above the positions of all items.
- * Nothing below what was confirmed before is cut.
+ *   1. The checkpoint's items, from SHARD to SHARD_END. They hold the shard as of the position in
+ *      SHARD, although some rows may be newer.
+ *   2. The log records after that position, without gaps. The sink keeps them in the shard's log
+ *      tail until they are confirmed.
+ *   3. Local records, interleaved with those. CONFIRMED lets the sink apply the records up to its
+ *      position, wherever they are newer than the rows (D4). CUT discards the records above its
+ *      position, and never a confirmed one. RESET discards the whole shard, which then needs a full
+ *      copy.
+ *   4. A last CONFIRMED record, if one is needed to cover the positions of all items.
  *
- * A torn tail is cut. A damaged middle is CORRUPT, never skipped (D3): the node rejoins from a
- * peer.
+ * An incomplete write at the end of the log (a torn tail) is discarded. Damage before the end is
+ * never skipped (D3). Recovery reports it as RECOVERY_CORRUPT, and the node must get its data from
+ * a peer.
  */
 #ifndef STORAGE_LOG_RECOVERY_H
 #define STORAGE_LOG_RECOVERY_H
@@ -22,50 +25,53 @@
 #include "storage/log/checkpoint.h"
 #include "storage/log/redo.h"
 
+/* The callbacks through which recovery hands what it reads to the shards. */
 struct recovery_sink {
     void *context;
-    /* Drop everything applied so far, of all shards: the checkpoint proved damaged, an older one is
-     * tried. */
+    /* Discards everything that was applied to any shard. Recovery calls it when a checkpoint turns
+     * out to be damaged, before it tries an older one. */
     void (*forget)(void *context);
-    /* HEAD, FLOOR and TAIL are not given. Both: CORRUPT when it cannot be true; FULL, BUSY and
-     * TOO_LARGE when there is no room for it here: the recovery ends as REFUSED, and the disk is
-     * whole. */
+    /* Applies a checkpoint item other than HEAD, FLOOR and TAIL. This callback and apply_record
+     * return CORRUPT for inconsistent input. They return FULL, BUSY or TOO_LARGE if the input
+     * exceeds a limit of this store, and recovery then ends with RECOVERY_REFUSED. */
     enum status (*apply_item)(void *context, uint16_t shard, const struct item *item);
-    /* bytes: the record's own, as APPEND wants them, empty for notes; borrowed. */
+    /* Applies a log record. `bytes` is the encoded record, or empty for a local record, and is
+     * valid only during the call. */
     enum status (*apply_record)(void *context, const struct record *record, struct slice bytes);
 };
 
 struct recovery_options {
-    struct redo *redo;             /* just opened; started when the recovery is done */
-    struct checkpoint *checkpoint; /* just opened; learns numbers and sizes */
+    struct redo *redo;             /* newly opened; recovery starts it when it is done */
+    struct checkpoint *checkpoint; /* newly opened; recovery tells it which files exist */
     struct chunk_source *source;
     struct recovery_sink sink; /* copied */
 };
 
 enum recovery_outcome {
     RECOVERY_RUNNING,
-    RECOVERY_DONE, /* the redo is started: append; last positions are redo_appended_position */
-    /* nothing is damaged, but this store cannot take it: recovery_reason, which names the option */
+    RECOVERY_DONE, /* the log accepts records after redo_appended_position */
+    /* The files are intact but exceed a limit of this store. recovery_reason says which. */
     RECOVERY_REFUSED,
-    RECOVERY_CORRUPT, /* reason: recovery_reason */
+    RECOVERY_CORRUPT, /* the files are damaged; recovery_reason says where */
 };
 
 struct recovery;
 
-/* Emits the LIST. */
+/* Begins recovery by requesting the list of files (DISK_LIST). The result lives in `arena`. */
 struct recovery *recovery_open(struct arena *arena, const struct recovery_options *options,
                                struct effects *out);
 void recovery_close(struct recovery *recovery);
-/* EVENT_DISK_DONE with a tag of DISK_TAG_RECOVERY. A step reads at most one piece of 1 MiB (one
- * batch or block, if that is larger). */
+/* Advances recovery with an EVENT_DISK_DONE that is tagged DISK_TAG_RECOVERY. Each call processes
+ * at most 1 MiB, or one batch or block if that is larger. */
 enum recovery_outcome recovery_step(struct recovery *recovery, const struct event *event,
                                     struct effects *out);
-/* What is damaged, with file and place, or what would help; a text for the operator. */
+/* Returns a message for the operator that says which file is damaged and where, or which limit was
+ * exceeded. It is empty if recovery has not failed. */
 const char *recovery_reason(const struct recovery *recovery);
 
 struct recovery_totals {
-    uint64_t item_count, record_count; /* given to the sink */
-    uint64_t read_bytes, cut_bytes;    /* cut: at most, of a torn tail */
+    uint64_t item_count, record_count; /* passed to the sink */
+    uint64_t read_bytes, cut_bytes;    /* cut_bytes is an upper bound on the torn tail */
     uint32_t checkpoints_damaged;
 };
 struct recovery_totals recovery_totals(const struct recovery *recovery);

@@ -1,11 +1,12 @@
-/* recovery_load.c: how does a checkpoint become rows again?
+/* recovery_load.c: the phase of recovery that loads a checkpoint.
  *
- *   (RECOVERY-LOAD-1) Blocks come in order, each whole, of this checkpoint; the first begins with
- *       HEAD, the last ends with TAIL. Anything else makes the file bad (RECOVERY-1). Published
- *       files are whole, so it is rot, or a block lost by the disk.
- *   (RECOVERY-LOAD-2) Items go to the sink as their block is verified: a file that proves bad later
- *       is forgotten whole.
- *   (RECOVERY-LOAD-3) Without any checkpoint the log must begin at its very first lsn.
+ *   (RECOVERY-LOAD-1) The blocks must be in order, intact, and belong to this checkpoint. The first
+ *       must begin with HEAD and the last must end with TAIL. Otherwise the file is damaged, and
+ *       recovery tries an older one (RECOVERY-1). Only complete files are published, so a crash
+ *       cannot explain such damage.
+ *   (RECOVERY-LOAD-2) The items of a block go to the sink as soon as the block is verified. If a
+ *       later block is damaged, the sink discards everything.
+ *   (RECOVERY-LOAD-3) If there is no checkpoint, the log must be complete from its very first LSN.
  */
 #include "storage/log/recovery_private.h"
 
@@ -19,7 +20,8 @@ static void replay_from(struct recovery *recovery, uint64_t lsn, struct effects 
     recovery_replay(recovery, out);
 }
 
-/* RECOVERY-LOAD-3 */
+/* Continues when no usable checkpoint is left. If there never was one, replays the log from its
+ * beginning (RECOVERY-LOAD-3). Otherwise reports damage. */
 static void without_checkpoint(struct recovery *recovery, uint32_t bad_count, struct effects *out) {
     recovery->checkpoint_file = recovery->file_count;
     recovery->place.file_index = recovery->file_count;
@@ -33,7 +35,7 @@ static void without_checkpoint(struct recovery *recovery, uint32_t bad_count, st
         replay_from(recovery, recovery->options.redo->map.segment_bytes, out);
         return;
     }
-    recovery->end_lsn = 0; /* an empty disk */
+    recovery->end_lsn = 0; /* the directory is empty */
     recovery->last_file = UINT32_MAX;
     recovery_log_done(recovery, out);
 }
@@ -110,7 +112,7 @@ static enum status take_head(struct recovery *recovery, const struct item_head *
 static enum status take_item(struct recovery *recovery, const struct item *item) {
     const struct recovery_sink *sink = &recovery->options.sink;
     if (item->kind == ITEM_HEAD) return take_head(recovery, &item->head);
-    /* RECOVERY-LOAD-1 */
+    /* No item may precede HEAD or follow TAIL (RECOVERY-LOAD-1). */
     if (recovery->head.number == 0 || recovery->tail.end_lsn != 0) return STATUS_CORRUPT;
     CHECK(item->kind != 0);
     enum status status = STATUS_OK;
@@ -141,7 +143,7 @@ static enum status take_item(struct recovery *recovery, const struct item *item)
     return sink->apply_item(sink->context, shard, item);
 }
 
-/* RECOVERY-LOAD-2 */
+/* Decompresses a verified block and passes its items to the sink (RECOVERY-LOAD-2). */
 static enum status take_block(struct recovery *recovery, const struct block *block,
                               struct slice bytes) {
     struct slice items;
@@ -165,8 +167,8 @@ static enum status take_block(struct recovery *recovery, const struct block *blo
     return STATUS_OK;
 }
 
-/* Blocks that are whole in `bytes`; END: more must be read. What the sink has no room for ends it,
- * too. */
+/* Loads the complete blocks in `bytes`. Returns OK after the checkpoint's last block, END if more
+ * bytes must be read, CORRUPT for damage, or the sink's status if it has no room. */
 static enum status take_blocks(struct recovery *recovery, struct slice bytes) {
     while (recovery->tail.end_lsn == 0) {
         struct block block;

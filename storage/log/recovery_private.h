@@ -1,5 +1,4 @@
-/* storage/log/recovery_private.h: a recovery from inside: files found, the checkpoint being loaded,
- * the log being replayed. */
+/* storage/log/recovery_private.h: the state that the phases of recovery share. */
 #ifndef STORAGE_LOG_RECOVERY_PRIVATE_H
 #define STORAGE_LOG_RECOVERY_PRIVATE_H
 
@@ -11,10 +10,10 @@
 
 enum recovery_state {
     RECOVERY_LISTING,
-    RECOVERY_PROBING,   /* the first header of every log file */
-    RECOVERY_LOADING,   /* a checkpoint */
-    RECOVERY_REPLAYING, /* the log, batch by batch */
-    RECOVERY_SEARCHING, /* behind its end: is this a torn tail, or damage? */
+    RECOVERY_PROBING,   /* reading the first batch header of every log file */
+    RECOVERY_LOADING,   /* loading a checkpoint */
+    RECOVERY_REPLAYING, /* replaying the log, batch by batch */
+    RECOVERY_SEARCHING, /* reading past the log's end to tell a torn tail from damage */
     RECOVERY_FINISHED,
     RECOVERY_REFUSING,
     RECOVERY_DAMAGED,
@@ -23,70 +22,71 @@ enum recovery_state {
 struct found_file {
     struct disk_file file;
     uint64_t bytes;
-    struct batch first; /* log: the header at its start; first.lsn 0: none */
-    bool is_bad;        /* checkpoint: damaged; log: not part of the log */
+    struct batch first; /* a log file's first header; first.lsn is 0 if it has none */
+    bool is_bad;        /* a damaged checkpoint, or a log file that is not part of the log */
 };
 
-/* A part of a file that may prove damage, or the file being read. */
+/* The file and byte range that recovery is reading. Error messages report it. */
 struct recovery_place {
     uint32_t file_index;
     uint64_t offset;
-    uint64_t size; /* of the read under way */
+    uint64_t size; /* size of the read in flight */
 };
 
 struct recovery {
     struct recovery_options options;
     struct machine machine; /* enum recovery_state */
     struct arena *arena;
-    struct arena block_arena; /* dies with each block */
+    struct arena block_arena; /* reset for each block */
     struct compressor *compressor;
-    struct found_file *files; /* sorted by kind, store, number */
+    struct found_file *files; /* sorted by kind and number */
     uint32_t file_count;
     struct recovery_place place;
-    uint64_t bytes_wanted; /* of the next read: one block or batch at least */
-    /* the checkpoint */
-    uint32_t checkpoint_file; /* index; file_count: there is none */
+    uint64_t bytes_wanted; /* minimum size of the next read, to get a whole block or batch */
+    /* Loading the checkpoint. */
+    uint32_t checkpoint_file; /* index in `files`, or file_count if there is none */
     uint32_t block_index;
-    struct item_head head; /* number 0: none yet */
-    struct item_tail tail; /* end_lsn 0: none yet */
-    uint16_t shard;        /* whose items come now */
+    struct item_head head; /* head.number is 0 until HEAD is read */
+    struct item_tail tail; /* tail.end_lsn is 0 until TAIL is read */
+    uint16_t shard;        /* the shard whose items are being read */
     bool is_in_shard;
-    /* the log */
-    uint64_t lsn;       /* next batch */
-    uint64_t end_lsn;   /* behind the last whole batch: what the next one follows */
-    uint32_t last_file; /* index of the segment of the last whole batch */
-    bool is_first;      /* no batch was replayed yet */
-    bool is_at_end;     /* the piece read last was the last one of its file */
+    /* Replaying the log. */
+    uint64_t lsn;       /* where the next batch is expected */
+    uint64_t end_lsn;   /* end of the last intact batch */
+    uint32_t last_file; /* index of the file that holds the last intact batch */
+    bool is_first;      /* no batch has been replayed yet */
+    bool is_at_end;     /* the last read reached the end of its file */
     uint32_t epoch, epoch_max;
-    uint32_t search_file; /* index */
+    uint32_t search_file; /* index of the file that is being searched */
     const char *reason;
     struct recovery_totals totals;
 };
 
+/* Requests the read that recovery->place describes. */
 void recovery_read(struct recovery *recovery, struct effects *out);
-/* `text` with the file at `place`. */
+/* Ends recovery as damaged. The reason is `text` plus the file and offset in recovery->place. */
 void recovery_damaged(struct recovery *recovery, const char *text);
 /* Ends a recovery that found no damage but lacks room. `status` is the answer of the sink. */
 void recovery_refuse(struct recovery *recovery, enum status status);
-/* Whether the sink has no room, which is no damage. */
+/* Returns whether a status from the sink means that a limit was exceeded, as opposed to damage. */
 static inline bool recovery_lacks_room(enum status status) {
     return status == STATUS_FULL || status == STATUS_BUSY || status == STATUS_TOO_LARGE;
 }
 
-/* recovery_load.c: begins with the newest checkpoint that is not known to be bad; goes on to the
- * log. */
+/* Starts loading the newest checkpoint that is not known to be damaged. The log replay follows. */
 void recovery_load(struct recovery *recovery, struct effects *out);
 void recovery_on_block(struct recovery *recovery, const struct disk_done *done,
                        struct effects *out);
-/* recovery_replay.c */
+/* Starts replaying the log at recovery->lsn. */
 void recovery_replay(struct recovery *recovery, struct effects *out);
 void recovery_on_batch(struct recovery *recovery, const struct disk_done *done,
                        struct effects *out);
 void recovery_on_searched(struct recovery *recovery, const struct disk_done *done,
                           struct effects *out);
-/* recovery.c: the log is read. */
+/* Finishes recovery after the whole log has been read, and opens the log for writing. */
 void recovery_log_done(struct recovery *recovery, struct effects *out);
-/* A checkpoint proved damaged when parts of it were applied: forget, and begin again without it. */
+/* Makes the sink discard a partly loaded, damaged checkpoint, and starts again without that file.
+ */
 void recovery_restart(struct recovery *recovery, struct effects *out);
 
 #endif

@@ -1,22 +1,26 @@
-/* recovery_replay.c: where does the log end, and is that end a torn tail or damage?
+/* recovery_replay.c: the phase of recovery that replays the redo log and tells a torn tail from
+ * damage.
  *
- * Batches are followed from the start of the checkpoint, segment by segment. Where the next one is
- * not whole the log ends, unless a segment begins that follows just there.
+ * Replay follows the batches from the checkpoint's start, segment by segment. The log ends where no
+ * intact batch follows, unless another segment continues from exactly that LSN. Alagappan et al.
+ * describe why a crash must be told apart from corruption ("Protocol-Aware Recovery for
+ * Consensus-Based Storage", FAST 2018).
  *
- *   (RECOVERY-REPLAY-1) A batch counts when it is at its lsn, whole, of this store, follows the one
- *       before it, and is of no earlier epoch (REDO-BATCH-1, REDO-BATCH-2).
- *   (RECOVERY-REPLAY-2) The end is damage when something proves that more was durable: TAIL of the
- *       checkpoint, or the header of any batch behind the end that says so (REDO-BATCH-3). The
- *       search for it looks at every sector behind the end in the last segment and in later ones,
- *       and in files that no segment is known for.
- *   (RECOVERY-REPLAY-3) Otherwise what was written behind the end was never synced, so never
- *       reported, and is cut.
- *   (RECOVERY-REPLAY-4) An unreadable sector is like a batch that is not whole; the search goes
+ *   (RECOVERY-REPLAY-1) A batch is valid if it is intact, lies at the LSN that it names, follows
+ *       the previous batch, and is not from an earlier epoch than that batch (REDO-BATCH-1,
+ *       REDO-BATCH-2).
+ *   (RECOVERY-REPLAY-2) The log is damaged if there is evidence that more of it was once durable.
+ *       The evidence is the checkpoint's TAIL item, or the synced_lsn in any batch header past the
+ *       end (REDO-BATCH-3). The search reads every sector past the end in the last segment and in
+ *       later segments, and all log files whose segment is unknown.
+ *   (RECOVERY-REPLAY-3) Without such evidence, the bytes past the end count as a torn tail that was
+ *       never reported as synced, and are discarded.
+ *   (RECOVERY-REPLAY-4) An unreadable sector counts as a batch that is not intact. The search reads
  *       around it.
  */
 #include "storage/log/recovery_private.h"
 
-/* The log file whose first batch is at the begin of segment `number`; file_count: none. */
+/* Returns the index of the log file that holds segment `number`, or file_count if there is none. */
 static uint32_t find_segment(const struct recovery *recovery, uint64_t number) {
     uint32_t segment_bytes = recovery->options.redo->map.segment_bytes;
     CHECK(segment_bytes > 0);
@@ -28,7 +32,7 @@ static uint32_t find_segment(const struct recovery *recovery, uint64_t number) {
     return recovery->file_count;
 }
 
-/* ---- searching ---- */
+/* ---- searching past the end of the log ---- */
 
 static bool search_file_counts(const struct recovery *recovery, uint32_t index) {
     const struct found_file *file = &recovery->files[index];
@@ -74,7 +78,8 @@ static void search(struct recovery *recovery, struct effects *out) {
     search_read(recovery, out);
 }
 
-/* Whether a sector of `bytes` holds a header that proves damage (RECOVERY-REPLAY-2). */
+/* Returns whether a sector in `bytes` holds a batch header that proves that the log was once
+ * durable past its present end (RECOVERY-REPLAY-2). */
 static bool is_proof(struct recovery *recovery, struct slice bytes) {
     for (size_t at = 0; at + BATCH_HEADER_BYTES <= bytes.size; at += BATCH_SECTOR_BYTES) {
         struct batch batch;
@@ -92,7 +97,7 @@ void recovery_on_searched(struct recovery *recovery, const struct disk_done *don
     struct recovery_place *place = &recovery->place;
     CHECK(place->file_index == recovery->search_file);
     if (done->status == STATUS_CORRUPT && place->size > BATCH_SECTOR_BYTES) {
-        /* RECOVERY-REPLAY-4 */
+        /* Some sector is unreadable, so continue sector by sector (RECOVERY-REPLAY-4). */
         place->size = BATCH_SECTOR_BYTES;
         recovery_read(recovery, out);
         return;
@@ -121,7 +126,8 @@ static void replay_read(struct recovery *recovery, struct effects *out) {
     recovery_read(recovery, out);
 }
 
-/* No whole batch is at recovery->lsn: a segment that follows the last one, or the end. */
+/* Handles the case that no intact batch is at recovery->lsn. Continues in the next segment if that
+ * follows the last batch. Otherwise the log has ended, and the search for damage begins. */
 static void replay_gap(struct recovery *recovery, struct effects *out) {
     uint32_t segment_bytes = recovery->options.redo->map.segment_bytes;
     uint64_t number = recovery->end_lsn / segment_bytes;
@@ -150,7 +156,8 @@ void recovery_replay(struct recovery *recovery, struct effects *out) {
         replay_read(recovery, out);
         return;
     }
-    bool is_begin = recovery->head.number == 0; /* an opening batch that never got durable */
+    /* the very first batch may never have become durable */
+    bool is_begin = recovery->head.number == 0;
     bool at_border = recovery->lsn % segment_bytes == 0;
     if (!is_begin && at_border) recovery->last_file = find_segment(recovery, number - 1);
     recovery->place.file_index = recovery->file_count;
@@ -186,7 +193,8 @@ static enum status replay_records(struct recovery *recovery, const struct batch 
     return STATUS_OK;
 }
 
-/* (RECOVERY-REPLAY-1) but for being whole. */
+/* Returns whether a batch header belongs at the current LSN (RECOVERY-REPLAY-1). The caller
+ * verifies the payload's checksum. */
 static bool batch_fits(const struct recovery *recovery, const struct batch *batch) {
     uint32_t segment_bytes = recovery->options.redo->map.segment_bytes;
     CHECK(segment_bytes > 0);
@@ -211,8 +219,8 @@ static enum status replay_batch(struct recovery *recovery, const struct batch *b
     return status;
 }
 
-/* Batches that are whole in `bytes`. OK: go on reading at recovery->lsn; END: there is no whole
- * batch at it. */
+/* Replays the complete batches in `bytes`. Returns OK if reading should continue at recovery->lsn,
+ * END if no valid batch is there, or the error from applying a record. */
 static enum status replay_batches(struct recovery *recovery, struct slice bytes) {
     CHECK(recovery->lsn >= recovery->end_lsn);
     while (bytes.size >= BATCH_HEADER_BYTES) {
@@ -232,8 +240,8 @@ static enum status replay_batches(struct recovery *recovery, struct slice bytes)
     return recovery->is_at_end ? STATUS_END : STATUS_OK;
 }
 
-/* An unreadable sector is in the piece: less of it, down to one header or the batch that is known
- * to be there. */
+/* Retries a failed read with half the size, to get the bytes before an unreadable sector. Returns
+ * false if the read is already down to one sector, or to the batch that is known to start there. */
 static bool replay_read_less(struct recovery *recovery, struct effects *out) {
     struct recovery_place *place = &recovery->place;
     uint64_t least = MAX(recovery->bytes_wanted, BATCH_SECTOR_BYTES);
@@ -248,7 +256,8 @@ static bool replay_read_less(struct recovery *recovery, struct effects *out) {
 void recovery_on_batch(struct recovery *recovery, const struct disk_done *done,
                        struct effects *out) {
     CHECK(recovery->place.file_index < recovery->file_count);
-    /* RECOVERY-REPLAY-4 */
+    /* A large read can fail because of a sector that lies past the log's end (RECOVERY-REPLAY-4).
+     */
     if (done->status == STATUS_CORRUPT && replay_read_less(recovery, out)) return;
     if (done->status != STATUS_OK) {
         replay_gap(recovery, out);
