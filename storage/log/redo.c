@@ -1,40 +1,46 @@
-/* redo.c: why does a record that was reported synced survive a crash?
+/* redo.c: the writer of the redo log, with group commit and double buffering.
  *
- * Two buffers: one fills, the other one is written as one batch (redo_batch.h). Lsns of the stream:
+ * Records collect in one buffer while the other buffer is written as one batch (redo_batch.h). All
+ * commits in a batch share one sync, which is group commit (DeWitt et al., "Implementation
+ * Techniques for Main Memory Database Systems", SIGMOD 1984). The stream and the states of the
+ * writer are:
  *
  *     ...synced_lsn | written, not synced | being written | append_lsn: the next batch comes here
  *
- *   lane:  recovering -> settling -> opening -> idle <-> writing
- *                                               idle <-> write-syncing
- *                                               idle <-> switching
- *                                               (the old segment is synced first)
+ *     recovering -> settling -> opening -> idle <-> writing
+ *                                          idle <-> write-syncing
+ *                                          idle <-> switching (syncs the old segment)
  *
- *   - A batch is written once and in a place where no valid batch is. One write of a batch is under
- *     way at a time; in `replicated` a DISK_SYNC may run beside it ("behind"), and covers what was
- *     written when it began.
- *   (REDO-1) Only the last segment holds bytes that are not durable: the lane switches when the old
- *       one is synced. So a sync of one file is enough, also after recovery.
- *   (REDO-2) A position is reported synced when the sync that covers its batch is done: slots
- *       remember the positions at the time when the write or the sync began.
- *   (REDO-3) A first batch (OPENED) is synced before the second of an epoch is written: see
- *       redo_batch.h (REDO-BATCH-1).
- *   (REDO-4) CUT and RESET take the voided records out of the filling batch; so what they void lies
- *       before their batch.
- *   (REDO-5) A change of a table is kept when it is synced, whatever the durability: the dictionary
- *       names it from then on, and a shard without it would serve nobody.
- *   (REDO-6) No more than REDO_SYNC_US of records are written and not synced (D5): a sync begins a
- *       little earlier, and when it is not done by then the next batch waits for it.
- *   - Where the room for batches comes from: redo_space.c.
+ *   - A batch is written once, and never over a valid batch. At most one batch write is in flight.
+ *     In the `replicated` durability mode a background sync may run beside it, which covers what
+ *     was written when the sync began.
+ *   (REDO-1) Only the last segment holds bytes that are not durable, because the writer syncs a
+ *       segment before it begins the next. Syncing one file is therefore enough, even after
+ *       recovery.
+ *   (REDO-2) A position is reported as synced only when a sync that covers its batch has completed.
+ *       Each shard's slot remembers its position from when the write or the sync began.
+ *   (REDO-3) An epoch is one run of the store. Its first batch (OPENED) is synced before a second
+ *       one is written, so that leftovers of an earlier run are recognized (REDO-BATCH-1).
+ *   (REDO-4) CUT and RESET remove the records that they void from the buffer. Any void records on
+ *       disk therefore lie in earlier batches.
+ *   (REDO-5) A SCHEMA record counts as stored only once it is synced, in every durability mode. The
+ *       dictionary refers to the change from then on, and a shard that lost it could not serve the
+ *       table.
+ *   (REDO-6) At most REDO_SYNC_US worth of records are written but not synced (D5). A background
+ *       sync begins shortly before that limit. If it has not completed at the limit, the next batch
+ *       waits for it.
+ *
+ * redo_space.c preallocates the file space for batches.
  */
 #include "base/deadline.h"
 #include "storage/log/redo_private.h"
 
 #include <inttypes.h>
 
-#define FILL_BYTES       ((size_t)64 * KIB) /* of a buffer at first; it grows on demand */
+#define FILL_BYTES       ((size_t)64 * KIB) /* initial size of a buffer */
 #define NOTE_BYTES_MAX   (RECORD_HEADER_BYTES + 8)
 #define FILL_SPARE_BYTES (REDO_SLOTS_MAX * NOTE_BYTES_MAX + BATCH_SECTOR_BYTES)
-#define SYNC_LEAD_US     2000 /* REDO-6 */
+#define SYNC_LEAD_US     2000 /* a background sync begins this early (REDO-6) */
 
 static_assert(BATCH_HEADER_BYTES < FILL_BYTES, "an empty buffer has its header");
 
@@ -48,7 +54,7 @@ static const struct machine_state lanes[] = {
     [LANE_SWITCHING] = {"switching", TO(LANE_IDLE)},
 };
 
-/* ---- the filling batch ---- */
+/* ---- batch buffers ---- */
 
 static void fill_clear(struct redo_fill *fill) {
     CHECK(fill->capacity >= BATCH_HEADER_BYTES);
@@ -71,7 +77,8 @@ static void fill_give(struct redo *redo, struct redo_fill *fill) {
     fill->bytes = NULL;
 }
 
-/* Room for `more` bytes, the notes and the padding. */
+/* Grows the active buffer to fit `more` bytes plus local records and padding. Returns where the
+ * next record goes. */
 static uint8_t *fill_reserve(struct redo *redo, size_t more) {
     struct redo_fill *fill = &redo->fills[redo->filling];
     size_t needed = fill->size + more + FILL_SPARE_BYTES + REDO_PAGE_BYTES;
@@ -84,7 +91,7 @@ static uint8_t *fill_reserve(struct redo *redo, size_t more) {
     return fill->bytes + fill->size;
 }
 
-/* The batch is on its way home; a buffer that one large record made grow shrinks again. */
+/* Empties a buffer whose write has completed. Shrinks it if a large record made it grow. */
 static void fill_done(struct redo *redo, struct redo_fill *fill) {
     if (fill->capacity > 2 * REDO_BUFFER_BYTES) {
         fill_give(redo, fill);
@@ -102,7 +109,7 @@ static void fill_add_note(struct redo_fill *fill, const struct record *note) {
     fill->size += size;
 }
 
-/* CONFIRMED for every shard that has applied more than was noted. */
+/* Adds a CONFIRMED record for each shard that has applied records since its last CONFIRMED. */
 static void fill_add_confirmed(struct redo *redo, struct redo_fill *fill) {
     for (uint32_t i = 0; i < redo->slot_count; i++) {
         struct redo_slot *slot = &redo->slots[i];
@@ -117,7 +124,8 @@ static void fill_add_confirmed(struct redo *redo, struct redo_fill *fill) {
     }
 }
 
-/* (REDO-4) Takes the shard's records above `position`, and cuts to there, out again. */
+/* Removes from the buffer the shard's records above `position`, including CUT records that refer to
+ * such positions (REDO-4). */
 static void fill_drop(struct redo_fill *fill, uint16_t shard, uint64_t position) {
     size_t from = BATCH_HEADER_BYTES, to = BATCH_HEADER_BYTES;
     while (from < fill->size) {
@@ -139,7 +147,7 @@ static void fill_drop(struct redo_fill *fill, uint16_t shard, uint64_t position)
     fill->size = to;
 }
 
-/* ---- open, shards ---- */
+/* ---- opening the log and registering shards ---- */
 
 struct redo *redo_open(struct arena *arena, const struct redo_options *options) {
     struct redo *redo = arena_new(arena, struct redo);
@@ -239,13 +247,14 @@ enum status redo_append(struct redo *redo, struct slice record) {
     memcpy(to, record.data, record.size);
     fill->size += record.size;
     fill->record_count++;
-    /* nobody waits for a PART: it is synced with what follows, or within REDO_SYNC_US */
+    /* No commit waits for a PART, so it is synced with a later record or within REDO_SYNC_US. */
     bool is_waited_for = slot->durability == DURABILITY_SYNC && kind != RECORD_PART;
     if (is_waited_for || kind == RECORD_COUNTER || kind == RECORD_SCHEMA) fill->must_sync = true;
     if (kind == RECORD_SCHEMA) slot_must_sync(slot, position);
     slot->appended = position;
     slot->term = term;
-    if (slot->shard == 0) slot->applied = position; /* nobody confirms the store's own */
+    /* shard 0 is not replicated and needs no confirmation */
+    if (slot->shard == 0) slot->applied = position;
     return STATUS_OK;
 }
 
@@ -274,8 +283,8 @@ static void slot_limit(struct redo_slot *slot, uint32_t term, uint64_t position)
     CHECK(slot->synced <= slot->appended);
 }
 
-/* Records of the slot above `position` that lie before the batch at or behind append_lsn are
- * void. */
+/* Records in memory that the shard's records above `position` are void wherever they lie before
+ * append_lsn, so that readers skip them. */
 static void slot_add_cut(struct redo *redo, struct redo_slot *slot, uint64_t position) {
     uint32_t index = (uint32_t)(slot - redo->slots);
     CHECK(index < redo->slot_count);
@@ -288,7 +297,8 @@ static void slot_add_cut(struct redo *redo, struct redo_slot *slot, uint64_t pos
     redo_reader_on_cut(redo, index, position);
 }
 
-/* What the filling batch will follow. While the log settles, the opening batch comes first. */
+/* Returns the `follows` LSN that the batch in the active buffer will get. Right after recovery, the
+ * opening batch still has to be written before it. */
 static uint64_t fill_follows(const struct redo *redo) {
     const struct redo_segment *segment = redo_map_last(&redo->map);
     if (redo->lane.state != LANE_SETTLING) return redo->append_lsn;
@@ -299,7 +309,8 @@ static uint64_t fill_follows(const struct redo *redo) {
     return (fits ? redo->append_lsn : end) + BATCH_SECTOR_BYTES;
 }
 
-/* The note itself; the shard's next record comes behind it. */
+/* Appends a CUT or RESET record, after removing the buffered records that it voids. Returns BUSY if
+ * the batch would no longer fit in a segment. */
 static enum status redo_add_void(struct redo *redo, const struct record *note) {
     CHECK(note->kind == RECORD_CUT || note->kind == RECORD_RESET);
     struct redo_fill *fill = &redo->fills[redo->filling];
@@ -350,11 +361,13 @@ enum status redo_reset(struct redo *redo, uint16_t shard, uint32_t term, uint64_
 
 static bool redo_is_writing(const struct redo *redo) { return redo->lane.state != LANE_IDLE; }
 
-/* Records that are written and not durable. */
+/* Returns whether any record is written but not yet durable. */
 static bool redo_is_unsynced(const struct redo *redo) {
     return MIN(redo->record_lsn, redo->written_lsn) > redo->synced_lsn;
 }
 
+/* Returns whether an idle log should write one more batch, to record that earlier batches are
+ * synced (REDO-BATCH-3) or that more records are confirmed. */
 static bool redo_has_note(const struct redo *redo) {
     if (redo->record_lsn > redo->told_lsn && redo->synced_lsn >= redo->record_lsn) return true;
     for (uint32_t i = 0; i < redo->slot_count; i++) {
@@ -379,8 +392,9 @@ static void redo_sync_behind(struct redo *redo, struct effects *out) {
     redo_sync(redo, REDO_TAG_BEHIND, out);
 }
 
-/* The segment in which a batch of `bytes` goes behind append_lsn, its lsn set; NULL: something is
- * waited for. */
+/* Chooses the segment and the LSN for a batch of `bytes` bytes, and begins a new segment if needed.
+ * Returns NULL if the batch must wait for a sync, for preallocation, or for the log to be trimmed.
+ */
 static struct redo_segment *redo_place_batch(struct redo *redo, uint64_t bytes, uint64_t *lsn_out,
                                              struct effects *out) {
     uint32_t segment_bytes = redo->map.segment_bytes;
@@ -417,7 +431,8 @@ static void redo_mark(struct redo *redo, uint64_t lsn) {
     }
 }
 
-/* Writes the records of `fill` as the batch at `lsn`; the caller moves the lane. */
+/* Starts writing the records in `fill` as the batch at `lsn`. The caller changes the writer's
+ * state. */
 static void redo_write_batch(struct redo *redo, struct redo_fill *fill, uint64_t lsn,
                              enum disk_op_kind kind, struct effects *out) {
     struct redo_segment *segment = redo_map_segment(&redo->map, lsn);
@@ -446,7 +461,8 @@ static void redo_write_batch(struct redo *redo, struct redo_fill *fill, uint64_t
     redo_space_extend(redo, segment, out);
 }
 
-/* Writes what is in the filling buffer, or begins to wait for what that needs. */
+/* Starts writing the active buffer and swaps the buffers. Returns without writing if the batch
+ * cannot be placed yet. */
 static void redo_write(struct redo *redo, struct effects *out) {
     CHECK(redo->lane.state == LANE_IDLE);
     struct redo_fill *fill = &redo->fills[redo->filling];
@@ -454,7 +470,7 @@ static void redo_write(struct redo *redo, struct effects *out) {
     size_t most = fill->size + REDO_SLOTS_MAX * NOTE_BYTES_MAX;
     uint64_t lsn;
     if (redo_place_batch(redo, batch_align(most), &lsn, out) == NULL) return;
-    redo_mark(redo, lsn); /* slots still have the positions before this batch */
+    redo_mark(redo, lsn); /* the slots still have their positions from before this batch */
     fill_add_confirmed(redo, fill);
     for (uint32_t i = 0; i < redo->slot_count; i++)
         redo->slots[i].writing = redo->slots[i].appended;
@@ -467,7 +483,7 @@ static void redo_write(struct redo *redo, struct effects *out) {
 }
 
 static void redo_flush_now(struct redo *redo, struct effects *out) {
-    if (redo_is_writing(redo)) return; /* its done event flushes (D2) */
+    if (redo_is_writing(redo)) return; /* the completion of that write flushes again (D2) */
     if (redo->syncing_lsn != 0 && redo->now_us >= redo->unsynced_us + REDO_SYNC_US)
         return; /* REDO-6 */
     if (redo->fills[redo->filling].record_count > 0) {
@@ -492,7 +508,7 @@ void redo_want_sync(struct redo *redo) {
     redo->is_sync_wanted = true;
 }
 
-/* ---- done events ---- */
+/* ---- completion events ---- */
 
 static void redo_on_written(struct redo *redo) {
     CHECK(redo->lane.state == LANE_WRITING || redo->lane.state == LANE_WRITE_SYNCING ||
@@ -522,7 +538,8 @@ static void redo_on_synced_behind(struct redo *redo) {
     redo->unsynced_us = redo->syncing_us;
 }
 
-/* (REDO-3) In a buffer of its own: the filling one may have records already. */
+/* Writes and syncs the first batch of this epoch (REDO-3). It uses the inactive buffer, because the
+ * active one may already hold records. */
 static void redo_write_opening(struct redo *redo, struct effects *out) {
     uint64_t lsn;
     struct redo_fill *fill = &redo->fills[1 - redo->filling];
@@ -537,7 +554,8 @@ static void redo_write_opening(struct redo *redo, struct effects *out) {
     redo_write_batch(redo, fill, lsn, DISK_WRITE_SYNC, out);
 }
 
-/* The last segment is durable as a whole: settling, switching. */
+/* Handles the completed sync of the whole last segment, after recovery or before a switch to the
+ * next segment. */
 static void redo_on_synced(struct redo *redo, struct effects *out) {
     redo->synced_lsn = redo->written_lsn;
     CHECK(redo->syncing_lsn == 0);
@@ -556,7 +574,7 @@ void redo_settle(struct redo *redo, struct effects *out) {
     bool unsynced = segment != NULL &&
                     redo->append_lsn > segment->number * redo->map.segment_bytes &&
                     redo->append_lsn <= (segment->number + 1) * redo->map.segment_bytes;
-    if (!unsynced) { /* the log begins */
+    if (!unsynced) { /* the log is new, so there is nothing to sync */
         redo->synced_lsn = redo->append_lsn;
         redo_write_opening(redo, out);
         return;
@@ -577,7 +595,7 @@ static void redo_on_done(struct redo *redo, const struct disk_done *done, struct
     }
 }
 
-/* ---- time ---- */
+/* ---- deadlines ---- */
 
 static uint64_t redo_sync_due_us(const struct redo *redo) {
     bool can = redo->lane.state == LANE_IDLE || redo->lane.state == LANE_WRITING;
@@ -611,7 +629,7 @@ void redo_step(struct redo *redo, const struct event *event, struct effects *out
     effects_deadline(out, redo_deadline_us(redo));
 }
 
-/* ---- what is where ---- */
+/* ---- positions and LSNs ---- */
 
 uint64_t redo_appended_position(const struct redo *redo, uint16_t shard) {
     const struct redo_slot *slot = redo_slot_of(redo, shard);

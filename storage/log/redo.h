@@ -1,21 +1,25 @@
-/* storage/log/redo.h: the log of one store: records in, written and synced positions out.
+/* storage/log/redo.h: the redo log, a write-ahead log with group commit.
  *
- * One stream for all shards of a store (D1), cut into segment files of one size. An lsn is a place
- * in the stream, in bytes; it only rises. See NOTES: The log of a store.
+ * All shards of a store share one stream of records (D1), which is divided into segment files of
+ * equal size. A log sequence number (LSN) is a byte offset in that stream and only increases. A
+ * position, in contrast, numbers the records of one shard. storage/log/README.md has the design.
  *
- * Life: redo_open, then a recovery (recovery.h) reads what is there and starts it, then
- *     redo_append ...   while the turn goes on: copied into a buffer, no effect yet
- *     redo_flush        when nothing else is ready, or at the end of the turn: one write at most
- *     redo_step         with each event; afterwards written and synced positions may have risen
+ * After redo_open, recovery (recovery.h) reads the existing files and starts the log. The event
+ * loop then calls:
  *
- * While one batch is written the next one fills (D2); redo_step flushes it by itself when the write
- * is done.
+ *     redo_append   for each record; only copies the record into a buffer
+ *     redo_flush    when no other work is ready, or at the end of the iteration; starts one write
+ *     redo_step     for each event; the written and synced positions may have advanced afterwards
  *
- * Durability is per shard: a batch that holds a record of a shard in DURABILITY_SYNC is written and
- * synced in one operation; another is only written, and synced within REDO_SYNC_US. COUNTER records
- * are always synced (T1).
+ * The next batch fills while the previous one is being written, and redo_step flushes it when that
+ * write completes (D2).
  *
- * "Durable" includes the file's name: the driver syncs the directory when a write creates a file.
+ * Each shard has its own durability mode. A batch that holds a record of a shard in DURABILITY_SYNC
+ * is written and synced in one operation. Other batches are written at once and synced within
+ * REDO_SYNC_US. COUNTER records (T1) and SCHEMA records are always synced at once.
+ *
+ * The name of a file is durable too, because the disk driver syncs the directory when a write
+ * creates a file.
  */
 #ifndef STORAGE_LOG_REDO_H
 #define STORAGE_LOG_REDO_H
@@ -24,143 +28,154 @@
 #include "wire/configuration.h"
 #include "wire/step.h"
 
-/* The upper byte of a disk operation's tag says whose it is; the store hands the done event there.
- */
+/* The top byte of a disk operation's tag names the module that issued it. The store routes the
+ * completion event to that module. */
 enum disk_tag_owner { DISK_TAG_REDO = 1, DISK_TAG_CHECKPOINT = 2, DISK_TAG_RECOVERY = 3 };
 static inline uint8_t disk_tag_owner(uint64_t tag) { return (uint8_t)(tag >> 56); }
 static inline uint64_t disk_tag(enum disk_tag_owner owner, uint64_t number) {
     return (uint64_t)owner << 56 | number;
 }
 
-#define REDO_SEGMENT_BYTES     (64 * MIB) /* default */
+#define REDO_SEGMENT_BYTES     (64 * MIB) /* default size of a segment file */
 #define REDO_SEGMENT_BYTES_MIN (16 * KIB)
-#define REDO_BUFFER_BYTES      (4 * MIB) /* fill level from which on redo_append says BUSY */
-#define REDO_SYNC_US           10000 /* replicated: what is written is synced within this time */
-#define REDO_QUIET_US          10000 /* then an idle log notes what is confirmed and synced */
-#define REDO_SHARDS_MAX        (SHARDS_MAX + 1) /* shard 0, the store itself, among them */
+#define REDO_BUFFER_BYTES      (4 * MIB) /* redo_append returns BUSY at this buffer size */
+#define REDO_SYNC_US           10000 /* longest time for which a written record stays unsynced */
+#define REDO_QUIET_US          10000 /* idle time until the log records its own progress */
+#define REDO_SHARDS_MAX        (SHARDS_MAX + 1) /* includes shard 0, the store itself */
 #define REDO_READERS_MAX       (SHARDS_MAX * (REPLICAS_MAX - 1))
-#define REDO_HELD_BYTES        (4 * GIB) /* of log that is kept for readers, at most */
-#define REDO_READ_BYTES        MIB       /* of one read of the disk */
+#define REDO_HELD_BYTES        (4 * GIB) /* most log that is retained for a lagging reader */
+#define REDO_READ_BYTES        MIB       /* usual size of a reader's disk read */
 
 struct redo;
 
 struct redo_options {
     uint32_t segment_bytes;      /* 0: REDO_SEGMENT_BYTES; a multiple of 4096 */
     uint64_t held_bytes;         /* 0: REDO_HELD_BYTES */
-    struct chunk_source *source; /* buffers */
-    bool skip_sync; /* planted fault: report synced what is only written (FAULT_SKIP_SYNC) */
+    struct chunk_source *source; /* supplies the memory for buffers */
+    bool skip_sync;              /* planted fault: reports writes as synced (FAULT_SKIP_SYNC) */
 };
 
-/* Lives in `arena`, buffers in chunks of the source. Nothing may be appended until a recovery has
- * started it. */
+/* Creates the log in `arena`. Records may be appended only after recovery has started the log. */
 struct redo *redo_open(struct arena *arena, const struct redo_options *options);
-/* Gives the chunks back; the disk is left as it is. */
+/* Frees the log's buffers. It writes and syncs nothing. */
 void redo_close(struct redo *redo);
 
 /* ---- appending ---- */
 
-/* Makes the shard known with DURABILITY_SYNC and position 0; a known one is left as it is. BUSY:
- * too many. */
+/* Registers a shard at position 0 in DURABILITY_SYNC, unless it is already registered. Returns BUSY
+ * if the log has REDO_SHARDS_MAX shards. */
 MUST_USE enum status redo_shard_add(struct redo *redo, uint16_t shard);
 void redo_set_durability(struct redo *redo, uint16_t shard, enum durability durability);
 
-/* Largest record that fits (half a segment, RECORD_BYTES_MAX at most). Whoever builds a transaction
- * stops it before. */
+/* Returns the size of the largest record that the log accepts: half a segment, and at most
+ * RECORD_BYTES_MAX. Code that builds a record must stay within it. */
 size_t redo_record_bytes_max(const struct redo *redo);
-/* Whether redo_append takes a record now. Ask it before a timestamp is drawn; a buffer that is not
- * full takes one more record of any legal size, so one question serves one record. */
+/* Returns whether redo_append would accept one more record of any legal size. Check this before
+ * choosing a commit timestamp, and again for each further record. */
 bool redo_has_room(const struct redo *redo);
-/* Copies one whole record (its header names a known shard, position = redo_appended_position + 1,
- * the term no lower than the last; CHECKed: foreign bytes went through record_decode before). BUSY:
- * not taken, ask again when something was written. TOO_LARGE: above redo_record_bytes_max. */
+/* Copies one encoded record into the buffer. The record must be valid, so untrusted bytes must pass
+ * record_decode first. Its shard must be registered, its position must be redo_appended_position +
+ * 1, and its term must not be lower than the last one. Returns BUSY if the buffer is full (retry
+ * after a write completes), or TOO_LARGE if the record exceeds redo_record_bytes_max. */
 MUST_USE enum status redo_append(struct redo *redo, struct slice record);
 
-/* Records of the shard up to `position` are confirmed by the required set and applied to the rows
- * here (R3). Noted with the next batch; recovery applies no others by itself, and a checkpoint's
- * replay begins above them. A lower position than told before is ignored. */
+/* Reports that the shard's records up to `position` are confirmed by the replicas and applied to
+ * the local rows (R3). The next batch stores this in a CONFIRMED record, which lets recovery apply
+ * them. The replay of a later checkpoint may begin after them. A lower position than before is
+ * ignored. */
 void redo_applied(struct redo *redo, uint16_t shard, uint64_t position);
-/* Rows may hold changes of confirmed records up to there, above what is applied as a whole: a
- * checkpoint that has them must wait for the log. */
+/* Reports that the rows may hold some changes of confirmed records up to `position`, although those
+ * records are not fully applied. A checkpoint of these rows must wait until the log is durable up
+ * to there. */
 void redo_reached(struct redo *redo, uint16_t shard, uint64_t position);
-/* R4: records above `position` are void; the next one appended is position + 1. `term` is that of
- * the record at `position`. CHECKs that nothing applied is cut. Goes on when redo_append does not;
- * BUSY: the filling batch is as large as a segment. */
+/* Truncates the shard's log to `position`, whose record has `term` (R4). The next record must have
+ * position + 1. Applied records must not be truncated. This works even when redo_append returns
+ * BUSY, and returns BUSY only if the buffered batch has reached the size of a segment. */
 MUST_USE enum status redo_cut(struct redo *redo, uint16_t shard, uint32_t term, uint64_t position);
-/* A full copy as of (term, position) replaces all that the log holds of the shard. The shard's log
- * is of use only once a checkpoint that began after the copy's end is published: do not confirm
- * anything before. A checkpoint under way is abandoned by the caller. BUSY as redo_cut. */
+/* Voids all of the shard's records, because a full copy as of (term, position) replaces them. The
+ * shard is recoverable again only when a checkpoint that began after the end of the copy is
+ * published, so the caller must confirm nothing before then. The caller must also abandon a running
+ * checkpoint. Returns BUSY like redo_cut. */
 MUST_USE enum status redo_reset(struct redo *redo, uint16_t shard, uint32_t term,
                                 uint64_t position);
 
 /* ---- writing ---- */
 
-/* Emits the write of what has been appended, unless one is under way. Call it once a turn. */
+/* Starts writing the appended records, unless a write is in flight. Call it once in each iteration
+ * of the event loop. */
 void redo_flush(struct redo *redo, uint64_t now_us, struct effects *out);
-/* All that is appended now shall be synced, whatever the durability (R7, T1): with the next flush.
- */
+/* Makes the next flush sync all records appended so far, regardless of the durability mode (R7,
+ * T1). */
 void redo_want_sync(struct redo *redo);
-/* EVENT_DISK_DONE with a tag of DISK_TAG_REDO, and every EVENT_DEADLINE. Sets the deadline in
- * `out`. */
+/* Advances the log and sets its next deadline in `out`. Pass every EVENT_DISK_DONE that is tagged
+ * DISK_TAG_REDO, and every EVENT_DEADLINE. */
 void redo_step(struct redo *redo, const struct event *event, struct effects *out);
 
-/* When redo_step wants to be called at the latest, UINT64_MAX: not at all. A store asks in every
- * step, for the latest deadline replaces the earlier one (STEP-3). */
+/* Returns the time by which redo_step must be called, or UINT64_MAX if there is no deadline. The
+ * store must ask after every event, because each deadline replaces the previous one (STEP-3). */
 uint64_t redo_deadline_us(const struct redo *redo);
 
-/* Positions of the last record that was appended; handed to the operating system; made durable.
- * Unknown shard: 0. */
+/* These return the position or term of the shard's last appended record, and the position of its
+ * last synced record. They return 0 for an unknown shard. */
 uint64_t redo_appended_position(const struct redo *redo, uint16_t shard);
 uint32_t redo_appended_term(const struct redo *redo, uint16_t shard);
 uint64_t redo_synced_position(const struct redo *redo, uint16_t shard);
-/* What the shard's durability asks for: synced or written. */
+/* Returns the position up to which the shard's records are as durable as its mode requires: synced
+ * in DURABILITY_SYNC, and otherwise written. */
 uint64_t redo_kept_position(const struct redo *redo, uint16_t shard);
 uint64_t redo_applied_position(const struct redo *redo, uint16_t shard);
-/* Of the whole stream: where the next batch begins; up to where all is written, synced. They change
- * exactly when positions do, so a store asks its shards only when they have moved. */
+/* These return the LSN at which the next batch begins, and the LSNs below which everything is
+ * written and synced. Written and synced positions advance only when these LSNs do, so the store
+ * need not poll its shards in between. */
 uint64_t redo_appended_lsn(const struct redo *redo);
 uint64_t redo_written_lsn(const struct redo *redo);
 uint64_t redo_synced_lsn(const struct redo *redo);
 
 /* ---- trimming ---- */
 
-/* A replay from here on finds every record that is not applied yet: the start of a checkpoint that
- * begins now. */
+/* Returns an LSN from which a replay finds every record that is not applied yet. A checkpoint that
+ * begins now uses it as its start. */
 uint64_t redo_replay_lsn(const struct redo *redo);
-/* Records below `lsn` are not needed by any checkpoint that recovery may use. Segments wholly below
- * it, and below all readers, are used again or removed. A reader that is more than held_bytes
- * behind is lost. */
+/* Declares that no retained checkpoint needs the records below `lsn`. Segments that lie wholly
+ * below it, and that no reader needs, are recycled or removed. A reader that lags by more than
+ * held_bytes stops holding segments and fails with NOT_FOUND. */
 void redo_trim(struct redo *redo, uint64_t lsn, struct effects *out);
 
-/* ---- reading back: a replica's gap that is still in the log (R4) ---- */
+/* ---- reading old records for a replica that is catching up (R4) ---- */
 
-/* Begins to read the shard's records from `from_position` on, up to what is written at each time.
- * NOT_FOUND: not in the log any more (a full copy is needed). BUSY: REDO_READERS_MAX are open.
- * A reader keeps the log from its place on, and a segment before that: what it gave may be asked
- * for again. */
+/* Opens a reader of the shard's written records, starting at from_position. Returns NOT_FOUND if
+ * the log no longer has that position, so that the replica needs a full copy. Returns BUSY if
+ * REDO_READERS_MAX readers are open. A reader prevents trimming from one segment before its current
+ * LSN, because the replica may ask again for recent records. */
 MUST_USE enum status redo_reader_open(struct redo *redo, uint16_t shard, uint64_t from_position,
                                       uint32_t *reader_out);
 void redo_reader_close(struct redo *redo, uint32_t reader);
-/* Bytes of the stream between its place and the end; UINT64_MAX: it is lost. */
+/* Returns how many bytes of log lie between the reader and the end, or UINT64_MAX if the reader can
+ * no longer continue. */
 uint64_t redo_reader_distance(const struct redo *redo, uint32_t reader);
-/* Asks for the next piece, about REDO_READ_BYTES of disk; at most one at a time for each reader. */
+/* Starts reading about REDO_READ_BYTES of the log. Fetch the result with redo_reader_take before
+ * calling this again. */
 void redo_reader_next(struct redo *redo, uint32_t reader, struct effects *out);
 
+/* The result of one redo_reader_next. */
 struct redo_piece {
     uint16_t shard;
-    /* OK; END: all that is written has been given, ask again later; CORRUPT: the disk lost it (D3):
-     * nobody finds what lies before the end any more; NOT_FOUND: a reset came in between, or it was
-     * too far behind. The reader is to be closed after these two. */
+    /* One of the following. Close the reader after CORRUPT or NOT_FOUND.
+     *     OK         the read succeeded
+     *     END        all written records were returned; try again later
+     *     CORRUPT    the log is damaged (D3); no reader will get the shard's existing records
+     *     NOT_FOUND  the shard's log was truncated or reset, or the reader lagged too far
+     */
     enum status status;
-    uint64_t first_position; /* 0: no records in this piece, ask for the next */
+    uint64_t first_position; /* 0 if this piece holds no record of the shard; read on */
     uint32_t record_count;
-    struct slice
-        records; /* as APPEND wants them; in the effects' arena of the step that brought them */
+    struct slice records; /* encoded records, in the effects arena of the event that read them */
 };
-/* True when the step just made ended a redo_reader_next of this reader; then piece_out is filled,
- * once. */
+/* Returns true, once, when the reader's redo_reader_next has completed, and fills piece_out. Call
+ * it while handling the same event, because the records are freed afterwards. */
 bool redo_reader_take(struct redo *redo, uint32_t reader, struct redo_piece *piece_out);
 
-/* The log's state as JSON object members. */
+/* Appends the log's status as members of a JSON object. */
 void redo_describe(const struct redo *redo, struct buffer *json);
 
 #endif

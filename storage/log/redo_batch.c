@@ -1,12 +1,12 @@
-/* redo_batch.c: which bytes of a log file are a batch?
+/* redo_batch.c: encoding and verification of the batch headers in the redo log.
  *
- * header: | u32 magic | u32 crc32c of the header behind this | u64 lsn | u64 follows |
- *         | u64 synced_lsn | u32 epoch | u32 payload bytes | u32 crc32c of the payload |
- *         | u32 record count | u32 reserved, always 0x10000 | u8 format | 11 zeros |
+ *     header: | u32 magic | u32 crc32c of the rest of the header | u64 lsn | u64 follows |
+ *             | u64 synced_lsn | u32 epoch | u32 payload bytes | u32 crc32c of the payload |
+ *             | u32 record count | u32 reserved, always 0x10000 | u8 format | 11 zeros |
  *
- *   - The header has a checksum of its own: a batch that was torn behind its first sector still
- *     proves what was synced when it was written (REDO-BATCH-3), and a search for later batches
- *     reads headers alone.
+ * The header has its own checksum for two reasons. A batch that was torn after its first sector
+ * still proves how much of the log was synced (REDO-BATCH-3). Also, recovery can search for later
+ * batches by checking headers alone.
  */
 #include "storage/log/redo_batch.h"
 

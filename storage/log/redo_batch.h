@@ -1,21 +1,23 @@
-/* storage/log/redo_batch.h: how records lie in the files of a log: batches, whole or not there.
+/* storage/log/redo_batch.h: the batch, which is the unit of atomic writing in the redo log.
  *
- * A segment file holds batches one behind the other, each beginning at a multiple of 512 bytes:
- * batch: | header, 64 bytes | records, one behind the other | zeros up to the next multiple of
- * 512 | The lsn of a batch is segment number x segment bytes + its place in the file. Segment
- * numbers only rise; a file is used again for a later segment, so its name says nothing and old
- * batches lie behind new ones.
- *   - A batch never shares a 512-byte sector with another, so writing one cannot tear an earlier
- *     one.
- *   (REDO-BATCH-1) A batch is in its place only if its own lsn says so, and its epoch is not lower
- *       than that of the batch before it. Epochs count the starts of the store; the first batch of
- *       an epoch is synced before a second one is written. So what an earlier life left behind the
- *       end is never taken for the log.
- *   (REDO-BATCH-2) follows is the lsn where the batch before it ended: its own lsn, or, in the
- *       first batch of a segment, where the segment before it was left.
- *   (REDO-BATCH-3) synced_lsn: everything below was durable when this batch was written. A bad
- *       place below the synced_lsn of any later batch is damage; at or above all of them it is the
- *       torn tail.
+ * A segment file holds a sequence of batches, each starting at a multiple of 512 bytes:
+ *
+ *     batch: | header, 64 bytes | records | zeros up to the next multiple of 512 |
+ *
+ * The LSN of a batch is segment number * segment size + file offset. Segment numbers only increase,
+ * but files are recycled. A file's name therefore does not identify its segment, and stale batches
+ * may lie after the current ones.
+ *
+ *   - Two batches never share a 512-byte sector, so a torn write cannot damage an earlier batch.
+ *   (REDO-BATCH-1) A batch is valid only at the LSN that its header names, and only if its epoch is
+ *       not lower than the previous batch's. The epoch counts the starts of the store, and the
+ *       first batch of an epoch is synced before a second one is written. Recovery therefore never
+ *       mistakes the leftovers of an earlier run for the log.
+ *   (REDO-BATCH-2) `follows` is the LSN at which the previous batch ended. It equals the batch's
+ *       own LSN, except in the first batch of a segment.
+ *   (REDO-BATCH-3) Everything below `synced_lsn` was durable when the batch was written. An invalid
+ *       batch below the synced_lsn of any later batch is therefore damage. Otherwise it is the torn
+ *       tail of a crash.
  */
 #ifndef STORAGE_LOG_REDO_BATCH_H
 #define STORAGE_LOG_REDO_BATCH_H
@@ -27,18 +29,18 @@
 #define BATCH_SECTOR_BYTES 512
 
 struct batch {
-    uint64_t lsn;           /* REDO-BATCH-1 */
-    uint64_t follows;       /* REDO-BATCH-2 */
-    uint64_t synced_lsn;    /* REDO-BATCH-3 */
-    uint32_t epoch;         /* REDO-BATCH-1 */
-    uint32_t payload_bytes; /* of records */
+    uint64_t lsn;           /* where the batch begins (REDO-BATCH-1) */
+    uint64_t follows;       /* where the previous batch ended (REDO-BATCH-2) */
+    uint64_t synced_lsn;    /* durable end of the log at the time of writing (REDO-BATCH-3) */
+    uint32_t epoch;         /* the run of the store that wrote it (REDO-BATCH-1) */
+    uint32_t payload_bytes; /* total size of the records */
     uint32_t record_count;
 };
 
 static inline uint64_t batch_align(uint64_t bytes) {
     return (bytes + BATCH_SECTOR_BYTES - 1) / BATCH_SECTOR_BYTES * BATCH_SECTOR_BYTES;
 }
-/* On disk, header and zeros included. */
+/* Returns the size of the batch on disk, including header and padding. */
 static inline uint64_t batch_bytes(const struct batch *batch) {
     return batch_align(BATCH_HEADER_BYTES + (uint64_t)batch->payload_bytes);
 }
@@ -46,12 +48,14 @@ static inline uint64_t batch_end(const struct batch *batch) {
     return batch->lsn + batch_bytes(batch);
 }
 
-/* Writes the header in front of the records, which are in place behind it. bytes: batch_bytes of
- * memory. */
+/* Writes the header, with its checksums, and the padding around the records that are already in
+ * `bytes`. `bytes` must have batch_bytes(batch) bytes. */
 void batch_seal(const struct batch *batch, uint8_t *bytes);
-/* The header alone (foreign bytes, BATCH_HEADER_BYTES at least): CORRUPT when it is none. */
+/* Decodes a batch header from at least BATCH_HEADER_BYTES untrusted bytes. Returns CORRUPT if they
+ * are not a valid header. */
 MUST_USE enum status batch_read_header(struct slice bytes, struct batch *batch_out);
-/* Whether the records behind that header are whole; bytes: at least header and records. */
+/* Returns whether the checksum of the batch's records is correct. `bytes` must hold at least the
+ * header and the records. */
 bool batch_is_whole(const struct batch *batch, struct slice bytes);
 
 #endif

@@ -1,15 +1,15 @@
-/* redo_map.c: where in the log is position p of shard s?
+/* redo_map.c: the segment list of the redo log and its sparse index of positions.
  *
- *   segments:  [ n-3 | n-2 | n-1 | n ]      n is being written; the oldest go first (trim)
- *   marks:      ^  ^  ^ ^   ^  ^  ^  ^      each: lsn -> next position of every slot
+ *     segments:  [ n-3 | n-2 | n-1 | n ]      n is being written; trimming removes the oldest
+ *     index:      ^  ^  ^ ^   ^  ^  ^  ^      each entry: LSN -> next position of every shard
  *
- *   (REDO-MAP-1) Positions of a slot rise from mark to mark, but across a cut; there they fall. The
- *       last mark at or before a position is right in both cases: what lies behind the cut is what
- *       counts.
- *   (REDO-MAP-2) When marks run out, every second one is forgotten: reads then begin a little
- *       earlier. The first one stays, for it says what the log still holds.
- *   - A record is void when a later cut of its slot is below it. Records do not say so themselves,
- *     so whoever reads the log in order of positions asks redo_map_is_void.
+ *   (REDO-MAP-1) A shard's positions increase from one index entry to the next, except across a
+ *       truncation. The last entry at or before a position is the right one in both cases, because
+ *       the records after a truncation are the valid ones.
+ *   (REDO-MAP-2) When the index is full, every second entry is dropped, so reads begin somewhat
+ *       earlier. The first entry stays, because it tells which positions the log still holds.
+ *   - A record is void if its shard was later truncated to a lower position. The record itself does
+ *     not show this, so readers must call redo_map_is_void.
  */
 #include "storage/log/redo_map.h"
 
@@ -17,7 +17,8 @@ void redo_map_open(struct redo_map *map, struct arena *arena, uint32_t segment_b
     CHECK(segment_bytes > 0);
     *map = (struct redo_map){.segment_bytes = segment_bytes, .file_number_next = 1};
     map->segments = arena_array_bytes(arena, REDO_SEGMENTS_MAX, sizeof(*map->segments));
-    map->marks = arena_alloc(arena, REDO_MARKS_MAX * sizeof(*map->marks)); /* touched on use */
+    /* not zeroed, so unused entries cost no RAM */
+    map->marks = arena_alloc(arena, REDO_MARKS_MAX * sizeof(*map->marks));
     map->cuts = arena_array_bytes(arena, REDO_CUTS_MAX, sizeof(*map->cuts));
     CHECK(map->segments != NULL && map->marks != NULL && map->cuts != NULL);
 }
@@ -83,9 +84,9 @@ bool redo_map_keep_file(struct redo_map *map, const struct redo_segment *dropped
     return true;
 }
 
-/* ---- marks ---- */
+/* ---- the sparse index ---- */
 
-/* REDO-MAP-2 */
+/* Drops every second index entry to make room, keeping the first (REDO-MAP-2). */
 static void marks_thin_out(struct redo_map *map) {
     CHECK(map->mark_count == REDO_MARKS_MAX);
     uint32_t kept = 0;
@@ -129,7 +130,7 @@ void redo_map_forget_below(struct redo_map *map) {
     CHECK(map->mark_count == 0 || map->marks[0].lsn >= lsn);
 }
 
-/* ---- cuts ---- */
+/* ---- truncations ---- */
 
 void redo_map_add_cut(struct redo_map *map, const struct redo_cut *cut,
                       struct redo_cut *forgotten_out) {
@@ -148,7 +149,7 @@ bool redo_map_is_void(const struct redo_map *map, uint32_t slot, uint64_t lsn, u
     CHECK(position > 0);
     for (uint32_t i = map->cut_count; i > 0; i--) {
         const struct redo_cut *cut = &map->cuts[i - 1];
-        if (cut->lsn <= lsn) return false; /* in log order: the rest is earlier still */
+        if (cut->lsn <= lsn) return false; /* all remaining truncations precede the record too */
         if (cut->slot == slot && cut->position < position) return true;
     }
     return false;

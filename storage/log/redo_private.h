@@ -1,5 +1,5 @@
-/* storage/log/redo_private.h: the log from inside, for redo*.c and recovery.c. */
-/* storage/log/redo_private.h: the log from inside, for redo*.c and recovery.c. */
+/* storage/log/redo_private.h: the internal state of the redo log, shared with recovery and the
+ * checkpoint writer. */
 #ifndef STORAGE_LOG_REDO_PRIVATE_H
 #define STORAGE_LOG_REDO_PRIVATE_H
 
@@ -12,51 +12,54 @@
 static_assert(REDO_SHARDS_MAX == REDO_SLOTS_MAX, "a slot for each shard");
 
 #define REDO_PAGE_BYTES   4096
-#define REDO_EXTEND_BYTES MIB /* of zeros in one write */
+#define REDO_EXTEND_BYTES MIB /* most zeros that one preallocation writes */
 
-/* What writes at the end of the log do; redo.c has the table. */
+/* The state of the log writer. redo.c has the table of transitions. */
 enum redo_lane {
-    LANE_RECOVERING, /* recovery reads; nothing is written */
-    LANE_SETTLING,   /* what recovery found is being synced */
-    LANE_OPENING,    /* the first batch of this epoch is being written and synced */
+    LANE_RECOVERING, /* recovery is reading; nothing is written */
+    LANE_SETTLING,   /* syncing the segment in which recovery found the end */
+    LANE_OPENING,    /* writing and syncing the first batch of this epoch */
     LANE_IDLE,
     LANE_WRITING,
     LANE_WRITE_SYNCING,
-    LANE_SWITCHING, /* the segment is being synced, before the next one begins */
+    LANE_SWITCHING, /* syncing the full segment before the next one begins */
 };
 
-/* Positions of one shard: applied <= appended; synced <= written <= appended. */
+/* The log positions of one shard. They satisfy applied <= appended and synced <= written <=
+ * appended. */
 struct redo_slot {
     uint16_t shard;
     uint8_t durability; /* enum durability */
-    uint32_t term;      /* of the record at `appended` */
+    uint32_t term;      /* term of the record at `appended` */
     uint64_t appended, writing, written, syncing, synced;
-    uint64_t strict_first, strict_last; /* not kept before they are synced (REDO-5) */
-    uint64_t applied, noted;            /* noted: as the last CONFIRMED note says */
-    uint64_t readable_from;             /* first position that the log holds */
-    uint64_t readable_lsn;              /* below it cuts are not known any more */
-    uint64_t floor_lsn;    /* end of the batch before the one with its last RESET; 0: none */
-    uint64_t floor_number; /* of that note */
-    uint64_t base;         /* recovery: SHARD's position in the checkpoint, or that of a RESET */
+    /* The range of SCHEMA records that count as stored only once synced (REDO-5). */
+    uint64_t strict_first, strict_last;
+    uint64_t applied, noted; /* `noted` is the position in the last CONFIRMED record */
+    uint64_t readable_from;  /* first position that the log still holds */
+    uint64_t readable_lsn;   /* truncations below this LSN were forgotten, so reads start above */
+    uint64_t floor_lsn;      /* `follows` of the batch with the last RESET, or 0 */
+    uint64_t floor_number;   /* number of that RESET record */
+    uint64_t base; /* in recovery: the position of the checkpoint's SHARD item or of a RESET */
     uint32_t base_term;
-    uint64_t reach;      /* rows may hold changes up to here; recovery: the checkpoint does */
-    uint64_t replay_lsn; /* recovery: what comes in earlier batches does not count */
-    bool is_floor_ahead; /* recovery: what comes before that note does not count */
+    uint64_t reach;      /* the rows (or the loaded checkpoint) may hold changes up to here */
+    uint64_t replay_lsn; /* in recovery: the shard's records in earlier batches are skipped */
+    bool is_floor_ahead; /* in recovery: the RESET that the checkpoint names is still to come */
 };
 
-/* A batch that fills or is being written: header space, then records. */
+/* The buffer of a batch that is filling or being written. It holds space for the header, followed
+ * by records. */
 struct redo_fill {
     uint8_t *bytes;
-    size_t capacity, size; /* size: header space included */
-    uint32_t record_count; /* CUT and RESET are counted, CONFIRMED not */
+    size_t capacity, size; /* `size` includes the header space */
+    uint32_t record_count; /* includes CUT and RESET, but not CONFIRMED */
     bool must_sync;
 };
 
 struct redo_reader {
-    struct redo_piece piece; /* meant for redo_reader_take when is_piece_ready */
-    uint64_t from;           /* next position to give */
-    uint64_t lsn;            /* next batch to read */
-    uint64_t bytes_wanted;   /* of the next read: one whole batch at least */
+    struct redo_piece piece; /* the result for redo_reader_take, if is_piece_ready */
+    uint64_t from;           /* next position to return */
+    uint64_t lsn;            /* start of the next batch to read */
+    uint64_t bytes_wanted;   /* minimum size of the next read, to get a whole batch */
     uint32_t slot;
     bool is_open, is_reading, is_piece_ready, is_lost;
 };
@@ -68,94 +71,104 @@ struct redo {
     struct redo_slot slots[REDO_SLOTS_MAX];
     uint32_t slot_count;
     struct redo_fill fills[2];
-    uint32_t filling; /* index in fills; the other one is being written */
+    uint32_t filling; /* index of the active buffer; the other may be being written */
     uint32_t epoch;
     uint64_t now_us;
     uint64_t append_lsn;  /* where the next batch begins, if its segment has room */
     uint64_t writing_lsn; /* end of the batch that is being written */
-    uint64_t written_lsn; /* everything below is with the operating system */
+    uint64_t written_lsn; /* everything below was handed to the operating system */
     uint64_t synced_lsn;  /* everything below is durable */
-    uint64_t syncing_lsn; /* 0: no DISK_SYNC of this segment is under way */
-    uint64_t told_lsn;    /* synced_lsn of the last batch's header */
-    uint64_t record_lsn;  /* end of the last batch with records */
+    uint64_t syncing_lsn; /* what the background sync covers; 0 if none is in flight */
+    uint64_t told_lsn;    /* synced_lsn in the header of the last batch */
+    uint64_t record_lsn;  /* end of the last batch that held more than CONFIRMED records */
     uint64_t trim_lsn;
-    uint64_t reset_number;     /* of the last RESET */
+    uint64_t reset_number;     /* number of the last RESET record */
     uint64_t write_us;         /* when the last batch was written */
     uint64_t unsynced_us;      /* when the oldest unsynced batch was written */
-    uint64_t syncing_us;       /* when the DISK_SYNC under way began */
-    uint64_t extending_to;     /* 0: no zeros are being written; else the file's size behind them */
-    uint64_t extending_number; /* segment of it */
-    uint8_t *zeros;            /* extend_bytes of them */
+    uint64_t syncing_us;       /* when the background sync began */
+    uint64_t extending_to;     /* file size after the preallocation in flight, or 0 */
+    uint64_t extending_number; /* the segment that is being preallocated */
+    uint8_t *zeros;            /* extend_bytes zero bytes, for preallocation */
     uint32_t extend_bytes;
     bool is_sync_wanted;
     struct redo_reader readers[REDO_READERS_MAX];
 };
 
-/* Numbers of tags: DISK_TAG_REDO, kind << 32 | which. */
+/* The kind of a disk operation. Its tag is disk_tag(DISK_TAG_REDO, kind << 32 | which). */
 enum redo_tag {
     REDO_TAG_WRITE,
-    REDO_TAG_SYNC,   /* of the lane: settling, switching */
-    REDO_TAG_BEHIND, /* a DISK_SYNC beside the writes */
+    REDO_TAG_SYNC,   /* a sync that blocks writes, after recovery or at a segment switch */
+    REDO_TAG_BEHIND, /* a sync that runs beside the writes */
     REDO_TAG_EXTEND,
     REDO_TAG_REMOVE,
-    REDO_TAG_READ, /* which: the reader */
+    REDO_TAG_READ, /* `which` is the index of the reader */
 };
 static inline uint64_t redo_tag(enum redo_tag kind, uint32_t which) {
     return disk_tag(DISK_TAG_REDO, (uint64_t)kind << 32 | which);
 }
 
-/* NULL when the shard is not known. */
+/* Returns the slot of a shard, or NULL if the shard is not registered. */
 struct redo_slot *redo_slot_of(const struct redo *redo, uint16_t shard);
 struct disk_file redo_file(uint64_t file_number);
-/* Zeros behind the last batch, when they run out. */
+/* Preallocates more of the segment's file with zeros if little space is left after the last batch.
+ */
 void redo_space_extend(struct redo *redo, struct redo_segment *segment, struct effects *out);
 void redo_space_on_extended(struct redo *redo);
-/* What to write for a batch at that offset of the file; behind `batch` there is room for a page. */
+/* Returns the bytes to write for a batch at `offset` of the segment's file, padded to a page
+ * boundary where needed (REDO-SPACE-2). The buffer must have a page of spare room after the batch.
+ */
 struct slice redo_space_take(struct redo_segment *segment, uint64_t offset, uint8_t *batch,
                              size_t size);
-/* Where a replay of this slot would begin, if it began a checkpoint now. */
+/* Returns the LSN at which this shard's replay would begin for a checkpoint that starts now. */
 uint64_t redo_slot_replay_lsn(const struct redo *redo, const struct redo_slot *slot);
-/* A reader's part of redo_step. */
+/* Handles the completion of a reader's disk read. */
 void redo_reader_on_read(struct redo *redo, uint32_t reader, const struct disk_done *done,
                          struct effects *out);
-/* The lowest lsn that an open reader needs, UINT64_MAX without readers. Those that are too far
- * behind are lost. */
+/* Returns the lowest LSN that a reader needs, or UINT64_MAX if there is no reader. Marks the
+ * readers that lag by more than held_bytes as lost. */
 uint64_t redo_readers_hold(struct redo *redo);
-/* Positions of the slot above `position` are void: readers that may have given them are lost. */
+/* Handles a truncation of the slot to `position`. Readers that may have returned records above it
+ * are marked as lost. */
 void redo_reader_on_cut(struct redo *redo, uint32_t slot, uint64_t position);
 
-/* The first operations of a started log: the last segment is synced, then the opening batch
- * written. */
+/* Issues the first disk operations after recovery. It syncs the last segment and then writes the
+ * opening batch. */
 void redo_settle(struct redo *redo, struct effects *out);
 
-/* ---- for recovery, in LANE_RECOVERING ---- */
+/* ---- called by recovery, before the log is started ---- */
 
-/* The batch at `lsn` of this store's own stream is about to be replayed: marked where it is due. */
+/* Reports that the batch at `lsn` is about to be replayed, so that the sparse index is rebuilt. */
 void redo_recovered_batch(struct redo *redo, uint64_t lsn);
-/* Where a record is: its own lsn, that of its batch, and what the batch follows. */
+/* The location of a record: its own LSN, the LSN of its batch, and that batch's `follows` field. */
 struct redo_place {
     uint64_t lsn, batch_lsn, follows;
 };
-/* A record or note of the log: positions, terms and cuts follow it. END: the checkpoint includes
- * it. CORRUPT: a gap, or a shard too many. A CUT below the checkpoint's position becomes one to
- * there. */
+/* Updates the shard's position, term and truncations for a replayed record. Returns OK if the
+ * record must be applied, END if it must be skipped because the checkpoint includes it, or CORRUPT
+ * for a gap or too many shards. A CUT below the checkpoint's position is rewritten to that
+ * position. */
 MUST_USE enum status redo_recovered_record(struct redo *redo, const struct redo_place *place,
                                            struct record *record);
-/* The last CONFIRMED of a slot; false: none is due. */
+/* Builds the CONFIRMED record that covers the newest change in the checkpoint's rows of this slot.
+ * Returns false if the replayed log has confirmed that much already. */
 bool redo_recovered_confirmed(struct redo *redo, uint32_t slot, struct record *note_out);
-/* A shard as a checkpoint has it: everything up to `position` is applied. */
+/* Registers a shard from a checkpoint's SHARD item. All of its records up to `position` are
+ * applied. */
 MUST_USE enum status redo_recovered_shard(struct redo *redo, uint16_t shard, uint32_t term,
                                           uint64_t position);
-/* Its checkpoint has items up to `position`; the log must reach it. */
+/* Records that the checkpoint holds changes of the shard up to `position`, which the replay must
+ * therefore reach. */
 MUST_USE enum status redo_recovered_reach(struct redo *redo, uint16_t shard, uint64_t position);
-/* Where the shard's part of the replay begins. */
+/* Records where the shard's replay begins, from a checkpoint's FLOOR item. */
 MUST_USE enum status redo_recovered_floor(struct redo *redo, const struct item_floor *floor);
-/* Whether the log reached what the checkpoint has of every shard. */
+/* Returns whether the replay has reached, in every shard, the newest change that the checkpoint
+ * holds. */
 bool redo_recovered_is_whole(const struct redo *redo);
-/* Forgets what recovery told of shards, marks and cuts. */
+/* Discards the shards, index entries and truncations that recovery has reported, before it tries an
+ * older checkpoint. */
 void redo_recovered_forget(struct redo *redo);
-/* The log goes on at `lsn` in `epoch`: the segment of `lsn`, if the map has it, is the last one,
- * and synced first. */
+/* Opens the log for writing at `lsn` in the new `epoch`. If a segment contains `lsn`, it must be
+ * the last one, and it is synced first. */
 void redo_start(struct redo *redo, uint64_t lsn, uint32_t epoch, struct effects *out);
 
 #endif

@@ -1,14 +1,15 @@
-/* redo_reader.c: how does a returning replica get the part of the log that it missed?
+/* redo_reader.c: reads a shard's old records from the redo log for a replica that is catching up.
  *
- * A reader goes through the batches of the log from the mark before its first position, picks its
- * shard's records and hands them out in order. It reads what is written, so the operating system
- * mostly has it in memory.
- *   (REDO-READER-1) Every batch below written_lsn is whole; anything else is a lost disk, CORRUPT.
- *   (REDO-READER-2) Records voided by a later cut are passed over; a cut below what was given
- *       already ends the reader.
- *   (REDO-READER-3) While a reader is open the log is not trimmed above its place, nor in the
- *       segment before, unless it is too far behind: the disk is not filled for it. What is being
- *       read right now stays in any case.
+ * A reader starts at the index entry before its first position, scans the batches, and returns its
+ * shard's records in order. Recent batches usually come from the operating system's page cache.
+ *
+ *   (REDO-READER-1) Every batch below written_lsn must be intact. Anything else means that the disk
+ *       has lost data, and gives CORRUPT.
+ *   (REDO-READER-2) A reader skips records that a later truncation voided. It fails if the log is
+ *       truncated below a record that it has already returned.
+ *   (REDO-READER-3) An open reader prevents trimming from one segment before its LSN. A reader that
+ *       lags too far loses this protection, so that it cannot fill the disk. A segment with a read
+ *       in flight is never trimmed.
  */
 #include "storage/log/redo_private.h"
 
@@ -19,7 +20,7 @@ enum status redo_reader_open(struct redo *redo, uint16_t shard, uint64_t from_po
     CHECK(redo->lane.state != LANE_RECOVERING);
     if (slot == NULL || from_position < slot->readable_from) return STATUS_NOT_FOUND;
     uint32_t index = (uint32_t)(slot - redo->slots);
-    uint64_t lsn = redo->append_lsn; /* nothing is written yet that it could want */
+    uint64_t lsn = redo->append_lsn; /* the position has not been written yet */
     if (from_position <= slot->writing) lsn = redo_map_find(&redo->map, index, from_position);
     if (lsn < slot->readable_lsn || lsn == UINT64_MAX) return STATUS_NOT_FOUND;
     for (uint32_t i = 0; i < REDO_READERS_MAX; i++) {
@@ -47,7 +48,7 @@ uint64_t redo_reader_distance(const struct redo *redo, uint32_t index) {
     return reader->is_lost ? UINT64_MAX : redo->append_lsn - reader->lsn;
 }
 
-/* REDO-READER-3 */
+/* Keeps one extra segment before each reader (REDO-READER-3). */
 uint64_t redo_readers_hold(struct redo *redo) {
     uint64_t lsn = UINT64_MAX;
     for (uint32_t i = 0; i < REDO_READERS_MAX; i++) {
@@ -66,7 +67,7 @@ void redo_reader_on_cut(struct redo *redo, uint32_t slot, uint64_t position) {
     for (uint32_t i = 0; i < REDO_READERS_MAX; i++) {
         struct redo_reader *reader = &redo->readers[i];
         CHECK(reader->is_open || !reader->is_piece_ready);
-        /* REDO-READER-2 */
+        /* The reader may have returned records that are now void (REDO-READER-2). */
         if (reader->slot == slot && reader->from > position + 1) reader->is_lost = true;
     }
 }
@@ -79,8 +80,8 @@ static void reader_give(struct redo *redo, struct redo_reader *reader, enum stat
     reader->is_piece_ready = true;
 }
 
-/* The end of the readable part of the segment at the reader's place, which it moves to the next
- * segment first when this one is used up; 0: nothing more. */
+/* Returns the LSN up to which the reader's segment can be read, or 0 if nothing is left to read.
+ * First moves the reader to the next segment if it has finished the current one. */
 static uint64_t reader_limit(const struct redo *redo, struct redo_reader *reader) {
     const struct redo_segment *segment = redo_map_segment(&redo->map, reader->lsn);
     const struct redo_segment *last = redo_map_last(&redo->map);
@@ -115,7 +116,8 @@ void redo_reader_next(struct redo *redo, uint32_t index, struct effects *out) {
     effects_disk(out, &op);
 }
 
-/* Picks the reader's records of one whole batch. */
+/* Appends to `records` those records of a verified batch that the reader must return. Returns
+ * NOT_FOUND if the shard's positions have a gap. */
 static enum status reader_pick(struct redo *redo, struct redo_reader *reader,
                                const struct batch *batch, struct slice payload,
                                struct buffer *records) {
@@ -125,7 +127,6 @@ static enum status reader_pick(struct redo *redo, struct redo_reader *reader,
     while (rest.size > 0) {
         uint64_t lsn = batch->lsn + BATCH_HEADER_BYTES + (payload.size - rest.size);
         struct record record;
-        /* REDO-READER-1 */
         if (record_next(&rest, &bytes, &record) != STATUS_OK) return STATUS_CORRUPT;
         if (record.shard != shard || record_is_local(&record)) continue;
         if (record.position < reader->from) continue;
@@ -139,7 +140,8 @@ static enum status reader_pick(struct redo *redo, struct redo_reader *reader,
     return STATUS_OK;
 }
 
-/* All batches that are whole in `bytes`. */
+/* Collects the reader's records from all complete batches in `bytes`, and advances the reader past
+ * them. */
 static enum status reader_parse(struct redo *redo, struct redo_reader *reader, struct slice bytes,
                                 struct buffer *records) {
     CHECK(records->size == 0);
@@ -168,7 +170,7 @@ void redo_reader_on_read(struct redo *redo, uint32_t index, const struct disk_do
     struct redo_reader *reader = &redo->readers[index];
     CHECK(reader->is_reading);
     reader->is_reading = false;
-    if (!reader->is_open) return; /* closed meanwhile */
+    if (!reader->is_open) return; /* the reader was closed during the read */
     struct buffer records = buffer_of(out->arena);
     enum status status = reader->is_lost ? STATUS_NOT_FOUND : STATUS_OK;
     if (status == STATUS_OK &&

@@ -1,12 +1,14 @@
-/* redo_space.c: where does the room for batches come from?
+/* redo_space.c: preallocation of the redo log's segment files.
  *
- *     segment:  | batches | zeros |     ahead of the batches, as long as its file is new
+ *     new segment file:  | batches | zeros |
  *
- *   (REDO-SPACE-1) Space ahead is written with zeros in larger pieces, so that syncing a batch
- *       changes no file size. Zeros never reach a place where a batch is or is being written.
- *   (REDO-SPACE-2) A write that enters a page of the file fills it, with zeros behind the batch:
- *       of a page that is not in memory, the system would read the rest from the disk first.
- *   - Trimmed files are used again (redo_map_keep_file), and have all their room.
+ *   (REDO-SPACE-1) The file is extended with zeros in large writes, ahead of the batches. Syncing a
+ *       batch then does not change the file's size, which would cost a metadata write. Zeros never
+ *       overwrite a batch, whether it is complete or in flight.
+ *   (REDO-SPACE-2) A write that enters a new page of the file fills that page with zeros after the
+ *       batch. For a partial write to an uncached page, the kernel would first read the page from
+ *       disk.
+ *   - Trimmed files are recycled (redo_map_keep_file), so their space is already allocated.
  */
 #include "storage/log/redo_private.h"
 

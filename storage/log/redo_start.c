@@ -1,16 +1,21 @@
-/* redo_start.c: what does the log know of its own past after a restart?
+/* redo_start.c: rebuilds the redo log's in-memory state during recovery, and opens the log for
+ * writing.
  *
- * Recovery reads checkpoint and log and tells the redo what it finds; then the log goes on.
- *   (REDO-START-1) The base of a shard is what its checkpoint holds. In the log its first record
- *       may be older, and a CUT of that time may go below the base; the sink hears of what is above
- *       it alone. In the end each shard is at least where its checkpoint was.
- *   (REDO-START-2) A checkpoint names, for each shard, the batch with which its own part of the
- *       replay begins: there its positions go on from, or below, what the checkpoint holds. In
- *       earlier batches there may be records that a CUT or RESET voided before the checkpoint
- *       began. In the batch of the last RESET before it, all up to that note is skipped: the
- *       checkpoint has what replaced it.
- *   (REDO-START-3) What was read may not be durable yet (only the process died): nothing is
- *       reported synced before the segment is synced and the opening batch with it.
+ * Recovery reports each checkpoint item and log record that concerns positions to the functions in
+ * this file. They check that the records are consecutive and decide which ones must be applied.
+ *
+ *   (REDO-START-1) The base of a shard is the position that its checkpoint holds. The shard's first
+ *       replayed record may be older, and an old CUT may go below the base. Only the records above
+ *       the base are applied. After the replay, every shard must have reached at least its
+ *       checkpoint.
+ *   (REDO-START-2) A checkpoint names, for each shard, the batch at which that shard's replay
+ *       begins. There the shard's positions continue from the base or from below it. Earlier
+ *       batches may hold records that a CUT or RESET voided before the checkpoint began. In the
+ *       batch with the last such RESET, the shard's records up to the RESET are skipped, because
+ *       the checkpoint holds the copy that replaced them.
+ *   (REDO-START-3) If only the process crashed, the log that recovery read may exist only in the
+ *       page cache. No position is reported as synced until the last segment and the opening batch
+ *       are synced.
  */
 #include "storage/log/redo_private.h"
 
@@ -80,7 +85,8 @@ static void slot_void(struct redo *redo, struct redo_slot *slot, uint64_t lsn, u
     other->readable_lsn = MAX(other->readable_lsn, forgotten.lsn);
 }
 
-/* (REDO-START-1) A cut below the base voids, for the sink, what it has above the base. */
+/* Replays a CUT record. A cut below the checkpoint's position is rewritten to that position,
+ * because the shard was given no records at or below it (REDO-START-1). */
 static enum status slot_on_cut(struct redo *redo, struct redo_slot *slot, uint64_t lsn,
                                struct record *note) {
     CHECK(note->kind == RECORD_CUT);
@@ -110,7 +116,7 @@ static enum status slot_on_reset(struct redo *redo, struct redo_slot *slot,
     slot->readable_from = note->position + 1;
     slot->is_floor_ahead = false;
     CHECK(slot->applied <= slot->appended);
-    if (is_floor) return STATUS_END; /* REDO-START-2: the checkpoint has what the copy brought */
+    if (is_floor) return STATUS_END; /* the checkpoint holds the copy (REDO-START-2) */
     slot->base = note->position;
     slot->base_term = note->term;
     slot->reach = 0;
@@ -120,7 +126,7 @@ static enum status slot_on_reset(struct redo *redo, struct redo_slot *slot,
 static enum status slot_on_record(struct redo_slot *slot, const struct record *record) {
     CHECK(!record_is_local(record));
     CHECK(record->position > 0);
-    if (slot->readable_from == 0) { /* REDO-START-1 */
+    if (slot->readable_from == 0) { /* the shard's first record may be old (REDO-START-1) */
         if (record->position > slot->appended + 1) return STATUS_CORRUPT;
         slot->readable_from = record->position;
     } else if (record->position != slot->appended + 1 || record->term < slot->term) {

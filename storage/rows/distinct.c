@@ -1,11 +1,12 @@
-/* distinct.c: counting distinct keys by the smallest of their hashes.
+/* distinct.c: the k minimum values (KMV) sketch for counting distinct keys.
  *
- * Hashes of distinct keys are spread evenly over 64 bits. When the k-th smallest of them is at the
- * fraction f of the range, about (k - 1) / f distinct ones were seen. An add looks at the largest
- * kept hash and mostly is done. Keys that are removed are not forgotten; the caller bounds the
- * estimate by the number of rows.
+ * The hashes of distinct keys are spread evenly over 64 bits. If the k-th smallest hash lies at the
+ * fraction f of that range, about (k - 1) / f distinct keys were seen (Beyer, Haas, Reinwald,
+ * Sismanis and Gemulla, "On Synopses for Distinct-Value Estimation Under Multiset Operations",
+ * SIGMOD 2007). Most additions end after one comparison with the largest stored hash. The sketch
+ * cannot remove keys, so the caller caps the estimate at the number of rows.
  *
- *   (ROWS-DISTINCT-1) smallest[] rises strictly: a hash is kept once.
+ *   (ROWS-DISTINCT-1) smallest[] is strictly ascending, so a repeated key is counted once.
  */
 #include "storage/rows/distinct.h"
 

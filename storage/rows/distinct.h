@@ -1,5 +1,5 @@
-/* storage/rows/distinct.h: about how many distinct keys an index has, for the planner.
- */
+/* storage/rows/distinct.h: a sketch that estimates the number of distinct keys in an index, for the
+ * planner. */
 #ifndef STORAGE_ROWS_DISTINCT_H
 #define STORAGE_ROWS_DISTINCT_H
 
@@ -8,13 +8,14 @@
 #define DISTINCT_KEPT 64
 
 struct distinct {
-    uint32_t count;                   /* of smallest */
-    uint64_t smallest[DISTINCT_KEPT]; /* rising */
+    uint32_t count;                   /* used entries of `smallest` */
+    uint64_t smallest[DISTINCT_KEPT]; /* the smallest hashes seen, in ascending order */
 };
 
-/* Notes the hash of a key that was added. */
+/* Adds the 64-bit hash of an inserted key to the sketch. */
 void distinct_add(struct distinct *distinct, uint64_t hash);
-/* Exact below DISTINCT_KEPT, else within about 12%; keys that were removed still count. */
+/* Returns the estimated number of distinct keys ever added, including removed ones. It is exact
+ * below DISTINCT_KEPT keys, and has a standard error of about 13% above that. */
 uint64_t distinct_estimate(const struct distinct *distinct);
 
 #endif
