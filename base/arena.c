@@ -1,14 +1,15 @@
-/* arena.c: how pieces share chunks.
+/* arena.c: bump allocation from a list of chunks.
  *
  *   arena.chunks -> | header | piece | piece | free | -> | header | one big piece | -> ...
  *                                            ^at    ^end
- *   - at and end lie in the newest chunk of ARENA_CHUNK_BYTES, or both on `no_chunk` when there is
- *     none yet; both are aligned to 16, so a size that fits still fits when it is rounded up.
- *   (ARENA-2) The free part is poisoned for ASan: a piece ends where its asker said, to within 8
- *       bytes.
+ *   - `at` and `end` point into the newest chunk of ARENA_CHUNK_BYTES, or both at `no_chunk` if
+ *     there is none yet. Both are aligned to 16, so a size that fits still fits when it is rounded
+ *     up.
+ *   (ARENA-2) The free part is poisoned, so that AddressSanitizer detects an access that overruns
+ *       an allocation, to within 8 bytes.
  *
- * The rest of a shared chunk is wasted when the next piece does not fit; a piece that starts a new
- * shared chunk is a quarter of it at most, so less than a quarter is wasted.
+ * When the next allocation does not fit, the rest of the shared chunk is wasted. That rest is less
+ * than a quarter of the chunk, because larger allocations get chunks of their own.
  */
 #include "base/arena.h"
 
@@ -19,7 +20,7 @@
 
 struct arena_chunk {
     struct arena_chunk *next;
-    size_t size; /* with this header */
+    size_t size; /* The size includes this header. */
 };
 static_assert(sizeof(struct arena_chunk) == 16, "pieces behind the header are aligned to 16");
 static_assert(ARENA_CHUNK_BYTES % 16 == 0, "what fits still fits when it is rounded up");
@@ -52,7 +53,7 @@ static struct arena_chunk *arena_take_chunk(struct arena *arena, size_t size) {
     return chunk;
 }
 
-/* Makes the chunk the shared one, with nothing in it. */
+/* Makes the chunk the current, empty chunk for small allocations. */
 static void arena_share_chunk(struct arena *arena, struct arena_chunk *chunk) {
     CHECK(chunk->size == ARENA_CHUNK_BYTES);
     arena->at = (uint8_t *)(chunk + 1);
@@ -76,7 +77,8 @@ void arena_close(struct arena *arena) {
 
 void arena_reset(struct arena *arena) {
     if (arena->used_bytes == ARENA_CHUNK_BYTES && arena->chunks->size == ARENA_CHUNK_BYTES) {
-        arena->over_budget = false; /* The usual case: its only chunk is the one to keep. */
+        /* In the usual case the arena has only the one chunk that it keeps. */
+        arena->over_budget = false;
         arena_share_chunk(arena, arena->chunks);
         return;
     }
@@ -99,7 +101,7 @@ void arena_reset(struct arena *arena) {
 void arena_release_slow(struct arena *arena, const struct arena_mark *mark) {
     while (arena->chunks != mark->chunks) {
         struct arena_chunk *chunk = arena->chunks;
-        CHECK(chunk != NULL); /* else the arena was reset since */
+        CHECK(chunk != NULL); /* This fails if the arena was reset after the mark was taken. */
         arena->chunks = chunk->next;
         arena_give_chunk(arena, chunk);
     }
@@ -125,7 +127,8 @@ void *arena_alloc_slow(struct arena *arena, size_t size) {
 bool arena_has_room(struct arena *arena, size_t size) {
     size_t budget = arena->budget_bytes;
     bool has_room = budget == 0 || (size <= budget && arena->used_bytes <= budget - size);
-    /* ARENA-3. A small piece is not worth the question: the meter notices it when it is made. */
+    /* Check the source's limit too (ARENA-3). A small size skips this check, because the meter
+     * notices the allocation when it happens. */
     if (has_room && size >= METER_STEP_BYTES) has_room = meter_has_room(arena->source, size);
     if (!has_room) arena->over_budget = true;
     return has_room;
@@ -160,7 +163,7 @@ char *arena_printf(struct arena *arena, const char *format, ...) {
     va_list args, again;
     va_start(args, format);
     va_copy(again, args);
-    char first[128]; /* most are short, and printed once */
+    char first[128]; /* Most results are short, so this buffer saves formatting them twice. */
     int length = vsnprintf(first, sizeof first, format, args);
     va_end(args);
     CHECK(length >= 0);
@@ -199,7 +202,8 @@ void buffer_printf(struct buffer *buffer, const char *format, ...) {
     va_end(args);
     CHECK(length >= 0);
     buffer_reserve(buffer,
-                   (size_t)length + 1); /* vsnprintf writes a NUL; it is not part of the text */
+                   /* vsnprintf also writes a NUL, which does not count as part of the contents. */
+                   (size_t)length + 1);
     vsnprintf((char *)buffer->data + buffer->size, (size_t)length + 1, format, again);
     va_end(again);
     buffer->size += (size_t)length;

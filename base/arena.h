@@ -1,14 +1,17 @@
-/* base/arena.h: memory that dies together.
+/* base/arena.h: a region allocator, whose allocations are all freed together.
  *
- * An arena takes chunks from a source (server/ and sim/ give them) and hands out pieces of them;
- * all pieces die with arena_close or arena_reset. Named after what it dies with: statement_arena.
+ * An arena takes large chunks from a chunk source, which server/ or sim/ supplies, and cuts its
+ * allocations from them. arena_close and arena_reset free all of them at once. An arena is named
+ * after the object whose lifetime it shares, as in statement_arena. The idea is Hanson's ("Fast
+ * Allocation and Deallocation of Memory Based on Object Lifetimes", 1990).
  *
- *   (ARENA-1) arena_alloc never returns NULL. Over the budget it goes on and sets `over_budget`;
- *       whoever loops over rows asks arena_over_budget at each batch and ends the statement with
- *       MySQL's 3170/1038.
- *   (ARENA-3) Budgets add up to more than there is, so a source may have a limit of its own
- *       (base/meter.h). An arena that grows beyond that limit counts as over its budget, too.
- *   - Pieces are aligned to 16 bytes. A piece above ARENA_CHUNK_BYTES / 4 gets its own chunk.
+ *   (ARENA-1) arena_alloc never returns NULL. Beyond the budget it still allocates, and sets
+ *       `over_budget`. A loop over rows checks arena_over_budget after each batch, and fails the
+ *       statement with ER_CAPACITY_EXCEEDED (3170) or ER_OUT_OF_SORTMEMORY (1038).
+ *   (ARENA-3) The budgets of all arenas add up to more memory than exists, so a source may have a
+ *       limit of its own (base/meter.h). An arena that grows beyond that limit also counts as over
+ *       its budget.
+ *   - Allocations are aligned to 16 bytes. One above ARENA_CHUNK_BYTES / 4 gets its own chunk.
  */
 #ifndef BASE_ARENA_H
 #define BASE_ARENA_H
@@ -16,38 +19,42 @@
 #include "base/bytes.h"
 #include "base/sanitize.h"
 
-/* Where chunks come from. take never returns NULL (the process ends when the machine has no
- * memory); give gets the same size back. The owner outlives every arena on it. */
+/* The allocator that supplies chunks. `take` never returns NULL, because the process ends when the
+ * machine has no memory. `give` must be passed the size that was taken. A source must outlive every
+ * arena that uses it. */
 struct chunk_source {
     void *(*take)(struct chunk_source *source, size_t size);
     void (*give)(struct chunk_source *source, void *chunk, size_t size);
-    /* May be NULL. A larger chunk with the same bytes, if they need not be copied; else NULL. */
+    /* Grows a chunk without copying its bytes and returns it, or returns NULL if that is not
+     * possible. This member may itself be NULL. */
     void *(*widen)(struct chunk_source *source, void *chunk, size_t size, size_t new_size);
-    bool is_short; /* Its limit is near: a user that can do with less memory should (ARENA-3). */
+    /* The source is near its limit, so a caller that can work with less memory should do so
+     * (ARENA-3). */
+    bool is_short;
 };
 
 struct arena_chunk;
 
 struct arena {
     struct chunk_source *source;
-    struct arena_chunk *chunks; /* newest first */
-    uint8_t *at, *end;          /* free part of the newest shared chunk */
-    size_t used_bytes;          /* of all chunks */
-    size_t budget_bytes;        /* 0: none */
+    struct arena_chunk *chunks; /* The list of chunks, newest first. */
+    uint8_t *at, *end;          /* The free part of the newest shared chunk. */
+    size_t used_bytes;          /* The total size of all chunks. */
+    size_t budget_bytes;        /* Zero means that there is no budget. */
     bool over_budget;
 };
 
 #define ARENA_CHUNK_BYTES ((size_t)8192)
 
 void arena_open(struct arena *arena, struct chunk_source *source, size_t budget_bytes);
-/* Gives all chunks back; the arena may be opened again. */
+/* Returns all chunks to the source. The arena may be opened again. */
 void arena_close(struct arena *arena);
-/* Forgets all pieces but keeps one shared chunk, so that a reused arena does not touch the source.
- */
+/* Frees all allocations but keeps one shared chunk, so that reusing the arena does not call the
+ * source. */
 void arena_reset(struct arena *arena);
 
-/* A place to come back to: pieces made since then are forgotten, those before stay. Marks are
- * released in the reverse order of their making, and none outlives a reset. */
+/* A saved position of an arena. arena_release frees the allocations made after the mark, and keeps
+ * the earlier ones. Marks must be released newest first, and a reset invalidates all of them. */
 struct arena_mark {
     struct arena_chunk *chunks;
     uint8_t *at, *end;
@@ -63,13 +70,14 @@ static inline void arena_release(struct arena *arena, const struct arena_mark *m
     if (arena->at != mark->at || arena->chunks != mark->chunks) arena_release_slow(arena, mark);
 }
 
-/* Slow path of arena_alloc; in arena.c. */
+/* Allocates when the current chunk has no room. Only arena_alloc calls it. */
 void *arena_alloc_slow(struct arena *arena, size_t size);
 
-/* `size` bytes, not zeroed, aligned to 16; (ARENA-1). A size of 0 gives a valid pointer. */
+/* Returns `size` uninitialized bytes, aligned to 16. It never returns NULL (ARENA-1), not even for
+ * a size of 0. */
 static inline void *arena_alloc(struct arena *arena, size_t size) {
-    if (size <=
-        (size_t)(arena->end - arena->at)) { /* at and end are aligned: it fits rounded, too */
+    /* `at` and `end` are both aligned, so the size still fits after it is rounded up. */
+    if (size <= (size_t)(arena->end - arena->at)) {
         void *piece = arena->at;
         arena->at += (size + 15) & ~(size_t)15;
         sanitize_unpoison(piece, size);
@@ -79,21 +87,22 @@ static inline void *arena_alloc(struct arena *arena, size_t size) {
 }
 void *arena_alloc_zeroed(struct arena *arena, size_t size);
 struct slice arena_copy(struct arena *arena, struct slice bytes);
-/* Copy with a NUL behind it. */
+/* Returns a copy of the bytes with a terminating NUL. */
 char *arena_text(struct arena *arena, struct slice bytes);
 char *arena_printf(struct arena *arena, const char *format, ...) PRINTF_LIKE(2, 3);
 
 #define arena_new(arena, type) ((type *)arena_alloc_zeroed((arena), sizeof(type)))
-/* CHECKs that the product does not overflow. */
+/* Returns a zeroed array. The process ends if count * each overflows. */
 void *arena_array_bytes(struct arena *arena, size_t count, size_t each);
 #define arena_array(arena, type, count) ((type *)arena_array_bytes((arena), (count), sizeof(type)))
 
 static inline bool arena_over_budget(const struct arena *arena) { return arena->over_budget; }
-/* For a large piece that may be left unmade: false when the budget has no room for it, and then the
- * arena counts as over it. */
+/* Returns whether `size` more bytes fit into the budget. If not, the arena is marked as over its
+ * budget. Call it before a large allocation that the caller can do without. */
 bool arena_has_room(struct arena *arena, size_t size);
 
-/* A growing byte string in an arena. Old places are abandoned, not freed, until the arena dies. */
+/* A growing byte string in an arena. Its earlier, smaller copies stay allocated until the arena is
+ * freed. */
 struct buffer {
     struct arena *arena;
     uint8_t *data;
@@ -103,9 +112,9 @@ struct buffer {
 static inline struct buffer buffer_of(struct arena *arena) {
     return (struct buffer){arena, NULL, 0, 0};
 }
-/* What buffer_reserve does when there is no room. */
+/* Moves the buffer to a larger allocation. This is the slow path of buffer_reserve. */
 void buffer_grow(struct buffer *buffer, size_t more);
-/* Room for `more` bytes behind size; size is not changed. */
+/* Ensures that `more` bytes fit after the current contents. The size does not change. */
 static inline void buffer_reserve(struct buffer *buffer, size_t more) {
     if (more > buffer->capacity - buffer->size) buffer_grow(buffer, more);
 }

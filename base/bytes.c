@@ -1,8 +1,9 @@
-/* bytes.c: the parts of readers and writers that are too long to be inline.
+/* bytes.c: the functions of readers and writers that are too long to be inline.
  *
- * varint: seven bits a byte, lowest first, the high bit says that another byte follows. A value has
- * one form only (the shortest), so that equal messages are equal bytes and a checksum covers the
- * meaning: a last byte of zero (but for the value 0) and bits beyond the 64th are refused.
+ * A varint stores seven bits in each byte, lowest first. The high bit says that another byte
+ * follows. Only the shortest encoding of a value is legal, so that equal messages consist of equal
+ * bytes. The reader therefore refuses a redundant zero byte at the end, and any bit beyond the
+ * 64th.
  */
 #include "base/bytes.h"
 

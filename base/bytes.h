@@ -1,8 +1,8 @@
-/* base/bytes.h: byte ranges, and reading and writing numbers in them without overrunning.
+/* base/bytes.h: byte slices, and bounds-checked readers and writers of binary formats.
  *
- * A slice borrows bytes; nobody frees through one. A reader and a writer never touch a byte outside
- * their range: the first attempt sets `failed`, later calls do nothing (readers return 0 or an
- * empty slice), so callers check once at the end.
+ * A slice borrows its bytes and never owns them. A reader or writer never touches a byte outside
+ * its range. The first attempt to do so sets `failed`, and later calls do nothing: a reader then
+ * returns 0 or an empty slice. A caller therefore needs to check `failed` only once, at the end.
  */
 #ifndef BASE_BYTES_H
 #define BASE_BYTES_H
@@ -12,12 +12,12 @@
 #include "base/check.h"
 
 struct slice {
-    const uint8_t *data; /* may be NULL when size is 0 */
-    size_t size;         /* bytes */
+    const uint8_t *data; /* It may be NULL if the size is 0. */
+    size_t size;         /* The size is in bytes. */
 };
 
 #define SLICE_EMPTY ((struct slice){NULL, 0})
-/* Of a string literal, without its NUL. */
+/* Makes a slice of a string literal, without the terminating NUL. */
 #define SLICE_LITERAL(text) ((struct slice){(const uint8_t *)(text), sizeof(text) - 1})
 
 static inline struct slice slice_of(const void *data, size_t size) {
@@ -29,26 +29,30 @@ static inline struct slice slice_of_text(const char *text) {
 static inline bool slice_equal(struct slice a, struct slice b) {
     return a.size == b.size && (a.size == 0 || memcmp(a.data, b.data, a.size) == 0);
 }
-/* memcmp order, a prefix before its extension: <0, 0, >0. */
+/* Compares as memcmp does, and returns a negative number, zero or a positive number. A prefix sorts
+ * before the longer slice. */
 static inline int slice_compare(struct slice a, struct slice b) {
     size_t common = MIN(a.size, b.size);
     int order = common == 0 ? 0 : memcmp(a.data, b.data, common);
     if (order != 0) return order;
     return (a.size > b.size) - (a.size < b.size);
 }
-/* ASCII case-insensitive equality. */
+/* Returns whether the slices are equal, ignoring the case of ASCII letters. */
 bool slice_equal_nocase(struct slice a, struct slice b);
-/* base + size. C17 leaves NULL + 0 undefined, and an empty slice may have NULL. */
+/* Returns base + size. C17 leaves NULL + 0 undefined, and the pointer of an empty slice may be
+ * NULL. */
 static inline const uint8_t *bytes_after(const uint8_t *base, size_t size) {
     return size == 0 ? base : base + size;
 }
-/* The part from `from` on, `size` bytes at most; CHECKs from <= slice.size. */
+/* Returns at most `size` bytes of the slice, starting at offset `from`. The offset must not exceed
+ * the slice's size. */
 static inline struct slice slice_part(struct slice slice, size_t from, size_t size) {
     CHECK(from <= slice.size);
     return (struct slice){bytes_after(slice.data, from), MIN(size, slice.size - from)};
 }
 
-/* Unaligned loads and stores; le = little endian (wire, disk), be = big endian (ordered keys). */
+/* Unaligned loads and stores. Messages and files use little endian (le). Keys use big endian (be),
+ * so that memcmp orders them. */
 static inline uint16_t load_le16(const uint8_t *p) {
     uint16_t v;
     memcpy(&v, p, 2);
@@ -83,12 +87,13 @@ static inline void store_be32(uint8_t *p, uint32_t v) { store_le32(p, __builtin_
 static inline void store_be64(uint8_t *p, uint64_t v) { store_le64(p, __builtin_bswap64(v)); }
 static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "loads and stores assume little endian");
 
-/* The first 8 bytes as a number in memcmp order; zeros stand behind a shorter slice. */
+/* Returns the first 8 bytes as a number that sorts as memcmp does (an abbreviated key). A shorter
+ * slice is padded with zeros. */
 static inline uint64_t slice_head(struct slice slice) {
     const uint8_t *at = slice.data;
     size_t size = slice.size;
     if (size >= 8) return load_be64(at);
-    if (size >= 4) /* loads that may overlap */
+    if (size >= 4) /* Two overlapping loads cover 4 to 7 bytes. */
         return (uint64_t)load_be32(at) << 32 | (uint64_t)load_be32(at + size - 4) << 8 * (8 - size);
     if (size == 0) return 0;
     return (uint64_t)at[0] << 56 | (uint64_t)at[size / 2] << (56 - size / 2 * 8) |
@@ -97,7 +102,7 @@ static inline uint64_t slice_head(struct slice slice) {
 
 struct reader {
     const uint8_t *at, *end;
-    bool failed; /* a read went past the end, or reader_fail was called */
+    bool failed; /* A read went past the end, or reader_fail was called. */
 };
 
 static inline struct reader reader_of(struct slice slice) {
@@ -110,7 +115,8 @@ static inline void reader_fail(struct reader *reader) {
     reader->failed = true;
     reader->at = reader->end;
 }
-/* A slice of the next `size` bytes, empty after a failure. */
+/* Consumes the next `size` bytes and returns them. If there are too few, the reader fails and the
+ * result is empty. */
 static inline struct slice reader_take(struct reader *reader, size_t size) {
     if (size > reader_left(reader)) {
         reader_fail(reader);
@@ -140,22 +146,24 @@ static inline uint64_t reader_u64(struct reader *r) {
     struct slice s = reader_take(r, 8);
     return s.size == 8 ? load_le64(s.data) : 0;
 }
-/* LEB128, 10 bytes at most, the shortest form only. */
+/* Reads an unsigned LEB128 number of at most 10 bytes. Only the shortest encoding of a number is
+ * accepted. */
 uint64_t reader_varint_slow(struct reader *reader);
 static inline uint64_t reader_varint(struct reader *reader) {
     bool is_one_byte = reader->at != reader->end && *reader->at < 0x80;
     return is_one_byte ? *reader->at++ : reader_varint_slow(reader);
 }
-/* varint size, then that many bytes. */
+/* Reads a varint length, and then that many bytes. */
 static inline struct slice reader_slice(struct reader *reader) {
     uint64_t size = reader_varint(reader);
     return reader_take(reader, size);
 }
 
-/* Writes into memory that it does not own; see struct buffer (base/arena.h) for one that grows. */
+/* Writes into a fixed range of memory that it does not own. For output that grows, use struct
+ * buffer (base/arena.h). */
 struct writer {
     uint8_t *start, *at, *end;
-    bool failed; /* something did not fit */
+    bool failed; /* A write did not fit. */
 };
 
 static inline struct writer writer_of(void *memory, size_t size) {
@@ -165,7 +173,8 @@ static inline struct writer writer_of(void *memory, size_t size) {
 static inline struct slice writer_written(const struct writer *w) {
     return (struct slice){w->start, (size_t)(w->at - w->start)};
 }
-/* Room for `size` bytes, or NULL (and failed). */
+/* Advances by `size` bytes and returns their start, for the caller to fill. If they do not fit, the
+ * writer fails and the result is NULL. */
 static inline uint8_t *writer_take(struct writer *w, size_t size) {
     if (w->failed || size > (size_t)(w->end - w->at)) {
         w->failed = true;
@@ -195,7 +204,8 @@ static inline void writer_bytes(struct writer *w, struct slice s) {
     uint8_t *p = writer_take(w, s.size);
     if (p != NULL && s.size > 0) memcpy(p, s.data, s.size);
 }
-/* There is room for varint_size bytes; returns their end. */
+/* Writes a varint and returns the address after it. The caller provides varint_size(value) bytes.
+ */
 static inline uint8_t *varint_write(uint8_t *at, uint64_t value) {
     for (; value >= 0x80; value >>= 7) *at++ = (uint8_t)(value | 0x80);
     *at = (uint8_t)value;
@@ -203,7 +213,7 @@ static inline uint8_t *varint_write(uint8_t *at, uint64_t value) {
 }
 void writer_varint(struct writer *writer, uint64_t value);
 void writer_slice(struct writer *writer, struct slice slice);
-/* Bytes that writer_varint takes: 1 to 10. */
+/* Returns the number of bytes in the varint of the value, from 1 to 10. */
 static inline size_t varint_size(uint64_t value) {
     return value == 0 ? 1 : (70 - (size_t)__builtin_clzll(value)) / 7;
 }

@@ -1,8 +1,9 @@
-/* base/check.h: how a broken invariant ends the process.
+/* base/check.h: assertions, and a few general macros.
  *
- * CHECK states one fact, has no side effects and is compiled into release builds: a database that
- * goes on after its own invariant broke loses data. An expected outcome is an `enum status`
- * (base/status.h), never a CHECK; foreign bytes never reach a CHECK unverified.
+ * CHECK states one fact about the program and has no side effects. It stays active in release
+ * builds, because a database that continues after a broken invariant can lose data. An expected
+ * outcome is an `enum status` (base/status.h) instead. Input from clients, peers or disks must be
+ * validated before it can reach a CHECK.
  */
 #ifndef BASE_CHECK_H
 #define BASE_CHECK_H
@@ -19,9 +20,11 @@ _Noreturn void check_failed(const char *fact, const char *file, int line);
     (__builtin_expect(!!(fact), 1) ? (void)0 : check_failed(#fact, __FILE__, __LINE__))
 #define UNREACHABLE() check_failed("unreachable", __FILE__, __LINE__)
 
-/* On every function whose result must be looked at: all that return `enum status`. */
+/* Marks a function whose result must not be ignored. Every function that returns `enum status` has
+ * it. */
 #define MUST_USE __attribute__((warn_unused_result))
-/* printf-like functions: argument numbers count from 1. */
+/* Lets the compiler check the format of a printf-like function. The parameter numbers count from 1.
+ */
 #define PRINTF_LIKE(format_at, args_at) __attribute__((format(printf, format_at, args_at)))
 
 #define ARRAY_COUNT(array) (sizeof(array) / sizeof((array)[0]))

@@ -47,14 +47,14 @@ static void deadline_set(struct deadline_heap *heap, uint32_t place, struct dead
     deadline->place = place; /* DEADLINE-2 */
 }
 
-/* Puts the deadline at `place` or above it, where DEADLINE-1 holds upwards. */
+/* Stores the deadline at `place` and sifts it up, until its parent is not later (DEADLINE-1). */
 static void deadline_rise(struct deadline_heap *heap, uint32_t place, struct deadline *deadline) {
     for (; place > 1 && is_before(deadline, heap->entries[place / 2]); place /= 2)
         deadline_set(heap, place, heap->entries[place / 2]);
     deadline_set(heap, place, deadline);
 }
 
-/* Puts the deadline at `place` or below it, where DEADLINE-1 holds downwards. */
+/* Stores the deadline at `place` and sifts it down, until no child is earlier (DEADLINE-1). */
 static void deadline_sink(struct deadline_heap *heap, uint32_t place, struct deadline *deadline) {
     for (uint32_t child; (child = 2 * place) <= heap->count; place = child) {
         if (child < heap->count && is_before(heap->entries[child + 1], heap->entries[child]))
@@ -65,7 +65,8 @@ static void deadline_sink(struct deadline_heap *heap, uint32_t place, struct dea
     deadline_set(heap, place, deadline);
 }
 
-/* Puts the deadline near `place`, wherever DEADLINE-1 wants it. */
+/* Stores the deadline at `place` and sifts it up or down, as the heap order requires (DEADLINE-1).
+ */
 static void deadline_settle(struct deadline_heap *heap, uint32_t place, struct deadline *deadline) {
     if (place > 1 && is_before(deadline, heap->entries[place / 2]))
         deadline_rise(heap, place, deadline);

@@ -1,7 +1,8 @@
-/* base/deadline.h: many deadlines, and which comes first.
+/* base/deadline.h: a priority queue of timers.
  *
- * A deadline lives inside what it belongs to and knows its place, so arming again and disarming
- * cost O(log n) without a search. Equal times come in the order of arming.
+ * A deadline is embedded in the object that it belongs to, and records its own position in the
+ * heap. Rearming and disarming therefore take O(log n) steps without a search. Deadlines with equal
+ * times expire in the order in which they were armed.
  */
 #ifndef BASE_DEADLINE_H
 #define BASE_DEADLINE_H
@@ -10,36 +11,38 @@
 
 #define DEADLINE_NEVER UINT64_MAX
 
-/* All zero: not armed. Must not move or die while it is armed. */
+/* A zeroed deadline is not armed. An armed one must not be moved or freed. */
 struct deadline {
     uint64_t at_us;
-    uint64_t order; /* number of its arming */
-    uint32_t place; /* in the heap, from 1; 0: not armed */
+    uint64_t order; /* A sequence number that breaks ties between equal times. */
+    uint32_t place; /* The position in the heap, from 1, or 0 if not armed. */
 };
 
 struct deadline_heap {
     struct chunk_source *source;
-    struct deadline **entries; /* [0] is unused */
+    struct deadline **entries; /* Element 0 is unused. */
     uint32_t count, capacity;
     uint64_t order_next;
 };
 
 void deadline_open(struct deadline_heap *heap, struct chunk_source *source);
-/* Forgets armed deadlines without touching them: their owners may be gone. */
+/* Frees the heap. It does not touch the armed deadlines, because their owners may already be freed.
+ */
 void deadline_close(struct deadline_heap *heap);
 
 static inline bool deadline_is_armed(const struct deadline *deadline) {
     return deadline->place != 0;
 }
-/* Sets it, whether it is armed already or not. */
+/* Arms the deadline, or changes its time if it is armed already. */
 void deadline_arm(struct deadline_heap *heap, struct deadline *deadline, uint64_t at_us);
-/* Nothing when it is not armed. */
+/* Does nothing if the deadline is not armed. */
 void deadline_disarm(struct deadline_heap *heap, struct deadline *deadline);
-/* The time of the earliest one, DEADLINE_NEVER when none is armed. */
+/* Returns the time of the earliest deadline, or DEADLINE_NEVER if none is armed. */
 static inline uint64_t deadline_earliest_us(const struct deadline_heap *heap) {
     return heap->count == 0 ? DEADLINE_NEVER : heap->entries[1]->at_us;
 }
-/* Disarms and returns the earliest one if its time is now_us or before, else NULL. */
+/* Disarms and returns the earliest deadline if its time is at or before now_us. Otherwise returns
+ * NULL. */
 struct deadline *deadline_pop(struct deadline_heap *heap, uint64_t now_us);
 
 /* Unlike the macro MIN, this evaluates each argument once. */

@@ -1,4 +1,4 @@
-/* fiber.c: switching stacks, and telling the sanitizers.
+/* fiber.c: the states of a fiber, and stack switches with the annotations that sanitizers need.
  *
  *                     resume                 resume
  *      READY ------------------> RUNNING <------------> SUSPENDED
@@ -7,14 +7,15 @@
  *        v                          v                       v
  *    ABANDONED                    DONE                  ABANDONED
  *
- *   (FIBER-1) A fiber that is not running has its registers on top of its own stack, and
- *       own.stack_pointer points there; while it runs, the same is true of its resumer and
+ *   (FIBER-1) A fiber that is not running has its registers saved on top of its own stack, and
+ *       own.stack_pointer points at them. While it runs, the same holds for its resumer and
  *       resumer.stack_pointer.
- *   (FIBER-2) A fiber that resumes another stays RUNNING: it is a resumer, and cannot be resumed.
- *   - Between telling a sanitizer and the switch no instrumented function is called or left: the
- *     wrappers are inlined, and the switch is assembly (fiber_switch.S).
+ *   (FIBER-2) A fiber that resumes another one stays RUNNING, so it cannot be resumed itself.
+ *   - No instrumented function may be entered or left between a sanitizer annotation and the
+ *     switch. The wrappers are therefore inlined, and the switch is written in assembly
+ *     (fiber_switch.S).
  *
- * A new stack, growing down, as the first switch finds it:
+ * The first switch finds a new stack in this form. Stacks grow downwards.
  *
  *      low                                                     high
  *      | free ...                 | saved registers | entry | 0 |
@@ -34,13 +35,15 @@ static const struct machine_state states[] = {
     [ABANDONED] = {"abandoned", 0},
 };
 
-/* In fiber_switch.S. Saves the callee-saved registers and the floating-point modes on this stack,
- * its pointer in *save, and takes all of them from `load`. */
+/* Saves the callee-saved registers and the floating-point modes on the current stack, stores the
+ * stack pointer in *save, and restores the same state from the stack `load`. It is defined in
+ * fiber_switch.S. */
 void fiber_switch(void **save, void *load);
-/* Makes `high`, aligned to 16, look like a stack that fiber_switch left; its first switch calls
- * fiber_begin(fiber). Returns the stack pointer. */
+/* Builds the frame that fiber_switch would have left on the stack that ends at `high`, so that the
+ * first switch to it calls fiber_begin(fiber). `high` must be aligned to 16. Returns the stack
+ * pointer. */
 void *fiber_prepare(void *high, struct fiber *fiber);
-/* Called from assembly alone. */
+/* The first function on each fiber. Only the assembly code calls it. */
 _Noreturn void fiber_begin(struct fiber *fiber);
 
 void fiber_open(struct fiber *fiber, void *stack, size_t stack_size,
@@ -56,7 +59,7 @@ void fiber_open(struct fiber *fiber, void *stack, size_t stack_size,
     fiber->own.stack_pointer = fiber_prepare((void *)high, fiber);
 }
 
-/* From the side that runs to the other one; returns when somebody switches back. */
+/* Switches from the running side to the other one. Returns when the other side switches back. */
 static inline __attribute__((always_inline)) void fiber_cross(struct fiber_side *from,
                                                               struct fiber_side *to) {
     sanitize_stack_start(&from->fake_stack, to->stack_low, to->stack_size);
@@ -75,7 +78,8 @@ bool fiber_resume(struct fiber *fiber) {
     return false;
 }
 
-/* The fiber runs (again): its resumer may be another one than last time. */
+/* Completes a switch to this fiber. It records the resumer's stack each time, because the resumer
+ * can change. */
 static void fiber_arrive(struct fiber *self) {
     CHECK(self->machine.state == RUNNING);
     sanitize_stack_finish(self->own.fake_stack, &self->resumer.stack_low,
@@ -99,9 +103,9 @@ _Noreturn void fiber_begin(struct fiber *fiber) {
     UNREACHABLE();
 }
 
-/* ASan keeps a second stack for a fiber's locals. It lets go of it when a stack is left for ever,
- * so we claim to step onto the fiber's stack and to leave it; no local of an instrumented frame may
- * be around. */
+/* Frees the separate stack that AddressSanitizer keeps for a fiber's locals. AddressSanitizer frees
+ * it only when a stack is left for good, so this function pretends to enter the fiber and to leave
+ * it. The function is not instrumented, because its own locals must not be on such a stack. */
 static __attribute__((no_sanitize_address, noinline)) void fiber_drop_fake(struct fiber *fiber) {
     sanitize_stack_start(&fiber->resumer.fake_stack, fiber->own.stack_low, fiber->own.stack_size);
     sanitize_stack_finish(fiber->own.fake_stack, &fiber->resumer.stack_low,
@@ -114,7 +118,8 @@ void fiber_abandon(struct fiber *fiber) {
     if (fiber->machine.state == SUSPENDED) fiber_drop_fake(fiber);
     machine_move(&fiber->machine, ABANDONED);
     sanitize_fiber_destroy(fiber->own.thread_handle);
-    sanitize_unpoison(fiber->own.stack_low, fiber->own.stack_size); /* red zones of its frames */
+    /* Clear the red zones that the abandoned frames have left. */
+    sanitize_unpoison(fiber->own.stack_low, fiber->own.stack_size);
 }
 
 bool fiber_is_live(const struct fiber *fiber) {

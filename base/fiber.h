@@ -1,12 +1,13 @@
-/* base/fiber.h: a call that can be left in its middle and gone on with later.
+/* base/fiber.h: fibers, which are coroutines with a stack of their own.
  *
- * A fiber has a stack of its own and is run by fiber_resume until it suspends or its entry returns.
- * A switch is two dozen instructions and no system call. Fibers may resume other fibers: each
- * remembers who resumed it, and suspending returns there. All on one thread: a fiber is only
- * resumed by the thread that resumed it first.
+ * fiber_resume runs a fiber until the fiber suspends or its entry function returns. A switch takes
+ * about two dozen instructions and no system call. A fiber may resume another one. Each fiber
+ * remembers its resumer, and returns there when it suspends. A fiber must always be resumed by the
+ * same thread.
  *
- * A fiber owns nothing but its arena, so forgetting a suspended one is legal: fiber_abandon, then
- * the stack may be used again or unmapped. io/memory.c puts a guard region below each stack.
+ * A fiber keeps its memory in an arena and owns nothing else, so a suspended fiber can be discarded
+ * without unwinding it. After fiber_abandon, its stack may be reused or unmapped. io/memory.c puts
+ * a guard region below each stack.
  */
 #ifndef BASE_FIBER_H
 #define BASE_FIBER_H
@@ -14,12 +15,13 @@
 #include "base/limits.h"
 #include "base/machine.h"
 
-/* What a switch needs to know about one of its two sides. */
+/* The saved context of one side of a switch: the fiber itself, or its resumer. */
 struct fiber_side {
-    void *stack_pointer;   /* while it does not run; callee-saved registers lie there */
-    void *fake_stack;      /* ASan's, while it does not run */
-    void *thread_handle;   /* TSan's */
-    const void *stack_low; /* bounds of its stack */
+    /* While this side is not running, its callee-saved registers are stored here. */
+    void *stack_pointer;
+    void *fake_stack;      /* AddressSanitizer's separate stack for the locals of this side. */
+    void *thread_handle;   /* ThreadSanitizer's handle for this side. */
+    const void *stack_low; /* The lowest address of the stack. */
     size_t stack_size;
 };
 
@@ -30,20 +32,22 @@ struct fiber {
     void *argument;
 };
 
-/* `stack` is borrowed until the fiber is done or abandoned; stack_size is FIBER_STACK_BYTES_MIN at
- * least. The struct must not move. Nothing runs yet. */
+/* Prepares a fiber without running it. The fiber borrows `stack` until it is done or abandoned.
+ * stack_size must be at least FIBER_STACK_BYTES_MIN. The struct must not move afterwards. */
 void fiber_open(struct fiber *fiber, void *stack, size_t stack_size,
                 void (*entry)(struct fiber *fiber, void *argument), void *argument);
-/* Runs it until it suspends (true) or its entry has returned (false: it is done, open it anew). */
+/* Runs the fiber. Returns true if it has suspended, and false if its entry function has returned. A
+ * finished fiber must be opened again before it is reused. */
 bool fiber_resume(struct fiber *fiber);
-/* Called on the fiber itself: returns when somebody resumes it. */
+/* Suspends the calling fiber, and returns when it is resumed. */
 void fiber_suspend(struct fiber *self);
-/* Forgets a fiber that does not run now. Nothing on its stack runs again. */
+/* Discards a fiber that is not running. No code on its stack runs again. */
 void fiber_abandon(struct fiber *fiber);
 
-/* Neither done nor abandoned. */
+/* Returns whether the fiber has neither finished nor been abandoned. */
 bool fiber_is_live(const struct fiber *fiber);
-/* Bytes of stack left to the caller, which runs on this fiber; for bounds on recursion. */
+/* Returns the free stack space in bytes, so that a recursion can stop in time. The caller must be
+ * running on this fiber. */
 size_t fiber_stack_left(const struct fiber *self);
 
 #endif

@@ -1,8 +1,8 @@
-/* fiber_switch.S: the part of fiber.c that C cannot say.
+/* fiber_switch.S: the stack switch of fiber.c, for x86-64 and aarch64.
  *
- * What a call preserves by the platform's convention lies on the stack that is left; the rest is
- * dead across a call anyway. The floating-point modes (rounding, masks) count among what
- * is preserved.
+ * The switch saves the registers that the calling convention preserves, on the stack that it
+ * leaves. The compiler already assumes that a call destroys the others. The preserved state
+ * includes the floating-point rounding mode and exception masks.
  *
  * x86-64, upwards from the saved stack pointer:
  *      | mxcsr, x87 control word | r15 | r14 | r13 | r12 | rbx | rbp | return address |
@@ -60,8 +60,9 @@ fiber_switch:
         .cfi_endproc
         .size   fiber_switch, . - fiber_switch
 
-/* void *fiber_prepare(void *high: rdi, struct fiber *fiber: rsi). The fiber travels in rbx; the
- * modes are those of the caller; 16 zero bytes at the top end a debugger's walk up the stack. */
+/* void *fiber_prepare(void *high: rdi, struct fiber *fiber: rsi). The fiber's address is passed in
+ * the saved rbx. The new fiber inherits the caller's floating-point modes. The 16 zero bytes at the
+ * top end a debugger's backtrace. */
         .globl  fiber_prepare
         .hidden fiber_prepare
         .type   fiber_prepare, @function
@@ -87,7 +88,8 @@ fiber_prepare:
         .cfi_endproc
         .size   fiber_prepare, . - fiber_prepare
 
-/* Where the first switch returns to. The stack pointer is high - 16 here, as before a call. */
+/* The first switch to a new fiber returns here. The stack pointer is high - 16, aligned as a call
+ * requires. */
         .type   fiber_first, @function
         .p2align 4
 fiber_first:
@@ -145,8 +147,8 @@ fiber_switch:
         .cfi_endproc
         .size   fiber_switch, . - fiber_switch
 
-/* void *fiber_prepare(void *high: x0, struct fiber *fiber: x1). The fiber travels in x19; the
- * modes are those of the caller. */
+/* void *fiber_prepare(void *high: x0, struct fiber *fiber: x1). The fiber's address is passed in
+ * the saved x19. The new fiber inherits the caller's floating-point modes. */
         .globl  fiber_prepare
         .hidden fiber_prepare
         .type   fiber_prepare, %function

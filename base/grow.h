@@ -1,12 +1,13 @@
-/* base/grow.h: an array in an arena that gets one item more. */
+/* base/grow.h: dynamic arrays in an arena. */
 #ifndef BASE_GROW_H
 #define BASE_GROW_H
 
 #include "base/arena.h"
 
-#define ARRAY_FIRST 8 /* items of the first array */
+#define ARRAY_FIRST 8 /* The initial capacity, in items. */
 
-/* The array itself while it has room for one more, else a copy with twice as much. */
+/* Returns an array with room for one more item. That is `items` itself if it has room, and
+ * otherwise a copy with twice the capacity. */
 static inline void *array_grow(struct arena *arena, void *items, uint32_t count, uint32_t *capacity,
                                size_t item_bytes) {
     if (count < *capacity) return items;

@@ -1,8 +1,8 @@
-/* base/hash.h: the one hash of keys, XXH3 with 64 bits.
+/* base/hash.h: the hash function for keys, which is 64-bit XXH3.
  *
- * Its values are stored and travel (a row's bucket is derived from it), so it never changes. Not
- * for secrets; where strangers choose the keys of a table in memory, hash_bytes_seeded with a
- * random seed.
+ * The function must never change, because a row's bucket is derived from it and is stored. It is
+ * not cryptographic. If clients choose the keys of a hash table, use hash_bytes_seeded with a
+ * random seed, so that they cannot prepare collisions.
  */
 #ifndef BASE_HASH_H
 #define BASE_HASH_H
@@ -23,9 +23,9 @@ static inline uint64_t hash_bytes(struct slice bytes) {
 static inline uint64_t hash_bytes_seeded(struct slice bytes, uint64_t seed) {
     return XXH3_64bits_withSeed(bytes.data, bytes.size, seed);
 }
-/* Of the 8 bytes, little endian. */
+/* Hashes the 8 little-endian bytes of the value. */
 static inline uint64_t hash_u64(uint64_t value) { return XXH3_64bits(&value, sizeof(value)); }
-/* One hash of two, where order matters. */
+/* Combines two hashes into one. The order of the two matters. */
 static inline uint64_t hash_pair(uint64_t first, uint64_t second) {
     uint64_t both[2] = {first, second};
     return XXH3_64bits(both, sizeof(both));

@@ -22,19 +22,19 @@ struct waiter;
 
 /* A zeroed index is empty. */
 struct hash_index {
-    struct hash_link *links;     /* by position */
-    struct hash_bucket *buckets; /* NULL while the list is short */
-    uint32_t count, capacity;    /* of both arrays; the capacity is a power of two */
+    struct hash_link *links;     /* One link for each position of the array. */
+    struct hash_bucket *buckets; /* NULL while the list is too short to be hashed. */
+    uint32_t count, capacity;    /* The capacity applies to both arrays, and is a power of two. */
 };
 
 struct hashed_list {
-    const void *items; /* the first item */
+    const void *items; /* The address of the first item. */
     size_t item_bytes;
-    size_t key_offset; /* of the key within an item */
+    size_t key_offset; /* The offset of the key within an item. */
     uint32_t count;
     uint64_t (*hash)(const void *key);
-    struct arena *arena;   /* for the index */
-    struct waiter *waiter; /* NULL: a search never yields */
+    struct arena *arena;   /* The index allocates its arrays here. */
+    struct waiter *waiter; /* If it is NULL, a search never yields. */
 };
 
 struct hash_search {
@@ -43,7 +43,8 @@ struct hash_search {
     uint32_t position, count;
 };
 
-/* `key` has the type of the items' keys. */
+/* Starts a search for the positions whose key may equal `key`, which has the type of the items'
+ * keys. */
 struct hash_search hash_search_open(struct hash_index *index, const struct hashed_list *list,
                                     const void *key);
 /* Returns false when no candidate is left. */

@@ -1,8 +1,8 @@
-/* head_sort.c: how is sorted with few branches that the processor cannot foresee?
+/* head_sort.c: merge sort on abbreviated keys, in two passes.
  *
- * By merging, in two passes. The first looks at heads alone, and picks each item by arithmetic: on
- * random keys a branch would be mispredicted every other time, which costs more than the rest of
- * the step. The second sorts each stretch of equal heads by its things.
+ * The first pass compares only the abbreviated keys. It picks each item by arithmetic instead of a
+ * branch, because random keys defeat branch prediction, and a misprediction costs more than the
+ * rest of the step. The second pass sorts each run of equal abbreviated keys by the full keys.
  */
 #include "base/head_sort.h"
 
@@ -36,7 +36,7 @@ static void merge_by_things(struct stretch left, struct stretch right, struct he
     append_rest(left, right, to);
 }
 
-/* By things, or without an order by heads. */
+/* Sorts by the full keys, or by the abbreviated keys if `order` is NULL. */
 static void merge_sort(struct headed *items, struct headed *spare, size_t count,
                        const struct head_order *order) {
     struct headed *from = items, *to = spare;

@@ -1,8 +1,8 @@
-/* base/head_sort.h: things in order, most of them told apart by one number.
+/* base/head_sort.h: a stable sort on abbreviated keys.
  *
- * A head is the beginning of a thing's key as a number (an "abbreviated key"; Nyberg et al.,
- * "AlphaSort", 1994). It rises with the key, but not strictly: only things with equal heads are
- * compared.
+ * An abbreviated key is the beginning of an item's key, stored as one number beside the pointer to
+ * the item (Nyberg et al., "AlphaSort", 1994). A smaller number means a smaller key. Only items
+ * with equal numbers need a comparison of their full keys, which saves most cache misses.
  */
 #ifndef BASE_HEAD_SORT_H
 #define BASE_HEAD_SORT_H
@@ -15,11 +15,13 @@ struct headed {
 };
 
 struct head_order {
-    int (*compare)(const void *a, const void *b, void *of); /* two things */
+    /* Compares the full keys of two items. */
+    int (*compare)(const void *a, const void *b, void *of);
     void *of;
 };
 
-/* Equal things stay as they came. `spare` has room for as many items, and holds nothing after. */
+/* Sorts the items, and keeps equal ones in their order. `spare` is scratch space for `count` items.
+ */
 void head_sort(struct headed *items, struct headed *spare, size_t count,
                const struct head_order *order);
 

@@ -1,9 +1,9 @@
-/* base/limits.h: every limit of the system, and how they depend on each other.
+/* base/limits.h: the limits of the system, and the relations between them.
  *
- * A limit is an answer, not a crash: what exceeds one gets a status and MySQL's error. Where MySQL
- * has a limit, ours is the same, because clients size their buffers by it. Names end in their unit
- * and _MAX; a limit is a legal value itself. Those that travel or are stored (BUCKET_COUNT) never
- * change.
+ * Input that exceeds a limit gets a status and MySQL's error, and never ends the process. Where
+ * MySQL has a limit, Tessera has the same one, because clients size their buffers by it. A name
+ * ends in the unit and _MAX, and the limit itself is a legal value. A constant that is part of a
+ * stored format, such as BUCKET_COUNT, must never change.
  */
 #ifndef BASE_LIMITS_H
 #define BASE_LIMITS_H
@@ -15,56 +15,61 @@
 #define MIB ((uint64_t)1 << 20)
 #define GIB ((uint64_t)1 << 30)
 
-/* The pool. A node has a bit in sets of NODES_MAX bits, a shard of a group a bit in a uint64_t. */
-#define NODES_MAX        144 /* storage nodes, as NDB */
-#define REPLICAS_MAX     4   /* storage nodes of one node group */
+/* The size of a cluster. Sets of nodes and of shards are bitmaps, which these limits size. */
+#define NODES_MAX        144 /* Storage nodes. MySQL NDB Cluster has the same limit. */
+#define REPLICAS_MAX     4   /* Storage nodes in one node group. */
 #define NODE_GROUPS_MAX  144
-#define SHARDS_MAX       64 /* of one node group */
+#define SHARDS_MAX       64 /* Shards in one node group. */
 #define SHARDS_TOTAL_MAX (NODE_GROUPS_MAX * SHARDS_MAX)
 #define SQL_NODES_MAX    255
 #define META_NODES_MAX   7
-/* hash(partition key) mod this; 2^8 * 3 * 5: 1 to 6, 8, 10, 12, 15, 16, .. shards share evenly. */
+/* A row's bucket is the hash of its partition key modulo this number. It is 2^8 * 3 * 5, so the
+ * buckets divide evenly among 1 to 6, 8, 10, 12, 15 or 16 shards, and many larger counts. */
 #define BUCKET_COUNT 3840
 
-/* The dictionary: MySQL's and InnoDB's limits. */
+/* Table definitions and accounts. These are the limits of MySQL and InnoDB. */
 #define IDENTIFIER_CHARS_MAX 64
-#define IDENTIFIER_BYTES_MAX 256 /* at 4 bytes a character */
+#define IDENTIFIER_BYTES_MAX 256 /* A character takes up to 4 bytes. */
 #define COLUMNS_MAX          1017
-#define INDEXES_MAX          64 /* of one table, without the primary key */
+#define INDEXES_MAX          64 /* Secondary indexes of one table. */
 #define KEY_PARTS_MAX        16
-#define KEY_BYTES_MAX        3072 /* of the values of one key, before they are encoded */
-/* At worst an escape doubles each byte. */
+#define KEY_BYTES_MAX        3072 /* The values of one key, before they are encoded. */
+/* In the worst case, the key encoding escapes every byte and so doubles the size. */
 #define KEY_ENCODED_BYTES_MAX (2 * KEY_BYTES_MAX + 4 * KEY_PARTS_MAX)
 #define COMMENT_CHARS_MAX     2048
 #define ENUM_MEMBERS_MAX      65535
 #define SET_MEMBERS_MAX       64
 #define DECIMAL_DIGITS_MAX    65
 #define DECIMAL_SCALE_MAX     30
-#define FRACTION_DIGITS_MAX   6 /* of a second */
+#define FRACTION_DIGITS_MAX   6 /* Digits in the fraction of a second. */
 #define USER_CHARS_MAX        32
 #define HOST_CHARS_MAX        255
 
-/* Rows and values. Longer values of a row go to chained pages. */
+/* Rows and values. The long values of a larger row are stored in separate parts
+ * (row/format/stub.h). */
 #define ROW_INLINE_BYTES_MAX 65536
-#define VALUE_BYTES_MAX      (4 * GIB - 1) /* LONGBLOB */
+#define VALUE_BYTES_MAX      (4 * GIB - 1) /* The size of a LONGBLOB. */
 
-/* Traffic. A packet may be as large as MySQL's max_allowed_packet can be; what goes between nodes
- * is cut into messages, so that one statement never holds a link for long. */
-#define PACKET_BYTES_MAX         GIB
-#define PACKET_PIECE_BYTES_MAX   (16 * MIB - 1) /* between two packet headers */
-#define PRELOGIN_BYTES_MAX       (64 * KIB)     /* of our memory for a stranger */
-#define MESSAGE_BYTES_MAX        (64 * MIB)
-#define CONNECTIONS_MAX          100000 /* of one SQL node, as MySQL's max_connections */
+/* Network traffic. A client's packet may be as large as MySQL's largest max_allowed_packet. Data
+ * between nodes is cut into smaller messages, so that one statement never occupies a link for long.
+ */
+#define PACKET_BYTES_MAX       GIB
+#define PACKET_PIECE_BYTES_MAX (16 * MIB - 1) /* The payload after one packet header. */
+#define PRELOGIN_BYTES_MAX     (64 * KIB)     /* The memory of a client that has not logged in. */
+#define MESSAGE_BYTES_MAX      (64 * MIB)
+/* Connections of one SQL daemon. This is also MySQL's largest max_connections. */
+#define CONNECTIONS_MAX          100000
 #define STATEMENT_PARAMETERS_MAX 65535
 #define PREPARED_STATEMENTS_MAX  4194304
 
-/* Work. */
-/* of a program in one step of a shard (base/work_budget.h) */
-#define STEP_WORK_MAX        (512 * KIB)
-#define STEP_ROWS_MAX        1000 /* of one step of a shard */
-#define STEP_US_MAX          200
-#define FIBER_SLICE_US_MAX   1000 /* then an operator yields */
-#define EXPRESSION_DEPTH_MAX 500  /* of a bound expression, with its casts and views */
+/* Bounds on the work that is done without letting other work run. */
+/* The work of a pushed-down program in one step of a shard, in the units of base/work_budget.h. */
+#define STEP_WORK_MAX      (512 * KIB)
+#define STEP_ROWS_MAX      1000 /* The rows that a shard processes in one step. */
+#define STEP_US_MAX        200
+#define FIBER_SLICE_US_MAX 1000 /* An operator yields after it has run this long. */
+/* The depth of a bound expression, including implicit casts and expanded views. */
+#define EXPRESSION_DEPTH_MAX 500
 #define JOIN_TABLES_MAX      61
 
 /* Stacks. sql/common/stack.h explains the reserve. The build refuses a function whose frame is as

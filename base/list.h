@@ -1,7 +1,8 @@
-/* base/list.h: doubly linked lists whose links live inside their members.
+/* base/list.h: intrusive doubly linked lists.
  *
- * A list is a ring through its head, so that taking a member out needs neither the head nor a
- * branch. A member is in one list per link; the link says whether it is in one. Lists own nothing.
+ * A list is a ring that passes through its head, so removing a member needs neither the head nor a
+ * branch. A member embeds one link for each list that it can be in. A list does not own its
+ * members.
  *
  *     struct waiter { struct list_link link; ... };
  *     LIST_EACH(link, &queue) {
@@ -15,33 +16,34 @@
 #include "base/check.h"
 
 struct list_link {
-    struct list_link *next, *previous; /* both NULL when it is in no list */
+    struct list_link *next, *previous; /* Both are NULL while the link is in no list. */
 };
 
 struct list {
-    struct list_link head; /* next: the first member; previous: the last one */
+    struct list_link head; /* head.next is the first member, and head.previous is the last. */
 };
 
-/* A list does not move once it is open: its members point at it. */
+/* Makes the list empty. It must not move afterwards, because its members point at it. */
 static inline void list_open(struct list *list) {
     list->head = (struct list_link){&list->head, &list->head};
 }
 static inline bool list_is_empty(const struct list *list) { return list->head.next == &list->head; }
 static inline bool list_holds(const struct list_link *link) { return link->next != NULL; }
 
-/* The first and last member, NULL when there is none. */
+/* These return the first and the last member, or NULL if the list is empty. */
 static inline struct list_link *list_first(const struct list *list) {
     return list_is_empty(list) ? NULL : list->head.next;
 }
 static inline struct list_link *list_last(const struct list *list) {
     return list_is_empty(list) ? NULL : list->head.previous;
 }
-/* The neighbour of a member, NULL at the end. */
+/* Returns the member after `link`, or NULL at the end of the list. */
 static inline struct list_link *list_next(const struct list *list, const struct list_link *link) {
     return link->next == &list->head ? NULL : link->next;
 }
 
-/* `link` is in no list, `place` is a member (or the head: then at the front). */
+/* Inserts `link`, which must be in no list, after `place`. If `place` is the head, the link becomes
+ * the first member. */
 static inline void list_insert_after(struct list_link *place, struct list_link *link) {
     CHECK(!list_holds(link));
     *link = (struct list_link){place->next, place};
@@ -62,13 +64,13 @@ static inline void list_remove(struct list_link *link) {
     link->previous->next = link->next;
     *link = (struct list_link){NULL, NULL};
 }
-/* Removes and returns the first member, NULL when there is none: with list_push_last, a queue. */
+/* Removes and returns the first member, or returns NULL if the list is empty. */
 static inline struct list_link *list_pop_first(struct list *list) {
     struct list_link *first = list_first(list);
     if (first != NULL) list_remove(first);
     return first;
 }
-/* Moves all members of `from`, in order, behind those of `to`. */
+/* Moves all members of `from` to the end of `to`, in their order. */
 static inline void list_append(struct list *to, struct list *from) {
     if (list_is_empty(from)) return;
     struct list_link *first = from->head.next, *last = from->head.previous,

@@ -1,6 +1,6 @@
-/* machine.c: the one place where a state changes.
+/* machine.c: checked state transitions.
  *
- * An illegal move is a broken invariant: the process dies and says which move it was.
+ * An illegal transition is a broken invariant, so the process prints it and ends.
  */
 #include "base/machine.h"
 

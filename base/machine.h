@@ -1,8 +1,9 @@
-/* base/machine.h: a state and the moves that are legal.
+/* base/machine.h: state machines with a table of legal transitions.
  *
- * The states are an enum of the .c file that owns the machine, with at most 64 values; a const
- * table, indexed by them, names each one and lists where it may go. machine_move is the only way to
- * change the state. STYLE section 9 shows a table.
+ * The states are an enum with at most 64 values, private to the file that owns the machine. A
+ * constant table has a row for each state, with its name and the states that may follow it. Only
+ * machine_move changes the state, so every transition is checked and can be traced. base/fiber.c
+ * has a short example.
  */
 #ifndef BASE_MACHINE_H
 #define BASE_MACHINE_H
@@ -10,26 +11,27 @@
 #include "base/trace.h"
 
 #define BIT(number) ((uint64_t)1 << (number))
-/* In a table: the state may move there. */
+/* In a table of states, this allows the transition to `state`. */
 #define TO(state) BIT(state)
 
 struct machine_state {
     const char *name;
-    uint64_t moves; /* TO(a) | TO(b); 0 for a last state */
+    uint64_t moves; /* The legal next states, as TO(a) | TO(b), or 0 for a final state. */
 };
 
 struct machine {
     const struct machine_state *states;
-    struct trace *trace; /* NULL: moves are not traced */
-    const char *name;    /* of the kind of machine, in traces */
-    uint64_t id;         /* of this machine, in traces */
-    uint8_t state;       /* read it anywhere, write it nowhere */
+    struct trace *trace; /* If it is NULL, transitions are not traced. */
+    const char *name;    /* The kind of machine, as traces print it. */
+    uint64_t id;         /* Identifies this machine in traces. */
+    uint8_t state;       /* Any code may read it, but only machine_move writes it. */
 };
 
 void machine_open(struct machine *machine, const struct machine_state *states, uint8_t first);
-/* From now on its moves are traced as "name id: from -> to". `name` is a literal. */
+/* Traces each later transition as "name id: from -> to". `name` must be a string literal, because
+ * it is not copied. */
 void machine_trace(struct machine *machine, struct trace *trace, const char *name, uint64_t id);
-/* CHECKs that the move is legal. */
+/* Changes the state. The process ends if the table does not allow the transition. */
 void machine_move(struct machine *machine, uint8_t to);
 
 static inline const char *machine_state_name(const struct machine *machine) {

@@ -2,13 +2,12 @@
  *
  *   slots: | key value | free | key value | key value | free | ...
  *
- *   (MAP-1) Between a member's home (its hash mod slot_count) and its slot, going upwards and
- *       around, no slot is free.
- *   (MAP-2) At most 3/4 of the slots are in use, so that a probe ends.
+ *   (MAP-1) No slot is free between a member's home slot (its hash modulo slot_count) and the slot
+ *       that holds it, wrapping around at the end.
+ *   (MAP-2) At most 3/4 of the slots are in use, so every probe reaches a free slot.
  *
- * A removal closes its gap: it moves back every following member that MAP-1 allows to move, up to
- * the next free slot. So there are no tombstones, and the table is as if the removed key had never
- * been put, up to the order within a run.
+ * A removal shifts later members back into the gap, as far as MAP-1 allows, so the table needs no
+ * tombstones. This is Algorithm R in Knuth, The Art of Computer Programming, volume 3, section 6.4.
  */
 #include "base/map.h"
 
@@ -28,7 +27,7 @@ void map_close(struct map *map) {
     map_open(map, map->source);
 }
 
-/* The slot of the key, or the free slot where it would go. */
+/* Returns the slot that holds the key, or the free slot where the key would be inserted. */
 static uint64_t map_probe(const struct map *map, uint64_t key) {
     CHECK(map->count < map->slot_count); /* MAP-2 */
     uint64_t mask = map->slot_count - 1;
@@ -71,7 +70,7 @@ void *map_put(struct map *map, uint64_t key, void *value) {
     return before;
 }
 
-/* Restores MAP-1 after the slot at `gap` became free. */
+/* Moves later members into the freed slot `gap`, so that a probe still reaches them (MAP-1). */
 static void map_close_gap(struct map *map, uint64_t gap) {
     uint64_t mask = map->slot_count - 1;
     for (uint64_t at = (gap + 1) & mask; map->slots[at].value != NULL; at = (at + 1) & mask) {

@@ -1,8 +1,9 @@
-/* base/map.h: from 64-bit numbers to pointers.
+/* base/map.h: a hash table from 64-bit numbers to pointers.
  *
- * A lookup touches one or two cache lines. The order of a walk depends on the keys and the calls
- * alone, never on an address. Growing doubles the table at once: for tables of 10^5 members, not of
- * rows.
+ * A lookup touches one or two cache lines. The order of iteration depends only on the keys and the
+ * calls, and never on an address, so the simulator stays deterministic. The table grows by
+ * rehashing everything at once. That suits up to about 100,000 members, but not the rows of a
+ * table.
  */
 #ifndef BASE_MAP_H
 #define BASE_MAP_H
@@ -11,32 +12,33 @@
 
 struct map_slot {
     uint64_t key;
-    void *value; /* NULL: the slot is free */
+    void *value; /* NULL marks a free slot. */
 };
 
 struct map {
     struct chunk_source *source;
-    struct map_slot *slots; /* NULL before the first put */
-    uint64_t slot_count;    /* a power of two, or 0 */
-    uint64_t count;         /* members */
+    struct map_slot *slots; /* NULL until the first insertion. */
+    uint64_t slot_count;    /* A power of two, or 0. */
+    uint64_t count;         /* The number of members. */
 };
 
 void map_open(struct map *map, struct chunk_source *source);
-/* Gives the table back; the values belong to others. The map is open and empty afterwards. */
+/* Frees the table, but not the values. The map is empty afterwards, and can be used again. */
 void map_close(struct map *map);
 
-/* NULL when the key is not there. */
+/* Returns the key's value, or NULL if the key is absent. */
 void *map_find(const struct map *map, uint64_t key);
-/* Returns the value that was there before, or NULL. `value` is not NULL. */
+/* Inserts or replaces the key's value, which must not be NULL. Returns the previous value, or NULL.
+ */
 void *map_put(struct map *map, uint64_t key, void *value);
-/* Returns the value that is no longer there, or NULL. */
+/* Removes the key and returns its value, or returns NULL if the key is absent. */
 void *map_remove(struct map *map, uint64_t key);
-/* Room for `count` members, so that puts up to there never take memory. */
+/* Grows the table so that it can hold `count` members without another allocation. */
 void map_reserve(struct map *map, uint64_t count);
 
-/* Walks the map: start with *cursor = 0; returns the next value, or NULL at the end. key_out may be
- * NULL. The map must not change during a walk, except that the member visited last may get another
- * value. */
+/* Iterates over the map. Start with *cursor = 0. Returns the next value, or NULL at the end.
+ * key_out may be NULL. During an iteration, the only legal change is to replace the value that was
+ * returned last. */
 void *map_next(const struct map *map, uint64_t *cursor, uint64_t *key_out);
 
 #endif

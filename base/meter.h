@@ -32,7 +32,8 @@ struct meter {
     struct chunk_source *parent;
     struct meter_owner *owner; /* NULL: the meter has no limit. */
     size_t used_bytes;
-    size_t reported_bytes; /* At least used_bytes, and less than three steps more (METER-2). */
+    /* This is at least used_bytes, and exceeds it by less than three steps (METER-2). */
+    size_t reported_bytes;
     /* Each arena that takes a chunk now is over its budget. This implies source.is_short. */
     bool is_exhausted;
 };

@@ -1,15 +1,16 @@
-/* pool.c: where free objects lie.
+/* pool.c: fixed-size allocation from blocks, with a free list.
  *
  *   pool.blocks -> | header | object | object | never taken | -> | header | object | object | ->
  *                                             ^at           ^end
- *   (POOL-1) at and end lie in the newest block; objects of older blocks are out or on the free
- *       list.
- *   (POOL-2) A free object is poisoned, but for its first 8 bytes while the pool itself reads the
- *       link.
- *   (POOL-3) count <= count_max; objects ever made = count + length of the free list.
+ *   (POOL-1) `at` and `end` point into the newest block. Each object of an older block is either in
+ *       use or on the free list.
+ *   (POOL-2) A free object is poisoned. Its first 8 bytes are unpoisoned only while the pool reads
+ *       the link in them.
+ *   (POOL-3) count never exceeds count_max.
  *
- * Objects given back last are taken first: their lines are still in the cache. Blocks aim at 64
- * KiB, so that the source is asked seldom, but a pool of few objects does not take more than these.
+ * The most recently freed object is reused first, because it is probably still in the cache. A
+ * block has about 64 KiB, so that the source is seldom called, but it is never larger than
+ * count_max objects need.
  */
 #include "base/pool.h"
 
@@ -17,7 +18,7 @@
 
 struct pool_block {
     struct pool_block *next;
-    size_t size; /* with this header */
+    size_t size; /* The size includes this header. */
 };
 static_assert(sizeof(struct pool_block) == 16, "objects behind the header are aligned to 16");
 

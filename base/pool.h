@@ -1,8 +1,8 @@
-/* base/pool.h: objects of one size, taken and given back, never more than a maximum.
+/* base/pool.h: an allocator for a bounded number of objects of one size.
  *
- * Memory comes in blocks from a chunk_source and stays with the pool until it closes. Objects in
- * the pool are poisoned for ASan. The order in which objects are handed out depends on the calls
- * alone.
+ * The pool takes blocks from a chunk source and keeps them until it is closed. Free objects are
+ * poisoned for AddressSanitizer. The order in which objects are handed out depends only on the
+ * calls, so the simulator stays deterministic.
  */
 #ifndef BASE_POOL_H
 #define BASE_POOL_H
@@ -14,26 +14,27 @@ struct pool_free;
 
 struct pool {
     struct chunk_source *source;
-    struct pool_block *blocks; /* newest first */
-    struct pool_free *free;    /* given back, the last one first */
-    uint8_t *at, *end;         /* the part of the newest block that was never taken */
-    size_t object_size;        /* bytes, a multiple of 16 */
-    size_t block_size;         /* bytes, with the block's header */
-    uint64_t count;            /* objects taken and not given back */
+    struct pool_block *blocks; /* The list of blocks, newest first. */
+    struct pool_free *free;    /* The freed objects, most recent first. */
+    uint8_t *at, *end;         /* The part of the newest block that has never been used. */
+    size_t object_size;        /* In bytes, and a multiple of 16. */
+    size_t block_size;         /* In bytes, including the block's header. */
+    uint64_t count;            /* The number of objects in use. */
     uint64_t count_max;
 };
 
-/* Objects are aligned to 16 bytes. `count_max` is at least 1. */
+/* Opens an empty pool. Its objects are aligned to 16 bytes. `count_max` must be at least 1. */
 void pool_open(struct pool *pool, struct chunk_source *source, size_t object_size,
                uint64_t count_max);
-/* Gives all blocks back; CHECKs that no object is out. */
+/* Frees all blocks. The process ends if an object is still in use. */
 void pool_close(struct pool *pool);
-/* The same, whatever is still out: for an owner that is forgotten as in a crash. */
+/* Frees all blocks even if objects are in use. This is for an owner that is discarded whole, as in
+ * a simulated crash. */
 void pool_abandon(struct pool *pool);
 
-/* A zeroed object, or NULL when count_max are out. */
+/* Returns a zeroed object, or NULL if count_max objects are in use. */
 void *pool_take(struct pool *pool);
-/* Takes an object of this pool back; its bytes are gone. */
+/* Frees an object that was taken from this pool. */
 void pool_give(struct pool *pool, void *object);
 
 #endif

@@ -1,9 +1,9 @@
-/* random.c: the generator of the simulator, of tests and of SQL's seeded RAND.
+/* random.c: the xoshiro256** generator (Blackman and Vigna, "Scrambled Linear Pseudorandom Number
+ * Generators", 2018).
  *
- * xoshiro256** (Blackman and Vigna, 2018): 256 bits of state, period 2^256 - 1, about 1 ns a
- * number. The seed goes through splitmix64, whose four outputs are never all zero and differ widely
- * for seeds 1, 2, 3.., which is how seeds are chosen. Bounded numbers by Lemire's multiplication,
- * without bias.
+ * The state has 256 bits. It is filled from the seed by splitmix64, whose four outputs are never
+ * all zero and differ widely even for the seeds 1, 2 and 3. Bounded numbers use Lemire's unbiased
+ * multiplication ("Fast Random Integer Generation in an Interval", 2019).
  */
 #include "base/random.h"
 
@@ -43,8 +43,8 @@ uint64_t random_below(struct random *random, uint64_t bound) {
     CHECK(bound > 0);
     unsigned __int128 product = (unsigned __int128)random_u64(random) * bound;
     if ((uint64_t)product < bound) {
-        uint64_t rejected =
-            -bound % bound; /* 2^64 mod bound: as many low halves come once too often */
+        /* This is 2^64 mod bound. Rejecting that many of the low halves removes the bias. */
+        uint64_t rejected = -bound % bound;
         while ((uint64_t)product < rejected)
             product = (unsigned __int128)random_u64(random) * bound;
     }

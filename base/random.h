@@ -1,6 +1,7 @@
-/* base/random.h: chance from a seed. Same seed, same calls, same numbers, on every machine.
+/* base/random.h: a seeded pseudorandom generator (xoshiro256**).
  *
- * xoshiro256** behind splitmix64. Not for secrets: nonces and keys come as arguments from io/.
+ * The same seed and the same calls give the same numbers on every machine. The generator is not
+ * cryptographic, so nonces and keys come from io/ instead.
  */
 #ifndef BASE_RANDOM_H
 #define BASE_RANDOM_H
@@ -8,19 +9,20 @@
 #include "base/check.h"
 
 struct random {
-    uint64_t state[4]; /* never all zero */
+    uint64_t state[4]; /* The state is never all zero. */
 };
 
 void random_open(struct random *random, uint64_t seed);
 
 uint64_t random_u64(struct random *random);
-/* 0 to bound - 1, unbiased; bound > 0. */
+/* Returns a uniform number from 0 to bound - 1. The bound must be positive. */
 uint64_t random_below(struct random *random, uint64_t bound);
-/* low to high, both included; low <= high. */
+/* Returns a uniform number from low to high, inclusive. low must not exceed high. */
 uint64_t random_range(struct random *random, uint64_t low, uint64_t high);
-/* 0 to below 1, 53 bits. */
+/* Returns a uniform number in [0, 1), with 53 random bits. */
 double random_unit(struct random *random);
-/* True with the given probability, 0 to 1. One number is drawn whatever the probability is. */
+/* Returns true with the given probability, from 0 to 1. It always draws one number, so changing a
+ * probability does not shift the later numbers. */
 bool random_chance(struct random *random, double probability);
 void random_bytes(struct random *random, void *memory, size_t size);
 

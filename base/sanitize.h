@@ -1,7 +1,7 @@
-/* base/sanitize.h: what we tell the sanitizers about memory and stacks that we manage ourselves.
+/* base/sanitize.h: annotations that tell the sanitizers about our own allocators and stacks.
  *
- * Every call is an empty inline function in a build without that sanitizer, so no function body
- * anywhere needs an #if. `sanitize_address` and `sanitize_thread` say which one this build has.
+ * In a build without the sanitizer, each function is empty and inline, so its callers need no #if.
+ * `sanitize_address` and `sanitize_thread` say which sanitizer the build has.
  */
 #ifndef BASE_SANITIZE_H
 #define BASE_SANITIZE_H
@@ -28,22 +28,23 @@
 #define SANITIZE_INLINE static inline __attribute__((always_inline))
 
 #ifdef SANITIZE_ADDRESS_BUILD
-#define SANITIZE_STACK_FACTOR 4 /* red zones make frames larger */
+#define SANITIZE_STACK_FACTOR 4 /* Stacks must be larger, because red zones enlarge each frame. */
 #include <sanitizer/asan_interface.h>
 #include <sanitizer/common_interface_defs.h>
 
 static const bool sanitize_address = true;
 
-/* Whoever touches these bytes before sanitize_unpoison is reported. */
+/* Makes AddressSanitizer report any access to these bytes, until sanitize_unpoison is called for
+ * them. */
 static inline void sanitize_poison(const volatile void *memory, size_t size) {
     __asan_poison_memory_region(memory, size);
 }
 static inline void sanitize_unpoison(const volatile void *memory, size_t size) {
     __asan_unpoison_memory_region(memory, size);
 }
-/* Around a switch of stacks: start on the old stack, finish on the new one. A NULL place in start
- * says that the old stack is never run again; finish gets what start saved when this stack was
- * left. */
+/* These enclose a stack switch: call the first on the old stack, and the second on the new one. A
+ * NULL fake_stack_out says that the old stack will never run again. Pass to the second function the
+ * value that the first saved when this stack was last left. */
 SANITIZE_INLINE void sanitize_stack_start(void **fake_stack_out, const void *low, size_t size) {
     __sanitizer_start_switch_fiber(fake_stack_out, low, size);
 }
@@ -82,7 +83,8 @@ SANITIZE_INLINE void sanitize_stack_finish(void *fake_stack, const void **low_ou
 
 static const bool sanitize_thread = true;
 
-/* One handle a stack; a switch names the stack that runs next. NULL in other builds. */
+/* ThreadSanitizer has one handle for each stack, and must be told the handle of the next stack
+ * before a switch. In other builds the handles are NULL. */
 static inline void *sanitize_fiber_current(void) { return __tsan_get_current_fiber(); }
 static inline void *sanitize_fiber_create(void) { return __tsan_create_fiber(0); }
 static inline void sanitize_fiber_destroy(void *handle) { __tsan_destroy_fiber(handle); }

@@ -1,18 +1,16 @@
-/* slice_map.c: a dense array of entries, and a table of small numbers that finds them.
+/* slice_map.c: a dense array of entries, with an open-addressing table of indexes into it.
  *
  *   entries: | key hash value | key hash value | removed | key hash value | room ...
  *   places:  | 0 | 2 | 0 | 4 | 1 | 0 | ...       entry index + 1, by linear probing from the hash
  *
- *   (SLICE-MAP-1) Between an entry's home and its place, going upwards and around, no place is
- *       free.
- *   (SLICE-MAP-2) entry_count <= 3/4 of place_count: the array has room for as many, and a probe
- *       ends.
- *   (SLICE-MAP-3) Only members have a place; a removed entry stays in the array, with value NULL,
- *       until a rebuild.
+ *   (SLICE-MAP-1) No slot of `places` is free between an entry's home slot and the slot that holds
+ *       its index, wrapping around at the end.
+ *   (SLICE-MAP-2) entry_count is at most 3/4 of place_count, so every probe reaches a free slot.
+ *   (SLICE-MAP-3) A removed entry loses its slot at once, but stays in the array with a NULL value
+ *       until the next rebuild.
  *
- * When the array is full it is rebuilt without its removed entries, twice as large if at least
- * half of it are members; so a walk is in the order of insertion, and costs no more than a few
- * times the members.
+ * A full array is rebuilt without its removed entries, and doubles if at least half of the entries
+ * are members. The array keeps the insertion order, as in CPython's compact dict.
  */
 #include "base/slice_map.h"
 
@@ -43,7 +41,7 @@ void slice_map_close(struct slice_map *map) {
     slice_map_open(map, map->source, map->seed);
 }
 
-/* The place of the key, or the free place where it would go. */
+/* Returns the slot that holds the key's index, or the free slot where it would be inserted. */
 static uint32_t slice_map_probe(const struct slice_map *map, struct slice key, uint64_t hash) {
     uint32_t mask = map->place_count - 1;
     uint32_t at = (uint32_t)hash & mask;
@@ -104,7 +102,8 @@ void *slice_map_put(struct slice_map *map, struct slice key, void *value) {
     return before;
 }
 
-/* Restores SLICE-MAP-1 after the place at `gap` became free. */
+/* Moves later indexes into the freed slot `gap`, so that a probe still reaches them (SLICE-MAP-1).
+ */
 static void slice_map_close_gap(struct slice_map *map, uint32_t gap) {
     uint32_t mask = map->place_count - 1;
     for (uint32_t at = (gap + 1) & mask; map->places[at] != 0; at = (at + 1) & mask) {

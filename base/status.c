@@ -1,6 +1,6 @@
-/* status.c: the printed names of statuses.
+/* status.c: the names and descriptions of statuses.
  *
- * Numbers may come from foreign bytes, so both functions answer for every number.
+ * Both functions accept any number, because a status may come from a message or a file.
  */
 #include "base/status.h"
 

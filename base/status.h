@@ -1,7 +1,7 @@
-/* base/status.h: the expected outcomes that cross a module's border.
+/* base/status.h: the status codes that functions return for expected outcomes.
  *
- * One list for the whole tree, because statuses travel in messages: a value, once released, never
- * changes its number. sql/ maps them to MySQL's error numbers in one place (sql/common/error.c).
+ * The whole tree shares one list, because statuses are sent in messages. For the same reason, the
+ * number of a released status never changes. sql/common/error.c maps statuses to MySQL's errors.
  */
 #ifndef BASE_STATUS_H
 #define BASE_STATUS_H
@@ -41,9 +41,10 @@
 enum status { STATUS_LIST(STATUS_ENUM) };
 #undef STATUS_ENUM
 
-/* The name without STATUS_, for logs and traces; never NULL. */
+/* Returns the name without STATUS_, for logs and traces. It never returns NULL. */
 const char *status_name(enum status status);
-/* The explanation above; never NULL, even for numbers that came from foreign bytes. */
+/* Returns the description from STATUS_LIST. It never returns NULL, not even for an unknown number
+ * that a peer has sent. */
 const char *status_text(enum status status);
 
 #endif

@@ -1,14 +1,14 @@
 /* text.c: the number formats of MySQL's text protocol.
  *
- * Doubles: MySQL prints the shortest digits that read back as the same double, without an exponent
- * when the decimal point lies 14 places before to 15 digits behind the first digit (TEXT-1). We ask
- * the C library for 15, 16 and 17 correctly rounded digits and take the first that reads back; a
- * whole number below 10^15 needs no search. (At some powers of two a shorter neighbour of the
- * rounded digits would read back as well; we print one digit more there.)
+ * MySQL prints a double with the fewest digits that parse back to the same value. This file asks
+ * the C library for 15, 16 and 17 correctly rounded digits, and takes the first result that parses
+ * back. An integer below 10^15 needs no such search. At some powers of two, a shorter string that
+ * is not correctly rounded would also parse back, so Tessera prints one digit more than MySQL
+ * there.
  *
- *      digits d1 d2 .. dn, exponent e:   value = d1.d2..dn * 10^e
- *      (TEXT-1) plain form: -15 <= e <= 14, or a larger e with digits behind the point; else
- *          d1[.d2..dn]e[-]E without zeros in front of E
+ *   (TEXT-1) Let the value be d1.d2..dn * 10^e. It is printed without an exponent if -15 <= e <=
+ *       14, or if e is larger and digits remain after the decimal point. Otherwise it is printed as
+ *       d1[.d2..dn]e[-]E, without leading zeros in E.
  */
 #include "base/text.h"
 
@@ -50,16 +50,16 @@ size_t text_format_i64(char out[static TEXT_I64_BYTES_MAX], int64_t value) {
     return sign + length;
 }
 
-/* A finite number above zero in decimal. */
+/* The decimal digits and exponent of a finite, positive number. */
 struct decimal_digits {
-    char digits[20]; /* no zeros at the end */
+    char digits[20]; /* Trailing zeros are removed. */
     int count;
-    int exponent; /* of the first digit */
+    int exponent; /* The power of ten of the first digit. */
 };
 
-/* `count` digits, correctly rounded; then without zeros at the end. */
+/* Rounds the value correctly to `count` significant digits, and removes trailing zeros. */
 static void digits_round(struct decimal_digits *out, double value, int count) {
-    char text[40]; /* d.ddddde-xxx */
+    char text[40]; /* It receives the form d.ddddde-xxx. */
     CHECK(count >= 1 && count <= 17);
     snprintf(text, sizeof(text), "%.*e", count - 1, value);
     const char *mark = strchr(text, 'e');
@@ -79,12 +79,13 @@ static double digits_value(const struct decimal_digits *digits) {
 }
 
 static void digits_shortest(struct decimal_digits *out, double value) {
-    int count = value < DBL_MIN ? 1 : DBL_DIG; /* a subnormal has few digits */
+    /* A subnormal number has less precision, so fewer digits may identify it. */
+    int count = value < DBL_MIN ? 1 : DBL_DIG;
     for (; count <= 17; count++) {
         digits_round(out, value, count);
         if (digits_value(out) == value) return;
     }
-    UNREACHABLE(); /* 17 digits always read back */
+    UNREACHABLE(); /* 17 digits identify every double. */
 }
 
 static void put_zeros(struct writer *out, int count) {
@@ -92,7 +93,7 @@ static void put_zeros(struct writer *out, int count) {
 }
 
 static void put_plain(struct writer *out, const struct decimal_digits *digits) {
-    int whole = digits->exponent + 1; /* digits before the point */
+    int whole = digits->exponent + 1; /* The number of digits before the decimal point. */
     if (whole <= 0) {
         writer_bytes(out, SLICE_LITERAL("0."));
         put_zeros(out, -whole);
@@ -119,7 +120,7 @@ static void put_scientific(struct writer *out, const struct decimal_digits *digi
 static size_t put_digits(char *out, const struct decimal_digits *digits, double signed_value) {
     struct writer writer = writer_of(out, TEXT_DOUBLE_BYTES_MAX);
     if (signbit(signed_value)) writer_u8(&writer, '-');
-    /* TEXT-1 */
+    /* Choose between the plain and the scientific form as MySQL does (TEXT-1). */
     bool is_plain =
         digits->exponent >= PLAIN_EXPONENT_MIN &&
         (digits->exponent <= PLAIN_EXPONENT_MAX || digits->count > digits->exponent + 1);
@@ -188,7 +189,7 @@ static size_t skip_sign(struct slice text, size_t at) {
     return at < text.size && (text.data[at] == '+' || text.data[at] == '-') ? at + 1 : at;
 }
 
-/* strtod would take hexadecimal, "inf" and "nan", too. */
+/* Checks the syntax first, because strtod would also accept hexadecimal, "inf" and "nan". */
 static bool is_double(struct slice text) {
     size_t start = skip_sign(text, 0), at = skip_digits(text, start), digit_count = at - start;
     if (at < text.size && text.data[at] == '.') {

@@ -1,7 +1,8 @@
-/* base/text.h: numbers to decimal text and back, as MySQL writes and reads them.
+/* base/text.h: conversions between numbers and decimal strings, in MySQL's formats.
  *
- * Formatting writes no NUL and returns the length. Parsing takes the whole slice as one number: no
- * spaces, nothing behind; what SQL tolerates around a number is sql/'s business.
+ * A formatting function returns the length and writes no NUL. A parsing function requires the whole
+ * slice to be one number, without spaces or trailing characters. The more tolerant conversions of
+ * SQL are in row/type/.
  */
 #ifndef BASE_TEXT_H
 #define BASE_TEXT_H
@@ -12,26 +13,33 @@
 enum {
     TEXT_U64_BYTES_MAX = 20,
     TEXT_I64_BYTES_MAX = 20,
-    TEXT_DOUBLE_BYTES_MAX = 40,          /* of text_format_double and text_format_float */
-    TEXT_PARSED_DOUBLE_BYTES_MAX = 1100, /* longer than the longest exact double */
+    /* The longest output of text_format_double and text_format_float. */
+    TEXT_DOUBLE_BYTES_MAX = 40,
+    /* This exceeds the length of the longest exact decimal form of a double. */
+    TEXT_PARSED_DOUBLE_BYTES_MAX = 1100,
 };
 
 size_t text_format_u64(char out[static TEXT_U64_BYTES_MAX], uint64_t value);
 size_t text_format_i64(char out[static TEXT_I64_BYTES_MAX], int64_t value);
 
-/* The shortest text that reads back as the same number: 0.1, 100000000000000, 1e15, 1.5e-16, -0.
- * The value is finite. */
+/* Writes the shortest string that parses back to the same double, such as 0.1, 100000000000000,
+ * 1e15, 1.5e-16 or -0. The value must be finite. */
 size_t text_format_double(char out[static TEXT_DOUBLE_BYTES_MAX], double value);
-/* As MySQL shows FLOAT: 6 digits at most, otherwise as above. The value is finite. */
+/* Formats like text_format_double, but with at most 6 significant digits, as MySQL shows a FLOAT.
+ * The value must be finite. */
 size_t text_format_float(char out[static TEXT_DOUBLE_BYTES_MAX], float value);
 
-/* Digits, for i64 after an optional + or -. STATUS_INVALID: something else. STATUS_OUT_OF_RANGE:
- * digits, but too many; *value_out is the nearest value then. */
+/* These parse decimal digits. The signed one also accepts a leading + or -. They return
+ * STATUS_INVALID for any other string. If the number does not fit, they return STATUS_OUT_OF_RANGE
+ * and store the nearest value that does. */
 MUST_USE enum status text_parse_u64(struct slice text, uint64_t *value_out);
 MUST_USE enum status text_parse_i64(struct slice text, int64_t *value_out);
-/* [+-] digits [. digits] [e [+-] digits], with a digit before or after the point. Too small is 0.
- * STATUS_INVALID: something else. STATUS_OUT_OF_RANGE: no finite double; *value_out is the nearest
- * one. STATUS_TOO_LARGE: above TEXT_PARSED_DOUBLE_BYTES_MAX. */
+/* Parses [+-] digits [. digits] [e [+-] digits], with at least one digit before or after the point.
+ * A number that underflows becomes 0. Returns
+ *     STATUS_INVALID       for any other string
+ *     STATUS_OUT_OF_RANGE  on overflow; *value_out is then the nearest finite double
+ *     STATUS_TOO_LARGE     if the string is longer than TEXT_PARSED_DOUBLE_BYTES_MAX
+ */
 MUST_USE enum status text_parse_double(struct slice text, double *value_out);
 
 #endif

@@ -1,8 +1,8 @@
-/* trace.c: recording what happened, cheaply enough to leave it on.
+/* trace.c: event tracing that is cheap enough to stay enabled.
  *
- * Adding a record is one cache line written and some 10 ns of hashing; formatting waits until
- * somebody reads. Texts are literals, so that a record need not copy them; their bytes, not their
- * places, go into the hash, because places differ from run to run.
+ * Adding a record writes one cache line and updates a hash. A record is formatted only when it is
+ * read. Its text is a string literal, so it need not be copied. The hash covers the bytes of the
+ * text instead of its address, because addresses differ between runs.
  */
 #include "base/trace.h"
 
@@ -87,7 +87,7 @@ static void put_move(struct writer *line, const struct trace_record *record) {
 
 size_t trace_format(const struct trace_record *record, char *line, size_t size) {
     CHECK(size > 0);
-    struct writer writer = writer_of(line, size - 1); /* what does not fit is left out */
+    struct writer writer = writer_of(line, size - 1); /* The writer drops whatever does not fit. */
     put_number(&writer, record->number);
     put_text(&writer, " ");
     put_number(&writer, record->now_us);

@@ -1,12 +1,12 @@
-/* utf8.c: decoding and counting, eight bytes at a time where they are plain.
+/* utf8.c: decoding, validating and counting UTF-8. The loops handle eight bytes at a time where
+ * they can.
  *
  *      0xxxxxxx                                  U+0000  to U+007F
  *      110xxxxx 10xxxxxx                         U+0080  to U+07FF
  *      1110xxxx 10xxxxxx 10xxxxxx                U+0800  to U+FFFF without D800 to DFFF
  *      11110xxx 10xxxxxx 10xxxxxx 10xxxxxx       U+10000 to U+10FFFF
  *
- * A character has one form: a longer one than needed is refused, because equal texts must be equal
- * bytes.
+ * An overlong encoding is refused, because equal strings must consist of equal bytes.
  */
 #include "base/utf8.h"
 
@@ -18,7 +18,8 @@ static bool is_character(uint32_t code) {
     return code <= UTF8_CODE_MAX && (code < 0xd800 || code > 0xdfff);
 }
 
-/* By the first byte: 2 to 4, or 0 when no long form starts so. */
+/* Returns the size of the sequence that begins with this byte, from 2 to 4. Returns 0 if no
+ * multibyte sequence begins with it. */
 static size_t long_size(uint8_t first) {
     if (first >= 0xc2 && first <= 0xdf) return 2;
     if (first >= 0xe0 && first <= 0xef) return 3;
@@ -49,7 +50,8 @@ size_t utf8_encode(uint32_t code, uint8_t out[static UTF8_BYTES_MAX]) {
     }
     size_t size = code < 0x800 ? 2 : code < 0x10000 ? 3 : 4;
     for (size_t i = size - 1; i > 0; i--, code >>= 6) out[i] = (uint8_t)(0x80 | (code & 0x3f));
-    out[0] = (uint8_t)(0xf00u >> size | code); /* as many high ones as bytes */
+    /* The first byte has one leading 1 bit for each byte of the sequence. */
+    out[0] = (uint8_t)(0xf00u >> size | code);
     return size;
 }
 
@@ -67,10 +69,11 @@ size_t utf8_valid_size(struct slice text) {
     return (size_t)(at - text.data);
 }
 
-/* Bytes of the word that start a character: all but 10xxxxxx. */
+/* Counts the bytes of the word that start a character, which are all bytes except 10xxxxxx. */
 static size_t count_starts(uint64_t word) {
     uint64_t continuations = word & ~(word << 1) & HIGH_BITS;
-    return 8 - (size_t)((continuations >> 7) * (HIGH_BITS >> 7) >> 56); /* the sum of all bytes */
+    /* The multiplication adds up all eight bytes in the top byte. */
+    return 8 - (size_t)((continuations >> 7) * (HIGH_BITS >> 7) >> 56);
 }
 
 size_t utf8_length(struct slice text) {

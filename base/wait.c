@@ -1,10 +1,9 @@
-/* wait.c: who runs next?
+/* wait.c: the ready queue of fibers. wait.h states the invariants.
  *
  *   running --waiter_wait--> suspended --waiter_wake--> ready (queued) --wait_queue_run--> running
  *
- * A wake that comes while the fiber runs, or before it suspends, is not lost: the waiter is put in
- * the queue and the next waiter_wait suspends only until the queue comes to it. See WAIT-1 to
- * WAIT-4 in wait.h.
+ * A wake-up that arrives before the fiber suspends is not lost. It puts the waiter into the queue,
+ * so the next waiter_wait returns as soon as the queue reaches it.
  */
 #include "base/wait.h"
 
@@ -25,7 +24,7 @@ static void suspend(struct waiter *waiter, enum wait_reason reason) {
     fiber_suspend(waiter->fiber);
     waiter->reason = WAIT_NONE;
     waiter->work = 0;
-    if (waiter->now_us >= waiter->limit_us) { /* WAIT-5 */
+    if (waiter->now_us >= waiter->limit_us) { /* The statement's time limit has passed (WAIT-5). */
         waiter->limit_us = UINT64_MAX;
         if (waiter->cancel == CANCEL_NOT) waiter->cancel = CANCEL_TIMEOUT;
     }

@@ -1,24 +1,25 @@
-/* base/wait.h: the one way in which a fiber suspends, and how it is woken.
+/* base/wait.h: the cooperative scheduler of fibers, with waiting, waking and cancellation.
  *
- * Code on a fiber that needs something from outside (a reply of the cluster, room in the client's
- * socket, a spilled block, a point in time, somebody else's turn) calls waiter_wait with the
- * reason. The driver runs ready waiters from its queue after each event; whoever got what was
- * waited for calls waiter_wake.
+ * Code on a fiber calls waiter_wait when it needs something from outside, such as a reply from a
+ * shard, space in the client's socket or a disk block. The code that obtains the awaited thing
+ * calls waiter_wake. After each event, the driver resumes the fibers that are ready.
  *
- *   (WAIT-1) waiter_wait returns WAIT_WOKEN or WAIT_CANCELLED, nothing else; a caller loops until
- *       what it needs is there, since a wake may be for another reason.
- *   (WAIT-2) Cancelling (KILL, statement time-out, shutdown) wakes the waiter and every later
- *       waiter_wait returns WAIT_CANCELLED at once, until waiter_clear_cancel; the statement
- *       unwinds by itself.
- *   (WAIT-3) The queue is FIFO: no order comes from addresses.
- *   (WAIT-4) A waiter's link is in the queue exactly while it is ready to be resumed.
- *   (WAIT-5) A waiter that is resumed at or behind its limit_us is cancelled with CANCEL_TIMEOUT,
- *       once: that is how long a statement may run, whatever it waits for.
- *   (WAIT-6) Long work that cannot end in the middle lets others run with waiter_yield: with
- *       waiter_wait it would keep them waiting from the moment when it is cancelled. At a shutdown
- *       nobody is left to run.
- *   (WAIT-7) Work on texts is counted since the fiber last waited (base/work_budget.h), whoever
- *       does it: many values of middling length give way as one long one does. */
+ *   (WAIT-1) A wake-up may be spurious or meant for another reason, so the caller of waiter_wait
+ *       must check its condition in a loop.
+ *   (WAIT-2) KILL, a statement timeout or a shutdown cancels a waiter. That wakes it, and every
+ *       later waiter_wait returns WAIT_CANCELLED at once, until waiter_clear_cancel. The statement
+ *       then unwinds through its normal error paths.
+ *   (WAIT-3) Ready fibers are resumed in FIFO order, so the order never depends on addresses.
+ *   (WAIT-4) A waiter's link is in the queue exactly while the waiter is ready to be resumed.
+ *   (WAIT-5) A waiter that is resumed at or after its limit_us is cancelled once, with
+ *       CANCEL_TIMEOUT. This bounds the run time of a statement, whatever it waits for.
+ *   (WAIT-6) Long work that cannot be abandoned halfway calls waiter_yield. It must not use
+ *       waiter_wait, which stops suspending once the waiter is cancelled, and would then starve the
+ *       other fibers. During a shutdown, waiter_yield does not suspend either.
+ *   (WAIT-7) The waiter counts the work on strings since the fiber last waited
+ *       (base/work_budget.h). Many medium-sized values therefore cause a yield, just as one long
+ *       value does.
+ */
 #ifndef BASE_WAIT_H
 #define BASE_WAIT_H
 
@@ -27,12 +28,12 @@
 
 enum wait_reason {
     WAIT_NONE = 0,
-    WAIT_CLUSTER,  /* a reply of storage or meta */
-    WAIT_CLIENT,   /* the client reads, or sends LOCAL INFILE data */
-    WAIT_SPILL,    /* a spill block */
-    WAIT_DEADLINE, /* SLEEP, lock time-out: deadline_us */
-    WAIT_WORKER,   /* a worker thread of io/: password hash, side work */
-    WAIT_YIELD,    /* nothing: let others run; ready at once */
+    WAIT_CLUSTER,  /* A reply from a storage node or the controller. */
+    WAIT_CLIENT,   /* The client, to read results or to send LOCAL INFILE data. */
+    WAIT_SPILL,    /* The read or write of a block of a spill file. */
+    WAIT_DEADLINE, /* The time in deadline_us, for SLEEP or a lock timeout. */
+    WAIT_WORKER,   /* A worker thread, which hashes a password or runs side work. */
+    WAIT_YIELD,    /* Nothing. The fiber lets the others run, and is ready at once. */
 };
 enum wait_result { WAIT_WOKEN, WAIT_CANCELLED };
 enum cancel_cause {
@@ -45,66 +46,73 @@ enum cancel_cause {
 
 struct waiter;
 
-/* Long work that cannot give way, because a library does it. It needs nothing but its bytes, which
- * hold what it is to do and afterwards the result, and which may be moved. */
+/* A long job that runs on a helper thread, because a library does the work and cannot yield. The
+ * job may use only its `bytes`, which hold first its input and then its result. They may be copied
+ * to another address. */
 struct side_work {
     void *bytes;
     size_t size;
-    void (*run)(void *bytes);  /* on another thread */
-    void (*drop)(void *bytes); /* behind `run`, when nobody waits for the result any more */
+    void (*run)(void *bytes); /* Does the job, on the helper thread. */
+    /* Frees the result after `run`, if the fiber no longer waits for it. */
+    void (*drop)(void *bytes);
 };
 struct side_thread {
     enum wait_result (*await)(struct side_thread *thread, struct waiter *waiter,
                               const struct side_work *work);
 };
 
-/* FIFO of waiters to resume; one per driver thread. */
+/* The FIFO queue of waiters that are ready to be resumed. Each driver thread has one. */
 struct wait_queue {
     struct list ready;
-    struct side_thread *side; /* NULL: side work is done in place */
+    struct side_thread *side; /* If it is NULL, side work runs on the calling fiber. */
 };
 
 struct waiter {
     struct wait_queue *queue;
-    struct fiber *fiber;     /* the one that waits */
-    struct list_link link;   /* in queue->ready exactly while it is ready to be resumed (WAIT-4) */
-    enum wait_reason reason; /* WAIT_NONE: running or ready */
+    struct fiber *fiber;     /* The fiber that waits. */
+    struct list_link link;   /* The link in queue->ready (WAIT-4). */
+    enum wait_reason reason; /* WAIT_NONE while the fiber is running. */
     enum cancel_cause cancel;
-    uint64_t deadline_us; /* the driver wakes it then; UINT64_MAX: not */
-    uint64_t limit_us;    /* (WAIT-5) UINT64_MAX: none */
-    uint64_t now_us;      /* as of the last resume: the only clock that code on a fiber has */
-    uint64_t work;        /* WAIT-7 */
+    uint64_t deadline_us; /* The driver wakes the fiber at this time. UINT64_MAX means never. */
+    uint64_t limit_us;    /* The statement's time limit (WAIT-5), or UINT64_MAX. */
+    uint64_t now_us;      /* The time of the last resume. Code on a fiber has no other clock. */
+    uint64_t work;        /* The work done since the last wait, in bytes (WAIT-7). */
 };
 
 void wait_queue_open(struct wait_queue *queue);
 void waiter_open(struct waiter *waiter, struct wait_queue *queue, struct fiber *fiber);
-/* On the waiter's own fiber only. */
+/* Suspends the calling fiber, which must be the waiter's own, until the waiter is woken or
+ * cancelled. */
 MUST_USE enum wait_result waiter_wait(struct waiter *waiter, enum wait_reason reason);
-/* Others run now, though the waiter may be cancelled (WAIT-6). NULL, or no fiber: nothing. */
+/* Lets the other ready fibers run, even if this waiter is cancelled (WAIT-6). It does nothing if
+ * the waiter is NULL or its fiber has ended. */
 void waiter_yield(struct waiter *waiter);
 #define WAIT_TURN_BYTES 262144
-/* (WAIT-7) As waiter_yield, when a turn's work is done. */
+/* Adds `bytes` to the work since the last wait, and yields when that reaches WAIT_TURN_BYTES
+ * (WAIT-7). The waiter may be NULL. */
 static inline void waiter_count(struct waiter *waiter, uint64_t bytes) {
     if (waiter != NULL && (waiter->work += bytes) >= WAIT_TURN_BYTES) waiter_yield(waiter);
 }
-/* For a loop that counts its work with waiter_count: returns true if it has been cancelled. */
+/* Returns whether the waiter has been cancelled. A loop that uses waiter_count calls this to stop
+ * early. */
 static inline bool waiter_must_stop(const struct waiter *waiter) {
     return waiter != NULL && waiter->cancel != CANCEL_NOT;
 }
-/* Until the work is done; the waiter may be NULL. CANCELLED: its bytes hold no result. */
+/* Runs the job on the helper thread and waits for it. If the waiter is NULL, the job runs in the
+ * caller. After WAIT_CANCELLED, the job's bytes hold no result. */
 MUST_USE enum wait_result waiter_work_aside(struct waiter *waiter, const struct side_work *work);
-/* Any number of times, from anywhere in the same thread. */
+/* Makes the waiter ready. Any code on the same thread may call it, any number of times. */
 void waiter_wake(struct waiter *waiter);
 void waiter_cancel(struct waiter *waiter, enum cancel_cause cause);
 void waiter_clear_cancel(struct waiter *waiter);
-/* When the driver has to wake it at the latest. */
+/* Returns the latest time at which the driver must wake the waiter. */
 static inline uint64_t waiter_wake_at_us(const struct waiter *waiter) {
     return waiter->deadline_us < waiter->limit_us ? waiter->deadline_us : waiter->limit_us;
 }
-/* Takes it out of the queue: its fiber is gone. */
+/* Removes the waiter from the ready queue, because its fiber has ended or was abandoned. */
 void waiter_close(struct waiter *waiter);
-/* The driver: resumes every waiter that is ready now (not those that become ready meanwhile); how
- * many. */
+/* Resumes each waiter that is ready now, and returns their number. A waiter that becomes ready
+ * meanwhile stays queued for the next call, so that the driver gets to its sockets in between. */
 uint32_t wait_queue_run(struct wait_queue *queue, uint64_t now_us);
 bool wait_queue_is_empty(const struct wait_queue *queue);
 

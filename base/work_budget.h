@@ -1,39 +1,41 @@
-/* base/work_budget.h: how much work has been done on texts, and may there be more?
+/* base/work_budget.h: a deterministic measure of CPU work, with an optional limit.
  *
- * Rows are no measure of work: one has 10 bytes, another 10 million, and a condition may read each
- * of them a thousand times. So whoever reads texts counts, in bytes that were looked at one by one:
- * 1 to 15 ns each. Nothing here knows the time, so a run can be repeated.
+ * A row count is a poor measure of work. One row has 10 bytes and another 10 million, and a
+ * condition may read each of them a thousand times. Code that reads strings therefore counts the
+ * bytes that it examines one by one, each of which costs 1 to 15 ns. No clock is involved, so the
+ * simulator can repeat a run.
  *
- *   on a fiber      others run when a turn's work is done (WAIT-7); there is no limit
- *   in a shard      which cannot wait in the middle of a step, work is given up at a limit
- *
- * See NOTES: Effort.
+ * On a fiber there is no limit, and the count makes the fiber yield regularly (WAIT-7). A shard
+ * cannot suspend in the middle of a step, so it sets a limit and abandons the work there.
+ * base/README.md has the design.
  */
 #ifndef BASE_WORK_BUDGET_H
 #define BASE_WORK_BUDGET_H
 
 #include "base/wait.h"
 
-/* A zeroed one only counts. */
+/* A zeroed budget counts, but never yields and has no limit. */
 struct work_budget {
-    struct waiter *waiter; /* or NULL */
+    struct waiter *waiter; /* The fiber that should yield, or NULL. */
     uint64_t spent;
-    uint64_t limit; /* 0: none */
+    uint64_t limit; /* Zero means that there is no limit. */
 };
 
-#define WORK_PER_ITEM 8 /* of one thing that is not text: an instruction, an aggregate */
-/* Of bytes that are only copied, or compared as they are. */
+/* The cost of one small operation, such as an instruction or an aggregate step. */
+#define WORK_PER_ITEM 8
+/* Returns the cost of bytes that are only copied or compared with memcmp. */
 static inline uint64_t work_of_copy(uint64_t bytes) { return bytes / 16; }
 
 static inline bool work_budget_is_exhausted(const struct work_budget *work_budget) {
     return work_budget->limit != 0 && work_budget->spent > work_budget->limit;
 }
-/* Work that is done whatever the limit. */
+/* Counts work that must be done even beyond the limit. */
 static inline void work_budget_add(struct work_budget *work_budget, uint64_t bytes) {
     work_budget->spent += bytes;
     waiter_count(work_budget->waiter, bytes);
 }
-/* Before work that may be left. false: it has to be. */
+/* Counts work that is about to be done. Returns false if the budget is exhausted, and the caller
+ * must then abandon the work. */
 MUST_USE static inline bool work_budget_spend(struct work_budget *work_budget, uint64_t bytes) {
     work_budget_add(work_budget, bytes);
     return !work_budget_is_exhausted(work_budget);

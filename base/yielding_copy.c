@@ -1,12 +1,13 @@
-/* yielding_copy.c: how is a long value moved without keeping a daemon's other sessions waiting?
+/* yielding_copy.c: copies and comparisons in chunks, with a yield after each chunk.
  *
- * A piece a turn. The work cannot end in the middle, so a KILL is met behind it.
+ * A copy cannot be abandoned halfway, so a KILL takes effect only after it.
  */
 #include "base/yielding_copy.h"
 
 #include "base/wait.h"
 
-#define SPARE_SHARE 64 /* behind a long value: short ones do not move it again */
+/* A grown buffer gets 1/64 extra, so that short appends after a long one do not move it again. */
+#define SPARE_SHARE 64
 
 void yielding_copy(struct waiter *waiter, uint8_t *to, struct slice from) {
     for (size_t at = 0; at < from.size; at += YIELDING_COPY_CHUNK_BYTES) {

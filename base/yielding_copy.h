@@ -1,7 +1,8 @@
-/* base/yielding_copy.h: bytes that may be a gibibyte long, copied and compared while others run.
+/* base/yielding_copy.h: copying and comparing values of up to 1 GiB without blocking other fibers.
  *
- * Who calls these owns the bytes, or holds them: anybody may run in between (WAIT-6). What is no
- * longer than a piece costs what memcpy does. Without a waiter (NULL) nobody is let in.
+ * These functions yield after each chunk (WAIT-6), so the caller must ensure that no other fiber
+ * changes or frees the bytes. A value of at most one chunk costs the same as memcpy. With a NULL
+ * waiter they never yield.
  */
 #ifndef BASE_YIELDING_COPY_H
 #define BASE_YIELDING_COPY_H
@@ -10,15 +11,16 @@
 
 struct waiter;
 
-#define YIELDING_COPY_CHUNK_BYTES ((size_t)1 << 20) /* of one turn */
+#define YIELDING_COPY_CHUNK_BYTES ((size_t)1 << 20) /* The bytes between two yields. */
 
 void yielding_copy(struct waiter *waiter, uint8_t *to, struct slice from);
-/* As arena_copy. */
+/* Works like arena_copy, but yields. */
 struct slice yielding_arena_copy(struct waiter *waiter, struct arena *arena, struct slice bytes);
-/* As buffer_reserve and buffer_append; what is there moves a piece at a time, too. */
+/* These work like buffer_reserve and buffer_append. They also yield while they move the existing
+ * contents to a larger allocation. */
 void yielding_reserve(struct waiter *waiter, struct buffer *buffer, size_t more);
 void yielding_append(struct waiter *waiter, struct buffer *buffer, struct slice bytes);
-/* As slice_equal. */
+/* Works like slice_equal, but yields. */
 bool yielding_equal(struct waiter *waiter, struct slice a, struct slice b);
 
 #endif

@@ -1,7 +1,7 @@
-/* yielding_sort.c: how is a long list sorted without keeping others waiting?
+/* yielding_sort.c: bottom-up merge sort.
  *
- * By merging: runs of 1, 2, 4, .. items are merged from one array into another until there is one
- * run. Any moment between two items is good for a pause.
+ * Runs of 1, 2, 4 and more items are merged from one array into the other until one run is left.
+ * The sort has no recursion, so it can yield or stop between any two items.
  */
 #include "base/yielding_sort.h"
 
@@ -20,7 +20,7 @@ static enum status yield_sometimes(struct merger *merger) {
     return waiter_wait(waiter, WAIT_YIELD) == WAIT_WOKEN ? STATUS_OK : STATUS_CANCELLED;
 }
 
-/* Runs [start, middle) and [middle, end) of the items become one of `to`. */
+/* Merges the runs [start, middle) and [middle, end) into the same positions of merger->to. */
 static enum status merge(struct merger *merger, uint32_t start, uint32_t middle, uint32_t end) {
     const struct yielding_sort *sort = merger->sort;
     uint32_t left = start, right = middle;

@@ -1,7 +1,6 @@
-/* base/yielding_sort.h: a million things in order, on a fiber that others wait for.
+/* base/yielding_sort.h: a stable sort of pointers that does not block other fibers.
  *
- * Things are sorted by pointers to them; equal ones stay in the order in which they came. With a
- * waiter the fiber gives way after every few thousand comparisons.
+ * If the sort has a waiter, it yields after every few thousand comparisons.
  */
 #ifndef BASE_YIELDING_SORT_H
 #define BASE_YIELDING_SORT_H
@@ -11,15 +10,17 @@
 #include "base/wait.h"
 
 struct yielding_sort {
-    const void **items; /* in order when it is done; they may have moved to another array */
+    /* After the sort, this points to the sorted array, which may be a new one. */
+    const void **items;
     uint32_t count;
-    int (*compare)(const void *a, const void *b, void *of); /* two items */
+    int (*compare)(const void *a, const void *b, void *of); /* Compares two items. */
     void *of;
-    struct arena *arena;   /* of what is needed meanwhile */
-    struct waiter *waiter; /* NULL: never gives way */
+    struct arena *arena;   /* The scratch array is allocated here. */
+    struct waiter *waiter; /* If it is NULL, the sort never yields. */
 };
 
-/* STATUS_CANCELLED: so is the fiber. */
+/* Sorts the items. Returns STATUS_CANCELLED if the fiber was cancelled, and the array is then
+ * unusable. */
 MUST_USE enum status yielding_sort(struct yielding_sort *sort);
 
 #endif

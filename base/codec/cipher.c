@@ -1,8 +1,8 @@
-/* cipher.c: AES chained in the ways that MySQL knows.
+/* cipher.c: the AES modes ECB, CBC, CFB and OFB (NIST SP 800-38A).
  *
- * ECB and CBC pad the last block; the feedback modes are streams: what they give is as
- * long as what they take, and decrypting runs the cipher forwards, too. See digest.c for why the
- * low-level functions.
+ * ECB and CBC pad the last block. The feedback modes are stream ciphers, so their output is as long
+ * as their input, and they use the encryption key schedule in both directions. digest.c explains
+ * why this code calls libcrypto's low-level functions.
  */
 #define OPENSSL_SUPPRESS_DEPRECATED
 #include "base/codec/cipher.h"
@@ -14,7 +14,8 @@
 
 static_assert(AES_BLOCK_BYTES == AES_BLOCK_SIZE, "sizes are libcrypto's");
 
-#define PIECE_BYTES ((size_t)131072) /* worked on before others run; whole blocks */
+/* The bytes between two yields. It must be a multiple of the block size. */
+#define PIECE_BYTES ((size_t)131072)
 
 struct stream {
     AES_KEY schedule;
@@ -44,7 +45,7 @@ static void stream_run_piece(struct stream *stream, enum cipher_mode mode, struc
     switch (mode) {
     case CIPHER_ECB: ecb_run(key, bytes, out, direction); return;
     case CIPHER_CBC: AES_cbc_encrypt(bytes.data, out, bytes.size, key, iv, direction); return;
-    case CIPHER_CFB1: /* counts bits */
+    case CIPHER_CFB1: /* This function takes the length in bits. */
         AES_cfb1_encrypt(bytes.data, out, bytes.size * 8, key, iv, &place, direction);
         return;
     case CIPHER_CFB8:
@@ -58,7 +59,8 @@ static void stream_run_piece(struct stream *stream, enum cipher_mode mode, struc
     UNREACHABLE();
 }
 
-/* CFB1 runs the cipher once a bit, CFB8 once a byte. */
+/* Returns the bytes to process between two yields. CFB1 runs AES once for each bit and CFB8 once
+ * for each byte, so their chunks are smaller. */
 static size_t piece_bytes_of(enum cipher_mode mode) {
     return mode == CIPHER_CFB1   ? PIECE_BYTES / AES_BLOCK_BYTES / 8
            : mode == CIPHER_CFB8 ? PIECE_BYTES / AES_BLOCK_BYTES
@@ -91,7 +93,7 @@ void cipher_encrypt(const struct cipher *cipher, struct slice bytes, uint8_t *ou
     OPENSSL_cleanse(&stream, sizeof stream);
 }
 
-/* The size without PKCS #7 padding; CORRUPT when there is none. */
+/* Subtracts the PKCS #7 padding from *size. Returns STATUS_CORRUPT if the padding is invalid. */
 static enum status padding_strip(const uint8_t *bytes, size_t *size) {
     uint8_t padding = bytes[*size - 1];
     if (padding == 0 || padding > AES_BLOCK_BYTES) return STATUS_CORRUPT;

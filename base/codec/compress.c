@@ -1,11 +1,11 @@
-/* compress.c: one-shot use of two streaming libraries.
+/* compress.c: wrappers around zlib and zstd.
  *
- *   - The libraries allocate from the compressor's chunk_source only. It wants sizes back, so each
- *     piece has a header of 16 bytes with its size.
- *   - A context is made at its first use and reset for each job; after that a job allocates
- *     nothing, but when zstd's level or input outgrows what it has.
- *   - Foreign bytes decide nothing but the result: out_size bounds what unpacking writes, and
- *     zstd's window is never allocated because the whole output is one range of memory.
+ *   - The libraries allocate only from the compressor's chunk source. The source needs the size
+ *     when memory is freed, so each allocation has a 16-byte header that records it.
+ *   - A library context is created on first use and reset for each job. Later jobs allocate
+ *     nothing, unless zstd needs more memory for a higher level or a larger input.
+ *   - A hostile input cannot cause a large allocation. out_size bounds the output, and zstd needs
+ *     no separate window because the whole output is contiguous.
  */
 #define ZSTD_STATIC_LINKING_ONLY
 #include "base/codec/compress.h"
@@ -20,13 +20,13 @@ struct compressor {
     struct chunk_source *source;
     z_stream deflate, inflate;
     bool deflate_is_open, inflate_is_open;
-    Bytef nowhere; /* zlib refuses NULL even where there is no room */
+    Bytef nowhere; /* A dummy output, because zlib refuses NULL even with a capacity of 0. */
     ZSTD_CCtx *zstd_pack;
     ZSTD_DCtx *zstd_unpack;
 };
 
 struct piece_header {
-    size_t size; /* with this header */
+    size_t size; /* The size includes this header. */
     uint64_t unused;
 };
 static_assert(sizeof(struct piece_header) == 16, "pieces are aligned to 16");
@@ -77,7 +77,7 @@ size_t compress_bound(enum compress_method method, size_t size) {
     UNREACHABLE();
 }
 
-/* zlib counts in unsigned int. */
+/* Points the stream at the job's input and output. zlib's sizes have only 32 bits. */
 static void zlib_aim(struct compressor *compressor, z_stream *stream,
                      const struct compress_job *job) {
     CHECK(job->in.size <= UINT32_MAX);
@@ -143,7 +143,8 @@ static enum status zstd_pack(struct compressor *compressor, const struct compres
     return STATUS_OK;
 }
 
-/* ZSTD_decompressDCtx would go on with a second frame: one piece is one frame. */
+/* Returns whether the input is exactly one frame. ZSTD_decompressDCtx alone would also accept
+ * further frames. */
 static bool zstd_is_one_frame(struct slice in) {
     size_t frame_size = ZSTD_findFrameCompressedSize(in.data, in.size);
     return !ZSTD_isError(frame_size) && frame_size == in.size;
@@ -185,7 +186,7 @@ enum status compressor_unpack(struct compressor *compressor, const struct compre
     UNREACHABLE();
 }
 
-/* --- in steps --- */
+/* ---- incremental zlib ---- */
 
 #define STEP_BYTES ((size_t)262144)
 

@@ -1,8 +1,8 @@
-/* base/codec/compress.h: zlib and zstd on whole pieces of bytes, from memory into memory.
+/* base/codec/compress.h: zlib and zstd compression from memory to memory.
  *
- * A compressor keeps the libraries' working memory between calls (about 300 KB for zlib; for zstd
- * 100 KB to unpack, a MB or so to pack, more at high levels), so there is one for a thread, not one
- * for a connection. It takes that memory when it first needs it.
+ * A compressor keeps the libraries' working memory between calls, and allocates it on first use.
+ * zlib needs about 300 KB. zstd needs 100 KB to decompress and a megabyte or more to compress.
+ * Connections therefore share one compressor for each thread.
  */
 #ifndef BASE_COMPRESS_H
 #define BASE_COMPRESS_H
@@ -11,8 +11,8 @@
 #include "base/status.h"
 
 enum compress_method {
-    COMPRESS_ZLIB, /* zlib format (RFC 1950), levels 1 to 9 */
-    COMPRESS_ZSTD, /* one zstd frame, levels 1 to 22 */
+    COMPRESS_ZLIB, /* The zlib format (RFC 1950), with levels 1 to 9. */
+    COMPRESS_ZSTD, /* One zstd frame, with levels 1 to 22. */
 };
 
 struct compressor;
@@ -20,28 +20,31 @@ struct compressor;
 struct compressor *compressor_open(struct chunk_source *source);
 void compressor_close(struct compressor *compressor);
 
-/* How large the packed form of `size` bytes can be; size is PACKET_BYTES_MAX at most. */
+/* Returns the largest possible compressed size of `size` bytes. The size must not exceed
+ * PACKET_BYTES_MAX. */
 size_t compress_bound(enum compress_method method, size_t size);
 
-/* What to do, and where the result goes. */
+/* The input, output and method of one compression or decompression. */
 struct compress_job {
     enum compress_method method;
-    int level; /* to pack; brought into the method's range */
+    int level; /* The compression level. It is clamped to the method's range. */
     struct slice in;
     uint8_t *out;
-    size_t out_size; /* room at out */
+    size_t out_size; /* The capacity of `out`. */
 };
 
-/* STATUS_TOO_LARGE: the result does not fit into out_size (never with compress_bound). */
+/* Compresses the input. Returns STATUS_TOO_LARGE if the result does not fit into out_size, which
+ * cannot happen with a capacity of compress_bound. */
 MUST_USE enum status compressor_pack(struct compressor *compressor, const struct compress_job *job,
                                      size_t *size_out);
-/* STATUS_CORRUPT: not one complete piece with nothing behind it. STATUS_TOO_LARGE: more than
- * out_size. */
+/* Decompresses the input. Returns STATUS_CORRUPT unless the input is exactly one complete stream or
+ * frame, and STATUS_TOO_LARGE if the result exceeds out_size. */
 MUST_USE enum status compressor_unpack(struct compressor *compressor,
                                        const struct compress_job *job, size_t *size_out);
 
-/* zlib on a long piece, some of it a step: begin, then step as long as it is BUSY. Statuses as
- * above. */
+/* Incremental zlib, for a long input between whose steps the caller wants to yield. Call
+ * compressor_begin, and then compressor_step for as long as it returns STATUS_BUSY. The other
+ * statuses are those of the two functions above. */
 enum compress_direction { COMPRESS_PACK, COMPRESS_UNPACK };
 void compressor_begin(struct compressor *compressor, enum compress_direction direction);
 MUST_USE enum status compressor_step(struct compressor *compressor,

@@ -1,9 +1,8 @@
-/* crc32c.c: the checksum, fast for records and for blocks.
+/* crc32c.c: CRC-32C, with one implementation for short records and one for long blocks.
  *
- * ISA-L folds long ranges with carry-less multiplication and picks its code by the processor, down
- * to plain tables: 16 ns for 256 bytes, 24 ns for 1,024. It folds from 256 bytes on; below, the
- * processor's crc32 instruction in a loop of our own, where SSE 4.2 has it, takes three quarters
- * of ISA-L's time (9 ns for 64 bytes instead of 16).
+ * From 256 bytes on, the ISA-L library is fastest, because it uses carry-less multiplication where
+ * the processor has it. For shorter inputs, a plain loop over the crc32 instruction of SSE 4.2 is
+ * faster, so this file uses that loop if it can.
  */
 #include "base/codec/crc32c.h"
 
@@ -33,7 +32,8 @@ static uint32_t crc32c_short(uint32_t state, struct slice bytes) {
 }
 #endif
 
-/* ISA-L counts in int and does not write to its input. */
+/* Calls ISA-L in parts, because its length is an int. It does not write to its input, so casting
+ * const away is safe. */
 static uint32_t crc32c_long(uint32_t state, struct slice bytes) {
     while (bytes.size > 0) {
         struct slice part = slice_part(bytes, 0, (size_t)1 << 30);
