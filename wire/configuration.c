@@ -1,19 +1,23 @@
-/* configuration.c: the bytes of a cluster configuration.
+/* configuration.c: the encoding of a cluster configuration.
  *
  *   | format u8 | revision u64 | durability u8 | replicas u8 |
  *   | node count u16 | shard count u16 | map count u16 | ended count u32 |
  *   | nodes | shards | maps | ended |
- *   map: | version u32 | runs u16 | (bucket count u16, shard u16) .. |   mostly long runs
+ *     map: | version u32 | run count u16 | (bucket count u16, shard u16) .. |
  *
- *   (CONFIGURATION-3) Decoding checks what readers rely on: order and uniqueness of
- *       ids (CONFIGURATION-1), listed replicas within bounds, maps that cover every bucket once,
- *       ended incarnations rising.
+ * A bucket map is run-length encoded, because neighbouring buckets usually belong to the same
+ * shard.
+ *
+ *   (CONFIGURATION-3) The decoder checks everything that readers of a configuration rely on. Ids
+ *       are sorted and unique (CONFIGURATION-1), in-sync sets fit their arrays, each map covers
+ *       every bucket once, and the ended incarnations are sorted.
  */
 #include "wire/configuration.h"
 
 #define CONFIGURATION_FORMAT    1
 #define CONFIGURATION_ENDED_MAX 1000000u
 
+/* Returns how many consecutive buckets, starting at `from`, belong to the same shard. */
 static uint16_t map_run(const struct configuration_map *map, uint32_t from) {
     uint32_t to = from + 1;
     while (to < BUCKET_COUNT && map->shard_of_bucket[to] == map->shard_of_bucket[from]) to++;
@@ -137,7 +141,8 @@ static void map_read(struct reader *reader, struct arena *arena, struct configur
     map->shard_of_bucket = shards;
 }
 
-/* Counts are bounded by what the bytes can hold before anything is allocated for them. */
+/* Reads the lengths of the four lists. Fails the reader if the remaining bytes cannot hold that
+ * many entries, so that corrupt input cannot cause a huge allocation. */
 static void counts_read(struct reader *reader, struct cluster_configuration *c) {
     c->node_count = reader_u16(reader);
     c->shard_count = reader_u16(reader);
@@ -151,7 +156,7 @@ static void counts_read(struct reader *reader, struct cluster_configuration *c) 
     }
 }
 
-/* CONFIGURATION-3 */
+/* Returns whether nodes, shards and ended incarnations ascend strictly (CONFIGURATION-3). */
 static bool configuration_is_ordered(const struct cluster_configuration *c) {
     for (uint32_t i = 0; i < c->node_count; i++) {
         if (c->nodes[i].node <= (i == 0 ? 0 : c->nodes[i - 1].node)) return false;

@@ -1,13 +1,17 @@
-/* wire/configuration.h: what every node knows of the cluster: nodes, groups, shards, bucket maps.
+/* wire/configuration.h: the cluster configuration, which lists nodes, shards and bucket maps.
  *
- * Immutable once decoded, replaced whole by a later revision. Written by meta alone.
- *   - A shard's configuration is numbered (term, version); a new primary raises the term, any other
- *     change the version. Listed replicas are (node, incarnation): a restarted node is not listed
- *     until it has caught up.
- *   (CONFIGURATION-1) shards[] is sorted by id, nodes[] by node; ids start at 1. Shard 1 is the
- *       system shard.
- *   (CONFIGURATION-2) A bucket map gives each of BUCKET_COUNT buckets a shard. Map 0 is the default
- *       of all tables; tables of mysql.* use map 1, all of whose buckets are in the system shard.
+ * Only the controller creates configurations. A decoded configuration is immutable, and a node
+ * replaces it as a whole when a later revision arrives.
+ *
+ * The state of each shard is numbered by the pair (term, version). A new primary raises the term,
+ * and any other change raises the version. An in-sync replica is identified by its node and its
+ * incarnation, so a restarted node is not in sync until it has caught up.
+ *
+ *   (CONFIGURATION-1) shards[] is sorted by shard id and nodes[] by node number. Ids start at 1,
+ *       and shard 1 is the system shard.
+ *   (CONFIGURATION-2) Keys are hashed into BUCKET_COUNT buckets, and a bucket map assigns each
+ *       bucket to a shard. Tables use map 0, except those of the database `mysql`. These use map 1,
+ *       which assigns every bucket to the system shard.
  */
 #ifndef WIRE_CONFIGURATION_H
 #define WIRE_CONFIGURATION_H
@@ -26,11 +30,12 @@ enum durability { DURABILITY_SYNC = 0, DURABILITY_REPLICATED = 1 };
 struct configuration_node {
     uint16_t node;
     uint8_t role;         /* enum node_role */
-    uint8_t is_live;      /* meta believes that this incarnation runs */
-    uint32_t incarnation; /* 0: never registered */
-    uint16_t group;       /* storage: its node group, from 1; else 0 */
-    struct slice name;    /* store1, sql1, meta1 */
-    struct slice address; /* unix:/path or host:port, for peers */
+    uint8_t is_live;      /* The controller believes that this incarnation is running. */
+    uint32_t incarnation; /* 0 if the node has never registered. */
+    /* The node group of a storage daemon, counted from 1. It is 0 for other roles. */
+    uint16_t group;
+    struct slice name;    /* For example "store1", "sql1" or "meta1". */
+    struct slice address; /* The address to which other nodes connect: unix:/path or host:port. */
 };
 
 struct configuration_replica {
@@ -41,10 +46,11 @@ struct configuration_replica {
 struct configuration_shard {
     uint16_t shard, group;
     uint32_t term, version;
-    uint16_t primary; /* node; 0: none now */
+    uint16_t primary; /* The node of the primary, or 0 while the shard has none. */
     uint32_t primary_incarnation;
-    uint8_t durability;    /* in force now (R7); enum durability */
-    uint8_t replica_count; /* in-sync set, the primary among them */
+    /* The enum durability in force, which can be stricter than the cluster's setting (R7). */
+    uint8_t durability;
+    uint8_t replica_count; /* The size of the in-sync set, including the primary. */
     struct configuration_replica replicas[REPLICAS_MAX];
 };
 
@@ -55,30 +61,32 @@ struct configuration_map {
 
 struct cluster_configuration {
     uint64_t revision;
-    uint8_t durability;      /* asked for by the operator */
-    uint8_t replicas_wanted; /* per group */
+    uint8_t durability;      /* The enum durability that the operator chose. */
+    uint8_t replicas_wanted; /* The configured number of replicas in each node group. */
     uint32_t node_count, shard_count, map_count, ended_count;
     struct configuration_node *nodes;
     struct configuration_shard *shards;
-    struct configuration_map *maps; /* by map number (CONFIGURATION-2) */
-    uint32_t *ended;                /* incarnations that are over, rising */
+    struct configuration_map *maps; /* Indexed by map number (CONFIGURATION-2). */
+    /* The incarnations that the controller has declared dead, in ascending order. */
+    uint32_t *ended;
 };
 
 size_t configuration_encoded_size(const struct cluster_configuration *configuration);
 void configuration_write(struct writer *writer, const struct cluster_configuration *configuration);
-/* All of configuration_out lives in `arena`, the texts too. CORRUPT when a count, an id or the
- * order is off. */
+/* Decodes a configuration into `arena`, including copies of its strings. Returns CORRUPT if a
+ * count, an id or the order of the entries is invalid. */
 MUST_USE enum status configuration_read(struct slice bytes, struct arena *arena,
                                         struct cluster_configuration **configuration_out);
-/* NULL when there is none. */
+/* These two functions return NULL if the configuration has no such node or shard. */
 const struct configuration_node *
 configuration_node_find(const struct cluster_configuration *configuration, uint16_t node);
 const struct configuration_shard *
 configuration_shard_find(const struct cluster_configuration *configuration, uint16_t shard);
-/* The in-sync entry of `node`, whatever its incarnation; NULL when it is not listed. */
+/* Returns the entry of `node` in the shard's in-sync set, whatever its incarnation, or NULL if the
+ * node is not in sync. */
 const struct configuration_replica *
 configuration_replica_find(const struct configuration_shard *shard, uint16_t node);
-/* Whether meta counts that incarnation of a SQL daemon among the ended ones (X5). */
+/* Returns whether the controller has declared this incarnation of a SQL daemon dead (X5). */
 bool configuration_has_ended(const struct cluster_configuration *configuration,
                              uint32_t incarnation);
 

@@ -1,12 +1,12 @@
-/* message.c: how does a message become bytes, and how do foreign bytes become a message?
+/* message.c: the encoder, decoder and printer for all kinds of messages.
  *
  *   frame: | u32 size of all | u32 crc32c of the rest | header, 64 bytes | body |
  *
- *   - Decoding never reads outside the frame and accepts exactly the bytes that encoding gives: a
- *     message that decodes encodes to the same bytes again (the fuzzer's property).
- *   - Slices of a decoded message borrow from the frame.
+ * The decoder never reads outside the frame, and accepts only bytes that the encoder can produce.
+ * The fuzzer checks this by encoding every decoded message again and comparing the bytes.
  *
- * Codecs are made from the field lists; this file adds the union over all kinds.
+ * The macros of message_field.h generate a codec from each field list. This file adds the switches
+ * that select the codec by the message's kind.
  */
 #include "wire/message.h"
 
@@ -54,7 +54,7 @@ static void message_body_encode(struct writer *writer, const struct message *mes
     UNREACHABLE();
 }
 
-/* False for a kind that this version does not know. */
+/* message_body_decode returns false for a kind that this wire version does not know. */
 #define CASE_DECODE(number, NAME, name, FIELDS)                                                    \
     case MESSAGE_##NAME: name##_decode(reader, &message_out->name); return true;
 static bool message_body_decode(struct reader *reader, struct message *message_out) {
@@ -119,7 +119,8 @@ void message_print(struct buffer *buffer, const struct message *message) {
     message_body_print(buffer, message);
 }
 
-/* Slices are found without knowing the kind's fields by encoding and decoding: copies are rare. */
+/* Copies the body by encoding and decoding it, which finds all slices without code for each kind.
+ * That is fast enough, because messages are rarely copied. */
 struct message *message_copy(struct arena *arena, const struct message *message) {
     size_t size = message_body_size(message);
     struct writer writer = writer_of(arena_alloc(arena, size), size);

@@ -1,10 +1,13 @@
-/* wire/message.h: every message there is, its header, and how it becomes bytes.
+/* wire/message.h: the list of all messages, their common header, and their framing.
  *
- * A connection between two nodes is a stream of frames:
- *     | u32 size | u32 crc32c of the rest | header (64 bytes) | body |       size counts all of it
- * The header carries what docs/CORE.md asks of every message from the first version on. Inside one
- * process a message travels as a pointer and is never encoded; its slices then borrow from the
- * sender's effects.
+ * A connection between two nodes carries a stream of frames. `size` counts the whole frame.
+ *
+ *     | u32 size | u32 crc32c of the rest | header (64 bytes) | body |
+ *
+ * Inside one process, a message is passed as a pointer and is never encoded. Its slices then point
+ * into the arena of the sender's effects (wire/step.h).
+ *
+ * docs/internals/adding-a-message.md explains how to add a field or a message.
  */
 #ifndef WIRE_MESSAGE_H
 #define WIRE_MESSAGE_H
@@ -17,10 +20,12 @@
 #include "wire/request.h"
 #include "wire/shard_to_shard.h"
 
+/* A node refuses every frame of another wire version. Raise it when the encoding of a message
+ * changes. */
 #define WIRE_VERSION 5
 
-/* (number, NAME, struct and member name, FIELDS). Numbers are for ever; 62, 63 and 85 were used
- * once. */
+/* Each entry is (number on the wire, NAME, name of the struct and of the union member, field list).
+ * A number is never reused. The numbers 62, 63 and 85 are retired. */
 #define MESSAGE_LIST(M)                                                                            \
     M(1, READ, read, READ_FIELDS)                                                                  \
     M(2, ROWS, rows, ROWS_FIELDS)                                                                  \
@@ -100,13 +105,19 @@
 enum message_kind { MESSAGE_LIST(MESSAGE_ENUM) };
 #undef MESSAGE_ENUM
 
-/* kind and wire_version come first and keep their place in every wire version.
- * shard 0 is the node itself (membership, meta, a SQL daemon's cluster handle).
- * request_id is chosen by the asker and comes back in the answer; 0 for messages without one.
- * term and config_version are of `shard`; map_version and schema_version of what the sender planned
- * with. shown is the largest timestamp that the sender has shown or been shown (T4).
- * is_witnessed: the asker gets the word of the backups that (term, config_version) lists (T10).
- * busy_percent: of a shard's answer, how busy its node has been lately (T11). */
+/* The header of every message. A message leaves the fields that it does not need at 0.
+ *
+ *     kind, wire_version    These come first, and keep their place in every wire version.
+ *     shard                 The addressed shard, or 0 for the node itself.
+ *     term, config_version  The state of `shard` as the sender knows it (R2).
+ *     map_version           The version of the bucket map that the sender used.
+ *     schema_version        The version of the table definition that the sender planned with.
+ *     request_id            Chosen by the requester and echoed in the reply. 0 if none is wanted.
+ *     timestamp_seen        The largest timestamp that the sender has seen or revealed (T4).
+ *     fence                 The count of failovers that the sender knows of (T9).
+ *     caller_checks_leader  The requester itself asks the backups to confirm the term (T10).
+ *     busy_percent          In a shard's reply, the recent load of its node (T11).
+ */
 #define HEADER_FIELDS(F)                                                                           \
     F(u8, kind)                                                                                    \
     F(u8, wire_version)                                                                            \
@@ -136,21 +147,25 @@ struct message {
 };
 #undef MESSAGE_UNION
 
-/* Bytes of the whole frame. */
+/* Returns the size of the message's whole frame in bytes. */
 size_t message_size(const struct message *message);
-/* Writes a frame of message_size bytes; CHECKs that it fits. */
+/* Writes a frame of message_size() bytes. The frame must fit into the writer and must not exceed
+ * MESSAGE_BYTES_MAX. */
 void message_encode(struct writer *writer, const struct message *message);
-/* How many bytes the frame at the start of `stream` has, once 4 bytes are there: 0 when more are
- * needed. TOO_LARGE and CORRUPT end the connection. */
+/* Sets *size_out to the size of the frame at the start of `stream`, or to 0 if fewer than 4 bytes
+ * have arrived. Returns TOO_LARGE or CORRUPT for an impossible size, and the caller must then close
+ * the connection. */
 MUST_USE enum status message_frame(struct slice stream, size_t *size_out);
-/* One whole frame; slices of message_out borrow from it. CORRUPT for a bad checksum, an unknown
- * kind, an enum or a size out of bounds, bytes missing or left over. */
+/* Decodes one whole frame. The slices in *message_out point into `frame`. Returns CORRUPT for a bad
+ * checksum, another wire version, an unknown kind, or missing or extra bytes. The values of the
+ * fields are not validated, so the receiver must check them. */
 MUST_USE enum status message_decode(struct slice frame, struct message *message_out);
-/* One line: READ 7 -> 3 shard 2 term 5: table_id=9 ... */
+/* Appends the message as one line of text, for example "STATISTICS 201 -> 11 shard 2 term 5.1 id 7:
+ * table_id=9". */
 void message_print(struct buffer *buffer, const struct message *message);
-/* "READ", or "?" for numbers that are none. */
+/* Returns the name of a message kind, such as "READ", or "?" for an unknown number. */
 const char *message_name(uint8_t kind);
-/* A copy whose slices live in the arena as well, for who keeps a message beyond the step. */
+/* Returns a deep copy in `arena`, for a receiver that keeps a message beyond the current step. */
 struct message *message_copy(struct arena *arena, const struct message *message);
 
 #endif

@@ -1,17 +1,20 @@
-/* wire/message_field.h: one field list yields the struct, the encoder, the decoder and the printer.
+/* wire/message_field.h: X macros that turn a field list into a struct, a codec and a printer.
  *
- * A list is a macro that applies its argument to (type, name) pairs, in wire order:
+ * A field list is a macro that applies its argument to (type, name) pairs in wire order:
+ *
  *     #define VOTE_FIELDS(F) F(u64, txn_number) F(u8, granted)
- * Types: u8 u16 u32 u64 (little endian on the wire) and bytes (varint size, then the bytes; decoded
- * as a slice that borrows from the message). MESSAGE_STRUCT goes in the header, MESSAGE_CODEC in
- * one .c file.
+ *
+ * The types u8, u16, u32 and u64 are little endian on the wire. The type `bytes` is a varint size
+ * followed by that many bytes, and is decoded as a slice that points into the frame. MESSAGE_STRUCT
+ * belongs in a header, and MESSAGE_CODEC in exactly one .c file.
  */
 #ifndef WIRE_MESSAGE_FIELD_H
 #define WIRE_MESSAGE_FIELD_H
 
 #include "base/arena.h"
 
-typedef struct slice message_bytes; /* so that field types can be pasted; never used by name */
+/* These typedefs exist only so that the macros can form a C type from a field's type name. */
+typedef struct slice message_bytes;
 typedef uint8_t message_u8;
 typedef uint16_t message_u16;
 typedef uint32_t message_u32;
@@ -69,7 +72,7 @@ static inline void message_print_u64(struct buffer *b, const char *n, message_u6
     message_print_number(b, n, v);
 }
 
-/* These five are used inside the functions of MESSAGE_CODEC only. */
+/* MESSAGE_CODEC applies these macros to each field. They use the variables of its functions. */
 #define MESSAGE_ADD_SIZE(type, name)     size += message_size_##type(message->name);
 #define MESSAGE_ENCODE_FIELD(type, name) message_encode_##type(writer, message->name);
 #define MESSAGE_DECODE_FIELD(type, name) message_out->name = message_decode_##type(reader);

@@ -1,4 +1,7 @@
-/* wire/meta.h: the dictionary: changes asked of meta, carried to shards, pushed to SQL daemons.
+/* wire/meta.h: the messages for schema changes, for the data dictionary and for status requests.
+ *
+ * A SQL daemon requests a change from the controller (DDL). The controller applies it to the shards
+ * (SCHEMA) and pushes the new dictionary to all SQL daemons (DICTIONARY).
  */
 #ifndef WIRE_META_H
 #define WIRE_META_H
@@ -10,43 +13,54 @@ enum ddl_kind {
     DDL_DROP_DATABASE = 2,
     DDL_CREATE_TABLE = 3,
     DDL_DROP_TABLE = 4,
-    DDL_ALTER_TABLE = 5,    /* a new definition of the same table: columns, indexes, options */
-    DDL_RENAME_TABLE = 6,   /* some, one after the other, all at once: struct pack_rename */
-    DDL_TRUNCATE_TABLE = 7, /* the table gets a new id and empty fragments */
-    DDL_PUT_OBJECT = 8,     /* a named entry that shards do not see: view, database option, ... */
+    DDL_ALTER_TABLE = 5,  /* Changes the definition of a table without copying its rows. */
+    DDL_RENAME_TABLE = 6, /* Applies a list of struct pack_rename in order, as one atomic change. */
+    DDL_TRUNCATE_TABLE = 7, /* Gives the table a new id and empty fragments. */
+    /* Stores a named dictionary entry that shards do not see, such as a view. */
+    DDL_PUT_OBJECT = 8,
     DDL_DROP_OBJECT = 9,
-    /* with the nonce of an ALTER that was answered BUSY: its new unique indexes have an entry of
-     * every row now, or every row meets its unproven constraints */
+    /* Continues the change with the same nonce, which the controller answered with BUSY. The SQL
+     * daemon has finished its part: it has backfilled the new unique indexes, validated the new
+     * constraints, or copied the rows. */
     DDL_FILLED = 10,
-    /* they cannot: two rows have the same key, or the fill failed; or the requester of any change
-     * gives up: what has begun goes back, if it can */
+    /* Abandons the change with the same nonce, because the backfill failed or the statement was
+     * killed. The controller rolls the change back if that is still possible. */
     DDL_UNFILLABLE = 11,
-    /* as ALTER, but rows are copied: BUSY with the copy's table id asks for that, DDL_FILLED and
-     * DDL_UNFILLABLE answer it */
+    /* Alters a table by copying its rows. The controller replies BUSY with the id of the new table.
+     * The SQL daemon then copies the rows and sends DDL_FILLED or DDL_UNFILLABLE. */
     DDL_REBUILD_TABLE = 12,
-    DDL_ADD_OBJECT = 13, /* a PUT_OBJECT of what was not there: OLD_SCHEMA when it is */
-    /* The table and a partition get each other's rows. definition: the partitioned table's id u32,
-     * the partition's place u16. Answered as REBUILD; if rows have to be copied, BUSY names the
-     * table's successor, and the partition's has the id behind that. */
+    /* Like DDL_PUT_OBJECT, but fails with OLD_SCHEMA if the entry already exists. */
+    DDL_ADD_OBJECT = 13,
+    /* Swaps the rows of a table and a partition. `definition` holds the u32 id of the partitioned
+     * table and the u16 index of the partition. The replies are those of DDL_REBUILD_TABLE. If rows
+     * must be copied, BUSY carries the id of the table's replacement, and the partition's
+     * replacement has the next id. */
     DDL_EXCHANGE_PARTITION = 14,
 };
 
-/* A definition, or another entry of the dictionary: with its names, behind a part that is nearly
- * full, it fits in one DICTIONARY. */
+/* The largest table definition or other dictionary entry. Such an entry must still fit into a
+ * DICTIONARY message that is already nearly filled to the size of a transfer part. */
 #define DEFINITION_BYTES_MAX (MESSAGE_BYTES_MAX / 2)
 
-/* DDL: SQL daemon -> meta. definition: row/table/table.h for tables, else the object's own bytes.
- * based_on: the schema version that the daemon planned with; OLD_SCHEMA when the object changed
- * since. DDL_DONE with BUSY: new unique indexes take all writes now; the daemon fills their hidden
- * tables and says DDL_FILLED (an older daemon's death ends the change). Answered by DDL_DONE when
- * the change is public on every live SQL daemon. wait_s: how long it may wait for others, their
- * changes and transactions; 0: without an end. table_id of a refused RENAME: which one it is.
- * holds_lock: the requester keeps other sessions away from the table. It is answered LOCK_NOWAIT
- * instead of queueing for long, because the change before it may wait for those sessions.
- * revision: of the configuration, which names the SQL daemons that were live for the answer.
- * owner: the account that pays for the entry (meta/owner.h), or empty. If the change would take the
- * owner beyond owner_bytes_max, or all owners beyond all_bytes_max, the answer is DENIED with an
- * enum ddl_excess in table_id. */
+/* DDL: SQL daemon -> controller. It requests a schema change.
+ *
+ *     definition   A table definition (row/table/table.h), or the bytes of another object.
+ *     based_on     The schema version that the daemon planned with. The reply is OLD_SCHEMA if
+ *                  the object has changed since.
+ *     wait_s       How long to wait for other changes and transactions. 0 means no limit.
+ *     holds_lock   The requester has locked the table. It gets LOCK_NOWAIT instead of queueing
+ *                  for long, because an earlier change may wait for sessions that it blocks.
+ *     owner        The account whose quota the entry counts against (meta/owner.h), or empty.
+ *
+ * The reply is DDL_DONE, once the change is public on every live SQL daemon. Its `revision`
+ * identifies the configuration that lists those daemons. Three replies use `table_id` specially:
+ *
+ *   - BUSY asks the daemon to backfill, validate or copy that table, and then to send DDL_FILLED.
+ *     The change is abandoned if the daemon dies first.
+ *   - DENIED means that the change would exceed owner_bytes_max or all_bytes_max. `table_id` is an
+ *     enum ddl_excess.
+ *   - For a refused RENAME, `table_id` tells which rename of the list failed.
+ */
 enum ddl_excess { DDL_EXCEEDS_NOTHING = 0, DDL_EXCEEDS_SHARE = 1, DDL_EXCEEDS_TOTAL = 2 };
 #define DDL_FIELDS(F)                                                                              \
     F(u8, ddl_kind)                                                                                \
@@ -59,40 +73,49 @@ enum ddl_excess { DDL_EXCEEDS_NOTHING = 0, DDL_EXCEEDS_SHARE = 1, DDL_EXCEEDS_TO
 #define DDL_DONE_FIELDS(F)                                                                         \
     F(u8, status) F(u64, nonce) F(u32, version) F(u32, table_id) F(u64, revision)
 
-/* DICTIONARY_USE: SQL daemon -> meta. The answer, DICTIONARY_USED, lists for each owner the u64
- * bytes that it has in the dictionary, then the u16 size and the bytes of its name. Its status is
- * UNAVAILABLE while the controller has not read the store. */
+/* DICTIONARY_USE: SQL daemon -> controller. It asks how many bytes each account has in the
+ * dictionary. Each entry in the reply, DICTIONARY_USED, is a u64 byte count followed by the u16
+ * size and the bytes of the account's name. The status is UNAVAILABLE until the controller has read
+ * the configuration store. */
 #define DICTIONARY_USE_FIELDS(F)  F(u16, node)
 #define DICTIONARY_USED_FIELDS(F) F(u8, status) F(bytes, list)
 
-/* SCHEMA: meta -> shard primary: a schema version enters through the shard's log (V3). Answer:
- * DONE. */
+/* SCHEMA: controller -> a shard's primary. It delivers a new version of a table definition, which
+ * the shard appends to its log (V3). The reply is DONE. */
 enum schema_change {
     SCHEMA_CREATE = 1,
     SCHEMA_ALTER = 2,
     SCHEMA_DROP = 3,
-    SCHEMA_BACKFILL = 4, /* index `index_id`, until it is done */
-    SCHEMA_REPLACE = 5,  /* as CREATE, and another table goes for it: never FULL, BUSY at most */
-    SCHEMA_REVERT =
-        6, /* ALTER to the definition of before, which nobody has left: waits for none */
-    /* No change, and not in the log: BUSY while a transaction has written to the table that was
-     * open when the shard first heard of this `version` and round (`index_id`). */
+    SCHEMA_BACKFILL = 4, /* Fills the index `index_id` from the existing rows. */
+    /* Like SCHEMA_CREATE, for a table that replaces another. It may return BUSY, but never FULL. */
+    SCHEMA_REPLACE = 5,
+    /* Returns to the previous definition. The shard waits for no transaction, because no SQL daemon
+     * has used the newer one. */
+    SCHEMA_REVERT = 6,
+    /* Changes and logs nothing. The reply is BUSY while a writer of the table is still open that
+     * was already open when the shard first saw this `version` and round. `index_id` holds the
+     * round. */
     SCHEMA_AWAIT = 7,
-    /* No change, and not in the log: BUSY until the shard has the configuration `revision`, and so
-     * refuses the SQL daemons that were declared dead by then (V5). */
+    /* Changes and logs nothing. The reply is BUSY until the shard has the configuration `revision`.
+     * From then on the shard refuses the SQL daemons that were declared dead by that revision (V5).
+     */
     SCHEMA_FENCE = 8,
 };
 #define SCHEMA_FIELDS(F)                                                                           \
     F(u8, schema_change)                                                                           \
     F(u32, table_id) F(u32, version) F(u16, index_id) F(bytes, definition) F(u64, revision)
 
-/* DICTIONARY: meta -> SQL daemon: entries that changed after `from_version`. With from_version 0 it
- * is a part of a transfer of the whole dictionary, which the header's request_id identifies. Parts
- * count from 0, and all but the last have has_more. entries packed: kind u8 (enum
- * dictionary_entry), varint-sized database, name, bytes.
- * DICTIONARY_NEXT: SQL daemon -> meta: asks for the next part of the transfer `request_id`.
- * LEARNED: SQL daemon -> meta: planned with from now on; nothing here uses a version below `in_use`
- * (V3). */
+/* DICTIONARY: controller -> SQL daemon. It carries the entries that changed after `from_version`.
+ * Each entry is a u8 enum dictionary_entry followed by a database, a name and the entry's bytes,
+ * each with a varint size.
+ *
+ * If from_version is 0, the message is one part of a transfer of the whole dictionary (V6). The
+ * header's request_id identifies the transfer. Parts count from 0, and all but the last have
+ * has_more set. The SQL daemon requests each further part with DICTIONARY_NEXT.
+ *
+ * LEARNED: SQL daemon -> controller. The daemon plans with `version` from now on, and none of its
+ * statements uses a version below `in_use` (V3).
+ */
 enum dictionary_entry {
     DICTIONARY_DATABASE = 1,
     DICTIONARY_TABLE = 2,
@@ -107,15 +130,16 @@ enum dictionary_entry {
 #define DICTIONARY_NEXT_FIELDS(F) F(u32, part)
 #define LEARNED_FIELDS(F)         F(u16, node) F(u32, version) F(u32, in_use)
 
-/* STATUS_REQUEST: tool -> any node; STATUS_REPLY: its state as JSON text. */
+/* STATUS_REQUEST: command-line tool -> any node. STATUS_REPLY holds the node's state as JSON. */
 #define STATUS_REQUEST_FIELDS(F) F(u64, nonce)
 #define STATUS_REPLY_FIELDS(F)   F(u64, nonce) F(bytes, json)
 
+/* The struct is called put_schema, because cluster.h already has a struct schema. */
 MESSAGE_STRUCT(ddl, DDL_FIELDS)
 MESSAGE_STRUCT(ddl_done, DDL_DONE_FIELDS)
 MESSAGE_STRUCT(dictionary_use, DICTIONARY_USE_FIELDS)
 MESSAGE_STRUCT(dictionary_used, DICTIONARY_USED_FIELDS)
-MESSAGE_STRUCT(put_schema, SCHEMA_FIELDS) /* cluster.h has a struct schema */
+MESSAGE_STRUCT(put_schema, SCHEMA_FIELDS)
 MESSAGE_STRUCT(dictionary, DICTIONARY_FIELDS)
 MESSAGE_STRUCT(dictionary_next, DICTIONARY_NEXT_FIELDS)
 MESSAGE_STRUCT(learned, LEARNED_FIELDS)

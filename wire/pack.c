@@ -1,9 +1,12 @@
-/* pack.c: how are lists packed into one field of a message?
+/* pack.c: packs lists of keys, ranges, write operations and rows into one message field.
  *
- * point: | varint size | key |      range: | flags | varint size | lower | varint size | upper |
- * op: | kind | varint size | key | varint size | row |      row: | u32 ordinal | u32 size | bytes |
- * Sizes are small and rows are the bulk: rows have fixed heads so that their size can be patched
- * in.
+ *     point  | varint size | key |
+ *     range  | flags | varint size | lower | varint size | upper |
+ *     op     | kind | varint size | key | varint size | row |
+ *     row    | u32 ordinal | u32 size | bytes |
+ *
+ * A row has a fixed-size header instead of a varint, so that a shard can build the row in place and
+ * fill in its size afterwards.
  */
 #include "wire/pack.h"
 

@@ -1,8 +1,8 @@
-/* wire/pack.h: the packed lists inside the `bytes` fields of requests and answers (see
- * wire/request.h).
+/* wire/pack.h: the encoding of lists inside the `bytes` fields of messages (wire/request.h).
  *
- * Packing appends to a buffer in an arena; unpacking iterates without copying. An iterator over
- * foreign bytes ends with false both at the end and at a damage: ask `reader.failed` afterwards.
+ * The pack functions append one item to a buffer. The unpack functions return the next item without
+ * copying it. They return false both at the end of the list and on malformed input, so check
+ * `reader.failed` after the loop.
  */
 #ifndef WIRE_PACK_H
 #define WIRE_PACK_H
@@ -15,27 +15,29 @@ struct pack_range {
 };
 struct pack_op {
     enum write_kind kind;
-    struct slice key, row; /* no row with WRITE_DELETE */
+    struct slice key, row; /* `row` is empty for WRITE_DELETE. */
 };
 struct pack_row {
-    uint32_t ordinal; /* of the point or range that found it */
+    uint32_t ordinal; /* The index of the point or range in the request that matched this row. */
     struct slice bytes;
 };
 
-/* Of DDL. With the table an object may go, and have another name and other bytes then. OLD_SCHEMA
- * when it is not as it was when the rest was made; empty bytes: there was none. Without `name`
- * the object goes alone: a view. */
+/* One rename of a RENAME TABLE statement. A dictionary object can move with the table, and get a
+ * new name and the new contents `object`. The controller replies OLD_SCHEMA if that object has
+ * changed since the statement was planned. An empty `object` says that there was no such object. If
+ * `name` is empty, only the object is renamed, which is how views are renamed. */
 struct pack_rename {
     struct slice database, name, new_database, new_name;
-    struct slice object_name, new_object_name, object; /* no name: none is looked at */
+    /* If object_name is empty, the rename neither moves nor checks an object. */
+    struct slice object_name, new_object_name, object;
 };
 
 void pack_point(struct buffer *buffer, struct slice key);
 void pack_range(struct buffer *buffer, const struct pack_range *range);
 void pack_op(struct buffer *buffer, const struct pack_op *op);
 
-/* A row in two moves, so that it is built in place: open reserves its head, close patches the size
- * in. Nothing else may be appended to the buffer outside of the row in between. */
+/* Begins a row that the caller builds in place. This reserves the row's header and returns its
+ * offset. The caller then appends only the row's bytes, and pack_row_close fills in their size. */
 static inline size_t pack_row_open(struct buffer *buffer, uint32_t ordinal) {
     size_t opened_at = buffer->size;
     buffer_reserve(buffer, 8);
@@ -60,7 +62,7 @@ bool unpack_point(struct reader *reader, struct slice *key_out);
 bool unpack_range(struct reader *reader, struct pack_range *range_out);
 void pack_rename(struct buffer *buffer, const struct pack_rename *rename);
 bool unpack_rename(struct reader *reader, struct pack_rename *rename_out);
-/* A kind that is none fails the reader. */
+/* An unknown kind of operation makes the reader fail. */
 bool unpack_op(struct reader *reader, struct pack_op *op_out);
 static inline bool unpack_row(struct reader *reader, struct pack_row *row_out) {
     if (reader_left(reader) == 0) return false;
@@ -70,7 +72,7 @@ static inline bool unpack_row(struct reader *reader, struct pack_row *row_out) {
     return !reader->failed;
 }
 
-/* Lists of numbers: little endian, no head. */
+/* These functions append one little-endian number. A list of numbers has no header. */
 void pack_u16(struct buffer *buffer, uint16_t value);
 void pack_u32(struct buffer *buffer, uint32_t value);
 void pack_u64(struct buffer *buffer, uint64_t value);

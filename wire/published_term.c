@@ -1,4 +1,4 @@
-/* published_term.c: what would the backup have said? See published_term.h. */
+/* published_term.c: answers a leader check on behalf of a backup, from its published term. */
 #include "wire/published_term.h"
 
 bool published_term_answers(uint64_t word, const struct message *check_leader) {

@@ -1,16 +1,18 @@
-/* wire/published_term.h: a backup's standing answer to VOUCH (T10), for readers who can look at its
- * memory.
+/* wire/published_term.h: a backup's current term, published in shared memory for leader checks.
  *
- * A backup says for which term of a shard it would vouch, whenever that changes
- * (EFFECT_PUBLISH_TERM). A driver that can see this from another node answers that node's VOUCH
- * itself, and the backup sleeps on. Where it cannot, or the pledge is another one, the message
- * travels as ever.
+ * Before a SQL daemon accepts a read from a primary, it sends CHECK_LEADER to the backups to
+ * confirm that no later term exists (T10). A backup also publishes the term that it would confirm,
+ * whenever that changes (EFFECT_PUBLISH_TERM). If the SQL daemon runs on the same host, its driver
+ * answers the CHECK_LEADER from the published term, and the backup is not woken. If the driver
+ * cannot see the published term, or the term differs, it sends the message as usual.
  *
- *   (PUBLISHED-TERM-1) A pledge replaces the one before it, for all who look, before any message of
- *       its step leaves.
- *   (PUBLISHED-TERM-2) It ends with the life that made it: a later one may lead, and knows nothing
- *       of it.
- *   (PUBLISHED-TERM-3) It is looked at when the VOUCH is carried out, never before. */
+ *   (PUBLISHED-TERM-1) A new published term is visible to all readers before any message of the
+ *       same step is sent.
+ *   (PUBLISHED-TERM-2) A published term ends with the incarnation that published it, because the
+ *       next incarnation does not know of it and may become the primary.
+ *   (PUBLISHED-TERM-3) The driver reads the published term when it would send the CHECK_LEADER,
+ *       never earlier.
+ */
 #ifndef WIRE_PUBLISHED_TERM_H
 #define WIRE_PUBLISHED_TERM_H
 
@@ -18,18 +20,19 @@
 
 struct published_term {
     uint16_t shard;
-    uint32_t incarnation; /* of the backup */
-    uint32_t term;        /* 0: it vouches for none */
+    uint32_t incarnation; /* The incarnation of the backup. */
+    uint32_t term;        /* 0 if the backup confirms no term. */
 };
 
-/* All of it but the shard, so that it can be stored and loaded at once. */
+/* Packs the incarnation and the term into one word, which can be stored and loaded atomically. */
 static inline uint64_t published_term_word(const struct published_term *published_term) {
     return (uint64_t)published_term->incarnation << 32 | published_term->term;
 }
 
-/* Whether the receiver's pledge for the message's shard, as a word, answers this VOUCH. */
+/* Returns whether `word`, which the addressed backup has published for the message's shard,
+ * confirms the term and the incarnation in this CHECK_LEADER. */
 bool published_term_answers(uint64_t word, const struct message *check_leader);
-/* The VOUCHED that its receiver would send. */
+/* Builds the positive LEADER_CHECKED reply that the backup would have sent. */
 void published_term_answer(const struct message *check_leader, struct message *answer_out);
 
 #endif

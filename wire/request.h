@@ -1,35 +1,32 @@
-/* wire/request.h: what a SQL daemon asks of a shard's primary, and the answers.
+/* wire/request.h: the requests that a SQL daemon sends to shards, and their replies.
  *
- * Every request carries the transaction (incarnation, txn_number; number 0: none, which only a
- * plain read may have) and request_number, which counts the requests of this
- * transaction to this shard from 1 without gaps (X2). statement_number orders the statements of the
- * transaction; ROLL_BACK undoes all statements >= one number (X9). Answers carry a status
- * (base/status.h) and, in the header, the largest timestamp shown (T4). A request waits inside the
- * shard (row lock, prepared row) and is answered later; it is answered exactly once unless a
- * connection closes.
+ * A request names its transaction by the SQL daemon's incarnation and a txn_number. Only a
+ * non-locking read may have the txn_number 0, which means no transaction. These fields recur:
  *
- * A plain READ (lock_mode NONE) is not counted, because it leaves nothing behind: its
- * request_number is the number of counted requests before it, 0 when there were none.
+ *     request_number    Counts the transaction's requests to this shard, from 1 and without gaps,
+ *                       so that the shard detects lost and repeated requests (X2). A non-locking
+ *                       READ is not counted. It carries the number of the last counted request.
+ *     statement_number  Orders the transaction's statements, so that ROLL_BACK can undo some (X9).
+ *     weight            The work that the transaction has done in all shards. The lightest
+ *                       transaction in a deadlock is the victim (X10).
+ *     lock_round        If it is not 0, the request takes tentative locks and does not wait for a
+ *                       running transaction. UNLOCK can release all locks of the latest round. A
+ *                       request of another round, or of none, makes them final (X15).
  *
- * A shard stops early (a step's rows, a lock or a prepared row in the way after it has found
- * something) and answers `more` with `resume`; the asker goes on from there with its next request.
- * What must be one step is not cut: a newest READ without a transaction that does not fit one step
- * is refused with TOO_LARGE (repeat it at a snapshot, T8). WRITE and CHANGE with COMMIT_AFTER
- * commit only in the answer whose `more` is 0.
- * header.shown is a lower bound of a commit's timestamp (T4). participants of PREPARE go to the
- * first shard only. `weight` tells how much work the transaction has done in all shards; the
- * lightest transaction of a deadlock is its victim (X10).
+ * A request may wait in the shard for a lock or for a prepared row. It gets exactly one reply,
+ * unless the connection closes. A reply carries a status (base/status.h), and its header carries
+ * the largest timestamp that it reveals. In a request, that header field is a lower bound of the
+ * commit timestamp (T4).
  *
- * A READ, WRITE or CHANGE whose lock_round is not 0 takes tentative locks, and does not wait for a
- * transaction that is still running. UNLOCK can take back all locks of the transaction's latest
- * round. A request of another round, or of none, makes those locks final (X15).
+ * A shard may stop a request early, when it has done one step's work or has found some rows before
+ * a lock or a prepared row. The reply then sets `more` and `resume`, and the SQL daemon continues
+ * from there with a new request. WRITE and CHANGE with COMMIT_AFTER commit only in the reply whose
+ * `more` is 0. A read of the newest versions without a transaction must be atomic, so the shard
+ * refuses it with TOO_LARGE if it needs several steps, and the SQL daemon repeats it at a snapshot
+ * (T8).
  *
- * Packed lists inside `bytes` fields are read and written by wire/pack.h:
- *   points   per key:   varint size, key bytes (row/format/key.h: memcmp form of all key parts)
- *   ranges   per range: flags (RANGE_*), varint size + lower bound, varint size + upper bound
- *   rows     per row:   u32 ordinal of its point or range, u32 size, row bytes (row/format/row.h)
- *   ops      per op:    kind (enum write_kind), varint size + primary key bytes, varint size + row
- * bytes
+ * wire/pack.h encodes the lists of points, ranges, rows and write operations. A point is a key in
+ * the memcmp-comparable form of row/format/key.h, and a row has the format of row/format/row.h.
  */
 #ifndef WIRE_REQUEST_H
 #define WIRE_REQUEST_H
@@ -39,38 +36,45 @@
 enum lock_mode { LOCK_NONE = 0, LOCK_SHARED = 1, LOCK_EXCLUSIVE = 2 };
 enum wait_policy { WAIT_TIMEOUT = 0, WAIT_NOWAIT = 1, WAIT_SKIP_LOCKED = 2 };
 
-/* What `positions` of READ and CHANGE holds. */
+/* Tells whether the `positions` field of READ and CHANGE lists single keys or key ranges. */
 enum position_kind { POSITION_POINTS = 0, POSITION_RANGES = 1 };
 
 enum range_flags {
-    RANGE_LOWER_OPEN = 1,    /* the lower bound itself is outside */
-    RANGE_UPPER_OPEN = 2,    /* the upper bound itself is outside */
-    RANGE_LOWER_NONE = 4,    /* from the first entry */
-    RANGE_UPPER_NONE = 8,    /* to the last entry */
-    RANGE_UPPER_PREFIX = 16, /* the upper bound admits every key that it is a prefix of */
+    RANGE_LOWER_OPEN = 1,    /* The lower bound is exclusive. */
+    RANGE_UPPER_OPEN = 2,    /* The upper bound is exclusive. */
+    RANGE_LOWER_NONE = 4,    /* The range starts at the first entry of the index. */
+    RANGE_UPPER_NONE = 8,    /* The range ends at the last entry of the index. */
+    RANGE_UPPER_PREFIX = 16, /* The range includes every key that begins with the upper bound. */
 };
 
 enum read_flags {
-    READ_DESCENDING = 1,       /* ranges in falling key order */
-    READ_KEYS_ONLY = 2,        /* no rows wanted beyond their count: existence checks */
-    READ_ONE_OF_EACH = 4,      /* of each position one row is enough: others may be left out */
-    READ_RELEASE_FILTERED = 8, /* READ COMMITTED: locks of rows that the filter drops go at once */
-    /* Of a plain READ alone: the point is the key of a part (row/format/stub.h) whose stub was
-     * read, with the transaction's own writes below statement_number. */
+    READ_DESCENDING = 1, /* Scans ranges in descending key order. */
+    READ_KEYS_ONLY = 2, /* The caller only needs to know that rows exist, and not their contents. */
+    /* One row for each position is enough, so the shard may omit the others. */
+    READ_ONE_OF_EACH = 4,
+    /* Releases the lock of a row that the filter rejects, as READ COMMITTED does. */
+    READ_RELEASE_FILTERED = 8,
+    /* Reads one part of a long row (row/format/stub.h), and is valid only without a lock mode. The
+     * point is the part's key. The read sees the transaction's own writes below statement_number.
+     */
     READ_PART = 16,
-    READ_WITH_KEYS = 32, /* each row is preceded by its key in the index: u16 size, key bytes */
-    /* REPEATABLE READ and above: what locking scans pass is closed to new entries (X12) */
+    /* Each returned row is preceded by its index key, as a u16 size and the key's bytes. */
+    READ_WITH_KEYS = 32,
+    /* Locks the scanned key ranges against inserts, to prevent phantoms (X12). It is used under
+     * REPEATABLE READ and SERIALIZABLE. */
     READ_LOCK_RANGES = 64,
-    READ_AT_BACKUP = 128, /* a plain read without a transaction, sent to a listed backup (T11) */
+    /* The request is a non-locking read without a transaction, sent to an in-sync backup (T11). */
+    READ_AT_BACKUP = 128,
 };
 
-/* Of a READ with a lock mode. */
+/* The values of `lock_flags` in a locking READ. */
 enum read_lock_flags {
     /* The shard takes no lock and does not count the request. It reports how far the same request
      * would get, and with a row_limit the keys of the rows that it would return. */
     READ_PROBE = 1,
-    READ_ONLY_LAST = 2,      /* the scan visits only the entry at which `until` ends */
-    READ_WITH_LOCK_HASH = 4, /* each row is preceded by the u64 that names its lock, for UNLOCK */
+    READ_ONLY_LAST = 2, /* The scan visits only the entry at which `until` ends. */
+    /* Each returned row is preceded by the u64 hash that identifies its lock in UNLOCK. */
+    READ_WITH_LOCK_HASH = 4,
     /* Semi-consistent read: a row that another transaction has locked is skipped if the filter
      * rejects its last committed version. */
     READ_SEMI_CONSISTENT = 8,
@@ -79,22 +83,27 @@ enum read_lock_flags {
     READ_ENTRY_SUFFICES = 16,
 };
 
-/* READ: SQL daemon -> primary. snapshot 0 is a read of the newest committed versions (T8); with a
- * lock mode it is a current read. index_id 0 is the primary key; points on it use the hash index,
- * ranges its ordered index. program (row/program/program.h) may be empty: all columns of all rows.
- * resume is what the previous ROWS of the same READ gave, else empty. row_limit 0: none. byte_limit
- * bounds one answer, not the scan.
+/* READ: SQL daemon -> primary. It reads the rows at a list of keys or key ranges of one index.
  *
- * resume and until are cursors: | u32 place in positions | index entry |. A cursor lies just after
- * that entry, or before the position if the entry is empty. The scan ends at until, unless that is
- * empty. */
+ *     snapshot    0 reads the newest committed versions (T8). A locking read always does that.
+ *     index_id    0 is the primary key. Its points use the hash index, its ranges the ordered one.
+ *     program     A filter, projection or aggregate that the shard runs (row/program/program.h).
+ *                 If it is empty, the shard returns all columns of all rows.
+ *     row_limit   The most rows to return. 0 means no limit.
+ *     byte_limit  Bounds the size of one reply, not of the whole scan.
+ *     resume      The cursor from the previous reply, or empty in the first request.
+ *     until       The cursor at which the scan ends, or empty.
+ *
+ * A cursor is | u32 index into positions | index entry |. It lies just after that entry, or before
+ * the position if the entry is empty.
+ */
 #define READ_FIELDS(F)                                                                             \
     F(u32, incarnation)                                                                            \
     F(u64, txn_number)                                                                             \
     F(u32, request_number)                                                                         \
     F(u32, statement_number)                                                                       \
     F(u64, snapshot)                                                                               \
-    F(u8, is_dirty) /* a plain read that also sees uncommitted rows */                             \
+    F(u8, is_dirty) /* 1 for READ UNCOMMITTED */                                                   \
     F(u32, weight)                                                                                 \
     F(u32, table_id)                                                                               \
     F(u16, index_id)                                                                               \
@@ -111,40 +120,46 @@ enum read_lock_flags {
 
 enum rows_more {
     ROWS_MORE_NONE = 0,
-    ROWS_MORE_FULL = 1,    /* the answer, or the step that made it, takes no more */
-    ROWS_MORE_OUTCOME = 2, /* the next row waits for the outcome of a prepared transaction */
+    ROWS_MORE_FULL = 1, /* The reply is full, or the shard has done one step's work. */
+    /* The next row belongs to a prepared transaction whose outcome is not known yet. */
+    ROWS_MORE_OUTCOME = 2,
     /* A tentative request or a probe met a locked row, and resume lies just after that row. */
     ROWS_MORE_LOCKED = 3,
-    /* The same for a semi-consistent read. The last row of the answer is the locked row's last
-     * committed version. */
+    /* A semi-consistent read met a locked row, and resume lies just after it. The last row of the
+     * reply is the locked row's last committed version. */
     ROWS_MORE_LOCKED_ROW = 4,
 };
 
-/* ROWS: primary -> SQL daemon, the answer to READ. more (enum rows_more): ask again with resume.
- * error_detail: what the status is about (column ordinal for OUT_OF_RANGE, ...). has_stubs: among
- * the rows are stubs (row/format/stub.h) as they are stored; the program is the asker's to run on
- * them. */
+/* ROWS: the reply to READ. If `more` (enum rows_more) is not 0, the SQL daemon continues with a
+ * READ that carries `resume`. error_detail qualifies the status, for example with the column of an
+ * OUT_OF_RANGE. has_stubs says that some rows are stubs, which are long rows without their long
+ * values (row/format/stub.h). The SQL daemon must complete those and run the program on them
+ * itself. */
 #define ROWS_FIELDS(F)                                                                             \
     F(u8, status)                                                                                  \
     F(u32, error_detail)                                                                           \
     F(u8, more) F(u8, has_stubs) F(u32, row_count) F(bytes, rows) F(bytes, resume)
 
 enum write_kind {
-    WRITE_INSERT = 1, /* DUPLICATE when the key exists */
-    WRITE_UPDATE = 2, /* replaces the row of this key; NOT_FOUND when there is none */
-    WRITE_DELETE = 3, /* NOT_FOUND when there is none; no row bytes */
-    WRITE_PUT = 4,    /* inserts or replaces */
+    WRITE_INSERT = 1, /* Fails with DUPLICATE if the key exists. */
+    WRITE_UPDATE = 2, /* Replaces the row with this key, or fails with NOT_FOUND. */
+    WRITE_DELETE = 3, /* Carries no row, and fails with NOT_FOUND if the key does not exist. */
+    WRITE_PUT = 4,    /* Inserts the row or replaces an existing one. */
 };
 
 enum commit_mode {
     COMMIT_NO = 0,
-    COMMIT_AFTER =
-        1, /* commit in the same step (one-shard transaction): the answer comes once it survives */
+    /* The request also commits its single-shard transaction. The reply is sent once the commit
+     * record is confirmed. */
+    COMMIT_AFTER = 1,
 };
 
-/* WRITE: SQL daemon -> primary. Takes X locks, applies ops in order, all or none of this request.
- * A row may be a stub (row/format/stub.h); its parts are inserted by later requests. Those of a
- * stub that is replaced or deleted go with it. */
+/* WRITE: SQL daemon -> primary. The shard takes exclusive locks and applies the operations in
+ * order, either all or none of them.
+ *
+ * A long row is written as a stub (row/format/stub.h), and later requests insert its parts. When a
+ * stub is replaced or deleted, the shard deletes its parts too.
+ */
 #define WRITE_FIELDS(F)                                                                            \
     F(u32, incarnation)                                                                            \
     F(u64, txn_number)                                                                             \
@@ -155,14 +170,16 @@ enum commit_mode {
     F(u8, wait_policy)                                                                             \
     F(u32, lock_wait_ms) F(u32, lock_round) F(u8, commit_mode) F(u32, op_count) F(bytes, ops)
 
-/* CHANGE: SQL daemon -> primary. UPDATE or DELETE by program: locks the rows of the positions X,
- * keeps those that pass the filter, applies the assignments or deletes. Assignments never touch the
- * primary key, the partition key or a column of a unique index (the SQL daemon reads and writes
- * those instead). UNSUPPORTED: the program needs a value that a stub has cut. */
-/* In CHANGE.flags, beside read_flags. */
+/* CHANGE: SQL daemon -> primary. It is an UPDATE or DELETE that is pushed down to the shard. The
+ * shard locks the rows at the positions exclusively, and updates or deletes those that pass the
+ * program's filter. The assignments never touch the primary key, the partition key or a column of a
+ * unique index, because those changes may involve other shards. The reply is UNSUPPORTED if the
+ * program needs a long value that is stored outside its row. */
+/* These flags share the `flags` field of CHANGE with enum read_flags. */
 enum change_flags {
-    CHANGE_LENIENT =
-        16, /* values that do not fit are adjusted (not strict, IGNORE), and counted as warnings */
+    /* Adjusts a value that does not fit its column and counts a warning, as IGNORE and non-strict
+     * mode do. */
+    CHANGE_LENIENT = 16,
 };
 enum change_kind { CHANGE_UPDATE = 1, CHANGE_DELETE = 2 };
 #define CHANGE_FIELDS(F)                                                                           \
@@ -189,43 +206,54 @@ enum met_range {
     MET_RANGE_OTHER,   /* A secondary key does, or a range stands for the existing row's lock. */
 };
 
-/* WRITTEN: the answer to WRITE and CHANGE. On a refusal nothing of the request stays. error_detail:
- * ordinal of the op (WRITE) or of the assigned column (CHANGE). timestamp: of the commit, with
- * COMMIT_AFTER. met_range: an enum met_range. */
+/* WRITTEN: the reply to WRITE and CHANGE. A refused request leaves no change. error_detail is the
+ * index of the failed operation for WRITE, and the assigned column for CHANGE. `timestamp` is the
+ * commit timestamp if the request had COMMIT_AFTER. is_at_range says that the refused operation met
+ * another transaction's range lock (X12). */
 #define WRITTEN_FIELDS(F)                                                                          \
     F(u8, status)                                                                                  \
     F(u32, error_detail)                                                                           \
     F(u8, met_range)                                                                               \
     F(u32, matched) F(u32, changed) F(u8, more) F(u64, timestamp) F(bytes, resume)
 
-/* ROLL_BACK: undo all statements >= statement_number; locks stay (as InnoDB). Requests of the
- * transaction that still wait are over (CANCELLED): a killed statement does not wait for its lock.
- * Answer: DONE. */
+/* ROLL_BACK: undoes all statements of the transaction from statement_number on. As in InnoDB, their
+ * locks stay. Requests of the transaction that still wait in the shard end with CANCELLED, so that
+ * a killed statement stops waiting for its lock. The reply is DONE. */
 #define ROLL_BACK_FIELDS(F)                                                                        \
     F(u32, incarnation) F(u64, txn_number) F(u32, request_number) F(u32, statement_number)
 
-/* UNLOCK: a counted request that releases locks before the transaction ends. Without a table_id it
- * takes back the tentative locks of lock_round, whose writes are undone already. With one it
- * belongs to that round, and releases the rows that key_hashes (packed u64) names, unless the
- * transaction has asked for them more than once. It has no answer: a lost one shows in the request
- * count (X2).
- * An UNLOCK with a request id is not counted and releases nothing. Its answer, DONE, confirms that
- * the transaction's first request_number requests have run (X15). */
+/* UNLOCK: releases locks before the transaction ends (X15). It has three forms:
+ *
+ *   - Without a table_id, it releases the tentative locks of lock_round. The writes of that round
+ *     must be undone already.
+ *   - With a table_id, it belongs to lock_round and releases the row locks listed in key_hashes
+ *     (packed u64). A lock stays if the transaction has requested it more than once.
+ *   - With a request id, it releases nothing. Its reply, DONE, confirms that the shard has run the
+ *     transaction's first request_number requests.
+ *
+ * The first two forms are counted requests without a reply. The shard detects a lost one by the gap
+ * in the request numbers (X2).
+ */
 #define UNLOCK_FIELDS(F)                                                                           \
     F(u32, incarnation)                                                                            \
     F(u64, txn_number)                                                                             \
     F(u32, request_number) F(u32, lock_round) F(u32, table_id) F(bytes, key_hashes)
 
-/* COMMIT: one-shard commit, or, for a transaction that wrote nowhere, the check that term and locks
- * hold (X6). request_count: how many requests the shard must hold of it (X2). Answer: DONE with
- * timestamp. */
+/* COMMIT: commits a single-shard transaction. For a transaction that wrote nothing, it only
+ * verifies that the shard's term is unchanged and the locks are still held (X6). The shard must
+ * have received exactly request_count requests of the transaction (X2). The reply is DONE, with the
+ * commit timestamp. */
 #define COMMIT_FIELDS(F) F(u32, incarnation) F(u64, txn_number) F(u32, request_count)
 
-/* PREPARE: part of a commit over several shards (X3). first_shard decides where the participants
- * are listed; participants (u16 shard ids, packed little endian, rising) is filled for the first
- * shard only. branch: its name, when the transaction waits for its manager from now on (X13); else
- * empty. branch_owner: the account that prepared the branch; the shard only stores and lists it.
- * Answer: PREPARED, once the record survives. */
+/* PREPARE: the first phase of a commit across shards (X3). Only the message to first_shard fills
+ * `participants`, which lists all shards of the transaction as ascending little-endian u16. The
+ * other participants record first_shard, so that they know where to find the list.
+ *
+ * For an XA branch, `branch` holds the XID, and the transaction then waits for its transaction
+ * manager (X13). branch_owner is the account that prepared the branch, which the shard only stores
+ * and reports. The reply is PREPARED, with the shard's proposed commit timestamp, once the prepare
+ * record is confirmed.
+ */
 #define PREPARE_FIELDS(F)                                                                          \
     F(u32, incarnation)                                                                            \
     F(u64, txn_number)                                                                             \
@@ -233,19 +261,25 @@ enum met_range {
     F(u16, first_shard) F(bytes, participants) F(bytes, branch) F(bytes, branch_owner)
 #define PREPARED_FIELDS(F) F(u8, status) F(u64, txn_number) F(u64, timestamp)
 
-/* COMPLETE: the outcome for a prepared participant. timestamp 0: aborted. Answer: DONE, from a
- * confirmed record (it lets the mark pass). */
+/* COMPLETE: tells a prepared participant the transaction's commit timestamp, or 0 for an abort. The
+ * shard replies with DONE only after the outcome's log record is confirmed, because the reply lets
+ * the SQL daemon's low watermark pass the transaction (X5). */
 #define COMPLETE_FIELDS(F) F(u32, incarnation) F(u64, txn_number) F(u64, timestamp)
 
-/* ABORT: roll the transaction back and release its locks. Answer: DONE. */
+/* ABORT: rolls back an unprepared transaction and releases its locks. The reply is DONE. */
 #define ABORT_FIELDS(F) F(u32, incarnation) F(u64, txn_number)
 
-/* DONE: the answer to ROLL_BACK, COMMIT, COMPLETE, ABORT, SCHEMA and others that return no rows. */
+/* DONE: the reply to ROLL_BACK, COMMIT, COMPLETE, ABORT, SCHEMA and other requests that return no
+ * data. A shard may also refuse any other request with a DONE. */
 #define DONE_FIELDS(F) F(u8, status) F(u64, txn_number) F(u64, timestamp) F(u32, error_detail)
 
-/* QUERY_OUTCOME: SQL daemon -> any participant, after a fail-over (X7). Answer: OUTCOME; state enum
- * outcome_state; when committed timestamp, and what the request that carried the commit would have
- * answered in WRITTEN. */
+/* QUERY_OUTCOME: SQL daemon -> any participant, when the reply to a commit was lost or was a
+ * refusal (X7). If place_abort_marker is set and the shard has no record of the commit, it logs an
+ * abort marker, so that the transaction can never commit (X4).
+ *
+ * The reply is OUTCOME, whose `state` is an enum outcome_state. For a committed transaction it also
+ * holds the commit timestamp, and the row counts of the lost WRITTEN reply.
+ */
 enum outcome_state {
     OUTCOME_UNKNOWN = 0,
     OUTCOME_PREPARED = 1,
@@ -260,27 +294,29 @@ enum outcome_state {
     F(u64, txn_number)                                                                             \
     F(u8, state) F(u64, timestamp) F(u32, matched) F(u32, changed) F(bytes, participants)
 
-/* BRANCH: the transaction is the branch of this name (X13): a counted request to the shard that
- * decides for it. Answer: DONE: OK, LOCK_NOWAIT: another one is. */
+/* BRANCH: declares the transaction to be the XA branch with this name (X13). It is a counted
+ * request to the shard that will record the branch's outcome. The reply is DONE, with LOCK_NOWAIT
+ * if another transaction has the name. */
 #define BRANCH_NAME_BYTES_MAX  255
 #define BRANCH_OWNER_BYTES_MAX 2048
 #define BRANCH_FIELDS(F)                                                                           \
     F(u32, incarnation)                                                                            \
     F(u64, txn_number) F(u32, request_number) F(u32, statement_number) F(bytes, name)
-/* BRANCH_TABLES: SQL daemon -> primary, before it takes a table lock (V4). The answer is a
- * BRANCH_LIST with one entry for each table that a prepared branch has written or locked here: u32
- * incarnation, u64 txn_number, u32 table_id. The status is BUSY until the shard has the
+/* BRANCH_TABLES: SQL daemon -> primary, before the daemon takes a table lock (V4). The reply is a
+ * BRANCH_LIST with one entry for each table in which a prepared XA branch has written or locked
+ * rows: u32 incarnation, u64 txn_number, u32 table_id. The status is BUSY until the shard has the
  * configuration `revision` (V5). */
 #define BRANCH_TABLES_FIELDS(F) F(u64, revision)
-/* BRANCHES: lists the prepared branches that this shard decides for, or only the one called `name`
- * if that is not empty. The answer is BRANCH_LIST, which has for each branch: u32 incarnation, u64
- * txn_number, u8 size and bytes of its name, u16 size and bytes of its participants (u16 each),
- * u16 size and bytes of its owner. */
+/* BRANCHES: lists the prepared XA branches whose outcome this shard records, or only the one called
+ * `name` if that is not empty. The reply is BRANCH_LIST. Each entry is a u32 incarnation, a u64
+ * txn_number, the name with a u8 size, the list of u16 participants with a u16 size, and the owner
+ * with a u16 size. */
 #define BRANCHES_FIELDS(F)    F(bytes, name)
 #define BRANCH_LIST_FIELDS(F) F(u8, status) F(bytes, list)
-/* DECIDE: commits or rolls back a prepared branch, in the same shard. The answer is DONE, once the
- * decision is confirmed: OK with the commit timestamp, or with 0 after a rollback; NOT_FOUND; or
- * BUSY while another DECIDE is in progress. */
+/* DECIDE: commits or rolls back a prepared XA branch, in the shard that records its outcome (X13).
+ * The reply is DONE, once the decision is confirmed. It has the status OK with the commit
+ * timestamp, or with 0 after a rollback. The status is NOT_FOUND for an unknown branch, and BUSY
+ * while another DECIDE is in progress. */
 #define DECIDE_FIELDS(F) F(u32, incarnation) F(u64, txn_number) F(u8, is_commit)
 
 /* LOCK_WAITS: SQL daemon -> primary, for the process list. The answer, LOCK_WAIT_LIST, names at
@@ -290,52 +326,63 @@ enum outcome_state {
 #define LOCK_WAITS_FIELDS(F)     F(u32, count_max)
 #define LOCK_WAIT_LIST_FIELDS(F) F(bytes, list)
 
-/* SNAPSHOT: SQL daemon -> system shard, `count` fibers wait for it; GIVEN answers once, confirmed
- * (T1, T9, T10). `sequence` rises with each SNAPSHOT and LIVE of a daemon, so that the system shard
- * recognizes late ones. The request id cannot serve for that, because it wraps around. */
+/* SNAPSHOT: SQL daemon -> system shard. It requests one snapshot on behalf of `count` transactions
+ * (T1). The reply, SNAPSHOT_REPLY, carries the snapshot and the current fence (T9), and is valid
+ * only after a leader check (T10).
+ *
+ * `sequence` rises with each SNAPSHOT and LIVE message of a daemon, so that the system shard
+ * recognizes late ones. The request id cannot serve for that, because it wraps around.
+ */
 #define SNAPSHOT_FIELDS(F) F(u32, incarnation) F(u32, count) F(u64, sequence)
 #define GIVEN_FIELDS(F)    F(u8, status) F(u64, snapshot) F(u64, fence)
 
-/* SEQUENCE: draw `count` values of an AUTO_INCREMENT counter from the system shard, or raise it to
- * at_least (X11). Answer: DRAWN: the values first .. first + count - 1 are the caller's. A
- * table's counter of hidden row ids has SEQUENCE_ROW_ID_BIT in its table_id. */
+/* SEQUENCE: SQL daemon -> system shard. It allocates `count` values of an AUTO_INCREMENT counter,
+ * or raises the counter to at_least (X11). The reply, SEQUENCE_REPLY, grants the values from
+ * `first` to first + count - 1. To address a table's counter of hidden row ids, set
+ * SEQUENCE_ROW_ID_BIT in table_id. */
 #define SEQUENCE_ROW_ID_BIT 0x80000000u
 #define SEQUENCE_FIELDS(F)  F(u32, table_id) F(u64, count) F(u64, at_least)
 #define DRAWN_FIELDS(F)     F(u8, status) F(u64, first) F(u64, count)
 
-/* LIVE: SQL daemon -> system shard: the snapshots that it still reads at (packed u64, rising),
- * complete (V1) below that value, or, when it waits for no answer to a SNAPSHOT, LIVE_IS_ALL: what
- * it was given before and is not in the list, it will never read at. Answer: DONE. */
+/* LIVE: SQL daemon -> system shard. It lists the snapshots that the daemon still uses, as ascending
+ * u64, so that garbage collection keeps their row versions (V1). The list is complete for all
+ * snapshots below complete_below. When the daemon has no SNAPSHOT request in flight, it sets
+ * complete_below to LIVE_IS_ALL, which promises that it will use no other snapshot that was issued
+ * to it so far. The reply is DONE. */
 #define LIVE_IS_ALL UINT64_MAX
 #define LIVE_FIELDS(F)                                                                             \
     F(u32, incarnation) F(u64, complete_below) F(bytes, snapshots) F(u64, sequence)
 
-/* MARK: SQL daemon -> every shard: transactions below `low_watermark` and not in exceptions (packed
- * u64, rising) are known and acknowledged everywhere (X5). No answer. */
+/* LOW_WATERMARK: SQL daemon -> every shard. All of the daemon's transactions below `low_watermark`
+ * are finished in all their participants, except those listed in `exceptions` (ascending u64). The
+ * shards may therefore forget their outcomes (X5). There is no reply. */
 #define LOW_WATERMARK_FIELDS(F) F(u32, incarnation) F(u64, low_watermark) F(bytes, exceptions)
 
-/* NAMED_LOCK: SQL daemon -> system shard (X14). `owner` identifies the session within the daemon.
- * A wait_ms of UINT32_MAX waits without a limit. `sequence` rises with each request of a daemon.
- * All kinds are idempotent. The answer is DONE:
+/* NAMED_LOCK: SQL daemon -> system shard, for GET_LOCK and its related functions (X14). `owner`
+ * identifies the session. A wait_ms of UINT32_MAX waits without a limit. `sequence` rises with each
+ * request of a daemon. All kinds are idempotent. The reply is DONE, with these statuses:
  *   GET      OK (the owner holds the lock), LOCK_TIMEOUT, DEADLOCK or FULL
  *   RELEASE  OK (the owner neither holds the lock nor waits for it)
  *   IS_USED  OK, with the holder's `owner` in `timestamp`, or NOT_FOUND
- *   any      BUSY (send it again), or ABORTED (meta has ended the incarnation) */
+ *   any      BUSY (send it again), or ABORTED (the controller has declared the daemon dead)
+ */
 #define NAMED_LOCK_BYTES_MAX 256
-#define NAMED_LOCKS_MAX      65536 /* in the cluster */
+#define NAMED_LOCKS_MAX      65536 /* The limit is for the whole cluster. */
 enum named_lock_kind { NAMED_LOCK_GET = 1, NAMED_LOCK_RELEASE = 2, NAMED_LOCK_IS_USED = 3 };
 #define NAMED_LOCK_FIELDS(F)                                                                       \
     F(u32, incarnation)                                                                            \
     F(u64, owner) F(u8, named_lock_kind) F(u32, wait_ms) F(bytes, name) F(u64, sequence)
 
-/* STATISTICS: rows, bytes, distinct counts and some keys of a table's fragments, for the planner
- * and SHOW TABLE STATUS. COUNTED.distinct: packed u64, one an index in the order of the definition.
- * COUNTED.samples: for each index u8 count of keys, each u8 size and bytes: of its entries the
- * first, the last, and some between them with about as many entries from one to the next; long keys
- * are cut. COUNTED.sample_rows: each u16 size and bytes: some rows, as far apart by the primary key
- * as they can be. */
+/* STATISTICS: SQL daemon -> primary. It requests the statistics of the shard's fragment of a table,
+ * for the planner and for SHOW TABLE STATUS. The reply is STATISTICS_REPLY:
+ *
+ *     distinct     One u64 for each index of the table, with the number of distinct keys.
+ *     samples      For each index, a u8 count and that many keys, each with a u8 size. The keys
+ *                  are the bounds of an equi-depth histogram. Long keys are truncated.
+ *     sample_rows  Rows that are spread evenly over the primary key, each with a u16 size.
+ */
 #define SAMPLE_ROWS_MAX      64
-#define SAMPLE_ROWS_BYTES    4096 /* of all of them */
+#define SAMPLE_ROWS_BYTES    4096 /* The limit for all sample rows of one reply together. */
 #define SAMPLE_KEYS_MAX      33
 #define SAMPLE_KEY_BYTES_MAX 64
 #define STATISTICS_FIELDS(F) F(u32, table_id)

@@ -1,18 +1,21 @@
-/* wire/shard_to_shard.h: what shards tell each other about transactions, locks and time.
+/* wire/shard_to_shard.h: the messages that shards send to each other.
  *
- * INQUIRE/INQUIRED finish an orphan (X4); EDGES and VICTIM find deadlocks across shards (X10);
- * HORIZON publishes which old versions nobody reads any more (V1); FENCE takes a fresh C and raises
- * F (T9); FETCH takes a C as the floor of commits (T4).
+ * They resolve transactions whose SQL daemon is gone (X4), detect deadlocks across shards (X10),
+ * distribute the GC horizon (V1), and read the snapshot counter of the system shard (T4, T9).
  */
 #ifndef WIRE_SHARD_TO_SHARD_H
 #define WIRE_SHARD_TO_SHARD_H
 
 #include "wire/message_field.h"
 
-/* INQUIRE: shard -> participant: what became of it? place_abort_marker: the asker knows one of X4's
- * three reasons, so an absent prepare is to be blocked for ever. snapshot: the largest one that the
- * asker has served; what is decided for a branch later is above it (X13). Answer: INQUIRED (state:
- * enum outcome_state). */
+/* INQUIRE: shard -> another participant. It asks for the state of a prepared transaction (X4).
+ * place_abort_marker is set if the sender suspects that the SQL daemon has failed. A receiver
+ * without a prepare record then logs an abort marker, which refuses any late PREPARE.
+ *
+ * `snapshot` is the largest snapshot that the sender has served. If the transaction is an undecided
+ * XA branch, the receiver promises to commit it above that snapshot (X13). The reply is INQUIRED,
+ * whose `state` is an enum outcome_state.
+ */
 #define INQUIRE_FIELDS(F)                                                                          \
     F(u32, incarnation)                                                                            \
     F(u64, txn_number) F(u16, requesting_shard) F(u8, place_abort_marker) F(u64, snapshot)
@@ -20,25 +23,31 @@
     F(u32, incarnation)                                                                            \
     F(u64, txn_number) F(u16, answering_shard) F(u8, state) F(u64, timestamp) F(bytes, participants)
 
-/* EDGES: shard -> system shard: the lock waits of one group of the shard's transaction slots. The
- * list replaces the group's earlier one. now_us is the sender's clock, which the waits' ages refer
- * to. VICTIM: system shard -> shard -> shard: the edges of a cycle that are still to be confirmed.
- * storage/system/wait_edges.h has both formats. */
+/* EDGES: shard -> system shard. It reports the wait-for edges of one group of the shard's
+ * transaction slots for deadlock detection, and replaces that group's previous report (X10). now_us
+ * is the sender's clock, to which the ages of the waits refer.
+ *
+ * VICTIM: system shard -> shard -> shard. It lists the edges of a deadlock cycle that their shards
+ * have yet to confirm. storage/system/wait_edges.h describes both formats.
+ */
 #define EDGES_FIELDS(F)  F(u16, from_shard) F(u32, group) F(u64, now_us) F(bytes, waits)
 #define VICTIM_FIELDS(F) F(bytes, cycle)
 
-/* HORIZON: system shard -> shards: no snapshot below `complete_below` lives but those listed
- * (packed u64). */
+/* HORIZON: system shard -> every shard. Below the GC horizon `complete_below`, only the listed
+ * snapshots (packed u64) are in use, so shards may remove the row versions that none of them needs
+ * (V1). */
 #define HORIZON_FIELDS(F) F(u64, complete_below) F(bytes, snapshots)
 
-/* FENCE: new primary -> system shard: a fresh C and a raised F in one request. FETCH: a fresh C.
- * Both are answered by FENCED. */
+/* FENCE: a new primary -> system shard. It reads the snapshot counter and increments the fence,
+ * which is the cluster's count of failovers (T9). FETCH only reads the snapshot counter, as a lower
+ * bound for commit timestamps (T4). The reply to both is FENCED. */
 #define FENCE_FIELDS(F)  F(u16, from_shard)
 #define FETCH_FIELDS(F)  F(u16, from_shard)
 #define FENCED_FIELDS(F) F(u8, status) F(u64, counter) F(u64, fence)
 
-/* AWAIT_REVISION: system shard -> shard, repeated until the shard answers with HAS_REVISION that
- * it has a configuration of at least this revision (X14). */
+/* AWAIT_REVISION: system shard -> shard. It is repeated until the shard replies with HAS_REVISION
+ * that it has a configuration of at least this revision. The shard then refuses the SQL daemons
+ * that were declared dead by that revision, so their named locks can be freed (X14). */
 #define AWAIT_REVISION_FIELDS(F) F(u64, revision)
 #define HAS_REVISION_FIELDS(F)   F(u16, from_shard) F(u64, revision)
 

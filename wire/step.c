@@ -1,7 +1,7 @@
-/* step.c: the list of effects that a step fills.
+/* step.c: the list of effects that a state machine produces in a step.
  *
- * The list and the messages live in one arena which the driver resets after carrying the effects
- * out, so adding an effect is a bump of a pointer.
+ * The list and its messages live in one arena, which the driver resets after it has carried out the
+ * effects. Adding an effect is therefore a bump allocation, and effects are never freed singly.
  */
 #include "wire/step.h"
 

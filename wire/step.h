@@ -1,18 +1,22 @@
-/* wire/step.h: the one shape of every machine: an event goes in, effects come out.
+/* wire/step.h: the interface of all state machines, which turn one event into a list of effects.
  *
  *     void shard_step(struct shard *shard, const struct event *event, struct effects *out);
  *
- * server/ carries effects out with real sockets and disks, sim/ with invented ones; a machine
- * cannot tell.
- *   (STEP-1) Effects of one step have no order. What must follow a write waits for its DISK_DONE.
- *   - A message, and every slice in an event, is valid until the step returns.
- *   (STEP-2) Slices in effects borrow from `out->arena`, which lives until the effects are carried
- *       out, save the bytes of DISK_WRITE, which the machine leaves untouched until that
- *       operation's DISK_DONE.
- *   (STEP-3) deadline_us asks to be stepped with EVENT_DEADLINE no later than then; UINT64_MAX: not
- *       at all. The latest effects replace the earlier deadline.
- *   - Every disk and store operation is answered by exactly one done event with its tag, in any
- *     order.
+ * One such call is a step. A state machine does no I/O and reads no clock. Its driver carries out
+ * the effects, with real sockets and disks in server/ and with simulated ones in sim/. The same
+ * code can therefore run in a deterministic simulation.
+ *
+ *   (STEP-1) The effects of one step have no order. An action that must follow a write has to wait
+ *       for that write's EVENT_DISK_DONE.
+ *   (STEP-2) The slices in effects point into `out->arena`, which lives until the driver has
+ *       carried them out. The bytes of a disk write are the exception. They belong to the state
+ *       machine, which must not change them before the write is done.
+ *   (STEP-3) deadline_us requests an EVENT_DEADLINE at that time or earlier, and UINT64_MAX
+ *       requests none. The deadline of each step replaces that of the previous step.
+ *
+ * A message and all other slices in an event are valid only until the step returns. Every operation
+ * on the disk or on the configuration store produces exactly one completion event with the same
+ * tag. Completions arrive in any order.
  */
 #ifndef WIRE_STEP_H
 #define WIRE_STEP_H
@@ -22,69 +26,81 @@
 
 /* ---- disk ---- */
 
-/* A storage node's directory holds numbered files of few kinds; names are the driver's affair. */
+/* A state machine identifies a file by its kind and its number. The driver chooses the file name.
+ */
 enum disk_file_kind { DISK_LOG = 1, DISK_CHECKPOINT = 2 };
 struct disk_file {
     enum disk_file_kind kind;
-    uint64_t number; /* rising */
+    uint64_t number; /* A later file has a higher number. */
 };
 
 enum disk_op_kind {
-    DISK_LIST,  /* all files of the directory: files_out, sizes */
-    DISK_READ,  /* size bytes at offset; fewer at the end of the file */
-    DISK_WRITE, /* bytes at offset; done when the operating system has them; creates the file */
-    DISK_WRITE_SYNC, /* the same, and fdatasync of that file: all its earlier finished writes are
-                        durable */
-    DISK_SYNC,       /* fdatasync: all finished writes of that file are durable when done */
-    DISK_PUBLISH,    /* the file written under `number` with kind CHECKPOINT becomes visible to
-                        LIST:    sync, rename from its temporary name, sync of the directory */
-    DISK_REMOVE,     /* unlink; gone or still there after a crash */
+    DISK_LIST, /* Lists all files with their sizes. */
+    DISK_READ, /* Reads `size` bytes at `offset`, or fewer at the end of the file. */
+    /* Writes `bytes` at `offset`, and creates the file if necessary. It completes when the
+     * operating system has accepted the bytes. */
+    DISK_WRITE,
+    /* Writes like DISK_WRITE and then calls fdatasync, which also makes all earlier completed
+     * writes to the file durable. */
+    DISK_WRITE_SYNC,
+    DISK_SYNC, /* Calls fdatasync, which makes all completed writes to the file durable. */
+    /* Makes a finished checkpoint file visible to DISK_LIST. The driver syncs the file, renames it
+     * from its temporary name, and syncs the directory. */
+    DISK_PUBLISH,
+    DISK_REMOVE, /* Unlinks the file. After a crash the file may exist again. */
 };
 struct disk_op {
     enum disk_op_kind kind;
-    uint64_t tag; /* comes back in disk_done */
+    uint64_t tag; /* Chosen by the state machine and returned in struct disk_done. */
     struct disk_file file;
     uint64_t offset;
-    uint64_t size;      /* DISK_READ */
-    struct slice bytes; /* DISK_WRITE*: (STEP-2) */
+    uint64_t size; /* The number of bytes for DISK_READ. */
+    /* The data to write. It must stay unchanged until the write is done (STEP-2). */
+    struct slice bytes;
 };
 struct disk_listed {
     struct disk_file file;
     uint64_t size;
 };
-/* status OK, NOT_FOUND (READ of a missing file), CORRUPT (unreadable). A failed write or sync is
- * not reported: the driver ends the process (D3). */
+/* The completion of a disk operation. The status is OK, NOT_FOUND for a read of a missing file, or
+ * CORRUPT for unreadable data. A failed write or sync is never reported, because the driver ends
+ * the process instead (D3). */
 struct disk_done {
     uint64_t tag;
     enum disk_op_kind kind;
     enum status status;
-    struct slice bytes;               /* READ */
-    const struct disk_listed *listed; /* LIST, sorted by kind and number */
+    struct slice bytes;               /* The result of DISK_READ. */
+    const struct disk_listed *listed; /* The result of DISK_LIST, sorted by kind and number. */
     uint32_t listed_count;
 };
 
-/* ---- configuration store: meta's two operations ---- */
+/* ---- the configuration store, a key-value store for the controller's durable state ---- */
 
 enum config_store_op_kind { STORE_READ, STORE_CHANGE };
 struct config_store_pair {
-    struct slice key, value; /* an empty value deletes */
-    uint64_t
-        revision; /* READ: of the last change; CHANGE: expected one, 0 = absent, UINT64_MAX = any */
+    struct slice key, value; /* In a STORE_CHANGE, an empty value deletes the key. */
+    /* In the result of a read, the revision of the key's last change. In a change, the revision
+     * that the key must have, where 0 means absent and UINT64_MAX means any. */
+    uint64_t revision;
 };
 struct config_store_op {
     enum config_store_op_kind kind;
     uint64_t tag;
-    struct slice prefix;                   /* READ: all keys with it; empty: all */
-    const struct config_store_pair *pairs; /* CHANGE: all or none, one compare-and-set */
+    struct slice prefix; /* STORE_READ returns all keys with this prefix, which may be empty. */
+    /* STORE_CHANGE writes these pairs in one atomic compare-and-set. */
+    const struct config_store_pair *pairs;
     uint32_t pair_count;
 };
-/* status OK; CHANGE: INVALID when an expected revision did not match (nothing changed),
- * UNKNOWN_OUTCOME when the answer was lost: read again; UNAVAILABLE: nothing was done. */
+/* The completion of an operation on the configuration store. The status is OK or one of these:
+ *     INVALID          An expected revision did not match, and nothing was changed.
+ *     UNKNOWN_OUTCOME  The reply to a change was lost, so the controller must read again.
+ *     UNAVAILABLE      Nothing was done.
+ */
 struct config_store_done {
     uint64_t tag;
     enum config_store_op_kind kind;
     enum status status;
-    uint64_t revision; /* of the store after the operation */
+    uint64_t revision; /* The revision of the store after the operation. */
     const struct config_store_pair *pairs;
     uint32_t pair_count;
 };
@@ -93,9 +109,10 @@ struct config_store_done {
 
 enum event_kind { EVENT_DEADLINE, EVENT_MESSAGE, EVENT_DISK_DONE, EVENT_STORE_DONE };
 struct event {
-    uint64_t now_us; /* monotonic, the only clock there is */
+    uint64_t now_us; /* Monotonic time. A state machine has no other clock. */
     enum event_kind kind;
-    uint8_t busy_percent; /* EVENT_MESSAGE: of the time lately, in which this node did not wait */
+    /* With EVENT_MESSAGE, the percentage of recent time in which this node was not idle. */
+    uint8_t busy_percent;
     union {
         const struct message *message;
         struct disk_done disk_done;
@@ -114,13 +131,14 @@ enum effect_kind {
 struct effect {
     enum effect_kind kind;
     union {
-        const struct message *message; /* to message->header.to_node */
+        const struct message *message; /* The message is sent to message->header.to_node. */
         struct disk_op disk_op;
         struct config_store_op config_store_op;
         struct published_term published_term;
-        struct slice note; /* a line for the daemon's log */
-        const char
-            *stop_reason; /* a lost disk, a newer incarnation: leave the cluster, peers take over */
+        struct slice note; /* A line for the daemon's text log. */
+        /* The reason why the node must leave the cluster, such as a lost disk or a newer
+         * incarnation. */
+        const char *stop_reason;
     };
 };
 
@@ -132,22 +150,23 @@ struct effects {
 };
 
 void effects_open(struct effects *effects, struct arena *arena);
-/* Forgets all effects; the arena is reset by its owner. */
+/* Empties the list of effects. The owner of the arena resets it separately. */
 void effects_clear(struct effects *effects);
-/* A zeroed message in the effects' arena with kind set and queued to be sent; the caller fills the
- * rest in the same step. Slices given to it must outlive the step: copy with
+/* Queues a new message of this kind and returns it. All other fields are 0, and the caller fills
+ * them in during the same step. The message's slices must outlive the step, so copy them with
  * arena_copy(effects->arena, ...). */
 struct message *effects_message(struct effects *effects, enum message_kind kind);
-/* Like it, as the answer to `request`: addresses, shard and request_id are set. */
+/* Queues a reply to `request`, like effects_message. It sets the sender, the receiver, the shard
+ * and the request id. */
 struct message *effects_answer(struct effects *effects, const struct message *request,
                                enum message_kind kind);
 void effects_disk(struct effects *effects, const struct disk_op *op);
 void effects_store(struct effects *effects, const struct config_store_op *op);
 void effects_publish_term(struct effects *effects, const struct published_term *published_term);
-/* The text lies in the effects' arena. */
+/* Adds a line for the daemon's text log. `text` must be in the arena of the effects. */
 void effects_note(struct effects *effects, struct slice text);
 void effects_stop(struct effects *effects, const char *reason);
-/* Lowers the deadline to `deadline_us` if that is earlier. */
+/* Moves the deadline to `deadline_us` if that is earlier than the current deadline. */
 void effects_deadline(struct effects *effects, uint64_t deadline_us);
 
 #endif
