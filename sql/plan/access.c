@@ -1,13 +1,14 @@
 /* access.c: access path selection: the path through each index, its estimate, and the best path.
  *
  * A path takes the intervals of an index's leading parts (access_interval.c), up to the first part
- * that has a range or no condition. (a = e AND b = f) OR (..) OR .. gets a path of its own for each
- * arm. So does (a, b) > (e, f), which the binder turns into such a condition.
+ * that has a range or no condition. For (a = e AND b = f) OR (..) OR .., each arm gets a path of
+ * its own. The binder turns the row comparison (a, b) > (e, f) into such an OR.
  *
- *   (ACCESS-6) A multi-valued index serves only where its array is searched: a row with an empty
- *       array has no entry under its other parts. All conditions stay filters.
- *   (ACCESS-7) Each arm of an OR is examined together with all other conjuncts, which is quadratic.
- *       The conjuncts that are examined for one index are limited, and further ORs stay filters.
+ *   (ACCESS-6) A multi-valued index is used only if a condition searches its array, because a row
+ *       with an empty array has no entry in it. All conditions are still checked as filters.
+ *   (ACCESS-7) Each arm of an OR is examined together with all other conjuncts, which takes
+ *       quadratic time. So the number of conjuncts examined for one index is limited, and further
+ *       ORs stay filters.
  */
 #include "sql/plan/access.h"
 
@@ -21,8 +22,8 @@ static double interval_fraction(const struct access_interval *interval) {
     return 0.33;
 }
 
-/* Rows that the path reads of a table: each equal part divides by its distinct values, a range
- * leaves a guess. */
+/* Estimates the rows that the path reads, without a sample. A part with equalities divides the rows
+ * by its number of distinct values, and a range keeps a fixed fraction. */
 static double rows_read(const struct access_path *path, double rows, double distinct) {
     uint32_t all_parts = path->table->definition->indexes[path->index].part_count;
     double keys = 1, left = rows;
@@ -41,8 +42,8 @@ static double rows_read(const struct access_path *path, double rows, double dist
     return MAX(1.0, MIN(rows, keys * left));
 }
 
-/* Shards count the different values of whole keys only. If the bounds have no values yet, the
- * sampled rows tell whether the first parts have much fewer. */
+/* Estimates the rows that match equalities on the first parts of an index. Shards count distinct
+ * values only for complete keys, so the values of each part are estimated from the sampled rows. */
 static double rows_of_prefix(const struct access_path *path, const struct access_input *input) {
     const struct index_definition *index = &path->table->definition->indexes[path->index];
     const double all = (double)input->statistics->rows;
@@ -70,7 +71,8 @@ static void path_estimate(struct access_path *path, const struct access_input *i
     if (!path->is_sampled && is_prefix && rows > ROWS_SUPPOSED)
         path->rows = path->weight = MAX(path->rows, rows_of_prefix(path, input));
     if (!path->is_sampled) return;
-    /* The sample does not tell how many rows one value has, unless it has very many. */
+    /* The sample of keys is too coarse to count the rows of a single value unless that value is
+     * very frequent. So for equalities it may only raise the estimate. */
     bool is_plain_range = path->part_count == 1 && !path->parts[0].is_points;
     path->rows = MAX(is_plain_range ? 1.0 : path->rows, rows * selectivity);
     path->weight = MAX(is_plain_range ? 1.0 : path->weight, rows * scale * selectivity);
@@ -106,7 +108,6 @@ static void path_slots(struct access_path *path, const struct access_input *inpu
     }
 }
 
-/* What is said about the parts from `first` on. */
 struct access_path *access_from_part(const struct access_input *input, uint32_t index,
                                      uint32_t first) {
     const struct table *table = input->base;
@@ -115,7 +116,7 @@ struct access_path *access_from_part(const struct access_input *input, uint32_t 
     path->table = table;
     path->index = index;
     path->parts = arena_alloc_zeroed(input->arena, definition->part_count * sizeof *path->parts);
-    double product = first > 0 ? 256 : 1; /* values that exec/skip.c may find before */
+    double product = first > 0 ? 256 : 1; /* assumed values of the skipped leading parts */
     for (uint32_t i = first; i < definition->part_count; i++) {
         struct access_part *part = &path->parts[i];
         uint64_t covered = path->covered;
@@ -136,9 +137,10 @@ struct access_path *access_from_part(const struct access_input *input, uint32_t 
     return path;
 }
 
-#define ELEMENT_SELECTIVITY 50.0 /* one in so many rows is supposed to have an element */
+#define ELEMENT_SELECTIVITY 50.0 /* one row in this many is assumed to contain a given element */
 
-/* Shards count no different keys of such an index, so each part is judged by itself. */
+/* Estimates a path through a multi-valued index. Shards count no distinct keys for such an index,
+ * so the selectivity of each part is estimated separately. */
 static void array_estimate(struct access_path *path, const struct access_input *input) {
     const struct index_definition *index = &path->table->definition->indexes[path->index];
     const struct table_statistics *statistics = input->statistics;
@@ -154,7 +156,8 @@ static void array_estimate(struct access_path *path, const struct access_input *
     path->rows = MAX(1.0, left / scale);
 }
 
-/* ACCESS-6 */
+/* Finishes a path through a multi-valued index. The path becomes a full scan unless a condition
+ * searches the array (ACCESS-6). */
 static void path_take_array(struct access_path *path, const struct access_input *input,
                             uint32_t part) {
     path->covered = 0;
@@ -182,9 +185,10 @@ static struct access_path *path_of_parts(const struct access_input *input, uint3
 
 /* ---- OR of ANDs ---- */
 
-#define ARM_WORK_MAX (8 * ACCESS_ARMS_MAX) /* ACCESS-7 */
+#define ARM_WORK_MAX (8 * ACCESS_ARMS_MAX) /* conjuncts examined per index (ACCESS-7) */
 
-/* What one arm says, then the other conjuncts; no other OR: its arms would multiply with these. */
+/* Returns the input for one arm of an OR: the arm's own conjuncts, followed by the other conjuncts.
+ * Other ORs are left out, because their arms would multiply with these. */
 static struct access_input arm_input(const struct access_input *input, struct expr *arm,
                                      uint32_t *own_count_out) {
     struct access_input own = *input;
@@ -210,7 +214,8 @@ static void path_add_arm(struct access_path *path, struct access_path *arm, uint
     for (uint32_t i = 0; i < slot_words; i++) path->slots[i] |= arm->slots[i];
 }
 
-/* The rows of each arm's own path; NULL when the index says nothing about one of them. */
+/* Returns the path that reads the union of the paths of an OR's arms. Returns NULL if one arm does
+ * not restrict the index. */
 static struct access_path *path_of_arms(const struct access_input *input, uint32_t index,
                                         uint32_t conjunct) {
     const struct expr *any = input->conjuncts[conjunct];
@@ -237,9 +242,9 @@ static struct access_path *path_of_arms(const struct access_input *input, uint32
 
 /* ---- MATCH ---- */
 
-#define MATCH_SELECTIVITY 50 /* one in so many rows has the words that people look for */
+#define MATCH_SELECTIVITY 50 /* one row in this many is assumed to match a search */
 
-/* NULL: nothing is looked for in the index's words. */
+/* Returns the path for a MATCH on this full-text index, or NULL if no conjunct is such a MATCH. */
 static struct access_path *path_of_match(const struct access_input *input, uint32_t index) {
     const struct table *table = input->base;
     uint32_t column = table->definition->indexes[index].parts[0].column, at;
@@ -306,8 +311,8 @@ bool access_allows_index(const struct access_input *input, uint32_t place) {
 
 #define LONG_OR_ARMS 256
 
-/* A long OR that the path leaves to the filter is evaluated for each row, and then costs more than
- * reading the row. */
+/* Returns the factor by which long ORs raise the cost of a row. An OR that the path does not cover
+ * is evaluated for each row, which costs more than reading the row. */
 static double filter_factor(const struct access_path *path, const struct access_input *input) {
     double factor = 1;
     for (uint32_t i = 0; i < MIN(input->conjunct_count, 64u); i++) {
@@ -319,8 +324,8 @@ static double filter_factor(const struct access_path *path, const struct access_
     return factor;
 }
 
-/* What a row costs by this path: a secondary index leads to the row by one more look-up, a unique
- * one by a message. */
+/* Returns the cost of a path. A secondary index needs one more lookup to reach each row, and a
+ * unique index needs a second request. */
 static double path_cost(const struct access_path *path, const struct access_input *input) {
     const struct index_definition *index = &path->table->definition->indexes[path->index];
     double each = path->index == 0                                            ? 1.0
@@ -354,7 +359,8 @@ struct access_path *access_best(const struct access_input *input) {
         if (best == NULL || path_cost(path, input) < path_cost(best, input)) best = path;
     }
     if (best != NULL) return best;
-    /* Hints leave no other: its entries tell how many rows there are (CHECK TABLE asks so). */
+    /* The index hints exclude the primary key. A query that reads no column then counts the entries
+     * of an allowed index, which CHECK TABLE relies on. Other queries scan the table. */
     return whole != NULL && !reads_columns(input->table) ? whole : access_of_index(input, 0);
 }
 

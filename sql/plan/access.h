@@ -1,93 +1,105 @@
-/* sql/plan/access.h: which keys of an index can satisfy a list of conditions?
+/* sql/plan/access.h: access paths: the keys or key ranges of an index that a scan reads.
  *
- * At planning, access_of_index reads the conjuncts and finds for each leading part of the index a
- * list of intervals (a point is an interval of one value); at execution, access_positions evaluates
- * their bounds and packs the sorted keys or ranges that one request carries. Bounds are statement
- * constants, or expressions over the slots of outer rows (batched inner look-ups): then positions
- * are made once for each outer row.
+ * At planning, access_of_index examines the conjuncts (the conditions that are combined by AND) and
+ * finds a list of intervals for each leading part of the index. A point is an interval of one
+ * value. At execution, access_positions evaluates the bounds of the intervals and packs the
+ * resulting "positions", which are the sorted keys or key ranges that one request carries. A bound
+ * is a statement constant or an expression over the current outer row. In the second case the
+ * positions are computed again for each outer row.
  *
- *   (ACCESS-1) The positions cover every row that satisfies the conjuncts; those listed in
- *       `covered` need no filter any more.
+ *   (ACCESS-1) The positions contain every row that satisfies the conjuncts. The conjuncts listed
+ *       in `covered` are true of all rows in the positions, so they need no filter.
  *   (ACCESS-2) A bound that does not fit the column's type is moved to the nearest value that does,
- *       open or closed as the comparison demands, so that `int_column > 5.5` means > 5 and `= 5.5`
- *       means nothing.
- *   (ACCESS-3) Positions are sorted by key, without repetition or overlap: no row comes twice.
+ *       and becomes open or closed as the comparison requires. So `int_column > 5.5` reads the keys
+ *       above 5, and `int_column = 5.5` reads nothing.
+ *   (ACCESS-3) Positions are sorted by key and do not overlap, so that no row is returned twice.
  */
 #ifndef SQL_PLAN_ACCESS_H
 #define SQL_PLAN_ACCESS_H
 
 #include "sql/bind/bound.h"
 
-#define ROWS_SUPPOSED        1000.0 /* of a table about which nothing is known */
-#define ACCESS_INTERVALS_MAX 131072 /* of one part, at planning; longer lists are filters */
-#define ACCESS_ARMS_MAX      16384  /* of an OR of ANDs */
-#define ACCESS_POSITIONS_MAX 131072 /* at execution: a longer product uses fewer parts */
+#define ROWS_SUPPOSED        1000.0 /* assumed size of a table that has no statistics */
+#define ACCESS_INTERVALS_MAX 131072 /* per index part; a longer list stays a filter */
+#define ACCESS_ARMS_MAX      16384  /* arms of an OR of ANDs that can become key ranges */
+#define ACCESS_POSITIONS_MAX 131072 /* a path that would have more keys uses fewer index parts */
 
 enum access_interval_flag {
     ACCESS_LOW_OPEN = 1,
     ACCESS_HIGH_OPEN = 2,
-    ACCESS_IS_NULL = 4,   /* the point NULL */
-    ACCESS_NULL_SAFE = 8, /* <=>: NULL is a point as well */
+    ACCESS_IS_NULL = 4,   /* the interval is the single value NULL */
+    ACCESS_NULL_SAFE = 8, /* from <=>, so a NULL bound matches NULL keys */
     ACCESS_LIKE = 16,     /* low is a LIKE pattern */
     ACCESS_NOT_NULL = 32, /* no bounds: all values but NULL */
-    ACCESS_SEVERAL = 64,  /* of a search: low is a document, which may have several elements */
+    ACCESS_SEVERAL = 64,  /* `low` is a JSON document that may hold several array elements */
 };
 struct access_interval {
-    const struct expr *low, *high; /* NULL: no bound; the same expression twice: a point */
+    /* A NULL pointer means that this side is unbounded. If both are the same expression, the
+     * interval is a point. */
+    const struct expr *low, *high;
     uint8_t flags;
-    uint16_t escape;           /* LIKE */
-    const struct expr *search; /* of an array part: the condition; the point is one of its args */
-    const struct expr
-        *only_if; /* without bounds: there is the interval when this is true; or NULL */
+    uint16_t escape; /* the escape character, with ACCESS_LIKE */
+    /* For the array part of a multi-valued index, the search condition, such as MEMBER OF. The
+     * point is one of its arguments. */
+    const struct expr *search;
+    /* If not NULL, the interval is unbounded, and is read only in executions in which this constant
+     * condition is true. */
+    const struct expr *only_if;
 };
 
 bool access_interval_is_point(const struct access_interval *interval);
-/* With some values of its expressions. */
+/* Returns whether the interval can contain NULL keys in some execution. */
 static inline bool access_interval_has_null(const struct access_interval *interval) {
     return (interval->flags & (ACCESS_IS_NULL | ACCESS_NULL_SAFE)) != 0 ||
            interval->only_if != NULL;
 }
 
 struct access_part {
-    struct access_interval *intervals; /* alternatives */
+    struct access_interval *intervals; /* a key must lie in one of these intervals */
     uint32_t interval_count;
-    uint8_t is_points; /* all of them */
-    /* of (a, b) IN ((1, 2), ..): the n-th one goes with the n-th of the part before */
+    uint8_t is_points; /* every interval is a single value */
+    /* Set for (a, b) IN ((1, 2), ..). The n-th point of this part is combined only with the n-th
+     * point of the previous part, and not with all of them. */
     uint8_t is_paired;
-    const struct expr *rows; /* that IN, or NULL */
+    const struct expr *rows; /* the row-valued IN that gave the points, or NULL */
 };
 
 bool access_part_has_null(const struct access_part *part);
 
 enum access_kind {
-    ACCESS_POINT, /* whole keys of the primary key or a unique index, all parts NOT NULL points */
-    ACCESS_RANGE, /* some leading parts */
+    ACCESS_POINT, /* complete keys of the primary key or a unique index, without NULL parts */
+    ACCESS_RANGE, /* key ranges, given by some leading parts of the index */
     ACCESS_FULL,  /* the whole index */
 };
 struct access_path {
     enum access_kind kind;
     const struct table *table;
-    uint32_t index;      /* place in definition->indexes */
-    uint32_t part_count; /* parts that have intervals; the last may hold ranges */
+    uint32_t index;      /* position in definition->indexes */
+    uint32_t part_count; /* leading parts that have intervals; only the last may have ranges */
     struct access_part *parts;
-    /* bits of conjuncts (the first 64) that the positions decide alone (ACCESS-1) */
+    /* Bit i is set if conjunct i is true of every row in the positions, so that it needs no filter
+     * (ACCESS-1). Only the first 64 conjuncts can be marked. */
     uint64_t covered;
-    uint32_t used_columns; /* equal leading parts, for costs */
-    double rows;           /* estimate, for one set of positions */
-    uint8_t skips;         /* all values of the first part: exec/skip.c finds them */
-    uint8_t is_sampled;    /* it was made from the values of the bounds and a sample of the keys */
-    double
-        weight; /* the same if the table had ROWS_SUPPOSED at least: a plan outlives small tables */
-    /* Of outer rows that the bounds read, as expr_slots, slot_words words; the planner's, in
-     * `sets`. */
+    uint32_t used_columns; /* number of leading parts that are compared for equality */
+    double rows;           /* estimated rows read for one set of positions */
+    uint8_t skips; /* A skip scan: exec/skip.c enumerates the values of the first index part. */
+    /* `rows` was estimated from the actual bounds and a sample of the index's keys. */
+    uint8_t is_sampled;
+    /* The estimate scaled up to a table of at least ROWS_SUPPOSED rows. Paths are compared by this
+     * figure, because a cached plan stays in use while a small table grows. */
+    double weight;
+    /* The slots of outer rows that the bounds read, as a bit set of slot_words words. It lives in
+     * the arena `sets`, so it is valid only during planning. */
     uint64_t *slots;
-    /* Or, instead of parts: what any of these finds in the same index. */
+    /* For an OR of ANDs, one path per arm, all through the same index. The path then reads the
+     * union of the arms and has no `parts`. */
     struct access_path **arms;
     uint32_t arm_count;
-    /* Or the entries of a search's words in an inverted index; of MATCH .. > x, where a row without
-     * them may do, the comparison. */
+    /* For a full-text search, `match` is the MATCH whose words are looked up in the inverted index.
+     * If the condition is MATCH .. > x, `match_above` is that comparison, because a negative x also
+     * admits rows without the words. */
     const struct expr *match, *match_above;
-    const struct bound_array *array; /* of a multi-valued index, unless it is read as a whole */
+    const struct bound_array *array; /* the array of a multi-valued index; NULL for a full scan */
 };
 
 static inline bool access_part_is_single(const struct access_path *path, uint32_t part) {
@@ -95,7 +107,8 @@ static inline bool access_part_is_single(const struct access_path *path, uint32_
            path->parts[part].interval_count == 1;
 }
 
-/* Paths whose size depends on values. */
+/* The paths whose estimated size depends on the statement's literals or parameters. The plan cache
+ * keeps one plan for each combination of their sizes (plan/range.c). */
 #define ACCESS_RANGES_MAX 4
 struct access_ranges {
     const struct access_path *items[ACCESS_RANGES_MAX];
@@ -105,70 +118,84 @@ struct access_ranges {
 struct access_input {
     struct arena *arena, *sets;
     const struct bound_table *table;
-    const struct table *base; /* whose indexes are asked; the table's own, or partition.c's */
+    /* The table whose indexes are considered. It is table->base, except in partition pruning, which
+     * makes up an index on the partitioning columns (plan/partition.c). */
+    const struct table *base;
     struct expr **conjuncts;
     uint32_t conjunct_count;
-    /* Which slots have values before this table is read (outer tables): bounds may read these. */
+    /* The slots that outer tables have filled before this table is read. Bounds may read them. */
     const uint64_t *known_slots;
     uint32_t slot_words;
-    const struct table_statistics *statistics; /* or NULL */
-    struct eval_context *eval;                 /* has values for bounds; NULL: there are none yet */
-    struct access_ranges *weighed;             /* gets those that access_best looks at; or NULL */
-    uint32_t *arm_work;                        /* ACCESS-7; NULL outside the arms of an OR */
-    uint8_t takes_invisible;                   /* indexes that are not there for others */
-    uint8_t has_fixed_zone;                    /* ACCESS-INTERVAL-5 */
+    const struct table_statistics *statistics; /* NULL if the table has no statistics yet */
+    struct eval_context *eval; /* supplies values for bounds; NULL if there are none yet */
+    /* If not NULL, access_best adds the paths whose size it estimated from a sample. */
+    struct access_ranges *weighed;
+    /* Counts the conjuncts examined for the arms of ORs, to bound the planning time (ACCESS-7). It
+     * is NULL outside an OR. */
+    uint32_t *arm_work;
+    uint8_t takes_invisible; /* INVISIBLE indexes may be used */
+    uint8_t has_fixed_zone;  /* the session's time zone has a fixed offset (ACCESS-INTERVAL-5) */
 };
 
-/* Never fails: without usable conjuncts it is ACCESS_FULL. */
+/* Returns the best path through one index. If no conjunct restricts the index, the path is
+ * ACCESS_FULL. */
 struct access_path *access_of_index(const struct access_input *input, uint32_t index);
-/* The cheapest of all indexes that hints allow; a covering order may be asked for by the caller
- * comparing paths. */
+/* Returns the cheapest path over all indexes that the index hints allow. The order of the rows is
+ * not considered here (see plan/order.c). */
 struct access_path *access_best(const struct access_input *input);
-/* What the conditions say about the parts behind the first one (plan/skip.c); NULL: nothing. */
+/* Returns the path for a skip scan, with intervals for the parts after the first one. Returns NULL
+ * if no conjunct restricts the second part. */
 struct access_path *access_behind_first(const struct access_input *input, uint32_t index);
-/* The intervals of the parts from `first` on. The earlier parts are left for the caller to fill. */
+/* Returns a path with intervals for the index parts from `first` on. The caller fills in the
+ * earlier parts. */
 struct access_path *access_from_part(const struct access_input *input, uint32_t index,
                                      uint32_t first);
 /* Returns whether the index is public, visible and not excluded by a hint. */
 bool access_allows_index(const struct access_input *input, uint32_t index);
-/* The share of the index's entries that the path's positions hold with these values; false: it
- * reads outer rows, has too many positions, or nothing is known (plan/range.c). */
+/* Estimates the fraction of the index's entries that the path reads with the statement's current
+ * values (plan/range.c). Returns false if the path depends on outer rows or has too many positions,
+ * or if the index has no sample. */
 bool access_selectivity(const struct access_path *path, const struct access_input *input,
                         double *selectivity_out);
-/* Only single points: those of two outer rows are equal or apart, so many can share a request. */
+/* Returns whether each part of the path is a single point. The keys of two outer rows are then
+ * equal or disjoint, so one request can carry the keys of many outer rows. */
 bool access_is_batched(const struct access_path *path);
-/* Its entries have no order of rows. */
+/* Returns whether the path uses a full-text or multi-valued index. Such an index has several
+ * entries per row, so it returns rows in no useful order. */
 static inline bool access_is_inverted(const struct access_path *path) {
     return index_has_key_list(&path->table->definition->indexes[path->index]);
 }
 
-/* POINT: the key is `lower`. Else keys from lower to below upper. */
+/* One key or key range. For ACCESS_POINT the key is `lower`. Otherwise the range includes `lower`
+ * and excludes `upper`. */
 struct access_position {
     struct slice lower, upper;
     bool has_no_upper;
 };
-/* Sorted (ACCESS-3). */
+/* The positions of one execution, sorted by key and without overlap (ACCESS-3). */
 struct access_list {
     enum access_kind kind;
     struct access_position *items;
-    uint32_t count; /* 0: nothing can satisfy the conditions */
+    uint32_t count; /* 0 means that no row can satisfy the conditions */
 };
 struct access_positions {
     enum position_kind kind;
     uint32_t count;
     struct slice packed;
 };
-/* Evaluates the bounds in `context`: the positions for one row of slots. */
+/* Evaluates the path's bounds for the current row of `context` and returns the positions, allocated
+ * in `arena`. */
 MUST_USE enum status access_find(const struct access_path *path, struct eval_context *context,
                                  struct arena *arena, struct access_list *out);
 struct match_query;
-/* The entries through which every row is found that the search can find. */
+/* Returns the ranges of a full-text index that lead to every row that the query can match. */
 void access_of_search(const struct match_query *query, struct arena *arena,
                       struct access_list *out);
-/* For a descending scan: shards go through the positions in the order in which they come. */
+/* Reverses the positions for a descending scan, because shards read them in the order given. */
 void access_reverse(struct access_list *list);
+/* Encodes the positions in the form that a scan request carries. */
 void access_pack(const struct access_list *list, struct arena *arena, struct access_positions *out);
-/* Both. */
+/* Calls access_find and then access_pack. */
 MUST_USE enum status access_positions(const struct access_path *path, struct eval_context *context,
                                       struct arena *arena, struct access_positions *out);
 

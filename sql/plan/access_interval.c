@@ -1,32 +1,34 @@
 /* access_interval.c: range extraction: the intervals of one index part that conditions allow.
  *
- *   conjunct                         interval of column c
- *   c = e, c <=> e, c IS NULL        a point
- *   c IN (e, ..)                     points
- *   c < e, c BETWEEN e AND f, ..     one range
- *   c LIKE 'abc%'                    one range
- *   e MEMBER OF (c) and its kin      points, of the array part of a multi-valued index
- *   any of these OR any of these     the list of both, when all are about the same column
- *   ? IS NULL OR any of these        and all values, if the constant is true (ACCESS-INTERVAL-3)
- *   c <> e, c NOT BETWEEN e AND f    two ranges, of the values below and above (ACCESS-INTERVAL-6)
- *   NOT (c > e)                      c <= e
- *   (c, d) IN ((e, f), ..)           points; those of two parts of one index go in pairs
+ *     conjunct                         interval of column c
+ *     c = e, c <=> e, c IS NULL        a point
+ *     c IN (e, ..)                     points
+ *     c < e, c BETWEEN e AND f, ..     one range
+ *     c LIKE 'abc%'                    one range
+ *     e MEMBER OF (c) and the like     points, of the array part of a multi-valued index
+ *     any of these OR any of these     the list of both, when all are about the same column
+ *     ? IS NULL OR any of these        also all values, if the constant is true
+ *     c <> e, c NOT BETWEEN e AND f    two ranges, of the values below and above
+ *     NOT (c > e)                      c <= e
+ *     (c, d) IN ((e, f), ..)           points; those of two parts of one index go in pairs
  *
- *   (ACCESS-INTERVAL-1) Only a bare column on one side counts: a cast column would not keep the
- *       index's order. Text must be compared in the column's own collation, a TIMESTAMP in UTC, as
- *       it is beside constants (expr/coerce.c).
- *   (ACCESS-INTERVAL-2) Of several conjuncts about one part, points win over ranges; two half-open
- *       ranges are joined into one. The other conjuncts stay filters.
- *   (ACCESS-INTERVAL-3) A constant arm of an OR is how forms leave a search field out. It is taken
- *       for the first part only, no array (ACCESS-6), where nothing else is said, and of a table so
- *       large that a plan is weighed for its values (plan/range.c).
- *   (ACCESS-INTERVAL-4) An ENUM is compared by its name and ordered by its number, so only equality
- *       counts: the point is the member that the text would be stored as. The filter stays.
- *   (ACCESS-INTERVAL-5) A TIMESTAMP and another column are compared as local times. The other one
- *       gives a key only if the session's zone has a fixed offset, because otherwise a local time
- *       can stand for two moments. The filter stays.
- *   (ACCESS-INTERVAL-6) A negation usually leaves most rows, so it is taken under the same
- *       restrictions as a constant arm (ACCESS-INTERVAL-3), only with constants, and not by a
+ *   (ACCESS-INTERVAL-1) One side of the comparison must be the bare column, because a cast may not
+ *       preserve the order of the index. A string must be compared in the column's own collation. A
+ *       TIMESTAMP must be compared in UTC, as it is with constants (expr/coerce.c).
+ *   (ACCESS-INTERVAL-2) If several conjuncts restrict one part, points are preferred to ranges, and
+ *       a lower and an upper bound are combined into one range. The other conjuncts stay filters.
+ *   (ACCESS-INTERVAL-3) Search forms write `? IS NULL OR c = ?` for an optional field. Such an OR
+ *       is used only for the first part of an index, not for an array (ACCESS-6), and only if no
+ *       other conjunct restricts the part. The table must also be large enough to get separate
+ *       plans for different parameter values (plan/range.c).
+ *   (ACCESS-INTERVAL-4) An ENUM is compared by its name but indexed by its number, so only equality
+ *       can use the index. The point is the member that the string would be stored as. The filter
+ *       stays.
+ *   (ACCESS-INTERVAL-5) A TIMESTAMP and another column are compared as local times. The other
+ *       column gives a key only if the session's zone has a fixed offset, because otherwise a local
+ *       time can stand for two moments. The filter stays.
+ *   (ACCESS-INTERVAL-6) A negation usually matches most rows. So it is used under the same
+ *       restrictions as an optional field (ACCESS-INTERVAL-3), only with constants, and not by a
  *       locking read.
  */
 #include "sql/plan/access_interval.h"
@@ -42,15 +44,18 @@
 struct found {
     struct access_interval *intervals;
     uint32_t count;
-    bool is_exact;    /* the intervals say all that the conjunct says */
-    bool is_optional; /* ACCESS-INTERVAL-3 */
+    bool is_exact; /* the intervals are equivalent to the conjunct, so it needs no filter */
+    /* The intervals may span most of the index, so any other conjunct on the column is preferred
+     * (ACCESS-INTERVAL-3). */
+    bool is_optional;
 };
 
 static bool is_column(const struct expr *expr, const struct access_input *input, uint32_t column) {
     return expr->kind == EXPR_COLUMN && expr->table == input->table && expr->column == column;
 }
 
-/* May `expr` be evaluated before the table is read? A DETERMINISTIC stored function may. */
+/* Returns whether `expr` can be evaluated before the table is read. It may call a DETERMINISTIC
+ * stored function. */
 static bool is_known(const struct expr *expr, const struct access_input *input) {
     if ((expr->flags & EXPR_NOT_DETERMINISTIC) != 0) return false;
     if ((expr->flags & EXPR_STATEMENT_CONSTANT) != 0) return true;
@@ -62,7 +67,8 @@ static bool is_known(const struct expr *expr, const struct access_input *input) 
     return true;
 }
 
-/* ACCESS-INTERVAL-1 */
+/* Returns whether the comparison orders the column's values as its index does (ACCESS-INTERVAL-1).
+ */
 static bool keeps_order(const struct expr *comparison, const struct expr *column) {
     if (column->type.kind == COLUMN_TIMESTAMP) return column->eval == expr_eval_slot;
     if (column->type.kind == COLUMN_JSON) return false;
@@ -71,21 +77,23 @@ static bool keeps_order(const struct expr *comparison, const struct expr *column
     return comparison->collation == column->type.collation;
 }
 
-#define MEMBERS_SOUGHT_MAX 255 /* each point is sought among all of them */
+#define MEMBERS_SOUGHT_MAX 255 /* limits the linear search for an ENUM member by name */
 
-/* ACCESS-INTERVAL-4 */
+/* Returns whether `side` is the ENUM column cast to its member's name, so that an equality with it
+ * can use the index (ACCESS-INTERVAL-4). */
 static bool is_name_of(const struct expr *comparison, const struct expr *side,
                        const struct access_input *input, uint32_t column) {
     if (side->kind != EXPR_CAST || !is_column(side->args[0], input, column)) return false;
     const struct column_type *type = &side->args[0]->type;
     if (type->member_count > MEMBERS_SOUGHT_MAX) return false;
     for (uint32_t i = 0; i < type->member_count; i++)
-        if (type->members[i].size == 0) return false; /* so is the error member called */
+        if (type->members[i].size == 0) return false; /* '' is also the name of the error value */
     return type->kind == COLUMN_ENUM && side->operation == CAST_QUIET &&
            column_kind_is_text(side->type.kind) && comparison->collation == type->collation;
 }
 
-/* May the points that this side is equal to be keys? */
+/* Returns whether the values that `side` is compared with for equality can be used as keys of the
+ * column. */
 static bool has_points(const struct expr *comparison, const struct expr *side,
                        const struct access_input *input, uint32_t column, struct found *found) {
     if (!is_name_of(comparison, side, input, column))
@@ -136,7 +144,8 @@ static bool interval_of_op(enum program_op op, const struct expr *bound,
     }
 }
 
-/* ACCESS-INTERVAL-5 */
+/* Finds the point for an equality between a TIMESTAMP column and a local time, by converting that
+ * time to UTC (ACCESS-INTERVAL-5). */
 static bool find_local_time(const struct access_input *input, const struct expr *expr,
                             uint32_t column, struct found *found) {
     if (!input->has_fixed_zone || expr->operation != PROGRAM_EQ) return false;
@@ -153,7 +162,8 @@ static bool find_local_time(const struct access_input *input, const struct expr 
     return false;
 }
 
-/* `op`: the comparison's own, or its opposite. */
+/* Finds the interval for a comparison that has the column on either side. `op` is the comparison's
+ * operator, or the opposite operator under a NOT. */
 static bool find_compare(const struct access_input *input, const struct expr *expr,
                          enum program_op op, uint32_t column, struct found *found) {
     for (uint32_t i = 0; i < 2; i++, op = op_turned(op)) {
@@ -177,7 +187,8 @@ static bool find_opposite(const struct access_input *input, const struct expr *e
            find_compare(input, expr, opposites[expr->operation], column, found);
 }
 
-/* ACCESS-INTERVAL-3 */
+/* Adds an unbounded interval for a constant arm of an OR, such as `? IS NULL`. The interval is read
+ * only if the arm is true (ACCESS-INTERVAL-3). */
 static bool find_optional(const struct access_input *input, const struct expr *arm,
                           struct found *found) {
     bool is_constant = (arm->flags & EXPR_STATEMENT_CONSTANT) != 0 &&
@@ -189,7 +200,7 @@ static bool find_optional(const struct access_input *input, const struct expr *a
     return true;
 }
 
-/* (ACCESS-INTERVAL-6) The values below `low` and above `high`. */
+/* Adds the two ranges below `low` and above `high`, for <> and NOT BETWEEN (ACCESS-INTERVAL-6). */
 static bool find_outside(const struct access_input *input, const struct expr *low,
                          const struct expr *high, struct found *found) {
     bool is_large = input->statistics != NULL && (double)input->statistics->rows > ROWS_SUPPOSED;
@@ -199,7 +210,7 @@ static bool find_outside(const struct access_input *input, const struct expr *lo
     found_add(found, input, (struct access_interval){.high = low, .flags = ACCESS_HIGH_OPEN});
     found_add(found, input, (struct access_interval){.low = high, .flags = ACCESS_LOW_OPEN});
     found->is_optional = true;
-    found->is_exact = false; /* a text that is too long for a key bounds nothing */
+    found->is_exact = false; /* a string too long for a key gives no bound */
     return true;
 }
 
@@ -211,7 +222,7 @@ static bool find_unequal(const struct access_input *input, const struct expr *ex
     return false;
 }
 
-/* WHERE is_active */
+/* Treats a bare integer column, as in WHERE is_active, like `column <> 0`. */
 static bool find_flag(const struct access_input *input, const struct expr *expr, uint32_t column,
                       struct found *found) {
     if (!is_column(expr, input, column) || !column_kind_is_integer(expr->type.kind)) return false;
@@ -236,7 +247,8 @@ static bool find_in(const struct access_input *input, const struct expr *expr, u
     return true;
 }
 
-/* The other columns are left to the filter. */
+/* Finds the points of one column in (c, d) IN ((e, f), ..). The whole condition stays a filter,
+ * which checks the other columns. */
 static bool find_in_rows(const struct access_input *input, const struct expr *expr, uint32_t column,
                          struct found *found) {
     found->is_exact = false;
@@ -261,7 +273,7 @@ static bool find_null(const struct access_input *input, const struct expr *expr,
                       struct found *found) {
     if (!is_column(expr->args[0], input, column)) return false;
     bool is_negated = (expr->flags & EXPR_IS_NEGATED) != 0;
-    if (is_negated) return false; /* nearly everything: a filter does as well */
+    if (is_negated) return false; /* IS NOT NULL matches nearly all rows */
     found_add(found, input, (struct access_interval){.flags = ACCESS_IS_NULL});
     return true;
 }
@@ -272,11 +284,12 @@ static bool begins_with_wildcard(const struct expr *pattern) {
     return text.size > 0 && (text.data[0] == '%' || text.data[0] == '_');
 }
 
-/* The range of a prefix is a superset in some collations: the filter stays. */
+/* Finds the range for the literal prefix of a LIKE pattern. In some collations that range contains
+ * more than the matching rows, so the filter stays. */
 static bool find_like(const struct access_input *input, const struct expr *expr, uint32_t column,
                       struct found *found) {
     const struct expr *needle = expr->args[0];
-    if (expr->arg_count > 2) return false; /* ESCAPE ? */
+    if (expr->arg_count > 2) return false; /* the ESCAPE is not a constant */
     if ((expr->flags & EXPR_IS_NEGATED) != 0 || !is_column(needle, input, column)) return false;
     if (!keeps_order(expr, needle) || !column_kind_is_string(needle->type.kind)) return false;
     if (!is_known(expr->args[1], input)) return false;
@@ -309,7 +322,8 @@ static bool find_elements(const struct access_input *input, const struct expr *e
     return false;
 }
 
-/* All that one condition says about one column; false: nothing that an index could use. */
+/* Adds the intervals that one condition allows for one column to `found`. Returns false if an index
+ * on the column cannot use the condition. */
 static bool find_intervals(const struct access_input *input, const struct expr *expr,
                            uint32_t column, struct found *found) {
     switch ((enum expr_kind)expr->kind) {
@@ -357,7 +371,8 @@ static bool is_half(const struct access_interval *interval) {
            (interval->low == NULL) != (interval->high == NULL);
 }
 
-/* c > a and c < b: one interval. */
+/* Combines `c > a` and `c < b` into one interval. Returns false unless the part and `found` are one
+ * lower and one upper bound. */
 static bool join_halves(struct access_part *part, const struct found *found) {
     if (part->interval_count != 1 || found->count != 1) return false;
     struct access_interval *have = &part->intervals[0];
@@ -372,12 +387,13 @@ static bool join_halves(struct access_part *part, const struct found *found) {
     return true;
 }
 
-/* ACCESS-INTERVAL-2 */
+/* Of several conjuncts on the column, this prefers points to ranges and combines a lower with an
+ * upper bound (ACCESS-INTERVAL-2). */
 void access_find_part(const struct access_input *input, struct access_path *path,
                       struct access_part *part, const struct index_part *definition) {
     uint64_t taken = 0, exact = 0;
     const bool may_be_optional = part == path->parts && (definition->flags & INDEX_PART_ARRAY) == 0;
-    bool is_optional = false; /* ACCESS-INTERVAL-3: what the part has so far */
+    bool is_optional = false; /* the intervals so far yield to any others (ACCESS-INTERVAL-3) */
     for (uint32_t i = 0; i < input->conjunct_count; i++) {
         struct found found = {.is_exact = true};
         if (!find_intervals(input, input->conjuncts[i], definition->column, &found)) continue;
@@ -404,7 +420,7 @@ void access_find_part(const struct access_input *input, struct access_path *path
 
 /* ---- MATCH ---- */
 
-/* The MATCH that a condition is about: itself, or MATCH .. > constant. */
+/* Returns the MATCH of a condition that is `MATCH ..` or `MATCH .. > constant`, or else NULL. */
 static const struct expr *match_in(const struct expr *condition, const struct access_input *input) {
     if (expr_is_match(condition)) return condition;
     bool is_above = condition->kind == EXPR_COMPARE && condition->operation == PROGRAM_GT &&

@@ -1,11 +1,12 @@
-/* access_positions.c: the keys and ranges of one execution.
+/* access_positions.c: evaluates an access path into the keys and key ranges of one execution.
  *
- * The path's parts are walked as a product: for every combination of points in the leading parts,
- * and every interval of the last one, a key or a range is made; then all are sorted and
- * joined (ACCESS-3).
- *   (ACCESS-POSITIONS-1) A NULL bound satisfies nothing, unless it is IS NULL or <=>.
- *   (ACCESS-POSITIONS-2) Bounds are converted to the column's type; what the conversion moved
- *       decides whether the bound is open (ACCESS-2).
+ * The parts of the path form a Cartesian product. Each combination of points in the leading parts,
+ * together with each interval of the last part, gives one key or range. The results are then
+ * sorted, and overlapping ones are merged (ACCESS-3).
+ *
+ *   (ACCESS-POSITIONS-1) A NULL bound matches no row, except in IS NULL and <=>.
+ *   (ACCESS-POSITIONS-2) Bounds are converted to the column's type. If the conversion changes the
+ *       value, the direction of the change decides whether the bound is open or closed (ACCESS-2).
  */
 #include "base/head_sort.h"
 #include "row/type/convert.h"
@@ -15,20 +16,24 @@
 #include "sql/plan/access.h"
 
 #define POINTS_A_TURN 4096
-/* Whatever sql_mode says: rows may hold any date, and the last second has none to round to. */
+/* How date and time bounds are converted, regardless of sql_mode. Invalid dates are allowed,
+ * because rows may hold them. Fractions are truncated, because rounding up could pass the largest
+ * date. */
 #define BOUND_TEMPORAL_FLAGS (TEMPORAL_ALLOW_INVALID | TEMPORAL_TRUNCATE_FRACTION)
 
 struct maker {
-    const struct access_path *path; /* or the arm at hand */
+    const struct access_path *path; /* the path, or its current arm */
     enum access_kind kind;
     struct eval_context *context;
     struct arena *arena;
     const struct key_layout *keys;
-    struct value *values; /* of the points chosen so far, one a part */
+    struct value *values; /* the points chosen so far, one for each index part */
     struct access_position *positions;
     uint32_t count, capacity;
-    uint32_t element_count; /* that searches of an array have wanted so far */
-    bool is_whole; /* a search of an array that positions do not narrow, or too many would */
+    uint32_t element_count; /* array elements that have been turned into keys so far */
+    /* The whole multi-valued index must be read, because a search of its array gives no keys or too
+     * many. */
+    bool is_whole;
 };
 
 static void maker_add(struct maker *maker, const struct access_position *position) {
@@ -50,12 +55,13 @@ static const struct column_definition *part_column(const struct maker *maker, ui
 /* ---- bounds ---- */
 
 struct bound {
-    struct value value; /* of the column's type */
-    int moved;          /* value - what was asked for: < 0, 0, > 0 */
+    struct value value; /* converted to the column's type */
+    int moved;          /* the sign of (converted value - original value) */
     bool is_null;
 };
 
-/* The next one that the column can hold; a conversion makes zero of what is out of range. */
+/* Clamps and truncates a TIMESTAMP bound to a value that the column can hold. The ordinary
+ * conversion would turn a value that is out of range into zero. */
 static struct bound bound_of_timestamp(int64_t asked_us, uint8_t scale) {
     int64_t us = MIN(MAX(asked_us, (int64_t)0), (int64_t)TIMESTAMP_US_MAX), unit = 1;
     for (uint32_t i = scale; i < FSP_MAX; i++) unit *= 10;
@@ -64,11 +70,12 @@ static struct bound bound_of_timestamp(int64_t asked_us, uint8_t scale) {
                           .moved = (us > asked_us) - (us < asked_us)};
 }
 
-/* The same of a YEAR and a BIT, which would store 24 as 2024, and -1 as the largest of all. */
+/* Clamps a bound to a value that a YEAR or BIT column can hold. The ordinary conversion would turn
+ * 24 into the year 2024, and -1 into the largest BIT value. */
 static struct value near_number(const struct value *asked, const struct column_type *type) {
     struct value near = column_type_zero(type);
     enum status status = value_to_uint(asked, &near.u);
-    (void)status; /* clamped */
+    (void)status; /* a value out of range is clamped */
     if (type->kind == COLUMN_BIT)
         near.u = MIN(near.u, UINT64_MAX >> (64 - type->length));
     else
@@ -76,7 +83,8 @@ static struct value near_number(const struct value *asked, const struct column_t
     return near;
 }
 
-/* ACCESS-POSITIONS-2 */
+/* Evaluates a bound, converts it to the type of the part's column, and records in which direction
+ * the conversion moved it (ACCESS-POSITIONS-2). */
 static enum status bound_eval(struct maker *maker, const struct expr *expr, uint32_t part,
                               struct bound *out) {
     struct value asked;
@@ -96,15 +104,14 @@ static enum status bound_eval(struct maker *maker, const struct expr *expr, uint
         return STATUS_OK;
     }
     struct column_type wide = *type;
-    if (column_kind_is_string(type->kind))
-        wide.length = UINT32_MAX; /* never cut: it equals nothing */
-    if (type->kind == COLUMN_BINARY) wide.kind = COLUMN_VARBINARY; /* nor padded to that */
+    /* A string that is too long must not be truncated, because it equals no stored value. */
+    if (column_kind_is_string(type->kind)) wide.length = UINT32_MAX;
+    if (type->kind == COLUMN_BINARY) wide.kind = COLUMN_VARBINARY; /* and must not be padded */
     if (type->kind == COLUMN_YEAR || type->kind == COLUMN_BIT)
         out->value = near_number(&asked, type);
     else
         status = value_convert(&asked, &wide, &options, maker->arena, &out->value);
-    if (type->kind ==
-        COLUMN_ENUM) { /* (ACCESS-INTERVAL-4) what is no member may be the empty one */
+    if (type->kind == COLUMN_ENUM) { /* a non-member may equal the empty error value */
         if (out->value.kind != VALUE_ENUM) out->value = column_type_zero(type);
         return STATUS_OK;
     }
@@ -123,7 +130,8 @@ static enum status key_of_points(struct maker *maker, uint32_t count, struct sli
     return status;
 }
 
-/* A value that no key can hold (too long a text): the point satisfies nothing. */
+/* Adds the key, or key prefix, of the first `count` chosen points. Adds nothing if a value cannot
+ * be encoded, such as a string that is too long, because no row has that key. */
 static void add_point(struct maker *maker, uint32_t count) {
     struct access_position position = {0};
     if (key_of_points(maker, count, &position.lower) != STATUS_OK) return;
@@ -141,7 +149,8 @@ static enum status add_between(struct maker *maker, uint32_t part,
     struct key_range range;
     enum status status = key_range_between(maker->keys, &equal, bounds, maker->arena, &range);
     if (status != STATUS_OK) {
-        /* A text longer than the column: read from the equal parts on, the filter decides. */
+        /* A bound is a string longer than the column. Read all keys that match the earlier parts,
+         * and leave the condition to the filter. */
         struct key_bounds open = {.low_kind = KEY_BOUND_OPEN, .high_kind = KEY_BOUND_OPEN};
         status = key_range_between(maker->keys, &equal, &open, maker->arena, &range);
     }
@@ -153,7 +162,8 @@ static enum status add_between(struct maker *maker, uint32_t part,
     return STATUS_OK;
 }
 
-/* ACCESS-2: `c > v` with v moved down to c0 is c > c0; moved up, it is c >= c0; and so on. */
+/* Returns whether a lower bound is inclusive. If the conversion moved v down to c0, `c > v` becomes
+ * c > c0. If it moved v up, it becomes c >= c0 (ACCESS-2). */
 static enum key_bound low_kind(const struct bound *bound, uint8_t flags) {
     if (bound->moved != 0) return bound->moved < 0 ? KEY_BOUND_EXCLUSIVE : KEY_BOUND_INCLUSIVE;
     return (flags & ACCESS_LOW_OPEN) != 0 ? KEY_BOUND_EXCLUSIVE : KEY_BOUND_INCLUSIVE;
@@ -175,7 +185,7 @@ static enum status add_range(struct maker *maker, uint32_t part,
     if ((interval->flags & ACCESS_NOT_NULL) != 0) bounds.low_kind = KEY_BOUND_NOT_NULL;
     if (interval->low != NULL) {
         enum status status = bound_eval(maker, interval->low, part, &bound);
-        if (status != STATUS_OK || bound.is_null) return status; /* ACCESS-POSITIONS-1 */
+        if (status != STATUS_OK || bound.is_null) return status; /* NULL matches no row */
         bounds.low = bound.value;
         bounds.low_kind = (uint8_t)low_kind(&bound, interval->flags);
     }
@@ -188,7 +198,7 @@ static enum status add_range(struct maker *maker, uint32_t part,
     return add_between(maker, part, &bounds);
 }
 
-/* The letters before the first wildcard; `whole_out` when there is none. */
+/* Returns the characters of a LIKE pattern before its first wildcard, without escape characters. */
 static struct slice like_prefix(struct arena *arena, struct slice pattern, uint32_t escape) {
     struct buffer prefix = buffer_of(arena);
     for (size_t i = 0; i < pattern.size; i++) {
@@ -220,7 +230,7 @@ static enum status add_like(struct maker *maker, uint32_t part,
 
 /* ---- the product ---- */
 
-/* Sets the part's value for a point; *is_empty_out: it satisfies nothing. */
+/* Evaluates a point into maker->values[part]. Sets *is_empty_out if no key can equal it. */
 static enum status point_value(struct maker *maker, uint32_t part,
                                const struct access_interval *interval, bool *is_empty_out) {
     *is_empty_out = false;
@@ -237,7 +247,7 @@ static enum status point_value(struct maker *maker, uint32_t part,
 
 static enum status make_part(struct maker *maker, uint32_t part, uint32_t place);
 
-/* A point for each element that a search of the array wants. */
+/* Adds one point for each element that a search of a JSON array looks for. */
 static enum status make_elements(struct maker *maker, uint32_t part,
                                  const struct access_interval *interval) {
     uint32_t document = interval->search->args[0] == interval->low ? 1 : 0;
@@ -258,7 +268,8 @@ static enum status make_elements(struct maker *maker, uint32_t part,
     return status;
 }
 
-/* `place`: of the point that the part before has. */
+/* Adds the positions for all intervals of this part and the parts after it. `place` is the number
+ * of the point chosen in the previous part, which a paired part must match. */
 static enum status make_part(struct maker *maker, uint32_t part, uint32_t place) {
     const struct access_part *intervals = &maker->path->parts[part];
     bool is_last = part + 1 == maker->path->part_count;
@@ -300,7 +311,7 @@ static int position_order(const void *a, const void *b, void *of) {
     return slice_compare(left->lower, right->lower);
 }
 
-/* Their things are the positions. */
+/* Returns the positions in key order. The `thing` of each returned item points to a position. */
 static const struct headed *positions_sorted(const struct maker *maker) {
     const size_t count = maker->count;
     struct headed *items = arena_alloc(maker->arena, 2 * count * sizeof *items);
@@ -310,7 +321,7 @@ static const struct headed *positions_sorted(const struct maker *maker) {
     return items;
 }
 
-/* ACCESS-3: sorted; a range that begins inside the one before is joined to it. */
+/* Sorts the positions, drops duplicate keys and merges ranges that touch or overlap (ACCESS-3). */
 static void positions_join(struct maker *maker) {
     if (maker->count < 2) return;
     const struct headed *sorted = positions_sorted(maker);
@@ -337,7 +348,8 @@ static void positions_join(struct maker *maker) {
     maker->count = kept + 1;
 }
 
-/* A row comes once all the same, whatever it has of the words (FRAGMENT-INVERTED-2). */
+/* A row that contains several of the words is still returned only once, because the shard removes
+ * such duplicates (FRAGMENT-INVERTED-2). */
 void access_of_search(const struct match_query *query, struct arena *arena,
                       struct access_list *out) {
     struct maker maker = {.kind = ACCESS_RANGE, .arena = arena};
@@ -351,7 +363,8 @@ void access_of_search(const struct match_query *query, struct arena *arena,
     *out = (struct access_list){ACCESS_RANGE, maker.positions, maker.count};
 }
 
-/* MATCH .. > -1 is true of rows that have none of the words, too. */
+/* Finds the ranges of a full-text search. A condition such as MATCH .. > -1 is also true of rows
+ * without the words, so it reads the whole index. */
 static enum status find_matches(const struct access_path *path, struct eval_context *context,
                                 struct arena *arena, struct access_list *out) {
     struct value limit = value_of_double(0);
@@ -379,14 +392,15 @@ static enum status make_path(struct maker *maker, const struct access_path *path
         maker->path = path;
         return make_part(maker, 0, 0);
     }
-    struct access_list words = {.count = 0}; /* after an error, too */
+    struct access_list words = {.count = 0}; /* stays empty after an error */
     status = find_matches(path, maker->context, maker->arena, &words);
     for (uint32_t i = 0; i < words.count && status == STATUS_OK; i++)
         maker_add(maker, &words.items[i]);
     return status;
 }
 
-/* Ranges of a multi-valued index's keys become those of its entries. */
+/* Converts ranges over the keys of a multi-valued index into ranges over its stored entries, which
+ * are encoded differently. */
 static void positions_to_entries(struct maker *maker) {
     if (maker->is_whole) {
         maker->count = 0;

@@ -1,30 +1,33 @@
-/* plan/automatic_index.c: how does a subquery that runs for each row find rows without an index?
+/* plan/automatic_index.c: a temporary hash index for a correlated subquery that has no index.
  *
- *   SELECT id, (SELECT COUNT(*) FROM u WHERE u.k = t.k AND u.n > 5) FROM t
+ *     SELECT id, (SELECT COUNT(*) FROM u WHERE u.k = t.k AND u.n > 5) FROM t
  *
- *   HASH join (u.k = t.k)        its table of rows outlives the runs
- *     ONCE                       one row a run, so t.k is looked up once
- *     scan u, u.n > 5
+ *     HASH join (u.k = t.k)        the hash table is kept from one run to the next
+ *       ONCE                       one row per run, so t.k is looked up once
+ *       scan u, u.n > 5
  *
- * A scan of u for each t is the product of their sizes. So u is read once, by the conditions that
- * are about it alone, and kept by the others' equalities; what the subquery does with the rows that
- * are found stays the same. So with a derived table.
- * The name is SQLite's ("The SQLite Query Optimizer Overview").
+ * Scanning u for each row of t would cost the product of their sizes. So u is read once, filtered
+ * by the conditions that read only u, and hashed on the correlated equalities. The rest of the
+ * subquery is unchanged. A derived table is treated the same way. The name is SQLite's ("The SQLite
+ * Query Optimizer Overview").
  *
- *   (AUTOMATIC-INDEX-1) The kept rows are the same in each run: a scan never sees what its own
- *       statement writes, no other statement runs inside that one, and no row is to be locked.
- *   (AUTOMATIC-INDEX-2) Only when the runs cost more, and only where no index and no choice of
- *       partitions narrows a run as much.
- *   (AUTOMATIC-INDEX-3) A key has fewer rows than there are keys. Else a scan that wants the first
- *       row, or the last, comes to it sooner than a run here has seen all.
+ *   (AUTOMATIC-INDEX-1) The hashed rows must be valid for every run. A scan never sees the writes
+ *       of its own statement, so it is enough that the statement calls no stored routine and that
+ *       the scan locks no rows.
+ *   (AUTOMATIC-INDEX-2) The index is built only if the repeated scans cost more, and if neither a
+ *       real index nor partition pruning could narrow each scan as much.
+ *   (AUTOMATIC-INDEX-3) Each key must have few rows, or fewer rows than there are keys. Otherwise a
+ *       scan that needs only the first or last matching row finds it sooner than the hash join has
+ *       returned them all.
  */
 #include "sql/plan/cost.h"
 #include "sql/plan/join.h"
 
-#define COST_BROUGHT  16.0 /* a row that is brought and kept, against one that a shard refuses */
-#define ROWS_OF_A_KEY 10.0 /* where nobody has counted */
+#define COST_BROUGHT  16.0 /* fetching and hashing a row, relative to filtering it in a shard */
+#define ROWS_OF_A_KEY 10.0 /* assumed rows per key where there are no statistics */
 
-/* AUTOMATIC-INDEX-1 */
+/* Returns whether the scan runs repeatedly and its rows may be kept between the runs
+ * (AUTOMATIC-INDEX-1). */
 static bool is_asked(const struct planner *planner, const struct scan_goal *all) {
     if (planner->gathering == NULL || planner->gathering->runs <= 1) return false;
     for (uint32_t i = 0; i < all->conjunct_count; i++)
@@ -33,7 +36,7 @@ static bool is_asked(const struct planner *planner, const struct scan_goal *all)
            rule_is_on(planner, RULE_AUTOMATIC_INDEX) && rule_is_on(planner, RULE_HASH_TABLES);
 }
 
-/* Of the slots that the expression reads, has the table all, or some? */
+/* Returns whether the expression reads only slots in `own`. */
 static bool is_all_of(struct planner *planner, const struct expr *expr, const uint64_t *own) {
     uint64_t *read = slots_new(planner);
     expr_slots(expr, read);
@@ -46,7 +49,8 @@ static bool is_some_of(struct planner *planner, const struct expr *expr, const u
     return slots_meet(planner, own, read);
 }
 
-/* The side of an equality that is made of the table, when the other one is not; or NULL. */
+/* Returns the side of an equality that reads only this table, provided that the other side does not
+ * read it. Otherwise returns NULL. */
 static const struct expr *key_of(struct planner *planner, const struct expr *condition,
                                  const uint64_t *own) {
     for (uint32_t i = 0; i < 2 && join_is_equality(condition); i++) {
@@ -61,7 +65,8 @@ static double rows_of(const struct table_statistics *statistics) {
     return statistics == NULL ? ROWS_SUPPOSED : MAX(1.0, (double)statistics->rows);
 }
 
-/* (AUTOMATIC-INDEX-3) How many rows a run finds; 0: there is no key, or they are too many. */
+/* Estimates the rows that one run of the subquery finds. Returns 0 if there is no equality to hash
+ * on, or if a key has too many rows (AUTOMATIC-INDEX-3). */
 static double rows_of_a_run(struct planner *planner, const struct bound_table *table,
                             const struct plan_join *join, const uint64_t *own) {
     const struct table_statistics *statistics = plan_statistics(planner, table->base);
@@ -79,7 +84,8 @@ static double rows_of_a_run(struct planner *planner, const struct bound_table *t
     return are_few ? rows / values : 0;
 }
 
-/* AUTOMATIC-INDEX-2 */
+/* Returns whether building the hash table costs less than scanning in every run
+ * (AUTOMATIC-INDEX-2). */
 static bool pays(struct planner *planner, const struct scan_goal *all, double found) {
     if (found == 0 || all->table->base->definition->partitioning != NULL) return false;
     const struct access_path *path = plan_path_best(planner, all);
@@ -92,7 +98,8 @@ static bool pays(struct planner *planner, const struct scan_goal *all, double fo
                              COST_REQUEST + brought * COST_BROUGHT;
 }
 
-/* A table's conditions: those that read nothing else, and the join's. */
+/* A table's conditions, split into those that read only the table and those that the hash join
+ * evaluates. */
 struct division {
     uint64_t *own; /* the table's slots */
     struct conditions alone;

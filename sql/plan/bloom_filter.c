@@ -1,18 +1,22 @@
-/* sql/plan/bloom_filter.c: which rows need not be brought to a join that will not want them?
+/* sql/plan/bloom_filter.c: pushes Bloom filters from a hash join into the scans of its probe side.
  *
- *   HASH join (l.orders = o.id)           o is read first: the ids of some days
- *     scan l, rows whose `orders` is perhaps one of these
- *     scan o, o.day = ..
+ *     HASH join (l.orders = o.id)           o is read first: the ids of a few days
+ *       scan l, rows whose `orders` may be one of these ids
+ *       scan o, o.day = ..
  *
- * A hash join reads its inner side before the outer side begins, so what it has of keys can be a
- * parameter of the outer side's scans: a sieve (row/program/bloom_filter.h), which the join leaves
- * in a slot of the planner's own.
+ * A hash join reads its inner (build) side before its outer (probe) side starts. So it can
+ * summarize its keys in a Bloom filter (row/program/bloom_filter.h) and store that in a slot. The
+ * scans of the outer side send the filter to the shards as a parameter, and the shards drop most
+ * rows that have no match. See Bloom, "Space/Time Trade-offs in Hash Coding with Allowable Errors",
+ * CACM 1970, and the Bloomjoin of Mackert and Lohman, "R* Optimizer Validation and Performance
+ * Evaluation for Distributed Queries", VLDB 1986.
  *
- *   (PLAN-BLOOM-FILTER-1) Only where a row without partner gives nothing: inner joins and
- *       semi-joins. On its way up to the join a row of the scan may meet others, but nothing that
- *       counts, orders or limits rows.
- *   (PLAN-BLOOM-FILTER-2) Only for large scans, and when the inner side has less than half of the
- *       values that the columns have: else the bits cost more than they keep away. */
+ *   (PLAN-BLOOM-FILTER-1) Only inner joins and semi-joins use a filter, because they discard outer
+ *       rows without a match. Between the scan and the join there may be other joins and filters,
+ *       but no operator that counts, sorts or limits rows.
+ *   (PLAN-BLOOM-FILTER-2) The scan must be large, and the inner side must have fewer than half of
+ *       the column's distinct values. Otherwise the filter costs more than it saves.
+ */
 #include "row/program/bloom_filter.h"
 #include "sql/expr/node.h"
 #include "sql/plan/cost.h"
@@ -20,7 +24,8 @@
 
 static struct plan_scan *scan_below(const struct plan_node *node, const struct bound_table *table);
 
-/* The inner side of a kept join is read after the joins above it have read theirs. */
+/* Searches the inner side of a lower inner join for the table's scan. That side is read only after
+ * the joins above it have built their hash tables, so their filters are ready. */
 static struct plan_scan *scan_of_inner(const struct plan_node *node,
                                        const struct bound_table *table) {
     bool is_kept = node->kind == PLAN_HASH || node->kind == PLAN_LOOP;
@@ -28,7 +33,8 @@ static struct plan_scan *scan_of_inner(const struct plan_node *node,
     return is_read_anew && node->join->kind == JOIN_INNER ? scan_below(node->inner, table) : NULL;
 }
 
-/* (PLAN-BLOOM-FILTER-1) NULL: the table is not read by a scan that may leave rows out. */
+/* Returns the table's scan below `node`, or NULL if there is none that may drop rows early
+ * (PLAN-BLOOM-FILTER-1). */
 static struct plan_scan *scan_below(const struct plan_node *node, const struct bound_table *table) {
     while (node != NULL) {
         switch (node->kind) {
@@ -58,8 +64,8 @@ static double values_of(struct planner *planner, const struct expr *column) {
     return distinct_values(table, statistics, column->column, MAX(rows, 1.0));
 }
 
-/* (PLAN-BLOOM-FILTER-2) Of two columns that are joined the one with fewer values has hardly others
- * than the other one. */
+/* Returns whether the filter drops enough rows (PLAN-BLOOM-FILTER-2). Of two joined columns, the
+ * values of the one with fewer are assumed to occur in the other. */
 static bool pays(struct planner *planner, const struct plan_scan *scan, const struct expr *outer,
                  const struct expr *inner, double keys) {
     bool is_column = inner->kind == EXPR_COLUMN && inner->table->kind == BOUND_BASE;
@@ -69,7 +75,8 @@ static bool pays(struct planner *planner, const struct plan_scan *scan, const st
     return keys * OUTWEIGHS < values;
 }
 
-/* BLOOM-FILTER-2 */
+/* Returns whether both keys are integers of the same signedness and the outer one is a base table's
+ * column. The Bloom filter supports only such keys (BLOOM-FILTER-2). */
 static bool is_number(const struct expr *outer, const struct expr *inner) {
     return outer->kind == EXPR_COLUMN && outer->table->kind == BOUND_BASE &&
            column_kind_is_integer(outer->type.kind) && column_kind_is_integer(inner->type.kind) &&
@@ -85,7 +92,8 @@ static struct expr *slot_for_bloom_filter(struct planner *planner,
     slot->type = type;
     slot->collation = COLLATION_BINARY;
     slot->slot = column->slot;
-    slot->flags |= EXPR_STATEMENT_CONSTANT; /* while the scan runs: it is a parameter */
+    /* constant during the scan, so it is sent as a parameter */
+    slot->flags |= EXPR_STATEMENT_CONSTANT;
     return slot;
 }
 

@@ -1,5 +1,4 @@
-/* cost.c: see cost.h.
- */
+/* cost.c: cost formulas for joins, and estimates of selectivity and distinct values. */
 #include "sql/plan/cost.h"
 
 #include <stdlib.h>
@@ -28,8 +27,9 @@ static int slices_order(const void *a, const void *b) {
     return slice_compare(*left, *right);
 }
 
-/* From how many values the sample has, and how many of them once (Haas and Stokes, "Estimating the
- * number of classes in a finite population", 1998: Duj1). */
+/* Estimates a column's distinct values from the number of values in the sample and the number that
+ * occur in it only once. This is the estimator Duj1 of Haas and Stokes, "Estimating the Number of
+ * Classes in a Finite Population", JASA 1998. */
 static double distinct_in_sample(const struct table *table,
                                  const struct table_statistics *statistics, uint32_t column,
                                  double rows) {
@@ -39,7 +39,8 @@ static double distinct_in_sample(const struct table *table,
         if (row_stored_bytes(table->layout, sample[i], column, &values[count])) count++;
     if (count < SAMPLE_ROWS_FEW) return MAX(1.0, rows / 10);
     qsort(values, count, sizeof *values, slices_order);
-    /* The estimator takes all values to be equally frequent, which NULL rarely is. */
+    /* Leave NULLs out, because the estimator assumes that all values are equally frequent, and NULL
+     * rarely is. */
     uint32_t once = 0, first = 0;
     while (first < count && values[first].size == 0) first++;
     if (count - first < SAMPLE_ROWS_FEW) first = 0;
@@ -57,7 +58,7 @@ static double distinct_in_sample(const struct table *table,
 double distinct_values(const struct table *table, const struct table_statistics *statistics,
                        uint32_t column, double rows) {
     const struct table_definition *definition = table->definition;
-    double most = rows; /* there are no more keys than that begin with the column */
+    double most = rows; /* an index that begins with the column gives an upper bound */
     for (uint32_t i = 0; i < definition->index_count; i++) {
         const struct index_definition *index = &definition->indexes[i];
         bool begins = index->state == INDEX_PUBLIC && index->kind != INDEX_INVERTED &&

@@ -1,50 +1,56 @@
-/* sql/plan/cost.h: what does a way to join cost?
+/* sql/plan/cost.h: the cost model, and estimates of selectivity and distinct values.
  *
- * The unit is a row that a scan brings. What counts is first of all a request to a node, then a key
- * that is looked up, then rows. The figures only choose (SQL-PLAN-2).
+ * The unit of cost is one row that a scan returns. A request to a storage node costs most, then a
+ * key lookup, then a row. Estimates affect only the choice of a plan, never its result
+ * (SQL-PLAN-2).
  */
 #ifndef SQL_PLAN_COST_H
 #define SQL_PLAN_COST_H
 
 #include "sql/plan/access.h"
 
-#define COST_REQUEST 150.0 /* there and back, for all who take part in it */
-#define COST_KEY     6.0   /* one of many keys in a request */
-#define COST_RUN     10.0  /* a subquery that finds its rows here */
-#define COST_HASHED  1.0   /* a row that asks a table */
-#define COST_KEPT    1.5   /* one that is kept in it */
-#define COST_WIDER   0.3   /* and for each further table that it has columns of */
-#define COST_PAIR    0.3   /* two rows that are compared */
-#define COST_LOCKED  10.0  /* a row that is locked though it may not be in question: others wait */
+#define COST_REQUEST 150.0 /* one round trip to the storage nodes */
+#define COST_KEY     6.0   /* looking up one of many keys in a request */
+#define COST_RUN     10.0  /* one run of a subquery whose rows are already fetched */
+#define COST_HASHED  1.0   /* probing a hash table with one row */
+#define COST_KEPT    1.5   /* inserting one row into a hash table */
+#define COST_WIDER   0.3   /* added for each further table that such a row has columns of */
+#define COST_PAIR    0.3   /* comparing two rows in a nested loop */
+#define COST_LOCKED  10.0  /* locking a row that may not be needed, which blocks others */
 
-#define SAMPLE_ROWS_FEW 16 /* fewer rows of a sample say nothing */
+#define SAMPLE_ROWS_FEW 16 /* a sample with fewer rows is ignored */
 
-#define FIRST_MATCH_ROWS  8.0  /* that a semi-join gets for a key at most: one from each shard */
-#define GATHERED_ROWS_MAX 64.0 /* of a key that a subquery looks up for each row */
+#define FIRST_MATCH_ROWS  8.0  /* most rows that a semi-join gets per key: one from each shard */
+#define GATHERED_ROWS_MAX 64.0 /* most rows per key for which a subquery's lookups are batched */
 
-/* How many times less must it be to read something as a whole than to ask about each outer row? How
- * many rows there are outside is guessed more than known. */
+/* The safety margin for switching between strategies, such as one full read and one lookup per
+ * outer row. The alternative must be cheaper by this factor, because the number of outer rows is
+ * only a rough estimate. */
 #define OUTWEIGHS 2
 
-/* Rows looked up by keys that outer rows bring: `once`, and `each` for an outer row. */
+/* The cost of an index lookup join: `once` for the whole join, plus `each` for every outer row. */
 struct lookup_cost {
     double once, each;
 };
 struct lookup_cost cost_lookup(const struct access_path *path);
-/* The inner side is read once, at `inner_cost`, and kept. */
+/* Return the cost of a hash join and of a nested loop join. Both read the inner side once, at
+ * `inner_cost`, and keep it. */
 double cost_hash(double outer_rows, double inner_rows, double inner_cost);
 double cost_loop(double outer_rows, double inner_rows, double inner_cost);
 
-/* How many values a column has among `rows` rows of its table, as far as indexes tell. */
+/* Estimates the number of distinct values of a column in a table of `rows` rows. It uses an index
+ * on the column if there is one, and otherwise the sampled rows. */
 double distinct_values(const struct table *table, const struct table_statistics *statistics,
                        uint32_t column, double rows);
-/* No index counts the column's values and the sample has none twice: distinct_values is an upper
- * bound, and all that is known is that there are hardly fewer than DISTINCT_OPEN_MIN. */
+/* distinct_is_open returns true if no index counts the column's values and no value occurs twice in
+ * the sample. distinct_values is then only an upper bound, and the true number is probably at least
+ * DISTINCT_OPEN_MIN. */
 #define DISTINCT_OPEN_MIN 500.0
 bool distinct_is_open(const struct table *table, const struct table_statistics *statistics,
                       uint32_t column);
 bool column_is_unique(const struct table *table, uint32_t column);
-/* The share of rows that satisfy a condition about which no index says anything. */
+/* Returns a fixed guess of the fraction of rows that satisfy a condition, based only on its
+ * operator. */
 double selectivity_guess(const struct expr *condition);
 
 #endif

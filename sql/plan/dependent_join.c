@@ -20,7 +20,9 @@ static bool has_subquery(const struct planner *planner, const struct bound_from 
     return has_subquery(planner, from->left) || has_subquery(planner, from->right);
 }
 
-/* Planning places subqueries, which could not be undone if the plan is not taken. */
+/* Returns whether the relation may be planned as a dependent join. It must have no subquery,
+ * because planning marks subqueries as placed, and that cannot be undone if the plan is rejected.
+ */
 static bool may_depend(const struct planner *planner, const struct join_relation *relation) {
     return relation->kind == JOIN_LEFT && !relation->is_of_each &&
            relation->from->kind == FROM_JOIN && rule_is_on(planner, RULE_DEPENDENT_JOINS) &&
@@ -44,7 +46,8 @@ enum status join_dependent(struct planner *planner, const struct join_relation *
     const uint64_t rules_used = planner->rules_used;
     struct gathering gathering;
     struct plan_node *inner;
-    plan_repeat_begin(planner, &gathering, NULL); /* one run, so it gets no automatic index */
+    /* counted as one run, to rule out an automatic index */
+    plan_repeat_begin(planner, &gathering, NULL);
     enum status status = plan_from(planner, relation->from, &on, have, &inner);
     plan_repeat_end(planner);
     if (status != STATUS_OK) return status;

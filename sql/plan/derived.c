@@ -1,13 +1,16 @@
-/* plan/derived.c: derived tables and CTEs.
+/* plan/derived.c: planning of derived tables and common table expressions (CTEs).
  *
- * The first reference to a CTE keeps its rows, others read them again; so thirty CTEs each of which
- * names the one before twice are thirty plans, not 2^30. A recursive CTE is a union whose arms from
- * some place on name the CTE itself: the arms before are the seed, those after the step; in the
- * step, the name means the rows of the round before.
+ * The first reference to a CTE materializes its rows, and later references read them again. So
+ * thirty CTEs that each name the previous one twice need thirty plans and not 2^30.
+ *
+ * A recursive CTE is a UNION whose later arms refer to the CTE itself. The arms before the first
+ * such reference are the seed, and the rest are the step. Inside the step, the CTE's name stands
+ * for the rows of the previous iteration.
  */
 #include "sql/plan/private.h"
 
-#define CORRELATED_PLANS_MAX 1024 /* of CTEs in a statement: each reference to one has its own */
+/* limits references to correlated CTEs, each of which needs a plan */
+#define CORRELATED_PLANS_MAX 1024
 
 static bool query_names(const struct bound_query *query, const struct bound_cte *cte);
 
@@ -34,7 +37,7 @@ static bool arm_names(const struct bound_arm *arm, const struct bound_cte *cte) 
     return arm->query != NULL && query_names(arm->query, cte);
 }
 
-/* Some of a query's arms as a query. */
+/* Returns a query that consists of `count` arms of a UNION, starting at `from`. */
 static struct bound_query *query_of_arms(struct planner *planner, const struct bound_query *whole,
                                          uint32_t from, uint32_t count) {
     struct bound_query *query = arena_new(planner->arena, struct bound_query);
@@ -79,7 +82,8 @@ static const struct plan_node *planned_cte(const struct planner *planner,
     return planned != NULL ? planned->node : NULL;
 }
 
-/* What reads slots of outer rows has other rows for each reference. */
+/* Records a materialized CTE so that later references can share its rows. A correlated CTE is not
+ * recorded, because its rows depend on the outer row. */
 static void note_planned(struct planner *planner, const struct bound_cte *cte,
                          const struct plan_node *node) {
     if (node->is_correlated) return;
@@ -105,8 +109,8 @@ static void column_collations(struct planner *planner, const struct bound_query 
     node->collations = collations;
 }
 
-/* Returns whether the LIMIT of the block around counts the rows of this table as they come, so that
- * the table need not make more. */
+/* Returns whether the enclosing block's LIMIT applies directly to this table's rows, so that the
+ * table need not produce more rows than that. */
 static bool is_limited_around(const struct planner *planner, const struct conditions *conditions,
                               const struct bound_query *query) {
     const struct bound_query *outer = planner->limited;
@@ -123,7 +127,8 @@ static bool is_limited_around(const struct planner *planner, const struct condit
            !plan_locks_rows(planner, select->from) && !plan_assigns_variables(query);
 }
 
-/* The rows of the offset pass too, because the block around skips them. */
+/* Plans the derived table with the enclosing block's LIMIT. The rows of the OFFSET are returned
+ * too, because the enclosing block skips them itself. */
 static enum status plan_first_kept_rows(struct planner *planner, const struct bound_query *query,
                                         const uint64_t *known, struct plan_node *node) {
     struct bound_query *first = arena_new(planner->arena, struct bound_query);
@@ -139,7 +144,7 @@ static enum status plan_first_kept_rows(struct planner *planner, const struct bo
     return STATUS_OK;
 }
 
-/* The rows that the node keeps. */
+/* Plans the query whose rows the DERIVED node materializes. */
 static enum status plan_kept_rows(struct planner *planner, struct conditions *conditions,
                                   const uint64_t *known, struct plan_node *node) {
     const struct bound_table *table = node->table;

@@ -1,13 +1,16 @@
-/* plan/gather.c: which scans of a subquery can be asked for many outer rows at once?
+/* plan/gather.c: selects the scans of a correlated subquery whose lookups can be batched.
  *
- *   WHERE o.total > (SELECT AVG(p.total) FROM orders p WHERE p.customer = o.customer)
+ *     WHERE o.total > (SELECT AVG(p.total) FROM orders p WHERE p.customer = o.customer)
  *
- * The positions of p are one key of each o, so exec/gather.c asks for the keys of a batch of them.
+ * The scan of p looks up one key for each row of o. To save round trips, exec/gather.c fetches the
+ * keys of a whole batch of outer rows in one request before the subquery runs. Such a scan is
+ * called "gathered".
  *
- *   (PLAN-GATHER-1) A key's rows are few. Where they are many, a request that gives their sum alone
- *       is worth more than the requests that are saved.
- *   (PLAN-GATHER-2) So nothing is pushed that makes something of all rows of a request: groups,
- *       first rows, a limit; nor what is only known when the subquery runs: keys of its joins.
+ *   (PLAN-GATHER-1) Each key must have few rows. If it has many, one request per outer row with a
+ *       pushed-down aggregate costs less than fetching them all.
+ *   (PLAN-GATHER-2) A gathered scan gets no pushed-down grouping, top-N or limit, because its
+ *       request mixes the rows of many runs. It gets no Bloom filter either, because that exists
+ *       only once the subquery runs.
  */
 #include "base/grow.h"
 #include "sql/plan/cost.h"
@@ -41,7 +44,8 @@ bool plan_path_is_gathered(const struct access_path *path) {
     return access_is_batched(path) && path->kind != ACCESS_FULL && path->rows <= GATHERED_ROWS_MAX;
 }
 
-/* Their program's parameters, too, are evaluated before the subquery runs. */
+/* Returns whether the parameters of the scan's pushed-down program can be evaluated before the
+ * subquery runs. */
 static bool parameters_are_known(struct planner *planner, const struct plan_scan *scan) {
     uint64_t *slots = slots_new(planner);
     for (uint32_t i = 0; i < scan->parameter_count; i++) expr_slots(scan->parameters[i], slots);

@@ -1,8 +1,8 @@
-/* plan/hint.c: JOIN_ORDER, JOIN_PREFIX and JOIN_SUFFIX as what join_order.c knows already: units
- * that come after others.
+/* plan/hint.c: the optimizer hints JOIN_ORDER, JOIN_PREFIX and JOIN_SUFFIX.
  *
- * A hint that would leave no order at all, because another hint or an outer join says the contrary,
- * has no effect.
+ * Each hint becomes a set of constraints of the form "this relation comes after those", which
+ * join_order.c already obeys for outer joins. A hint is ignored if it contradicts an earlier hint
+ * or an outer join, because no join order would remain.
  */
 #include "sql/plan/join.h"
 

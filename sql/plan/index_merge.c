@@ -1,18 +1,16 @@
-/* plan/index_merge.c: when is an OR about different indexes read as several ranges?
+/* plan/index_merge.c: index merge union: reads an OR through several indexes.
  *
- *   a = 1 OR b = 2         rows with a = 1 by the index of a, those with b = 2 by that of b
+ * For `a = 1 OR b = 2`, one scan reads the rows with a = 1 through the index on a, and another
+ * reads those with b = 2 through the index on b. A DISTINCT removes the rows that both find. Arms
+ * that use the same index share one scan (access.c). Each scan also applies all other conditions.
  *
- * and of a row that both find only the first one. Arms that the same index serves are one range
- * list (access.c); each part has all other conditions, too.
+ *     DISTINCT > UNION ALL > SCAN by a
+ *                            SCAN by b
  *
- *   DISTINCT > UNION ALL > SCAN by a
- *                          SCAN by b
- *
- *   (INDEX-MERGE-1) Equal rows are one row: all columns that are read are compared, and the primary
- *       key is among them. So it does not matter whether a row has changed between the two scans,
- *       as a locking one may see.
- *   (INDEX-MERGE-2) Only when the statistics say that it pays. Nobody knows how the arms overlap,
- *       so their rows add up.
+ *   (INDEX-MERGE-1) DISTINCT compares all columns that are read, and the primary key is added to
+ *       them, so that different rows are never merged.
+ *   (INDEX-MERGE-2) The merge is chosen only if statistics show that it is cheaper. The overlap of
+ *       the arms is unknown, so their rows are added up.
  */
 #include "sql/expr/node.h"
 #include "sql/plan/cost.h"
@@ -21,7 +19,7 @@
 #define PARTS_MAX 8
 #define ARMS_MAX  256
 
-/* Arms of the OR that one index serves. */
+/* The arms of the OR that use the same index, and therefore one scan. */
 struct part {
     uint32_t index;
     struct expr **arms;
@@ -33,7 +31,7 @@ struct parts {
     uint32_t count;
 };
 
-/* The conjuncts with these arms in place of the OR. */
+/* Returns a copy of the scan goal in which the OR at `conjunct` keeps only the given arms. */
 static struct scan_goal want_of(struct planner *planner, const struct scan_goal *all,
                                 uint32_t conjunct, struct expr **arms, uint32_t arm_count) {
     struct scan_goal want = *all;
@@ -50,7 +48,8 @@ static struct scan_goal want_of(struct planner *planner, const struct scan_goal 
     return want;
 }
 
-/* False: no index knows the arm, or there are too many. */
+/* Assigns one arm of the OR to its best index. Returns false if no index serves the arm, or if the
+ * OR would need more than PARTS_MAX indexes. */
 static bool arm_place(struct planner *planner, const struct scan_goal *all, uint32_t conjunct,
                       uint32_t arm, struct parts *parts) {
     const struct expr *any = all->conjuncts[conjunct];
@@ -70,7 +69,8 @@ static bool arm_place(struct planner *planner, const struct scan_goal *all, uint
     return true;
 }
 
-/* The OR's parts, each by an index of its own. */
+/* Groups the arms of an OR by their best index. Returns true if every arm has an index and at least
+ * two indexes are used. */
 static bool parts_find(struct planner *planner, const struct scan_goal *all, uint32_t conjunct,
                        struct parts *parts) {
     const struct expr *any = all->conjuncts[conjunct];
@@ -81,7 +81,8 @@ static bool parts_find(struct planner *planner, const struct scan_goal *all, uin
     return parts->count > 1;
 }
 
-/* INDEX-MERGE-2 */
+/* Returns whether the merge costs clearly less than reading `rows` rows through a single path
+ * (INDEX-MERGE-2). */
 static bool pays(struct planner *planner, const struct scan_goal *all, uint32_t conjunct,
                  struct parts *parts, double rows) {
     double cost = 0;
@@ -97,7 +98,8 @@ static bool pays(struct planner *planner, const struct scan_goal *all, uint32_t 
 
 /* ---- the operators ---- */
 
-/* (INDEX-MERGE-1) False: there is no slot left for a column of the key. */
+/* Adds the primary key's columns to the columns that are read (INDEX-MERGE-1). Returns false if no
+ * slot is left for one of them. */
 static bool columns_complete(struct planner *planner, struct bound_table *table) {
     const struct table_definition *definition = table->base->definition;
     const struct index_definition *primary = table_primary(definition);
@@ -122,7 +124,7 @@ static struct bound_item item_of(struct planner *planner, uint32_t slot,
     return (struct bound_item){.expr = expr, .type = *type, .slot = slot};
 }
 
-/* All that the scans fill. */
+/* Makes one item for each slot that the scans fill, and returns their number. */
 static uint32_t items_make(struct planner *planner, const struct scan_goal *all,
                            struct bound_item **items_out) {
     const struct bound_table *table = all->table;

@@ -1,14 +1,16 @@
-/* plan/join.c: how are tables joined?
+/* plan/join.c: builds the join operators of a FROM clause.
  *
- * FROM is flattened to units (plan/join.h), which plan/join_order.c puts in order:
+ * FROM is flattened into relations (plan/join.h), and plan/join_order.c chooses their order:
  *
- *   a JOIN (b LEFT JOIN c ON c.x = b.x) ON b.id = a.id     a, b, c after b
+ *     a JOIN (b LEFT JOIN c ON c.x = b.x) ON b.id = a.id     a, b, and c after b
  *
- * Each is joined to what is there: looked up in batches by keys that the rows bring, or read once
- * and kept, in a hash table when there are equal columns.
- *   (PLAN-JOIN-1) A condition of WHERE is never tried below the nullable side of an outer join; a
- *       condition of its ON never above.
- *   (PLAN-JOIN-2) An outer join whose missing rows WHERE would refuse anyway is an inner one.
+ * Each relation is then joined to the plan so far. It is either looked up by key for batches of
+ * outer rows, or read once and kept, in a hash table if the join has an equality.
+ *
+ *   (PLAN-JOIN-1) A WHERE condition is never evaluated inside the nullable side of an outer join,
+ *       and a condition of its ON is never evaluated above the join. Either would change which rows
+ *       are extended with NULLs.
+ *   (PLAN-JOIN-2) An outer join becomes an inner join if WHERE rejects its NULL-extended rows.
  */
 #include "sql/plan/join.h"
 
@@ -28,7 +30,7 @@ void join_slots_of_from(const struct planner *planner, const struct bound_from *
     join_slots_of_from(planner, from->right, set);
 }
 
-/* Slots of other tables that those in it read while their rows are made. */
+/* Adds the slots that the LATERAL tables and JSON_TABLEs in `from` read from other tables. */
 static void slots_read_by(struct planner *planner, const struct bound_from *from, uint64_t *set) {
     if (from->kind == FROM_JOIN) {
         slots_read_by(planner, from->left, set);
@@ -45,7 +47,7 @@ static void slots_read_by(struct planner *planner, const struct bound_from *from
         slots_set(set, table->query->outer_slots[i]);
 }
 
-/* ---- units ---- */
+/* ---- relations ---- */
 
 enum status join_relation_add(struct planner *planner, struct join_relations *relations,
                               const struct join_relation *add) {
@@ -89,7 +91,8 @@ const struct bound_from *join_from_merged(struct planner *planner, const struct 
     return from;
 }
 
-/* PLAN-JOIN-2 */
+/* Returns whether a condition rejects rows in which all columns of `side` are NULL, so that the
+ * outer join can become an inner join (PLAN-JOIN-2). */
 static bool refuses_missing(struct planner *planner, const struct conditions *conditions,
                             const struct bound_from *side) {
     uint64_t *slots = slots_new(planner);
@@ -102,8 +105,8 @@ static bool refuses_missing(struct planner *planner, const struct conditions *co
     return refuses;
 }
 
-/* Units of the outer side, from place `first` on, that ON reads; all of them when it reads none or
- * waits for subqueries. */
+/* Returns the relations, from number `first` on, that must precede an outer join's inner side.
+ * These are the ones that its ON reads, or all of them if ON reads none or has a subquery. */
 static uint64_t relations_before(struct planner *planner, const struct join_relations *relations,
                                  uint32_t first, const struct conditions *on) {
     uint64_t all = 0, read = 0;
@@ -159,7 +162,8 @@ struct bound_table *join_relation_table(const struct join_relation *relation) {
 
 /* ---- one table as the inner side ---- */
 
-/* Conditions that read this table and nothing but it and `known`; not marked used. */
+/* Fills `want` with the unused conditions that read this table and otherwise only `known`. It does
+ * not mark them as used. */
 static void conjuncts_about(struct planner *planner, const struct conditions *conditions,
                             const struct bound_table *table, const uint64_t *known,
                             struct scan_goal *want) {
@@ -179,7 +183,7 @@ static void conjuncts_about(struct planner *planner, const struct conditions *co
     }
 }
 
-/* The scan decides these. */
+/* Marks the conjuncts of `want` as used, because the scan evaluates them. */
 static void conditions_mark(struct conditions *conditions, const struct scan_goal *want) {
     for (uint32_t i = 0, next = 0; i < conditions->count && next < want->conjunct_count; i++) {
         if (conditions->items[i].expr != want->conjuncts[next]) continue;
@@ -221,7 +225,8 @@ static struct plan_node *inner_scan_node(struct planner *planner, struct plan_sc
     return node;
 }
 
-/* How many of `all` the path's keys decide; the scan's own are not asked about. */
+/* Counts the conjuncts of `all` that the lookup keys guarantee. Those in `own`, which read no outer
+ * row, are not counted. */
 static uint32_t count_decided(const struct access_path *path, const struct scan_goal *all,
                               const struct scan_goal *own) {
     uint32_t count = 0, next = 0;
@@ -233,9 +238,8 @@ static uint32_t count_decided(const struct access_path *path, const struct scan_
     return count;
 }
 
-/* *joined: the outer side, then the join. The batch's answers are matched to outer rows by
- * position; so a condition on outer slots that the keys do not decide, and all others about both
- * sides, are the join's. */
+/* Puts an index lookup join with `table` above *joined. One request serves many outer rows, so the
+ * scan cannot evaluate conditions that read the outer row. The join evaluates those. */
 static enum status join_lookup(struct planner *planner, struct bound_table *table,
                                struct conditions *conditions, const uint64_t *known,
                                struct plan_node **joined) {
@@ -247,15 +251,16 @@ static enum status join_lookup(struct planner *planner, struct bound_table *tabl
     struct scan_goal all = {.table = table, .known = have};
     conjuncts_about(planner, conditions, table, have, &all);
     struct access_path *path = plan_path_best(planner, &all);
-    /* The scan gets only what needs no outer row; covered bits are of the other list, so they are
-     * cleared: a condition is tried again rather than forgotten. */
+    /* The scan gets only the conditions that need no outer row. The path's `covered` bits refer to
+     * the longer list `all`, so they are cleared. At worst a condition is then checked twice. */
     struct scan_goal own = {
         .table = table, .known = known, .row_slot = plan_row_slot(planner, table)};
     conjuncts_about(planner, conditions, table, known, &own);
     node->join->decided_count = count_decided(path, &all, &own);
     path->covered = 0;
-    if (own.conjunct_count > 0)
-        (void)plan_path_weighed(planner, &own); /* that it is not read first */
+    /* Record the table's own ranges, because with other values it may be better to read this table
+     * first. */
+    if (own.conjunct_count > 0) (void)plan_path_weighed(planner, &own);
     struct plan_scan *scan;
     enum status status = plan_scan_with(planner, &own, path, &scan);
     if (status != STATUS_OK) return status;
@@ -272,7 +277,7 @@ static enum status join_lookup(struct planner *planner, struct bound_table *tabl
     return STATUS_OK;
 }
 
-/* Finds among the join's conditions the pairs `outer expression = inner expression`. */
+/* Finds the hash keys: the join conditions of the form `outer expression = inner expression`. */
 static void join_keys(struct planner *planner, struct plan_join *join, const uint64_t *outer,
                       const uint64_t *inner) {
     join->outer_keys = arena_array(planner->arena, struct expr *, join->condition_count + 1);
@@ -313,7 +318,7 @@ struct plan_node *join_kept(struct planner *planner, struct plan_node *outer,
     return node;
 }
 
-/* The inner side reads the outer row, so it is made anew for each. */
+/* Returns a lateral join, whose inner side reads the outer row and so runs again for each one. */
 static struct plan_node *join_each(struct planner *planner, struct plan_node *outer,
                                    struct plan_node *inner, struct plan_join *join) {
     struct plan_node *node = node_new(planner, PLAN_EACH, outer);
@@ -324,10 +329,10 @@ static struct plan_node *join_each(struct planner *planner, struct plan_node *ou
     return node;
 }
 
-/* ---- one unit ---- */
+/* ---- one relation ---- */
 
-/* What of ON is left when both sides are there: conditions that read subqueries, or are tried for
- * each pair. */
+/* Gives the join the remaining conditions of its ON: those with subqueries, and nondeterministic
+ * ones. They are evaluated for each pair of rows. */
 static enum status join_take_rest(struct planner *planner, struct conditions *on,
                                   const uint64_t *known, struct plan_node *node) {
     struct plan_join *join = node->join;
@@ -350,12 +355,12 @@ static enum status join_take_rest(struct planner *planner, struct conditions *on
     return STATUS_OK;
 }
 
-/* What is joined so far, and how the next unit comes to it. */
+/* The state of building a join tree, one relation after another. */
 struct joining {
     struct planner *planner;
     struct conditions *where;
     const uint64_t *known;
-    struct plan_node *node; /* NULL: nothing yet */
+    struct plan_node *node; /* the plan so far; NULL before the first relation */
 };
 
 static enum status join_found(struct joining *joining, const struct join_relation *relation,
@@ -371,7 +376,7 @@ static enum status from_rows(struct planner *planner, const struct bound_from *f
     return plan_table(planner, from->table, conditions, known, out);
 }
 
-/* The unit alone. */
+/* Plans the relation's own rows, without the join to the plan so far. */
 static enum status relation_rows(const struct joining *joining,
                                  const struct join_relation *relation,
                                  struct conditions *conditions, struct plan_node **out) {
@@ -389,13 +394,13 @@ static enum status relation_rows(const struct joining *joining,
     return status;
 }
 
-/* NO_BNL */
+/* Returns whether the hint NO_BNL forbids a hash join with this relation. */
 static bool takes_no_hash(const struct join_relation *relation) {
     return relation->from != NULL && relation->from->kind == FROM_TABLE &&
            (relation->from->table->rules_off & HINT_RULE_HASH_TABLES) != 0;
 }
 
-/* All that can be tried when both sides are there. */
+/* Gives the join all conditions that can be evaluated once both sides have a row. */
 static void join_conditions(const struct joining *joining, const struct plan_node *inner,
                             struct conditions *conditions, struct plan_join *join) {
     struct planner *planner = joining->planner;
@@ -405,7 +410,8 @@ static void join_conditions(const struct joining *joining, const struct plan_nod
     conditions_take(planner, conditions, have, &join->conditions, &join->condition_count);
 }
 
-/* The inner side is read once and kept, or read for each row. */
+/* Joins a relation without index lookups. Its rows are read once and kept, or read again for each
+ * outer row if they depend on that row. */
 static enum status join_read(struct joining *joining, const struct join_relation *relation,
                              struct conditions *conditions) {
     struct planner *planner = joining->planner;
@@ -424,10 +430,11 @@ static enum status join_read(struct joining *joining, const struct join_relation
     return STATUS_OK;
 }
 
-/* Who asks whether there is a row wants no second one, if any row will do. */
+/* Lets the lookups of a semi-join or anti-join stop at the first row of each key. This is correct
+ * only if every row with the key satisfies the join conditions. */
 static void join_ask_for_one(struct plan_node *node) {
     const struct plan_join *join = node->join;
-    uint32_t open_count = 0; /* a constant decides for all rows alike */
+    uint32_t open_count = 0; /* conditions that can differ between rows with the same key */
     for (uint32_t i = 0; i < join->condition_count; i++)
         open_count += (join->conditions[i]->flags & EXPR_STATEMENT_CONSTANT) == 0;
     bool is_asked = node->kind == PLAN_LOOKUP && join->kind != JOIN_LEFT && join->apply == NULL &&
@@ -437,8 +444,8 @@ static void join_ask_for_one(struct plan_node *node) {
     scan->is_one_enough = scan->filter_count == 0 && scan->bound->lock_mode == LOCK_NONE;
 }
 
-/* PLAN-JOIN-1: the inner side sees the conditions of ON alone; those about it alone are pushed into
- * it. */
+/* Adds a left join, semi-join or anti-join. The inner side sees only the conditions of ON, and
+ * those that read nothing else are pushed into it (PLAN-JOIN-1). */
 static enum status join_outer(struct joining *joining, const struct join_relation *relation,
                               const struct join_step *step) {
     struct planner *planner = joining->planner;
@@ -458,7 +465,7 @@ static enum status join_outer(struct joining *joining, const struct join_relatio
     status = join_take_rest(planner, relation->on, joining->known, node);
     if (relation->kind == JOIN_LEFT || status != STATUS_OK) return status;
     join_ask_for_one(node);
-    node->slots = node->input->slots; /* of the inner side there is no row */
+    node->slots = node->input->slots; /* a semi-join or anti-join returns no inner columns */
     node->slot_count = node->input->slot_count;
     return STATUS_OK;
 }
@@ -471,8 +478,8 @@ static enum status join_relation(struct joining *joining, const struct join_rela
     return relation_rows(joining, relation, joining->where, &joining->node);
 }
 
-/* Derived and virtual tables are planned before the order is sought: how many rows they have is
- * known then. */
+/* Plans the derived and virtual tables before the join order is chosen, because the search needs
+ * their estimated sizes. */
 static enum status relations_plan(struct planner *planner, struct join_relations *relations,
                                   struct conditions *where, const uint64_t *known) {
     for (uint32_t i = 0; i < relations->count; i++) {
@@ -489,7 +496,8 @@ static enum status relations_plan(struct planner *planner, struct join_relations
 static enum status join_steps(struct joining *joining, const struct join_relations *relations,
                               const struct join_step *steps, uint32_t count);
 
-/* JOIN-ORDER-4 */
+/* Joins several relations with each other, and then joins the result as one inner side. This builds
+ * a bushy tree (JOIN-ORDER-4). */
 static enum status join_tree(struct joining *joining, const struct join_relations *relations,
                              const struct join_step *steps) {
     struct planner *planner = joining->planner;
@@ -526,7 +534,7 @@ static enum status join_steps(struct joining *joining, const struct join_relatio
     return STATUS_OK;
 }
 
-/* Tables of which nothing is known yet are waited for together. */
+/* Requests the missing statistics of all tables at once, so that the waits for them overlap. */
 static void relations_ask_statistics(const struct planner *planner,
                                      const struct join_relations *relations) {
     const struct plan_input *input = planner->input;

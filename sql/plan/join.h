@@ -1,60 +1,71 @@
-/* sql/plan/join.h: what plan/join.c joins, and the order that plan/join_order.c finds for it.
+/* sql/plan/join.h: the relations of a join, shared by join.c, join_order.c and the rewrites.
  *
- * FROM is flattened to a list of units. An inner join is a set of them; an outer join's inner side
- * is one that comes after what its ON reads, and so is what EXISTS asks for.
+ * The FROM clause is flattened into a list of relations. Each table of an inner join is one
+ * relation. The whole inner side of an outer join is one relation, which must come after the
+ * relations that its ON reads. A subquery that becomes a semi-join or anti-join is treated the same
+ * way. A set of relations is a 64-bit mask.
  */
 #ifndef SQL_PLAN_JOIN_H
 #define SQL_PLAN_JOIN_H
 
 #include "sql/plan/private.h"
 
-#define JOIN_RELATIONS_MAX 61 /* as in MySQL; a unit is a bit */
+#define JOIN_RELATIONS_MAX 61 /* MySQL's limit; a set of relations fits in 64 bits */
 
 struct join_relation {
-    /* A table; of an outer join its inner side, whatever it is; NULL: there is but the node. */
+    /* A table, or the whole inner side of an outer join. NULL if the relation exists only as
+     * `node`. */
     const struct bound_from *from;
-    struct plan_node *node; /* made already: a derived or virtual table, values of IN; or NULL */
+    /* The plan of a derived table, virtual table or IN subquery if it is already made, or else
+     * NULL. */
+    struct plan_node *node;
     enum plan_join_kind kind;
-    struct conditions *on; /* of all but inner joins */
+    struct conditions *on; /* the join conditions; NULL for an inner join */
     uint64_t *slots;
-    uint64_t after;  /* units that are there before, as bits: by ON, LATERAL or a hint */
-    bool is_of_each; /* its rows are made of each row of those: JSON_TABLE, LATERAL */
+    /* The relations that must be joined before this one, because of ON, LATERAL or a hint. */
+    uint64_t after;
+    /* Its rows are computed anew for each row of the relations in `after`, as for JSON_TABLE and
+     * LATERAL. */
+    bool is_of_each;
 };
 struct join_relations {
     struct join_relation *items;
     uint32_t count, capacity;
-    uint64_t late;    /* outer joins of the first rows alone (rewrite/first_rows.c) */
-    bool is_straight; /* the order of the text */
+    /* Outer joins that run after ORDER BY .. LIMIT, for the remaining rows only
+     * (rewrite/first_rows.c). */
+    uint64_t late;
+    bool is_straight; /* STRAIGHT_JOIN: join in the order of the SQL text */
 };
 
 struct join_step {
-    double rows; /* when it is joined; 0: nobody knows */
+    double rows; /* estimated rows after this step; 0 if unknown */
     uint8_t relation;
-    bool is_lookup; /* by keys that the rows before bring */
-    /* The step and those behind it, so many together, are joined by themselves first: a tree that
-     * is the inner side of what is there. 0: the unit alone. */
+    bool is_lookup; /* an index lookup join, with keys from the rows joined so far */
+    /* For a bushy tree, the number of steps, starting with this one, that are first joined with
+     * each other and then form one inner side. It is 0 if the step joins a single relation. */
     uint8_t inner_count;
 };
-/* All units, each once. `where`: conditions that wait; it is told whether it has a leader. */
+/* Chooses the join order and writes one step for each relation to `steps_out`. Sets
+ * where->has_leader if the first table was chosen to serve a LIMIT. */
 void join_order_find(struct planner *planner, const struct join_relations *relations,
                      struct conditions *where, const uint64_t *known, struct join_step *steps_out);
-/* About how many rows they will have together, and what joining them costs. */
+/* The estimated number of rows and the cost of the best join of some relations. */
 struct join_estimate {
     double rows, cost;
 };
 struct join_estimate join_estimate(struct planner *planner, const struct join_relations *relations,
                                    const struct conditions *where, const uint64_t *known);
-/* The number of rows that must pass a filter on the units before the block's LIMIT stops the join.
- * INFINITY: all rows are read, because there is no LIMIT or no index has the order. */
+/* Returns how many rows of the join must pass a filter before the block's LIMIT stops it. Returns
+ * INFINITY if all rows are read, because there is no LIMIT or no index has the order. */
 double join_rows_wanted(struct planner *planner, const struct join_relations *relations,
                         const struct conditions *where, const uint64_t *known);
-/* The rows of all base tables of `from` together. */
+/* Returns the sum of the sizes of all base tables in `from`. */
 double join_table_rows(struct planner *planner, const struct bound_from *from);
 
-/* Orders the units as statements that assign user variables expect (plan/user_variable.c). */
+/* Orders the relations as statements that assign user variables expect (plan/user_variable.c). */
 void join_order_for_variables(const struct bound_select *select, struct join_relations *relations);
-/* Plans the nested join of a LEFT JOIN to run for each row of `outer` (plan/dependent_join.c).
- * *out is NULL, and the unit is as before, if reading it once costs less. */
+/* Plans the nested join of a LEFT JOIN to run for each row of `outer` (plan/dependent_join.c). If
+ * reading it once costs less, sets *out to NULL and leaves the relation unchanged. */
 MUST_USE enum status join_dependent(struct planner *planner, const struct join_relation *relation,
                                     const struct plan_node *outer, const uint64_t *known,
                                     struct plan_node **out);
@@ -65,90 +76,101 @@ struct join_outer_side {
     const uint64_t *known;
     struct join_relations *relations;
 };
-/* Joins a correlated EXISTS or IN with its own rows, computed once
- * (rewrite/exists_materialization.c). *is_joined_out is false if asking for each row costs less. */
+/* Tries to compute a correlated EXISTS or IN once and join with the result
+ * (rewrite/exists_materialization.c). Sets *is_joined_out to false if a lookup for each row costs
+ * less. */
 MUST_USE enum status join_materialized(struct planner *planner, const struct join_outer_side *side,
                                        const struct bound_subquery *subquery,
                                        enum plan_join_kind kind, bool *is_joined_out);
-/* Sets condition->is_probed if asking the IN for each row costs less than `whole`, its plan for
- * all values (rewrite/in_to_exists.c). */
+/* Sets condition->is_probed if running the IN subquery for each row costs less than `whole`, the
+ * plan that computes all of its values (rewrite/in_to_exists.c). */
 MUST_USE enum status join_weigh_probe(struct planner *planner, const struct join_outer_side *side,
                                       const struct plan_query *whole,
                                       struct condition_pending *condition);
-/* Returns the subquery's block if it is plain enough to be joined (EXISTS-TO-SEMIJOIN-1); or NULL.
- */
+/* Returns the subquery's block if it is simple enough to become a join (EXISTS-TO-SEMIJOIN-1), or
+ * else NULL. */
 const struct bound_select *join_block_asked(struct planner *planner,
                                             const struct bound_subquery *subquery);
 /* Turns joins that only filter the rows of a DISTINCT into semi-joins (rewrite/distinct_join.c). */
 void join_for_distinct(struct planner *planner, struct conditions *where, const uint64_t *known,
                        struct join_relations *relations);
-/* A comparison of IN, with the subquery's select items in place of their slots. */
+/* Returns the comparison of an IN with the subquery's select expressions substituted for their
+ * slots. */
 struct expr *join_compared(struct planner *planner, const struct bound_select *select,
                            struct expr *expr);
 /* Returns whether a condition of one of the joins of `from` reads one of the slots. */
 bool join_on_reads(struct planner *planner, const struct bound_from *from, const uint64_t *slots);
-/* The units that the conditions read, as bits; all units if they read none. */
+/* Returns the set of relations that the conditions read, or all relations if they read none. */
 uint64_t join_relations_read(const struct planner *planner, const struct join_relations *relations,
                              const struct conditions *on);
-/* A DISTINCT of the items, whose slots `input` fills. */
+/* Returns a DISTINCT node over the items, whose slots `input` fills. */
 struct plan_node *join_different_values(struct planner *planner, struct plan_node *input,
                                         const struct bound_item *items, uint32_t count);
-/* Returns whether the units can all be joined although some must come after others. */
+/* Returns whether some join order satisfies the `after` constraints of all relations. */
 bool join_has_order(const struct join_relations *relations);
 
-/* What optimizer hints say about the order (plan/hint.c). */
+/* Adds the constraints of the block's join order hints to the relations (plan/hint.c). */
 void join_keep_orders(struct planner *planner, const struct bound_select *select,
                       struct join_relations *relations);
-/* Which outer joins wait until the first rows are known (rewrite/first_rows.c). */
+/* Sets relations->late to the outer joins that can run after ORDER BY .. LIMIT
+ * (rewrite/first_rows.c). */
 void plan_first_rows_relations(struct planner *planner, const struct conditions *where,
                                struct join_relations *relations);
-/* Units, as bits, of which the first rows are enough when the others are joined to them. */
+/* Returns the relations that could drive the join in the order of ORDER BY, so that under a LIMIT
+ * only their first rows need to be read. */
 uint64_t plan_first_rows_leaders(struct planner *planner, const struct conditions *where,
                                  const uint64_t *known, const struct join_relations *relations);
-/* Returns whether the join may be run several times on trial (FIRST-ROWS-4). */
+/* Returns whether the join may be run several times, each time with more rows of its driving table
+ * (FIRST-ROWS-4). */
 bool plan_may_try(const struct planner *planner, const struct conditions *where,
                   const struct join_relations *relations);
-/* Adds the slots of all tables; a merged one stands for those that it is made of. */
+/* Adds the slots of all tables in `from` to `set`. A merged view contributes the slots of its
+ * underlying tables. */
 void join_slots_of_from(const struct planner *planner, const struct bound_from *from,
                         uint64_t *set);
-/* A merged table's conditions go to the others, and its own FROM takes its place. */
+/* If `from` is a merged view or derived table, adds its WHERE to `conditions` and returns its own
+ * FROM. Otherwise returns `from`. */
 const struct bound_from *join_from_merged(struct planner *planner, const struct bound_from *from,
                                           struct conditions *conditions);
 MUST_USE enum status join_relation_add(struct planner *planner, struct join_relations *relations,
                                        const struct join_relation *relation);
-/* Conditions `x IN (SELECT ..)` become units (sql/plan/rewrite/in_to_semijoin.c). */
+/* Turns conditions of the form `x IN (SELECT ..)` into relations of the join
+ * (sql/plan/rewrite/in_to_semijoin.c). */
 MUST_USE enum status join_members(struct planner *planner, struct conditions *where,
                                   const uint64_t *known, struct join_relations *relations);
-/* Conditions EXISTS, NOT EXISTS and IN about each row become units
+/* Turns correlated EXISTS, NOT EXISTS and IN conditions into semi-joins and anti-joins
  * (sql/plan/rewrite/exists_to_semijoin.c). */
 MUST_USE enum status join_questions(struct planner *planner, struct conditions *where,
                                     const uint64_t *known, struct join_relations *relations);
 /* Adds the equalities that follow from others (sql/plan/rewrite/equality_propagation.c). */
 void join_equalities(struct planner *planner, struct conditions *where);
-/* Scalar subqueries with an aggregate about each row become units
+/* Turns correlated scalar subqueries that compute an aggregate into joins with a grouped table
  * (sql/plan/rewrite/decorrelate_aggregate.c). */
 MUST_USE enum status join_groups(struct planner *planner, struct conditions *where,
                                  const uint64_t *known, struct join_relations *relations);
-/* Of different values of `inner`, at most one equals the operand (IN-TO-SEMIJOIN-2). */
+/* Returns whether at most one distinct value of `inner` can equal the operand, so that a join
+ * cannot duplicate rows (IN-TO-SEMIJOIN-2). */
 bool join_equals_one(const struct expr *comparison, const struct expr *inner,
                      const struct expr *operand);
-/* = or <=>: what a hash table can find. */
+/* Returns whether the condition is = or <=>, the two operators that a hash join supports. */
 static inline bool join_is_equality(const struct expr *condition) {
     return condition->kind == EXPR_COMPARE &&
            (condition->operation == PROGRAM_EQ || condition->operation == PROGRAM_NULL_SAFE_EQ);
 }
-/* HASH or LOOP over an inner side that is planned on its own. Keys of the outer side may read
- * `around` beside its rows; NULL: nothing else. */
+/* Returns a hash join, or a nested loop join if there is no equality, over an inner side that is
+ * already planned. The outer keys may also read the slots in `around`, which may be NULL. */
 struct plan_node *join_kept(struct planner *planner, struct plan_node *outer,
                             struct plan_node *inner, struct plan_join *join,
                             const uint64_t *around);
-/* The unit's table when it can be looked up by keys; or NULL. */
+/* Returns the relation's table if it is a base table, which can be looked up by key. Otherwise
+ * returns NULL. */
 struct bound_table *join_relation_table(const struct join_relation *relation);
-/* The best path to a table's rows by the conditions that read it and nothing but `known`. */
+/* Returns the best access path to a table, given the conditions that read only this table and the
+ * slots in `known`. */
 struct access_path *join_access_path(struct planner *planner, const struct conditions *conditions,
                                      struct bound_table *table, const uint64_t *known,
                                      struct scan_goal *want_out);
-/* Whether the join locks rows and has a LIMIT above it (FIRST-ROWS-5). */
+/* Returns whether the join locks rows and has a LIMIT above it (FIRST-ROWS-5). */
 bool plan_locks_first_rows(const struct planner *planner, const struct conditions *where,
                            const struct join_relations *relations);
 

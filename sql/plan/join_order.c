@@ -1,30 +1,33 @@
-/* plan/join_order.c: in which order are tables joined, and which of them are looked up?
+/* plan/join_order.c: cost-based choice of the join order and of each join's method.
  *
- * Units (plan/join.h) are joined one after the other. Up to RELATIONS_TRIED of them the best way to
- * each set of units is found from the best ways to the sets that lack one (Selinger et al., "Access
- * path selection in a relational database", 1979); of more, the unit that costs least comes next,
- * from several beginnings.
+ * For up to RELATIONS_TRIED relations (plan/join.h) the search is dynamic programming: the best
+ * plan for each set of relations is built from the best plans for its subsets (Selinger et al.,
+ * "Access Path Selection in a Relational Database Management System", SIGMOD 1979). Unlike System
+ * R, it keeps one plan per set and no "interesting orders". For more relations a greedy search adds
+ * the cheapest next relation, and is repeated from several starting relations.
  *
- *   (JOIN-ORDER-1) A unit that no condition connects to those that are there waits as long as there
- *       is one that is connected: no product of tables but those that the statement asks for.
- *   (JOIN-ORDER-2) The inner side of an outer join comes after all that its ON reads. Inner joins
- *       may come between: what decides about its rows is the same.
- *       So does a unit whose rows are made of others'.
- *   (JOIN-ORDER-3) A table whose rows are locked is looked up when it can be, and read as a whole
- *       late if at all: a scan would lock all of them. That includes the tables that a writing
- *       statement reads. A hash join would also lock its inner side before the outer one.
- *   (JOIN-ORDER-4) Some units may be joined by themselves and then be the inner side of the others
- *       (a bushy tree): few rows of a dimension that its own neighbours have chosen, where all of
- *       them would have to be kept. Only inner joins that wait for nobody.
- *   (JOIN-ORDER-5) Columns that are compared with a unique key are taken to refer to it: each row
- *       finds one of the key's table. So the equalities of a key of several parts count as one, and
- *       a column of whose values nothing is known has as many as the key.
- *   (JOIN-ORDER-6) Under a LIMIT the order is sought once more, with a leader first of which so
- *       much is read as gives the first rows (rewrite/first_rows.c).
+ *   (JOIN-ORDER-1) A relation that no condition connects to the plan so far is postponed as long as
+ *       a connected one remains. This avoids Cartesian products that the statement does not
+ *       require.
+ *   (JOIN-ORDER-2) The inner side of an outer join comes after all relations that its ON reads.
+ *       Inner joins may come in between, because they do not change which rows match. A LATERAL
+ *       table likewise comes after the relations that it reads.
+ *   (JOIN-ORDER-3) A table that is read with locks is looked up by key whenever possible, and
+ *       otherwise scanned late, because a scan locks all of its rows. That includes the tables that
+ *       a writing statement reads. A hash join would also lock its inner side before the outer one.
+ *   (JOIN-ORDER-4) Some relations may first be joined with each other and then form the inner side
+ *       of a hash join (a bushy tree). This pays when a dimension table is reduced to a few rows by
+ *       its own neighbours. Only inner joins without ordering constraints qualify.
+ *   (JOIN-ORDER-5) Columns that are compared with a unique key are assumed to be a foreign key, so
+ *       each row finds one match. The equalities of a composite key therefore count as one
+ *       condition, and a column without statistics is assumed to have as many values as the key.
+ *   (JOIN-ORDER-6) Under a LIMIT the search is repeated with a driving table ("leader") in first
+ *       place, of which only enough rows are read to fill the LIMIT (rewrite/first_rows.c).
  *
- * How many rows a set has: those of its units, times the share that each condition leaves. Shares
- * of several conditions are hardly independent, so only the smallest counts in full, and what is
- * equal is one class: of a.x = b.x, b.x = c.x and a.x = c.x the third says nothing new.
+ * The estimated size of a join is the product of its relations' sizes and its conditions'
+ * selectivity. Conditions are usually correlated, so only the most selective one counts in full.
+ * Equal columns form an equivalence class that counts once: after a.x = b.x and b.x = c.x, the
+ * condition a.x = c.x removes no more rows.
  */
 #include <math.h>
 
@@ -34,47 +37,52 @@
 
 #define RELATIONS_TRIED  10
 #define BEGINNINGS_MAX   8
-#define LOOKUPS_MAX      80 /* kept for a unit */
-#define NEIGHBOURS_MAX   4  /* units that a look-up's key is made of, when there are many */
+#define LOOKUPS_MAX      80 /* lookup estimates cached per relation */
+#define NEIGHBOURS_MAX   4  /* most relations whose columns are combined into one lookup key */
 #define FOREIGN_KEYS_MAX 16
 #define NO_CLASS         64
 #define ROWS_OF_UNKNOWN  1000.0
 #define ROWS_FEW         100.0
-#define ROWS_OF_EACH     10.0    /* that are made of one row */
-#define ROWS_FIRST       20.0    /* of a LIMIT */
-#define LEADER_COST_MIN  10000.0 /* JOIN-ORDER-6: some milliseconds */
-#define LEADER_GAIN_MIN  4       /* since the rows that match may all be at the far end */
+#define ROWS_OF_EACH     10.0    /* assumed rows of a LATERAL table per outer row */
+#define ROWS_FIRST       20.0    /* assumed rows under a LIMIT */
+#define LEADER_COST_MIN  10000.0 /* a cheaper join, a few milliseconds, needs no driving table */
+#define LEADER_GAIN_MIN  4       /* a margin, since the matching rows may all be at the far end */
 
-/* Every step of the search looks at all edges. Further conditions do not count for estimates. */
+/* Every step of the search visits all edges, so their number is limited. Further conditions are
+ * ignored in the estimates. */
 #define EDGES_MAX 1024
 
-/* A condition about several units. */
+/* An edge of the join graph: a condition that reads several relations. */
 struct edge {
-    uint64_t relations, left, right; /* left and right: of an equality's sides; or 0 */
+    /* The relations that the condition reads, and for an equality those that each side reads
+     * (otherwise 0). */
+    uint64_t relations, left, right;
     double selectivity;
-    uint32_t owner; /* the outer join's inner side whose ON it is; UINT32_MAX: WHERE's */
-    /* Of columns that are equal; NO_CLASS: of other expressions. */
+    uint32_t owner; /* the relation whose ON has the condition; UINT32_MAX for WHERE */
+    /* For an equality of two columns, their slots and their equivalence class. Other conditions
+     * have the class NO_CLASS. */
     uint32_t left_slot, right_slot, class;
 };
 
-/* (JOIN-ORDER-5) All parts of a unit's unique key are equal to columns of one other unit. */
+/* An assumed foreign key: all parts of one relation's unique key are equal to columns of one other
+ * relation (JOIN-ORDER-5). */
 struct foreign_key {
-    uint64_t relations; /* the two */
-    uint64_t classes;   /* of the parts */
+    uint64_t relations; /* the two relations */
+    uint64_t classes;   /* the equivalence classes of the key's columns */
     uint32_t owner;
     double selectivity;
 };
 
 struct found_lookup {
-    uint64_t relations; /* that the keys are made of */
+    uint64_t relations; /* the relations that supply the lookup keys */
     bool is_possible;
-    bool is_constant; /* an index serves, but its keys need no outer row */
+    bool is_constant; /* an index can be used, but its keys need no outer row */
     struct lookup_cost cost;
 };
 
 struct relation_facts {
-    double rows, cost;   /* alone */
-    uint64_t neighbours; /* units that a condition connects it with */
+    double rows, cost;   /* estimates for reading the relation by itself */
+    uint64_t neighbours; /* relations that share a condition with this one */
     struct found_lookup *lookups;
     uint32_t lookup_count;
 };
@@ -89,21 +97,24 @@ struct search {
     uint32_t edge_count;
     struct foreign_key foreign_keys[FOREIGN_KEYS_MAX];
     uint32_t foreign_key_count;
-    uint64_t leader;   /* (JOIN-ORDER-6) the unit that must come first; or 0 */
-    bool needs_leader; /* FIRST-ROWS-5 */
+    uint64_t leader;   /* the relation that must come first, as a bit, or 0 (JOIN-ORDER-6) */
+    bool needs_leader; /* use a driving table at any cost, to lock fewer rows (FIRST-ROWS-5) */
 };
 
-/* The cheapest way found to some set of units. */
+/* The cheapest plan found so far for one set of relations. */
 struct join_path {
     double rows, cost;
     struct join_step last;
-    uint64_t inner; /* (JOIN-ORDER-4) that is joined in place of `last`; or 0 */
+    /* For a bushy tree, the set of relations that is joined last, in place of `last`. Otherwise 0.
+     */
+    uint64_t inner;
     bool is_found;
 };
 
-/* ---- what conditions say ---- */
+/* ---- the join graph ---- */
 
-/* The search holds no statistics between its steps, so it may yield there. */
+/* Counts planning work, and may yield to other fibers. That is safe, because the search holds no
+ * pointer to statistics between its steps. */
 static void search_count(const struct search *search, uint64_t work_budget) {
     waiter_count(search->planner->input->waiter, work_budget);
 }
@@ -123,7 +134,7 @@ static uint64_t relations_of_expr(const struct search *search, const struct expr
     return relations_read(search, slots);
 }
 
-/* Values that a side of an equality may have. */
+/* Estimates the number of distinct values of one side of an equality. */
 static double side_values(const struct search *search, const struct expr *side) {
     while (side->kind == EXPR_CAST) side = side->args[0];
     for (uint32_t i = 0; side->kind == EXPR_SLOT && i < search->relations->count; i++) {
@@ -138,7 +149,8 @@ static double side_values(const struct search *search, const struct expr *side) 
     return distinct_values(table, statistics, side->column, MAX(rows, 1.0));
 }
 
-/* JOIN-ORDER-5 */
+/* Returns whether `side` is assumed to be a foreign key to the unique column `key`, because its own
+ * number of distinct values is unknown (JOIN-ORDER-5). */
 static bool refers_to(const struct search *search, const struct expr *side,
                       const struct expr *key) {
     bool are_columns = side->kind == EXPR_COLUMN && side->table->kind == BOUND_BASE &&
@@ -161,7 +173,8 @@ static bool shares_column(const struct edge *a, const struct edge *b) {
            a->right_slot == b->left_slot || a->right_slot == b->right_slot;
 }
 
-/* The edge joins the classes that its columns are in. */
+/* Assigns an equivalence class to an equality of two columns, and merges the classes that these
+ * columns were in. */
 static void edge_class(struct search *search, struct edge *edge, const struct expr *equality) {
     uint32_t class = NO_CLASS, place = (uint32_t)(edge - search->edges);
     edge->left_slot = equality->args[0]->slot;
@@ -220,7 +233,7 @@ static void edges_find(struct search *search) {
     }
 }
 
-/* The equality between the two units that is about the column; or NULL. */
+/* Returns the equality on `column` between the two given relations, or NULL. */
 static const struct edge *edge_about(const struct search *search, uint64_t relations,
                                      const struct bound_column *column) {
     for (uint32_t i = 0; column != NULL && i < search->edge_count; i++) {
@@ -249,7 +262,8 @@ static void foreign_key_try(struct search *search, uint64_t relations,
     search->foreign_keys[search->foreign_key_count++] = foreign_key;
 }
 
-/* JOIN-ORDER-5 */
+/* Finds the composite unique keys of a relation whose columns are all joined to one other relation
+ * (JOIN-ORDER-5). */
 static void foreign_keys_find(struct search *search, uint32_t relation) {
     const struct bound_table *table = join_relation_table(&search->relations->items[relation]);
     for (uint32_t i = 0; table != NULL && i < table->base->definition->index_count; i++) {
@@ -260,7 +274,7 @@ static void foreign_keys_find(struct search *search, uint32_t relation) {
     }
 }
 
-/* ---- what a unit costs ---- */
+/* ---- the cost of one relation ---- */
 
 static const struct conditions *conditions_of(const struct search *search, uint32_t relation) {
     const struct conditions *on = search->relations->items[relation].on;
@@ -274,10 +288,11 @@ static void facts_of_table(struct search *search, uint32_t relation, struct boun
     const struct access_path *path = join_access_path(
         search->planner, conditions_of(search, relation), table, search->known, &want);
     facts->rows = path->rows;
-    /* Who may look up does so while a table is small: it may grow before the plan is made anew. */
+    /* A full scan costs at least ROWS_FEW. This favours lookups even in a tiny table, which may
+     * grow before the statement is planned again. */
     facts->cost = path->kind == ACCESS_FULL ? MAX(path->rows, ROWS_FEW) : path->rows;
     bool locks_all = path->kind == ACCESS_FULL && table->lock_mode != LOCK_NONE;
-    if (locks_all) facts->cost *= COST_LOCKED; /* JOIN-ORDER-3 */
+    if (locks_all) facts->cost *= COST_LOCKED; /* a locking scan blocks others (JOIN-ORDER-3) */
     facts->rows = MAX(1.0, facts->rows * plan_selectivity(search->planner, &want, path->covered));
 }
 
@@ -299,7 +314,7 @@ static void facts_find(struct search *search) {
     }
 }
 
-/* Can the unit be looked up by what these units bring? */
+/* Finds out whether the relation can be looked up with keys from `relations`, and at what cost. */
 static struct found_lookup lookup_try(struct search *search, uint32_t relation,
                                       uint64_t relations) {
     struct planner *planner = search->planner;
@@ -342,8 +357,9 @@ static const struct found_lookup *lookup_by(struct search *search, uint32_t rela
     return found;
 }
 
-/* The best look-up when `set` is there. Of many neighbours each is tried alone: what is forgotten
- * is a key of parts from several of them. */
+/* Returns the best lookup of a relation after the relations in `set` are joined. If more than
+ * NEIGHBOURS_MAX of them are its neighbours, each is tried alone, so keys that combine columns of
+ * several are missed. */
 static const struct found_lookup *lookup_find(struct search *search, uint32_t relation,
                                               uint64_t set) {
     uint64_t relations = set & search->facts[relation].neighbours;
@@ -369,7 +385,7 @@ struct pairing {
 
 struct predicates {
     double most_selective, others_product;
-    uint64_t classes; /* that are counted */
+    uint64_t classes; /* equivalence classes that are already counted */
 };
 
 static void predicates_add(struct predicates *predicates, double selectivity, uint64_t classes) {
@@ -379,7 +395,8 @@ static void predicates_add(struct predicates *predicates, double selectivity, ui
     predicates->most_selective = MIN(selectivity, predicates->most_selective);
 }
 
-/* What the conditions leave of the pairs of rows of two sets. `owner`: see edge. */
+/* Estimates the selectivity of the conditions between two sets of relations, and notes whether one
+ * of them can be a hash key. Only edges with the given `owner` count. */
 static struct pairing pairing_of(const struct search *search, uint64_t outer, uint64_t inner,
                                  uint32_t owner) {
     struct predicates predicates = {1, 1, 0};
@@ -403,6 +420,8 @@ static struct pairing pairing_of(const struct search *search, uint64_t outer, ui
         predicates_add(&predicates, edge->selectivity,
                        edge->class < NO_CLASS ? BIT(edge->class) : 0);
     }
+    /* Join predicates are usually correlated, so their product would underestimate the rows. Apply
+     * the most selective one fully and damp the others. */
     pairing.selectivity = predicates.most_selective * sqrt(predicates.others_product);
     return pairing;
 }
@@ -414,7 +433,8 @@ static bool is_locked(const struct search *search, uint32_t relation) {
            (table->lock_mode != LOCK_NONE || (writes && !bound_is_temporary(table)));
 }
 
-/* Rows that remain of the outer ones when they have so many pairs. */
+/* Estimates the rows that a join of this kind returns, from its outer rows and its matching pairs.
+ */
 static double rows_left(enum plan_join_kind kind, double outer, double pairs) {
     switch (kind) {
     case JOIN_INNER: return pairs;
@@ -451,7 +471,8 @@ static struct join_path join_path_extend(struct search *search, uint64_t set,
 
 /* ---- the order ---- */
 
-/* Units that may come next (JOIN-ORDER-1, JOIN-ORDER-2). */
+/* Returns the relations that may be joined after those in `set`. Connected relations are preferred
+ * (JOIN-ORDER-1), and ordering constraints are obeyed (JOIN-ORDER-2). */
 static uint64_t candidates(const struct search *search, uint64_t set) {
     uint64_t free = 0, connected = 0;
     if (set == 0 && search->leader != 0) return search->leader;
@@ -473,7 +494,7 @@ static struct join_path join_path_begin(const struct search *search, uint32_t re
                               .is_found = true};
 }
 
-/* Which of the units may stand in a set that is joined by itself? */
+/* Returns the relations that may be part of the inner side of a bushy join. */
 static uint64_t relations_apart(const struct search *search) {
     uint64_t apart = 0;
     for (uint32_t i = 0; i < search->relations->count; i++) {
@@ -483,8 +504,8 @@ static uint64_t relations_apart(const struct search *search) {
     return rule_is_on(search->planner, RULE_BUSHY_JOINS) ? apart : 0;
 }
 
-/* (JOIN-ORDER-4) Ways to the set that end with joining some of its units, joined already, to the
- * others. */
+/* Tries the bushy plans for `set`, which hash join the best plans of two disjoint subsets
+ * (JOIN-ORDER-4). */
 static void join_paths_of_halves(const struct search *search, uint64_t set, uint64_t apart,
                                  struct join_path *join_paths) {
     struct join_path *best = &join_paths[set];
@@ -506,7 +527,8 @@ static void join_paths_of_halves(const struct search *search, uint64_t set, uint
     }
 }
 
-/* The steps to the set, the last one before `end`; the first one's place. */
+/* Writes the steps of the best plan for `set` backwards, ending just before steps[end]. Returns the
+ * index of the first step. */
 static uint32_t steps_fill(const struct join_path *join_paths, uint64_t set,
                            struct join_step *steps, uint32_t end) {
     while (set != 0) {
@@ -527,6 +549,7 @@ static uint32_t steps_fill(const struct join_path *join_paths, uint64_t set,
     return end;
 }
 
+/* Finds the best join order by dynamic programming over all subsets of the relations. */
 static struct join_path search_all(struct search *search, struct join_step *steps) {
     uint32_t count = search->relations->count;
     uint64_t all = BIT(count) - 1, apart = relations_apart(search);
@@ -548,7 +571,8 @@ static struct join_path search_all(struct search *search, struct join_step *step
     return join_paths[all];
 }
 
-/* Always the cheapest next unit. */
+/* Builds a join order greedily: starts with relation `first` and always adds the cheapest next one.
+ */
 static struct join_path search_from(struct search *search, uint32_t first,
                                     struct join_step *steps) {
     struct join_path join_path = join_path_begin(search, first);
@@ -570,7 +594,7 @@ static struct join_path search_from(struct search *search, uint32_t first,
     return join_path;
 }
 
-/* The unit with the fewest rows of those left. */
+/* Returns the bit of the relation with the fewest estimated rows among `relations`. */
 static uint64_t fewest_rows(const struct search *search, uint64_t relations) {
     uint64_t best = 0;
     for (; relations != 0; relations &= relations - 1) {
@@ -597,7 +621,7 @@ static struct join_path search_some(struct search *search, struct join_step *ste
     return best;
 }
 
-/* STRAIGHT_JOIN: only the ways are chosen. */
+/* Keeps the order of the SQL text, for STRAIGHT_JOIN, and chooses only the join methods. */
 static struct join_path search_none(struct search *search, struct join_step *steps) {
     struct join_path join_path = join_path_begin(search, 0);
     steps[0] = join_path.last;
@@ -627,7 +651,8 @@ static struct join_path search_best(struct search *search, struct join_step *ste
                                                        : search_some(search, steps);
 }
 
-/* (JOIN-ORDER-6) True: `steps` are other ones now. */
+/* Searches again with one of `leaders` as the driving table under a LIMIT (JOIN-ORDER-6). Returns
+ * true if it replaced `steps` with that plan. */
 static bool search_led(struct search *search, uint64_t leaders, const struct join_path *whole,
                        struct join_step *steps) {
     uint32_t leader = (leaders & BIT(steps[0].relation)) != 0 ? steps[0].relation

@@ -19,11 +19,11 @@
 #include "sql/plan/private.h"
 
 #define NEEDS_MAX  16
-#define COST_SEEK  (OUTWEIGHS * COST_REQUEST) /* seeks ask all shards, one seek after another */
+#define COST_SEEK  (OUTWEIGHS * COST_REQUEST) /* a seek goes to all shards, and seeks are serial */
 #define SEEKS_MIN  64
-#define ROWS_AHEAD 8.0 /* matching rows that are found for a range: one in each shard */
+#define ROWS_AHEAD 8.0 /* matching rows returned per range: one from each shard */
 
-/* A column that the operator above reads. */
+/* A column that the GROUP or DISTINCT above the scan reads. */
 struct need {
     uint32_t column;
     bool is_key; /* all its values are needed, not only the least or the greatest */
@@ -43,7 +43,8 @@ struct candidate {
     double prefixes, cost;
 };
 
-/* Returns NULL if the expression is no column of the scan. */
+/* Finds or adds the entry for a column. Returns NULL if the expression is not a column of the scan,
+ * or if the list is full. */
 static struct need *need_of(struct needs *needs, const struct expr *expr) {
     if (expr->kind != EXPR_COLUMN || expr->table != needs->scan->bound) return NULL;
     for (uint32_t i = 0; i < needs->count; i++)
@@ -60,7 +61,8 @@ static bool needs_add_key(struct needs *needs, const struct expr *expr) {
     return need != NULL;
 }
 
-/* PLAN-LOOSE-SCAN-1 */
+/* Records the columns that an aggregate reads. Returns false if its result depends on duplicate
+ * rows, which a loose scan skips (PLAN-LOOSE-SCAN-1). */
 static bool needs_add_aggregate(struct needs *needs, const struct bound_aggregate *aggregate) {
     enum aggregate_kind kind = aggregate_kind_of(aggregate);
     if (kind == AGGREGATE_KIND_ANY_VALUE) return true;
@@ -68,7 +70,8 @@ static bool needs_add_aggregate(struct needs *needs, const struct bound_aggregat
         struct need *need = need_of(needs, aggregate->args[0]);
         if (need == NULL) return false;
         uint8_t type = aggregate->args[0]->type.kind;
-        need->is_key |= type == COLUMN_ENUM || type == COLUMN_SET; /* compared by name */
+        /* compared by name, not in index order */
+        need->is_key |= type == COLUMN_ENUM || type == COLUMN_SET;
         need->has_min |= kind == AGGREGATE_KIND_MIN;
         need->has_max |= kind == AGGREGATE_KIND_MAX;
         return true;
@@ -81,7 +84,8 @@ static bool needs_add_aggregate(struct needs *needs, const struct bound_aggregat
 
 /* ---- one index ---- */
 
-/* The column's place in the entries, which end with the primary key; UINT32_MAX if it has none. */
+/* Returns the column's position in the index entries, which end with the primary key. Returns
+ * UINT32_MAX if the entries do not contain the whole column. */
 static uint32_t part_of(const struct table_definition *definition,
                         const struct index_definition *index, const struct need *need) {
     for (uint32_t i = 0; i < index->part_count; i++) {
@@ -94,7 +98,8 @@ static uint32_t part_of(const struct table_definition *definition,
     return is_next ? index->part_count : UINT32_MAX;
 }
 
-/* Returns the need that comes last in the index, and its place; NULL if the index lacks one. */
+/* Returns the needed column that comes last in the index, and its position. Returns NULL if the
+ * index lacks one of the needed columns. */
 static const struct need *last_need(const struct needs *needs, const struct index_definition *index,
                                     uint32_t *part_out) {
     const struct need *last = NULL;
@@ -108,8 +113,8 @@ static const struct need *last_need(const struct needs *needs, const struct inde
     return last;
 }
 
-/* Makes the prefix as short as the conditions allow. `end`: the parts whose values are all needed.
- */
+/* Chooses the shortest prefix to enumerate. The first `end` parts are needed, but trailing ones
+ * that equal a constant need no seeks. */
 static void prefix_choose(const struct access_input *input, uint32_t index, uint32_t end,
                           struct plan_loose_scan *loose) {
     loose->prefix_count = end;
@@ -137,7 +142,8 @@ static double prefixes_of(const struct access_input *input, const struct candida
     return keys > 0 ? MIN(prefixes, (double)keys) : prefixes;
 }
 
-/* Says which ends of a range are read for the MIN and MAX of the column at `part`. */
+/* Chooses which ends of each range are read for the MIN and MAX of the column at `part`. Returns
+ * false if the range may contain NULLs that would hide the result. */
 static bool ends_choose(const struct table *table, const struct need *need, uint32_t part,
                         struct plan_loose_scan *loose) {
     const struct access_path *suffix = loose->suffix;
@@ -150,11 +156,14 @@ static bool ends_choose(const struct table *table, const struct need *need, uint
     return true;
 }
 
-/* PLAN-LOOSE-SCAN-2 */
+/* Returns whether every condition is either pushed to the shards or has the same value for a whole
+ * range (PLAN-LOOSE-SCAN-2). */
 static bool conditions_fit(struct planner *planner, const struct scan_goal *want,
                            const struct candidate *candidate) {
     const struct table_definition *definition = want->table->base->definition;
-    uint64_t *fixed = slots_new(planner); /* what has one value in a range; 'a' may be 'A' there */
+    /* Slots that have one value within a range. String columns do not qualify, because 'a' and 'A'
+     * can share a range. */
+    uint64_t *fixed = slots_new(planner);
     slots_add(planner, fixed, want->known);
     for (uint32_t i = 0; i < candidate->loose.prefix_count; i++) {
         uint32_t place = definition->indexes[candidate->path->index].parts[i].column;
@@ -174,7 +183,7 @@ static bool conditions_fit(struct planner *planner, const struct scan_goal *want
     return true;
 }
 
-/* Returns false if the index cannot serve. */
+/* Builds and costs a loose scan through one index. Returns false if the index is not suitable. */
 static bool candidate_make(struct planner *planner, const struct needs *needs, uint32_t index,
                            struct candidate *out) {
     const struct scan_goal *want = needs->scan->want;
@@ -222,12 +231,13 @@ static bool scan_make_loose(struct planner *planner, struct plan_node *node,
     }
     if (best.path == NULL) return false;
     const struct plan_scan before = *scan;
-    best.path->covered = 0; /* the rest of the index may be read without the suffix */
+    /* the fallback to a full read ignores the suffix, so keep all filters */
+    best.path->covered = 0;
     if (!plan_scan_change(planner, scan, best.path)) return false;
     uint32_t unpushed = 0;
     for (uint32_t i = 0; i < scan->want->conjunct_count; i++)
         unpushed += !plan_is_pushable(planner, scan->bound, scan->want->conjuncts[i]);
-    if (scan->filter_count > unpushed) { /* (PLAN-LOOSE-SCAN-2) the program had no room for all */
+    if (scan->filter_count > unpushed) { /* not all conditions fit into the program */
         *scan = before;
         return false;
     }

@@ -1,20 +1,20 @@
-/* plan/modify.c: which rows do UPDATE and DELETE concern, and can the fragments change them by
- * themselves?
+/* plan/modify.c: planning of UPDATE and DELETE.
  *
- * There is always a source of rows, read with exclusive locks; the executor writes them back
- * (dml/modify.c). When nothing in the statement needs the front end, there is a pushed change
- * beside it, which the executor prefers in strict mode:
- *   - One table, no subquery, no ORDER BY; every condition can be tried and every value computed
- *     where the rows are.
- *   - No CHECK names what is assigned, and no view asks anything of the rows.
- *   (MODIFY-1) No assigned column is part of the primary key, of a unique index, read by a
- *       generated column, filled by the server (ON UPDATE), or chooses the row's partition.
+ * Every plan has a source that reads the rows with exclusive locks, and dml/modify.c writes them
+ * back. If the shards can do all the work, the plan also has a "pushed change", which updates or
+ * deletes the rows where they are stored. The executor prefers it in strict mode. It requires that:
+ *
+ *   - The statement has one table, no subquery and no ORDER BY, and the shards can evaluate all of
+ *     its conditions and values.
+ *   - No CHECK constraint reads an assigned column, and no view has a CHECK OPTION.
+ *   (MODIFY-1) No assigned column is part of the primary key or a unique index, is read by a
+ *       generated column, is set by ON UPDATE, or determines the row's partition.
  */
 #include "sql/plan/private.h"
 
 /* ---- the pushed change ---- */
 
-/* MODIFY-1 */
+/* Returns whether a shard can assign the column without help from the SQL daemon (MODIFY-1). */
 static bool column_is_plain(const struct table_definition *table, uint32_t column) {
     const struct column_definition *definition = &table->columns[column];
     if (definition->type.kind == COLUMN_TIMESTAMP || definition->options != 0) return false;
@@ -26,8 +26,9 @@ static bool column_is_plain(const struct table_definition *table, uint32_t colum
     return !partitioning_has_column(table->partitioning, column);
 }
 
-/* Foreign keys are the front end's affair (sql/dml/foreign_key.c). A parent's keys are unique
- * ones. */
+/* Returns whether an assigned column belongs to a foreign key, which only the SQL daemon can check
+ * (sql/dml/foreign_key.c). Referenced columns need no test here, because they belong to a unique
+ * key and so are excluded already. */
 static bool is_referring(const struct table_definition *table, const struct bound_target *target) {
     for (uint32_t i = 0; i < table->foreign_key_count; i++)
         for (uint16_t p = 0; p < table->foreign_keys[i].part_count; p++)
@@ -68,8 +69,9 @@ static bool change_is_simple(const struct bound_modify *bound) {
     return true;
 }
 
-/* A shard would make a document of a number or a date, which is error 3140 (dml/row.c); and
- * it has no names for members. It does not validate geometries either. */
+/* Returns whether a shard would store the value as the SQL daemon does. A shard would accept a
+ * number or date as JSON instead of raising ER_INVALID_JSON_TEXT (3140). It also knows no names of
+ * ENUM and SET members, and does not validate geometries. */
 static bool is_storable(const struct column_definition *column, const struct expr *value) {
     uint8_t kind = value->type.kind;
     if (column_takes_names(&column->type, &value->type)) return false;
@@ -86,7 +88,7 @@ static enum status emit_assignments(struct expr_program *program,
     for (uint32_t i = 0; i < target->assignment_count; i++) {
         program_operand operand;
         bool is_counted = (int32_t)target->assignments[i].column == counted;
-        if (is_counted) return STATUS_UNSUPPORTED; /* the counter follows the value */
+        if (is_counted) return STATUS_UNSUPPORTED; /* the AUTO_INCREMENT counter must be raised */
         const struct column_definition *column =
             &target->table->base->definition->columns[target->assignments[i].column];
         if (!is_storable(column, target->assignments[i].value)) return STATUS_UNSUPPORTED;
@@ -97,7 +99,8 @@ static enum status emit_assignments(struct expr_program *program,
     return STATUS_OK;
 }
 
-/* UNSUPPORTED when something cannot be computed there. */
+/* Compiles the conditions and assignments into a program for the shards. Returns STATUS_UNSUPPORTED
+ * if they cannot evaluate one of them. */
 static enum status change_program(struct planner *planner, const struct bound_modify *bound,
                                   struct plan_change *change) {
     const struct bound_table *table = bound->targets[0].table;
@@ -130,11 +133,12 @@ static enum status change_program(struct planner *planner, const struct bound_mo
     return status;
 }
 
-/* NULL: it is not to be had. */
+/* Returns the pushed change, or NULL if the shards cannot run the statement by themselves. */
 static struct plan_change *plan_change_make(struct planner *planner,
                                             const struct bound_modify *bound) {
     if (!rule_is_on(planner, RULE_CHANGE_PUSHDOWN) || !change_is_simple(bound)) return NULL;
-    if ((planner->rules_used >> RULE_INDEX_MERGE & 1) != 0) return NULL; /* it has one path */
+    /* a change has only one path */
+    if ((planner->rules_used >> RULE_INDEX_MERGE & 1) != 0) return NULL;
     struct scan_goal want = {.table = bound->targets[0].table,
                              .conjuncts = bound->source->where,
                              .conjunct_count = bound->source->where_count,
@@ -167,15 +171,16 @@ static bool target_may_set_key(const struct bound_target *target) {
     return false;
 }
 
-/* Foreign keys refer to unique keys: what leaves those alone has no actions. */
+/* Returns whether the statement may remove a value of a unique key. Foreign keys refer to unique
+ * keys, so no other statement can trigger a referential action. */
 static bool modify_takes_keys(const struct bound_modify *bound) {
     for (uint32_t i = 0; i < bound->target_count; i++)
         if (bound->is_delete || target_may_set_key(&bound->targets[i])) return true;
     return false;
 }
 
-/* Whether a join reads its only target once, before all other tables. MySQL then updates each row
- * as it is joined. */
+/* Returns whether a join reads its only target once, before all other tables. MySQL then updates
+ * each row as it is joined. */
 static bool is_only_read_first(const struct bound_modify *bound, const struct plan_scan *first) {
     const struct bound_select *source = bound->source;
     const struct bound_table *target = bound->targets[0].table;
@@ -188,8 +193,9 @@ static bool is_only_read_first(const struct bound_modify *bound, const struct pl
     return source->row_subquery_count + bound->set_subquery_count == 0;
 }
 
-/* Could a row that was changed be met again? With one table, only if its path reads what is
- * assigned. */
+/* Returns whether the source could read a row again after it was changed (the Halloween problem).
+ * With one table, that happens only if an assigned column is part of the scanned index or the
+ * primary key. */
 static bool source_moves_rows(const struct bound_modify *bound, const struct plan_node *node) {
     if (bound->is_delete) return false;
     while (node->kind != PLAN_SCAN && node->input != NULL) node = node->input;
@@ -208,8 +214,9 @@ static bool source_moves_rows(const struct bound_modify *bound, const struct pla
     return false;
 }
 
-/* A new index entry may lie in another transaction's range. A unique key has a lock of its own, and
- * foreign keys lock other tables. */
+/* Returns whether writing a row may need more locks than the row's own. A new index entry may fall
+ * into a range that another transaction has locked, a unique key has its own lock, and foreign keys
+ * lock rows of other tables. */
 static bool target_writes_may_wait(const struct bound_modify *bound,
                                    const struct bound_target *target) {
     const struct table_definition *table = target->table->base->definition;
@@ -220,7 +227,7 @@ static bool target_writes_may_wait(const struct bound_modify *bound,
     return false;
 }
 
-/* ORDER BY and LIMIT of UPDATE and DELETE are planned as a query's. */
+/* Adds the ORDER BY and LIMIT of an UPDATE or DELETE, which are planned like those of a query. */
 static struct plan_node *source_order(struct planner *planner, const struct bound_modify *bound,
                                       struct plan_node *node) {
     const struct bound_query query = {

@@ -1,18 +1,21 @@
-/* plan/order.c: how do rows come in the order that is asked for, and no more than are wanted?
+/* plan/order.c: planning of ORDER BY and LIMIT.
  *
- *   ORDER BY    an index that has the order, rows that window functions have sorted, or SORT
- *   LIMIT       LIMIT above all; the scan or the sort below reads or keeps no more, where it may
- *   @n := ..    after the sort and the limit (plan/user_variable.c)
- *   DISTINCT    by the sort, when it tells the same rows apart
+ * ORDER BY is satisfied by an index that has the order, by the sort of a window function, or else
+ * by a SORT. That SORT also does the work of DISTINCT if both compare the same columns.
  *
- * Without ORDER BY rows come in the order of the index that is read.
+ * LIMIT becomes the top operator. Where possible, the scan or sort below it gets the limit too, so
+ * that it reads or keeps no more rows than needed. Assignments such as `@n := ..` are evaluated
+ * after the sort and the limit (plan/user_variable.c).
+ *
+ * Without ORDER BY, rows are returned in the order of the index that is read, as on InnoDB.
  */
 #include "sql/common/primary_key.h"
 #include "sql/expr/aggregate.h"
 #include "sql/expr/node.h"
 #include "sql/plan/private.h"
 
-/* An index's entries end with the primary key. */
+/* Returns part number `part` of an index entry, or NULL past the end. The entries of a secondary
+ * index end with the parts of the primary key. */
 static const struct index_part *entry_part(const struct table_definition *definition,
                                            const struct index_definition *index, uint32_t part) {
     if (part < index->part_count) return &index->parts[part];
@@ -35,7 +38,8 @@ enum path_order plan_path_order(const struct access_path *path, uint32_t column,
     return is_descending ? PATH_FALLS : PATH_RISES;
 }
 
-/* A column that has one value in all of the path's entries decides no order. */
+/* Returns whether the column has a single value in all rows of the path, so that it does not affect
+ * their order. */
 static bool is_fixed(const struct access_path *path, uint32_t column) {
     const struct index_definition *index = &path->table->definition->indexes[path->index];
     for (uint32_t i = 0; access_part_is_single(path, i); i++)
@@ -43,8 +47,8 @@ static bool is_fixed(const struct access_path *path, uint32_t column) {
     return false;
 }
 
-/* No two entries are alike in the parts before this one: what else the rows are sorted by does not
- * matter. */
+/* Returns whether the first `part` parts identify an index entry uniquely, so that further sort
+ * keys do not matter. */
 static bool is_whole_entry(const struct access_path *path, uint32_t part) {
     const struct table_definition *definition = path->table->definition;
     uint32_t count = definition->indexes[path->index].part_count;
@@ -80,7 +84,8 @@ struct bound_order plan_group_order(struct planner *planner, const struct expr *
     return (struct bound_order){.expr = value};
 }
 
-/* A join with the one row of (SELECT @n := 0) gives the rows of its outer side, in their order. */
+/* Returns whether the node joins with a one-row table such as (SELECT @n := 0). That join returns
+ * the rows of its outer side in their order. */
 static bool joins_one_row(const struct plan_node *node) {
     if (node->kind != PLAN_LOOP || node->inner->kind != PLAN_DERIVED) return false;
     const struct plan_node *inner = node->inner->query->root;
@@ -99,7 +104,8 @@ struct plan_scan *plan_ordering_scan(struct plan_node *root, const struct bound_
     return node->kind == PLAN_SCAN && node->scan->loose == NULL ? node->scan : NULL;
 }
 
-/* With a limit and nothing better than a full scan, an index in the right order reads the least. */
+/* Replaces a full scan under a LIMIT by a scan of an index that has the query's order, because that
+ * scan can stop early. */
 static void prefer_ordered_index(struct planner *planner, struct plan_scan *scan,
                                  const struct bound_query *query,
                                  const struct bound_select *select) {
@@ -122,7 +128,8 @@ static void prefer_ordered_index(struct planner *planner, struct plan_scan *scan
     }
 }
 
-/* Under a LIMIT, an index in the right order may also read less than the best range. */
+/* Replaces a range scan under a LIMIT by a path that has the query's order, if that is estimated to
+ * read fewer rows. */
 static void prefer_ordered_path(struct planner *planner, struct plan_scan *scan,
                                 const struct bound_query *query,
                                 const struct bound_select *select) {
@@ -170,7 +177,8 @@ bool plan_scan_in_order(struct planner *planner, struct plan_scan *scan,
                       access_part_is_single(scan->path, 0) && scan->path->part_count == 1;
     if (is_one_row) return true;
     bool goes_back = false;
-    /* Sorting a list of keys costs little, but would lock its rows in another order. */
+    /* A list of keys is sorted in the SQL daemon, which costs little. A locking read is the
+     * exception, because it must lock its rows in the query's order. */
     bool is_sorted = scan->path->kind == ACCESS_POINT && scan->bound->lock_mode == LOCK_NONE;
     if (is_sorted || !plan_path_gives_order(planner, scan, query, select, &goes_back)) return false;
     scan->order = SCAN_INDEX_ORDER;
@@ -196,7 +204,8 @@ static void push_limit(struct plan_node *root, const struct bound_query *query,
     scan->offset_in_limit = query->offset;
 }
 
-/* Above a sort only the items are read, unless ON DUPLICATE KEY UPDATE reads the query's tables. */
+/* Makes the sort keep only the select items, because nothing else is read above it. The exception
+ * is an ON DUPLICATE KEY UPDATE that reads the query's tables. */
 static void sort_keep_items(struct planner *planner, struct plan_node *sort,
                             const struct bound_query *query) {
     const struct bound_statement *bound = planner->input->bound;
@@ -218,8 +227,8 @@ static bool order_has_item(const struct bound_query *query, const struct bound_i
     return false;
 }
 
-/* Rows that are equal for DISTINCT are equal for the sort, and the other way round: then the sort
- * does both. */
+/* Returns whether DISTINCT and ORDER BY compare exactly the same values, so that the sort can
+ * remove the duplicates. */
 static bool sort_tells_distinct(const struct plan_node *root, const struct bound_query *query) {
     if (root->kind != PLAN_DISTINCT || query->order_count != root->project.count) return false;
     if (query->order_count > PLAN_KEYS_COMPARED_MAX) return false;
@@ -229,7 +238,8 @@ static bool sort_tells_distinct(const struct plan_node *root, const struct bound
     return true;
 }
 
-/* SQL_CALC_FOUND_ROWS; of a UNION its first SELECT says so. */
+/* Returns whether the query has SQL_CALC_FOUND_ROWS. In a UNION, the option stands in the first
+ * SELECT. */
 static bool counts_found_rows(const struct bound_query *query, const struct bound_select *select) {
     if (select == NULL && query->arm_count > 0) select = query->arms[0].select;
     return select != NULL && (select->options & AST_SELECT_CALC_FOUND_ROWS) != 0;
@@ -262,7 +272,7 @@ void plan_mark_hasty(struct plan_node *node) {
     }
 }
 
-/* Whether the result of an aggregate shows the order of its rows. */
+/* Returns whether the result of one of the aggregates depends on the order of its input rows. */
 static bool group_shows_order(const struct plan_group *group) {
     for (uint32_t i = 0; i < group->aggregate_count; i++) {
         enum aggregate_kind kind = aggregate_kind_of(&group->aggregates[i]);
@@ -274,7 +284,8 @@ static bool group_shows_order(const struct plan_group *group) {
 }
 
 /* InnoDB stores a table without a primary key in the order of a unique key, so a query reads that
- * index here. Statements that lock keep to the row ids, because all must lock in the same order. */
+ * index to return the same order. Locking statements still scan by row id, because all of them must
+ * lock in the same order. */
 static void prefer_clustered_index(struct planner *planner, struct plan_scan *scan) {
     const struct table_definition *definition = scan->bound->base->definition;
     if (scan->path->kind != ACCESS_FULL || scan->path->index != 0) return;
@@ -287,8 +298,8 @@ static void prefer_clustered_index(struct planner *planner, struct plan_scan *sc
     scan->path = path;
 }
 
-/* Makes rows come in the order of the index that is read, as on InnoDB. Below an aggregate and on
- * the build side of a hash join that order is kept only while it costs little. */
+/* Makes scans return their rows in index order, as on InnoDB, even without ORDER BY. Below an
+ * aggregate and on the build side of a hash join, that order is kept only while it costs little. */
 static void keep_usual_order(struct planner *planner, struct plan_node *root,
                              enum scan_order order) {
     struct plan_node *node = root;

@@ -49,13 +49,14 @@ static bool gives_order(struct planner *planner, const struct scan_goal *want,
            plan_path_gives_order(planner, &scan, query, query->arms[0].select, &goes_back);
 }
 
-/* A query without LIMIT stands for MIN or MAX, which need one row. */
+/* A query without LIMIT is passed only for MIN or MAX, which need one row. */
 struct access_path *plan_ordered_path(struct planner *planner, const struct scan_goal *want,
                                       const struct access_path *best,
                                       const struct bound_query *query) {
     const struct access_input input = plan_access_input(planner, want);
     struct access_path *found = NULL;
-    /* of a path that is read; 0: not estimated yet */
+    /* `selectivity` is the fraction of a path that is read before the LIMIT is reached. It is 0
+     * until it has been estimated. */
     double found_rows = INFINITY, selectivity = 0;
     for (uint32_t i = 0; i < input.base->definition->index_count; i++) {
         if (!access_allows_index(&input, i)) continue;
@@ -67,7 +68,7 @@ struct access_path *plan_ordered_path(struct planner *planner, const struct scan
             selectivity = MIN(1.0, wanted / MAX(1.0, matching));
             planner->depends_on_ranges = true;
         }
-        bool is_exact = decides_all(want, path); /* so it is no longer than any other path */
+        bool is_exact = decides_all(want, path); /* then no other path reads fewer rows */
         double rows = is_exact ? 0 : path->rows * selectivity;
         if (rows * GAIN_MIN + (is_exact ? 0 : COST_REQUEST) > best->rows || rows >= found_rows)
             continue;

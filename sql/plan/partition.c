@@ -1,12 +1,12 @@
-/* plan/partition.c: which partitions of a table do conditions leave?
+/* plan/partition.c: partition pruning.
  *
- * The columns that choose a partition are an index to the planner, which no table has: what
- * conditions say about it is evaluated with the values of each execution, and the partitions that
- * have such keys are read (exec/partition_choice.c). Subpartitions have another one.
+ * The planner makes up an index on the partitioning columns and builds an access path through it.
+ * Each execution evaluates that path with its own values and reads only the partitions that can
+ * hold the resulting keys (exec/partition_choice.c). Subpartitions get a second such path.
  *
- *   RANGE (id), a = 5 AND ..          keys of the index
- *   RANGE (YEAR(d)), YEAR(d) = 2024   the same: the binder knows the hidden column
- *   RANGE (YEAR(d)), d >= '2024-..'   keys of an index on d: the year never falls when d rises
+ *     RANGE (id), id = 5 AND ..         keys of the made-up index
+ *     RANGE (YEAR(d)), YEAR(d) = 2024   the same, because the binder knows the hidden column
+ *     RANGE (YEAR(d)), d >= '2024-..'   keys of an index on d, because YEAR is monotonic
  */
 #include "sql/parse/parse.h"
 #include "sql/plan/private.h"
@@ -21,7 +21,7 @@ static bool is_call_of(const struct ast_expr *expr, const char *name) {
            slice_equal_nocase(expr->call.name, slice_of_text(name));
 }
 
-/* Which rising function the call is, of a column of this kind. */
+/* Returns which monotonic function the call is for a column of this kind, or MONOTONE_NOT. */
 static enum plan_monotone monotone_of(const struct ast_expr *call, uint8_t kind) {
     if (kind == COLUMN_TIMESTAMP && is_call_of(call, "UNIX_TIMESTAMP")) return MONOTONE_EPOCH;
     if (kind != COLUMN_DATE && kind != COLUMN_DATETIME) return MONOTONE_NOT;
@@ -30,7 +30,8 @@ static enum plan_monotone monotone_of(const struct ast_expr *call, uint8_t kind)
     return is_call_of(call, "TO_SECONDS") ? MONOTONE_SECONDS : MONOTONE_NOT;
 }
 
-/* Is the expression that chooses a rising function of a column? */
+/* Returns which monotonic function the partitioning expression is, and sets *column_out to its
+ * argument. Returns MONOTONE_NOT for any other expression. */
 static enum plan_monotone rising_function(const struct table_definition *definition,
                                           const struct partitioning *level, struct arena *arena,
                                           uint16_t *column_out) {
@@ -40,7 +41,7 @@ static enum plan_monotone rising_function(const struct table_definition *definit
     if ((chooser->options & COLUMN_HIDDEN) == 0) return MONOTONE_NOT;
     if (parse_expression(arena, &input, &result) != STATUS_OK) return MONOTONE_NOT;
     const struct ast_expr *call = result.expr;
-    if (is_call_of(call, "FLOOR")) call = call->args[0]; /* a TIMESTAMP with fractions needs it */
+    if (is_call_of(call, "FLOOR")) call = call->args[0]; /* needed for fractional seconds */
     if (call->arg_count != 1 || call->args[0]->kind != AST_EXPR_COLUMN) return MONOTONE_NOT;
     int32_t column = table_find_column(definition, call->args[0]->column.column);
     if (column < 0) return MONOTONE_NOT;
@@ -48,7 +49,7 @@ static enum plan_monotone rising_function(const struct table_definition *definit
     return monotone_of(call, definition->columns[column].type.kind);
 }
 
-/* The table with this key as its only index. */
+/* Returns a copy of the table whose only index has the given key. */
 static const struct table *index_on(const struct table *base, const struct key_layout *key,
                                     struct arena *arena) {
     struct table *own = arena_new(arena, struct table);
@@ -76,7 +77,9 @@ static struct plan_pruning pruning_of(struct planner *planner, const struct scan
     struct arena *arena = planner->arena;
     struct access_input input = plan_access_input(planner, want);
     input.base = index_on(base, rule->key, arena);
-    input.known_slots = slots_new(planner); /* one choice for all that a scan asks for */
+    /* The partitions are chosen once for a whole batch of lookups, so the bounds may not read outer
+     * rows. */
+    input.known_slots = slots_new(planner);
     input.statistics = NULL;
     struct plan_pruning pruning = {.path = path_of(&input)};
     if (pruning.path != NULL) return pruning;

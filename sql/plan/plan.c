@@ -1,12 +1,12 @@
-/* plan.c: from a bound statement to operators.
+/* plan.c: the planner's entry point, which turns a bound statement into a tree of operators.
  *
- * A query block becomes, from the bottom:
+ * A query block (one SELECT) becomes these operators, from the bottom up:
  *
  *   FROM and joins (plan/join.c) > conditions > subqueries of rows > conditions on them > GROUP >
  *   subqueries of groups > HAVING > windows (plan/window.c) > PROJECT > DISTINCT > SORT > LIMIT
  *
- * Conditions wait in a list until a node has all their slots. Sets of slots are bit sets of
- * planner->slot_words words.
+ * Each condition stays in a pending list until a node has filled all slots that it reads. A set of
+ * slots is a bit set of planner->slot_words words.
  */
 #include "sql/plan/private.h"
 
@@ -14,7 +14,7 @@
 #include "base/work_budget.h"
 #include "sql/common/stack.h"
 
-#define PLAN_DEPTH_MAX 4000 /* of operators in each other (STACK-2) */
+#define PLAN_DEPTH_MAX 4000 /* limits the nesting of operators, to protect the stack (STACK-2) */
 #define NODE_WORK      (WAIT_TURN_BYTES / 256)
 
 enum status plan_yield(struct planner *planner) {
@@ -272,7 +272,8 @@ static const struct bound_aggregate *merged_aggregates(struct planner *planner,
 static void plan_grouping(struct planner *planner, const struct bound_select *select,
                           struct plan_node **node) {
     if (!select->is_grouped) return;
-    /* Keys and arguments read what merged tables are made of. */
+    /* The keys and arguments read the underlying columns of merged views, so the PROJECT that
+     * computes the views' columns is not needed. */
     if (planner->merged != NULL && (*node)->kind == PLAN_PROJECT) *node = (*node)->input;
     struct plan_group *group = arena_new(planner->arena, struct plan_group);
     *group = (struct plan_group){.keys = merged_list(planner, select->group, select->group_count),
@@ -311,7 +312,7 @@ static void plan_items(struct planner *planner, const struct bound_select *selec
     distinct->project.items = select->items;
     distinct->project.count = select->item_count;
     distinct->project.hidden_count = select->hidden_item_count;
-    uint64_t *kept = slots_new(planner); /* what only orders is the first row's of those equal */
+    uint64_t *kept = slots_new(planner); /* items that only ORDER BY reads are kept too */
     for (uint32_t i = 0; i < project->project.count; i++) slots_set(kept, select->items[i].slot);
     node_set_slots(planner, distinct, kept);
     if (!select->is_grouped) plan_loose_distinct(planner, distinct);
@@ -327,7 +328,8 @@ static enum status plan_joined(struct planner *planner, const struct bound_selec
     return STATUS_OK;
 }
 
-/* `known` and what runs before the first table is read. */
+/* Returns a new set with the slots of `known` and those that the node `first` fills. `first` may be
+ * NULL. */
 static uint64_t *known_with(struct planner *planner, const uint64_t *known,
                             const struct plan_node *first) {
     uint64_t *set = slots_new(planner);
@@ -397,7 +399,7 @@ enum status plan_select(struct planner *planner, const struct bound_select *sele
     enum status status = plan_rows(planner, select, known, &node);
     if (status != STATUS_OK) return status;
     plan_grouping(planner, select, &node);
-    if (select->is_grouped) planner->merged = merged; /* above groups are only the block's slots */
+    if (select->is_grouped) planner->merged = merged; /* no merged view is visible above GROUP */
     status = plan_subqueries(planner, select->group_subqueries, select->group_subquery_count, known,
                              &node);
     if (status != STATUS_OK) return status;
@@ -445,8 +447,8 @@ static enum status plan_arm(struct planner *planner, const struct bound_arm *arm
     return STATUS_OK;
 }
 
-/* A union may have thousands of arms, and a set is as long as there are slots in all of them: an
- * arm's sets do not stay. */
+/* Plans one arm of a UNION, EXCEPT or INTERSECT, and then frees the slot sets that this needed. A
+ * statement may have thousands of arms, and each set has a bit for every slot of all of them. */
 static enum status plan_set_arm(struct planner *planner, const struct bound_query *query,
                                 uint32_t place, const uint64_t *known, struct plan_set_arm *arm) {
     const struct arena_mark mark = arena_mark(planner->sets);
@@ -480,8 +482,8 @@ static enum status plan_sorted(struct planner *planner, const struct bound_query
                                const uint64_t *known, struct plan_query **out) {
     const struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
     enum status status;
-    /* (SELECT ..) ORDER BY ..: the query in parentheses is a set of one arm, with items of its
-     * own */
+    /* In (SELECT ..) ORDER BY .., the parenthesized query has its own result columns, so it is
+     * planned as a set operation with one arm. */
     if (query->arm_count == 1 && query->arms[0].query == NULL) {
         status = plan_arm(planner, &query->arms[0], known, query, out);
     } else {
@@ -524,8 +526,9 @@ static enum status plan_query_parts(struct planner *planner, const struct bound_
     return STATUS_OK;
 }
 
-/* A walk of a plan goes on into the plans of inner queries, so their depths add up. The longest
- * chain counts twice, because a union's arms and the operators above it are separate chains. */
+/* Code that walks a plan recurses into the plans of inner queries, so their depths are added and
+ * limited here. The longest chain counts twice, because a union's arms and the operators above the
+ * union are separate chains. */
 enum status plan_query_make(struct planner *planner, const struct bound_query *query,
                             const uint64_t *outer_slots, struct plan_query **out) {
     const uint32_t chain_depth = planner->chain_depth, inner_depth = planner->inner_depth;
@@ -595,7 +598,7 @@ enum status plan_statement(const struct plan_input *input, struct plan **plan_ou
                               .slot_count = slot_count,
                               .row_slots = bound->slot_count,
                               .patterns.eval = input->eval};
-    planner.filled = slots_new(&planner); /* before any set that is given back */
+    planner.filled = slots_new(&planner); /* allocated first, so that no arena release frees it */
     planner.sizes = arena_array(input->arena, struct plan_size, bound->table_count);
     struct plan *plan = arena_new(input->arena, struct plan);
     plan->bound = bound;

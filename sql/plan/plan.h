@@ -1,15 +1,17 @@
-/* sql/plan/plan.h: how a bound statement is computed: a tree of operators, made once, executed many
- * times.
+/* sql/plan/plan.h: query plans: trees of operators that are made once and executed many times.
  *
- * A plan is immutable and shared by all executions (plan cache): an execution (sql/exec/exec.h) has
- * its own slots, operators' state and arena. Everything in a plan lives in the plan's arena.
+ * A plan is immutable, so the plan cache can share it between executions. Each execution
+ * (sql/exec/exec.h) has its own operator state, its own arena, and its own "slots", an array with
+ * one value for each column or computed value of the statement. Everything in a plan lives in the
+ * plan's arena.
  *
- *   (SQL-PLAN-1) Operators hand rows on in the statement's slots: after `next` returned a row, the
- *       slots that the node defines have that row's values. A node names the slots that it defines
- *       in `slots`; what keeps rows (sort, hash, group, look-up join) copies just those.
- *   - Conditions are tried as low as possible: pushed to the fragments where they can be computed
- *     there, else in the first node that has all their slots.
- *   (SQL-PLAN-2) Estimates (rows, cost) only choose; nothing depends on them for correctness.
+ *   (SQL-PLAN-1) Operators pass rows through the slots. When `next` has returned a row, the slots
+ *       that the node defines hold that row's values. A node lists them in `slots`, and an operator
+ *       that stores rows (sort, hash join, grouping, lookup join) copies only those.
+ *   - Conditions are evaluated as early as possible: in the shards if these can compute them, and
+ *     otherwise in the lowest node at which all their slots are filled.
+ *   (SQL-PLAN-2) The estimates `rows` and `cost` affect only the choice of a plan, never its
+ *       result.
  */
 #ifndef SQL_PLAN_PLAN_H
 #define SQL_PLAN_PLAN_H
@@ -19,48 +21,50 @@
 #include "sql/plan/rule.h"
 
 enum plan_kind {
-    PLAN_ONCE,    /* one row without columns: SELECT 1 */
-    PLAN_NEVER,   /* no row: WHERE FALSE, LIMIT 0 */
+    PLAN_ONCE,    /* one row without columns, as for SELECT 1 */
+    PLAN_NEVER,   /* no rows, as for WHERE FALSE */
     PLAN_SCAN,    /* rows of a base table */
     PLAN_VIRTUAL, /* rows of a virtual table */
-    PLAN_DERIVED, /* rows of a query, kept and given: derived tables, CTEs; with `step` recursive */
-    PLAN_WORK,    /* in the step of a recursive CTE: rows of the round before */
-    PLAN_AGAIN,   /* a CTE that is named once more: the rows that its first DERIVED keeps */
+    PLAN_DERIVED, /* materializes a derived table or CTE; recursive if it has a `step` */
+    PLAN_WORK,    /* in the step of a recursive CTE, the rows of the previous iteration */
+    PLAN_AGAIN,   /* a further reference to a CTE, which reads the rows of its DERIVED node */
     PLAN_JSON,    /* rows of a JSON_TABLE */
     PLAN_VALUES,  /* VALUES ROW(..), .. */
-    PLAN_LOOKUP,  /* join: for a batch of outer rows, the inner rows by key in one request */
-    PLAN_HASH,    /* join: inner rows kept in a hash table by the equal columns */
-    PLAN_LOOP,    /* join: inner rows kept, all compared */
-    PLAN_EACH,    /* join: inner rows made anew for each outer row, which they read */
+    PLAN_LOOKUP,  /* index lookup join, with one request for a batch of outer rows */
+    PLAN_HASH,    /* hash join, which builds its table from the inner side */
+    PLAN_LOOP,    /* nested loop join over stored inner rows */
+    PLAN_EACH,    /* lateral join, which runs its inner side again for each outer row */
     PLAN_FILTER,
-    PLAN_APPLY,   /* fills the slots of subqueries for each row */
-    PLAN_GROUP,   /* aggregates; input in any order */
+    PLAN_APPLY,   /* runs subqueries for each row and stores their results in slots */
+    PLAN_GROUP,   /* hash aggregation */
     PLAN_PROJECT, /* computes items into their slots */
     PLAN_DISTINCT,
-    PLAN_SORT, /* with limit: keeps the first only */
+    PLAN_SORT, /* sorts; with a limit it keeps only the first rows */
     PLAN_LIMIT,
     PLAN_SET,    /* UNION, EXCEPT, INTERSECT */
-    PLAN_WINDOW, /* window functions; rows stay in their order */
+    PLAN_WINDOW, /* window functions; keeps the order of its input */
 };
 
-/* Rows whose column has none of the keys that a join is looking for are not brought. */
+/* A hash join's Bloom filter on one column of a scan. The shards drop the rows whose value is
+ * certainly not among the join's keys. */
 struct plan_bloom_filter {
     uint32_t column;
     struct expr *bloom_filter; /* the slot that the join fills before the scan begins */
 };
 
-/* What is read of one base table, and how. */
-/* What conditions say of the columns that choose a row's partition (plan/partition.c). */
+/* The monotonic function by which a table is partitioned, if partition pruning uses conditions on
+ * its argument (plan/partition.c). */
 enum plan_monotone {
-    MONOTONE_NOT, /* the path is about these columns */
-    /* it is about a column, of which the partitions' expression is this, which never falls */
+    MONOTONE_NOT, /* the pruning path is over the partitioning columns themselves */
+    /* For the following, the path is over a column, and the partitioning expression is this
+     * function of that column. */
     MONOTONE_YEAR,
     MONOTONE_DAYS,
     MONOTONE_SECONDS,
     MONOTONE_EPOCH, /* UNIX_TIMESTAMP */
 };
 struct plan_pruning {
-    const struct access_path *path; /* NULL: they say nothing */
+    const struct access_path *path; /* NULL if the conditions allow no pruning */
     enum plan_monotone monotone;
 };
 struct plan_partitions {
@@ -73,7 +77,7 @@ struct plan_loose_scan {
     uint32_t prefix_count;
     const struct access_path *suffix; /* the intervals of the parts after the prefix */
     uint64_t seeks_max;               /* after this many prefixes the rest is read in full */
-    uint8_t reads_last;               /* the last entry of each run is needed as well */
+    uint8_t reads_last;   /* the last entry of each run is needed as well as the first */
     uint8_t splits_nulls; /* the part after those of `suffix` is aggregated and may be NULL */
 };
 
@@ -81,75 +85,82 @@ struct scan_goal;
 struct plan_scan {
     const struct bound_table *bound;
     struct access_path *path;
-    const struct plan_partitions *partitions; /* NULL: all are read, or there are none */
-    struct slice program;                     /* pushed filter and outputs; empty: whole rows */
-    struct expr **parameters; /* of the program, evaluated at the start of an execution */
+    const struct plan_partitions *partitions; /* NULL if all are read or the table has none */
+    /* the filter and projection that run in the shards; empty for whole rows */
+    struct slice program;
+    struct expr **parameters; /* the program's parameters, evaluated when the scan starts */
     uint32_t parameter_count;
-    const struct row_layout *output; /* of the rows that come back */
-    const uint32_t *output_slots;    /* by column of the output, for row_scatter */
+    const struct row_layout *output; /* layout of the rows that the shards return */
+    const uint32_t *output_slots;    /* the slot of each output column, for row_scatter */
     struct bound_column **columns;   /* column i of the output fills the slot of columns[i] */
     uint32_t column_count;
-    struct expr **filter; /* conjuncts that are tried here, row by row */
+    struct expr **filter; /* conjuncts that the SQL daemon evaluates for each row */
     uint32_t filter_count;
     enum scan_order order;
     uint8_t is_descending;
-    struct expr *limit;           /* pushed, with the offset in it; or NULL */
-    struct expr *offset_in_limit; /* added to it; or NULL */
-    uint8_t is_whole_statement;   /* SCAN_WHOLE_STATEMENT */
-    uint8_t is_one_enough;        /* of each position: a join only asks whether there is one */
-    uint8_t is_gathered;          /* asked for many outer rows at once (plan/gather.c) */
-    /* UPDATE, DELETE: the row's bytes go into this slot, so that whatever keeps rows keeps them
-     * too; UINT32_MAX: not. */
+    struct expr *limit;           /* the LIMIT that is pushed to the shards, or NULL */
+    struct expr *offset_in_limit; /* the OFFSET, which is added to `limit`, or NULL */
+    uint8_t is_whole_statement;   /* the statement's only scan (SCAN_WHOLE_STATEMENT) */
+    uint8_t is_one_enough;        /* one row per key is enough, as for a semi-join */
+    uint8_t is_gathered;          /* fetched for many runs of a subquery at once (plan/gather.c) */
+    /* For UPDATE and DELETE, the slot that receives the whole stored row, so that it passes through
+     * sorts and joins like any value. Otherwise UINT32_MAX. */
     uint32_t row_slot;
-    struct expr **pushed; /* conjuncts that the program tries */
+    struct expr **pushed; /* conjuncts that the program evaluates in the shards */
     uint32_t pushed_count;
-    /* Aggregates pushed: the program groups; output columns are group keys, then partial
+    /* The shards aggregate. The output columns are the group keys, followed by the partial
      * aggregates. */
     uint8_t is_grouped;
-    /* Top-n pushed: the program gives the first rows of each request's; how many, limit and offset
-     * together, is its last parameter. */
+    /* The shards sort, and each request returns only its first rows. Their number, LIMIT plus
+     * OFFSET, is the program's last parameter. */
     uint8_t is_top;
     struct expr *top_limit, *top_offset;
-    /* (rewrite/first_rows.c) Its slot says how many rows are to be given, NULL: all. A scan that
-     * has fewer leaves NULL there. NULL: it has no such slot. */
+    /* If not NULL, a slot through which the SORT above limits this scan, and raises the limit when
+     * too few rows come out (rewrite/first_rows.c). SQL NULL in the slot means no limit. A scan
+     * that ends before its limit stores SQL NULL there. */
     const struct bound_column *trial;
-    /* (sql/plan/bloom_filter.c) tried by the program, too */
+    /* Bloom filters of hash joins above, which the program also tests (sql/plan/bloom_filter.c). */
     struct plan_bloom_filter *bloom_filters;
     uint32_t bloom_filter_count;
-    const struct plan_loose_scan *loose; /* or NULL */
+    const struct plan_loose_scan *loose; /* NULL unless this is a loose index scan */
     /* The conditions for which the path was chosen, so that the planner can choose again when it
      * sees what consumes the rows. NULL: the path is final. Execution does not use this. */
     const struct scan_goal *want;
 };
 
-/* Where a scan with pushed aggregates leaves the partial results of one aggregate. */
+/* The slots in which a scan with pushed-down aggregates stores the partial result of one aggregate.
+ */
 struct plan_partial {
     uint32_t slot;
-    uint32_t count_slot; /* AVG; UINT32_MAX: there is none */
+    uint32_t count_slot; /* the count of an AVG; otherwise UINT32_MAX */
 };
 
 enum plan_join_kind {
     JOIN_INNER,
     JOIN_LEFT,
-    JOIN_SEMI, /* an outer row that has a match, once, without it */
-    JOIN_ANTI, /* one that has none */
+    JOIN_SEMI, /* returns each outer row that has a match, once, without inner columns */
+    JOIN_ANTI, /* returns each outer row that has no match */
 };
 
 struct plan_join {
     enum plan_join_kind kind;
-    struct expr **outer_keys, **inner_keys; /* HASH: equal pairs of one type */
+    struct expr **outer_keys, **inner_keys; /* the two sides of each equality of a hash join */
     uint16_t *key_collations;
-    uint8_t *is_null_safe; /* by key: it is of <=>, so NULL finds NULL */
+    uint8_t *is_null_safe; /* for each key, whether it is from <=>, so that NULL matches NULL */
     uint32_t key_count;
-    /* HASH: by key, where its sieve is left; UINT32_MAX: none. NULL: none */
+    /* For each key of a hash join, the slot that receives its Bloom filter, or UINT32_MAX. The
+     * pointer is NULL if the join builds no filters. */
     uint32_t *bloom_filter_slots;
-    struct expr **conditions; /* the rest of ON, over both sides */
+    struct expr **conditions; /* the conditions that are evaluated for each pair of rows */
     uint32_t condition_count;
-    uint32_t hashed_count;   /* HASH: so many of the first of those are its pairs of keys */
-    uint32_t decided_count;  /* LOOKUP: of those, what is true of all rows that the keys find */
-    struct plan_node *apply; /* subqueries that the conditions read, run for each pair; or NULL */
-    uint8_t keeps_order;     /* LOOKUP: its rows must come in the order of the outer ones */
-    uint8_t is_automatic_index; /* HASH: the outer side is ONCE (plan/automatic_index.c) */
+    uint32_t hashed_count; /* In a hash join, the number of leading conditions that are its keys. */
+    /* In a lookup join, the number of conditions that the lookup keys already guarantee. */
+    uint32_t decided_count;
+    struct plan_node *apply; /* subqueries of the conditions, run for each pair, or NULL */
+    uint8_t keeps_order;     /* a lookup join must keep the order of its outer rows */
+    /* The hash table is kept between the runs of a subquery, and the outer side is PLAN_ONCE
+     * (plan/automatic_index.c). */
+    uint8_t is_automatic_index;
 };
 
 struct plan_group {
@@ -159,12 +170,12 @@ struct plan_group {
     const struct bound_aggregate *aggregates;
     uint32_t aggregate_count;
     uint8_t has_rollup, has_level;
-    uint32_t level_slot; /* has_level: keys that are in force */
-    const struct plan_partial
-        *partials; /* one an aggregate, of a PLAN_SCAN that is_grouped; or NULL */
+    uint32_t level_slot; /* with has_level, receives the number of keys that are not rolled up */
+    /* One entry per aggregate if the scan below aggregates in the shards, or else NULL. */
+    const struct plan_partial *partials;
 };
 
-/* Functions over windows that have partition and order in common; the input is sorted by both. */
+/* Window functions that share PARTITION BY and ORDER BY. The input is sorted by both. */
 struct plan_window {
     struct expr **partition;
     uint32_t partition_count;
@@ -177,9 +188,11 @@ struct plan_window {
 struct plan_apply {
     struct bound_subquery *subquery;
     struct plan_query *plan;
-    struct plan_node **gathered; /* its scans that many rows ask together (plan/gather.c) */
+    /* The subquery's scans that are fetched for many outer rows at once (plan/gather.c). */
+    struct plan_node **gathered;
     uint32_t gathered_count;
-    uint8_t uses_variables; /* it runs for each row, even if it reads nothing of the row */
+    /* It uses user variables, so it runs for each row even if it is not correlated. */
+    uint8_t uses_variables;
 };
 
 struct plan_set_arm {
@@ -188,27 +201,27 @@ struct plan_set_arm {
     struct plan_query *plan;
 };
 
-/* Conditions that read none of the node's rows: they are tried once, before the first one, and when
- * one fails nothing is read. */
+/* A one-time filter: conditions that do not depend on the node's rows. They are evaluated once,
+ * before the first row, and if one is not true the node reads nothing. */
 struct plan_gate {
     struct expr **conditions;
     uint32_t count;
-    uint8_t is_shut; /* planning knows that one fails: the node is a NEVER */
+    uint8_t is_shut; /* a condition is known to be false at planning, so the node is PLAN_NEVER */
 };
 
 struct plan_node {
     enum plan_kind kind;
-    struct plan_node *input, *inner; /* inner: right side of joins */
-    uint32_t *slots;                 /* (SQL-PLAN-1) that the node and its inputs define */
+    struct plan_node *input, *inner; /* `inner` is the right side of a join */
+    uint32_t *slots;                 /* the slots that the node and its inputs fill (SQL-PLAN-1) */
     uint32_t slot_count;
-    double rows, cost; /* SQL-PLAN-2 */
-    uint8_t is_hasty;  /* who reads it may stop soon: it asks for few rows at first */
+    double rows, cost; /* estimates (SQL-PLAN-2) */
+    uint8_t is_hasty;  /* its consumer may stop early, so it starts with small batches */
     struct plan_gate gate;
     union {
         struct plan_scan *scan; /* SCAN, and the inner side of LOOKUP */
         struct {
             const struct bound_table *table; /* VIRTUAL, DERIVED, JSON */
-            const struct plan_node *above;   /* VIRTUAL: the conditions on its rows, or NULL */
+            const struct plan_node *above;   /* VIRTUAL: the FILTER on its rows, or NULL */
         };
         struct plan_join *join;
         struct {
@@ -218,35 +231,39 @@ struct plan_node {
         struct {
             struct plan_apply *items;
             uint32_t count;
-            uint8_t is_first; /* once, before the input's first row */
+            uint8_t is_first; /* the subqueries run once, before the input's first row */
         } apply;
         struct plan_group *group;
         struct {
             const struct bound_item *items;
             uint32_t count;
-            uint32_t hidden_count; /* DISTINCT: items behind those, of the first of equal rows */
-            uint8_t keeps_order;   /* DISTINCT: ORDER BY counts on that of its input */
+            /* For DISTINCT, the number of further items that are not compared. They keep the values
+             * of the first of the equal rows. */
+            uint32_t hidden_count;
+            uint8_t keeps_order; /* DISTINCT must keep the order of its input, for ORDER BY */
         } project;
         struct {
             const struct bound_order *order;
             uint32_t order_count;
-            struct expr *limit, *offset; /* top-n: NULL keeps all */
-            uint8_t is_distinct; /* of rows that are equal in all of `order`, only the first */
-            const struct bound_column *trial; /* that of a scan below; or NULL */
-            /* The trial's scan has the order of only so many first keys (SORT-2). 0: of all. */
+            struct expr *limit, *offset; /* for a top-N sort; NULL keeps all rows */
+            uint8_t is_distinct;         /* keep only the first of rows with equal sort keys */
+            /* the slot that limits a scan below (see plan_scan), or NULL */
+            const struct bound_column *trial;
+            /* The number of leading sort keys by which that limited scan is ordered, or 0 if it is
+             * ordered by all of them (SORT-2). */
             uint32_t trial_key_count;
         } sort;
         struct {
             struct expr *limit, *offset;
             uint8_t counts_all;   /* SQL_CALC_FOUND_ROWS */
-            uint8_t keeps_offset; /* rows of the offset pass, too: a LIMIT above counts them */
+            uint8_t keeps_offset; /* also return the OFFSET rows, which a LIMIT above skips */
         } limit;
         struct {
             struct plan_set_arm *arms;
             uint32_t arm_count;
             const struct bound_item *items;
             uint32_t item_count;
-            uint8_t is_of_one_table; /* the planner's own: ranges of a table's indexes */
+            uint8_t is_of_one_table; /* an index merge, not a UNION in the SQL text */
         } set;
         struct {
             struct expr ***rows;
@@ -254,24 +271,23 @@ struct plan_node {
         } values;
         struct plan_window *window;
     };
-    /* DERIVED: the query; of a recursive CTE the seed, and what is repeated over the rows of the
-     * round before. */
+    /* For DERIVED, the query to materialize. In a recursive CTE, `query` is the seed, and `step` is
+     * repeated over the rows of the previous iteration. */
     struct plan_query *query, *step;
-    const uint16_t *collations; /* DERIVED: by column, for DISTINCT */
-    struct expr *step_limit,
-        *step_offset;              /* DERIVED with step: rows that are made and given; NULL: all */
-    uint8_t is_distinct;           /* DERIVED with step: UNION DISTINCT */
-    uint8_t is_correlated;         /* DERIVED: reads slots of other tables or blocks */
-    const struct plan_node *owner; /* WORK, AGAIN: the DERIVED */
-    uint32_t depth;                /* of the operators below it in the same query */
-    uint32_t number;               /* place of the operator's state in an execution */
+    const uint16_t *collations; /* DERIVED: each column's collation, for UNION DISTINCT */
+    struct expr *step_limit, *step_offset; /* LIMIT and OFFSET of a recursive CTE, or NULL */
+    uint8_t is_distinct;                   /* the recursive CTE uses UNION DISTINCT */
+    uint8_t is_correlated;                 /* DERIVED: reads slots of other tables or blocks */
+    const struct plan_node *owner; /* for WORK and AGAIN, the DERIVED node that has the rows */
+    uint32_t depth;                /* height of the operator tree below it, within the same query */
+    uint32_t number;               /* index of the operator's state in an execution */
 };
 
 static inline bool plan_is_automatic_index(const struct plan_node *node) {
     return node->kind == PLAN_HASH && node->join->is_automatic_index;
 }
 
-/* A query: its operators and what it returns. */
+/* The plan of one query: its root operator and its result columns. */
 struct plan_query {
     struct plan_node *root;
     const struct bound_item *items;
@@ -279,48 +295,50 @@ struct plan_query {
     const struct bound_query *bound;
 };
 
-/* INSERT, UPDATE, DELETE (sql/dml/dml.h reads the bound statement for the rest). */
+/* The plan of an UPDATE or DELETE. sql/dml/dml.h takes the assignments from the bound statement. */
 struct plan_modify {
     const struct bound_modify *bound;
-    struct plan_node *source; /* rows to change, each target's bytes in row_slots[target] */
+    struct plan_node *source; /* returns the rows to change, each target's in row_slots[target] */
     uint32_t *row_slots;
-    struct plan_node ***applies; /* by target and assignment: subqueries of the value, or NULL */
-    struct plan_node ***view_applies; /* the same of bound_target.view_check */
-    /* a changed row could be met again by the source: all are read before any is written */
+    /* For each target and assignment, the subqueries that the value reads, or NULL. */
+    struct plan_node ***applies;
+    struct plan_node ***view_applies; /* the same for the conditions of WITH CHECK OPTION */
+    /* The source could read a changed row again, so all rows are read before any is written. */
     uint8_t moves_rows;
-    uint8_t takes_keys;         /* a value of a unique key may go, and children with it */
-    uint8_t writes_may_wait;    /* a write needs other locks than that of the row that was read */
-    struct plan_change *change; /* the whole statement as one request to the fragments; or NULL */
+    uint8_t takes_keys;         /* a unique key value may be removed, which can affect child rows */
+    uint8_t writes_may_wait;    /* a write may need more locks than that of the row that was read */
+    struct plan_change *change; /* the statement in a form that the shards run, or NULL */
 };
 
-/* UPDATE and DELETE where the rows are (txn_change). Only for statements in strict mode without
- * IGNORE: warnings are made where the rows are read. */
+/* An UPDATE or DELETE that the shards run by themselves (txn_change). It is used only in strict
+ * mode and without IGNORE, because only the SQL daemon can produce warnings. */
 struct plan_change {
     struct plan_gate gate;
     const struct bound_table *bound;
     struct access_path *path;
-    const struct plan_partitions *partitions; /* as a scan's */
+    const struct plan_partitions *partitions; /* as in plan_scan */
     struct slice program;
     struct expr **parameters;
     uint32_t parameter_count;
     struct expr *limit; /* or NULL */
 };
 
-/* What the plan was made for: it is outgrown when a table is no longer about as large. */
+/* The size that a table had at planning. The plan is made again when the size has changed a lot
+ * (plan/size.c). */
 struct plan_size {
     const struct table *table;
     uint64_t rows;
-    uint8_t is_known; /* else ROWS_SUPPOSED */
+    uint8_t is_known; /* false if there were no statistics and ROWS_SUPPOSED was assumed */
 };
 
-/* How often it reads in which way (plan/reads.c); all 0 for whole keys. */
+/* What one execution adds to MySQL's status counters, such as Select_scan (plan/reads.c). All are 0
+ * for a lookup by unique key. */
 struct plan_reads {
     uint32_t scans, ranges, full_joins, range_joins;
-    uint32_t kept_tables; /* of what it makes on the way */
+    uint32_t kept_tables; /* intermediate results that MySQL would count as temporary tables */
 };
 
-/* A table whose conditions decided, by what they leave of it, whether an index is skipped through.
- */
+/* A table for which the selectivity of these conjuncts decided for or against a skip scan. */
 struct plan_skipping {
     struct bound_table *table;
     struct expr **conjuncts;
@@ -330,54 +348,64 @@ struct plan_skipping {
 struct plan {
     const struct bound_statement *bound;
     enum bound_kind kind;
-    struct plan_query *query; /* QUERY; also INSERT .. SELECT's */
+    struct plan_query *query; /* of a SELECT, or the source of INSERT .. SELECT */
     struct plan_modify *modify;
-    struct plan_query **subquery_plans; /* of INSERT's expressions; NULL: one of those below */
-    struct plan_node **on_duplicate;    /* as plan_modify.applies */
-    struct plan_node **view_applies;    /* of INSERT's view_check */
-    uint32_t node_count, slot_count; /* more than the bound statement's: see plan_scan.row_slot */
-    uint8_t locks_rows;              /* a scan of it has a lock mode */
+    /* The subqueries in an INSERT's expressions. An entry is NULL if on_duplicate or view_applies
+     * runs that subquery. */
+    struct plan_query **subquery_plans;
+    struct plan_node **on_duplicate; /* subqueries of each ON DUPLICATE KEY UPDATE assignment */
+    /* subqueries of each WITH CHECK OPTION condition of an INSERT */
+    struct plan_node **view_applies;
+    uint32_t node_count, slot_count; /* slot_count includes the slots that the planner added */
+    uint8_t locks_rows;              /* at least one scan locks rows */
     /* After a row is read, a later step may lock another row: a join, a subquery, a stored program
      * or a write. Batches then change the order of the locks (X16). */
     uint8_t has_lock_steps;
-    uint64_t rules_used; /* bits of enum plan_rule */
+    uint64_t rules_used; /* the rules that fired, as bits of enum plan_rule */
     struct plan_reads reads;
-    struct plan_size *sizes; /* none when there was nothing to choose: whole keys of one table */
+    struct plan_size *sizes; /* empty for a lookup by unique key, whose plan never changes */
     uint32_t size_count;
-    /* Ranges that were weighed, patterns that decided what is pushed, tables that may be skipped
-     * through, and the classes that their values had, in this order (plan/range.c). */
+    /* The plan's choices depended on the values in these ranges, LIKE patterns and skip scan
+     * conditions. `classes` holds the size class that each had at planning, in this order
+     * (plan/range.c). */
     const struct access_path **ranges;
     uint32_t range_count;
     struct expr_patterns patterns;
     struct plan_skipping *skippings;
     uint32_t skipping_count;
-    const struct expr *limit, *offset; /* (FIRST-ROWS-3) has the last class; NULL: none */
+    /* If not NULL, the plan also depended on this LIMIT, whose size class is the last one
+     * (FIRST-ROWS-3). */
+    const struct expr *limit, *offset;
     uint8_t *classes;
     uint32_t class_count;
 };
 
 struct plan_input {
-    struct arena *arena;   /* the plan's; the bound statement lives there too */
-    struct arena *sets;    /* for what planning alone needs; NULL: the plan's */
-    struct waiter *waiter; /* gives way now and then; NULL: never */
+    struct arena *arena;   /* receives the plan; the bound statement lives there too */
+    struct arena *sets;    /* scratch memory for planning; NULL means `arena` */
+    struct waiter *waiter; /* lets long planning yield and be killed; may be NULL */
     struct diagnostics *diagnostics;
     const struct bound_statement *bound;
-    /* Row counts for costs; may answer NULL. */
+    /* Returns a table's statistics, or NULL if there are none. It may wait for them. */
     const struct table_statistics *(*statistics)(void *context, const struct table *table);
-    /* Where that waits for them: the same without waiting, to send the question; or NULL. */
+    /* Requests a table's statistics without waiting, so that several requests can overlap. May be
+     * NULL. */
     const struct table_statistics *(*statistics_request)(void *context, const struct table *table);
     void *statistics_context;
-    /* Values of literals and ?, for estimates alone: what evaluating says is not kept. NULL: there
-     * are none. */
+    /* Supplies the values of literals and parameters, for estimates only. Errors and warnings of
+     * such evaluations are discarded. NULL if there are no values yet. */
     struct eval_context *eval;
-    uint64_t rules_off; /* bits of enum plan_rule */
+    uint64_t rules_off; /* the disabled rules, as bits of enum plan_rule */
 };
-/* Errors (1235 for what no operator does yet) are in the diagnostics. */
+/* Plans a bound statement. The plan is allocated in input->arena. Errors are reported in
+ * input->diagnostics, for example ER_NOT_SUPPORTED_YET (1235) if no operator implements a
+ * construct. */
 MUST_USE enum status plan_statement(const struct plan_input *input, struct plan **plan_out);
-/* Tables have grown or shrunk so much since that it is worth to plan anew. */
+/* Returns whether a table has grown or shrunk so much that the statement should be planned again.
+ */
 bool plan_is_outgrown(const struct plan *plan, const struct plan_input *input);
-/* The classes of the plan's ranges and patterns with these values: if they are not plan->classes,
- * another plan may be better. */
+/* Computes the size classes of the plan's ranges, patterns and LIMIT for the values in `input`. If
+ * they differ from plan->classes, another plan may be better. */
 void plan_weigh(const struct plan *plan, const struct plan_input *input, struct slice *classes_out);
 
 #endif

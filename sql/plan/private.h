@@ -1,5 +1,8 @@
-/* sql/plan/private.h: what the plan_*.c files share: sets of slots, conditions that wait for their
- * slots, nodes.
+/* sql/plan/private.h: the planner's state, and the functions that its files share.
+ *
+ * A slot is one element of the array of values in which operators pass rows (plan.h). Throughout
+ * the planner, a parameter named `known` is the set of slots that are filled before the planned
+ * part runs, such as the columns of an enclosing query.
  */
 #ifndef SQL_PLAN_PRIVATE_H
 #define SQL_PLAN_PRIVATE_H
@@ -7,14 +10,15 @@
 #include "sql/parse/hint.h"
 #include "sql/plan/plan.h"
 
-/* Scans of the subquery at hand that are asked for many of the rows that it is about. */
+/* The context of a subquery that runs repeatedly. It collects the scans whose lookups can be
+ * batched over the outer rows (plan/gather.c). */
 struct gathering {
-    const uint64_t *rows;  /* slots of those rows; NULL: it does not run for rows of an input */
-    double runs;           /* about so many rows */
-    const uint64_t *known; /* slots that are filled before it runs */
+    const uint64_t *rows;  /* the slots of the outer rows; NULL if no scan may be batched */
+    double runs;           /* estimated number of times that the subquery runs */
+    const uint64_t *known; /* slots that are filled before the subquery runs */
     struct plan_node **scans;
     uint32_t count, capacity;
-    struct gathering *outer; /* of the subquery around */
+    struct gathering *outer; /* the context of the enclosing subquery */
 };
 
 /* A rule that compares each key with each item does not apply to longer lists of keys. */
@@ -22,44 +26,48 @@ struct gathering {
 
 struct planner {
     const struct plan_input *input;
-    struct arena *arena, *sets; /* sets: of slots */
+    struct arena *arena, *sets; /* `sets` is scratch memory, mostly for sets of slots */
     uint32_t slot_words;
     uint32_t node_count, scan_count;
-    const struct plan_scan *last_scan; /* NULL: there is none yet */
-    uint64_t work_budget;              /* since the last plan_yield (base/work_budget.h) */
+    const struct plan_scan *last_scan; /* the scan planned most recently, or NULL */
+    uint64_t work_budget; /* work done since the last plan_yield (base/work_budget.h) */
     /* For the current query: its longest chain of operators, and the depth of the deepest plan of a
      * query inside it. */
     uint32_t chain_depth, inner_depth;
-    uint64_t merged_node_count;  /* that merged columns have added to expressions */
-    struct cte_open *ctes;       /* recursive ones whose step is being planned */
-    struct cte_planned *planned; /* the newest first */
+    uint64_t merged_node_count;  /* expression nodes added by substituting the columns of views */
+    struct cte_open *ctes;       /* the recursive CTEs whose step is being planned */
+    struct cte_planned *planned; /* the CTEs that are already materialized, newest first */
     uint32_t correlated_count;   /* references to correlated CTEs that were planned */
-    /* UPDATE, DELETE: target tables' rows are kept whole, that of table n in slot row_slots + n;
-     * UINT32_MAX otherwise. */
+    /* For UPDATE and DELETE, the whole stored row of target table n is kept in slot row_slots + n.
+     */
     uint32_t row_slots;
     const struct bound_modify *modify;
-    const struct merged_table *merged; /* rewrite/merge.c */
-    struct plan_size *sizes;           /* tables whose statistics were asked for; room for all */
+    const struct merged_table *merged; /* the views and derived tables merged by rewrite/merge.c */
+    struct plan_size *sizes;           /* the sizes of the tables whose statistics were read */
     uint32_t size_count;
-    bool wants_first_rows; /* the block has ORDER BY .. LIMIT */
-    bool locks_rows;       /* a scan has a lock mode */
-    bool has_order;        /* its rows are sorted in the end */
-    bool has_limit;        /* the query at hand, or a query or statement around it, has a LIMIT */
-    const struct bound_query *limited;     /* the block's, when its LIMIT may be early */
-    struct first_groups *first_groups;     /* of a block that groups under a LIMIT; or NULL */
-    uint32_t alternative_count;            /* subqueries and joins that were planned to compare */
-    bool depends_on_ranges;                /* a path was chosen by the size of another one */
-    const struct expr *limit, *offset;     /* the first one that was weighed (FIRST-ROWS-3) */
-    bool has_choice;                       /* some scan is not of whole keys */
-    uint32_t slot_count;                   /* so far; at most slot_words * 64 */
-    struct subqueries_pending *subqueries; /* of the query block that is being planned */
-    struct gathering *gathering;           /* or NULL */
+    bool wants_first_rows; /* the current block has both ORDER BY and LIMIT */
+    bool locks_rows;       /* at least one scan locks rows */
+    bool has_order;        /* the current block has ORDER BY */
+    bool has_limit;        /* the current query, or one that encloses it, has a LIMIT */
+    /* the current query if its LIMIT may be applied early, or NULL */
+    const struct bound_query *limited;
+    struct first_groups *first_groups; /* set while planning a block that groups under a LIMIT */
+    uint32_t alternative_count; /* subqueries and joins that were planned twice to compare costs */
+    bool depends_on_ranges;     /* a path was chosen by comparing it with the size of a range */
+    /* the first LIMIT whose value affected the plan (FIRST-ROWS-3) */
+    const struct expr *limit, *offset;
+    bool has_choice;                       /* the plan is more than one lookup by unique key */
+    uint32_t slot_count;                   /* slots in use so far; at most slot_words * 64 */
+    struct subqueries_pending *subqueries; /* the subqueries of the current block */
+    struct gathering *gathering;           /* NULL outside a subquery that runs repeatedly */
     uint64_t rules_used;
-    struct access_ranges ranges; /* that were weighed for the plan's scans (plan/range.c) */
+    struct access_ranges ranges; /* the ranges whose size affected the plan (plan/range.c) */
     struct expr_patterns patterns;
     struct plan_skipping *skippings;
     uint32_t skipping_count, skipping_capacity;
-    uint64_t *filled; /* slots of subqueries that run before the tables around them are read */
+    /* Slots of subqueries that run before their block's tables are read. Scans can send their
+     * values to the shards as parameters. */
+    uint64_t *filled;
 };
 static inline bool rule_is_on(const struct planner *planner, enum plan_rule rule) {
     return (planner->input->rules_off >> rule & 1) == 0;
@@ -73,7 +81,8 @@ static inline void rule_fired(struct planner *planner, enum plan_rule rule) {
 static inline bool plan_may_try_alternative(struct planner *planner) {
     return planner->alternative_count++ < PLAN_ALTERNATIVES_MAX;
 }
-/* Slots that planning itself may add; a plan that needs more pushes less. */
+/* The number of slots that the planner may add to the statement's own. When they run out, less work
+ * is pushed to the shards. */
 #define PLAN_SLOTS_MORE 64
 
 struct cte_open {
@@ -82,31 +91,32 @@ struct cte_open {
     struct cte_open *outer;
 };
 
-/* A CTE that has its DERIVED already: other references read the same rows. */
+/* A CTE that already has its DERIVED node. Further references read the rows of that node. */
 struct cte_planned {
     const struct bound_cte *cte;
     const struct plan_node *node;
     struct cte_planned *before;
 };
 
-/* A conjunct that is tried in the first place that has all its slots. */
+/* A conjunct that waits to be placed at the lowest node that has all of its slots. */
 struct condition_pending {
     struct expr *expr;
     uint64_t *slots;
     bool is_used;
-    bool is_for_whole_rows; /* RAND(), SLEEP(): tried once for each row of the join */
-    bool is_decided;        /* both sides are the same constant */
-    bool is_probed;         /* an IN that is asked for each row (rewrite/in_to_exists.c) */
+    /* nondeterministic, like RAND(), so it runs once per fully joined row */
+    bool is_for_whole_rows;
+    bool is_decided; /* an equality whose sides both equal the same constant */
+    bool is_probed;  /* an IN whose subquery runs for each row (rewrite/in_to_exists.c) */
 };
 struct conditions {
     struct condition_pending *items;
     uint32_t count, capacity;
-    bool has_leader;     /* the first table was chosen for LIMIT (rewrite/first_rows.c) */
-    bool has_whole_rows; /* all tables are joined */
-    const struct bound_select *block; /* whose WHERE it is; NULL: ON */
+    bool has_leader;     /* the first table was chosen to serve a LIMIT (rewrite/first_rows.c) */
+    bool has_whole_rows; /* all tables are joined, so nondeterministic conditions may be placed */
+    const struct bound_select *block; /* the block whose WHERE this is; NULL for an ON */
 };
 
-/* Subqueries of a block's rows that are to run somewhere (plan/subquery.c). */
+/* The subqueries of a block, and whether each has been placed in the plan yet (plan/subquery.c). */
 struct subqueries_pending {
     struct bound_subquery **items;
     uint32_t count;
@@ -116,33 +126,37 @@ void subqueries_open(struct subqueries_pending *pending, struct bound_subquery *
                      uint32_t count, struct arena *arena);
 /* Adds the subqueries of a merged table to those of the block. */
 void subqueries_adopt(struct planner *planner, const struct bound_select *merged);
-/* It is one of the block's, and nobody runs it yet. */
+/* Returns whether the subquery belongs to the current block and has not been placed yet. */
 bool subquery_is_pending(const struct planner *planner, const struct bound_subquery *subquery);
-/* Some are to run above FROM. */
+/* Returns whether the current block has subqueries that are not placed yet, and so must run above
+ * FROM. */
 bool subqueries_wait(const struct planner *planner);
-/* Adds the slots that the subquery fills. */
+/* Adds the slots that receive the subquery's result to `set`. */
 void slots_of_result(const struct bound_subquery *subquery, uint64_t *set);
 void subquery_place(const struct planner *planner, const struct bound_subquery *subquery);
 enum apply_place {
     APPLY_FIRST, /* once, before the input */
-    APPLY_ROWS,  /* for each row of the input; without one: of whoever asks */
+    APPLY_ROWS, /* for each input row, or without an input whenever the owner of the node runs it */
 };
 struct apply_want {
     enum apply_place place;
-    struct plan_node *input;             /* or NULL */
-    const uint64_t *have;                /* slots that they may read; NULL: whatever they want */
-    const struct conditions *conditions; /* that wait for them; NULL: all subqueries are wanted */
-    const struct conditions *where;      /* the block's WHERE, if it filters the input; or NULL */
+    struct plan_node *input; /* or NULL */
+    const uint64_t *have;    /* the slots that the subqueries may read; NULL allows all */
+    /* place only subqueries that these read; NULL places all */
+    const struct conditions *conditions;
+    const struct conditions *where; /* the block's WHERE, if it filters the input; or NULL */
 };
-/* An APPLY of those pending that can run there; the input itself when there are none. */
+/* Makes an APPLY node for the pending subqueries that can run at this place. Sets *out to
+ * want->input if there are none. */
 MUST_USE enum status plan_apply_make(struct planner *planner, const struct apply_want *want,
                                      struct plan_node **out);
-/* For each assignment the subqueries that its value reads, or NULL. */
+/* Plans the subqueries of a list of assignments. Returns one APPLY node per assignment, or NULL
+ * where the value has no subquery. */
 MUST_USE enum status plan_assignments(struct planner *planner,
                                       const struct bound_assignment *assignments, uint32_t count,
                                       struct plan_node ***applies_out);
 
-/* What is made between the two is forgotten. */
+/* A position in the planner's arenas. plan_release frees everything allocated since plan_mark. */
 struct plan_mark {
     struct arena_mark arena, sets;
 };
@@ -154,8 +168,9 @@ static inline void plan_release(const struct planner *planner, const struct plan
     arena_release(planner->arena, &mark->arena);
 }
 
-/* Yields if a turn's work is done, and fails if the statement was killed or has used up its stack
- * or memory. Statistics may be replaced meanwhile, so the caller must not hold any. */
+/* Yields to other fibers if enough work has been done, and fails if the statement was killed or has
+ * used up its stack or memory. Statistics may be replaced during the call, so the caller must not
+ * hold a pointer to any. */
 MUST_USE enum status plan_yield(struct planner *planner);
 
 uint64_t *slots_new(struct planner *planner);
@@ -171,93 +186,105 @@ void node_set_slots(struct planner *planner, struct plan_node *node, const uint6
 uint64_t *node_slots(struct planner *planner, const struct plan_node *node);
 
 void conditions_add(struct planner *planner, struct conditions *conditions, struct expr *expr);
-/* The unused conditions whose slots are all in `have`, marked used. */
+/* Returns the unused conditions whose slots are all in `have`, and marks them as used. */
 void conditions_take(struct planner *planner, struct conditions *conditions, const uint64_t *have,
                      struct expr ***list_out, uint32_t *count_out);
-/* A FILTER above the node for those conditions; the node itself when there are none. */
+/* Puts a FILTER above the node for the unused conditions that can be evaluated there. Returns the
+ * node itself if there are none. */
 struct plan_node *filter_above(struct planner *planner, struct plan_node *node,
                                struct conditions *conditions, const uint64_t *known);
 
 MUST_USE enum status plan_query_make(struct planner *planner, const struct bound_query *bound,
                                      const uint64_t *outer_slots, struct plan_query **out);
 
-/* Derived tables and views whose tables stand in the block itself (rewrite/merge.c). */
+/* Merges the block's simple views and derived tables, so that their tables are joined directly in
+ * the block (rewrite/merge.c). */
 void plan_merge(struct planner *planner, const struct bound_select *select);
-/* The block that the table is, when it is merged; or NULL. */
+/* Returns the SELECT of a view or derived table that has been merged, or else NULL. */
 const struct bound_select *plan_merged_select(const struct planner *planner,
                                               const struct bound_table *table);
 /* Returns whether it does not matter for which rows, or how often, a view's column is computed. As
  * in MySQL, that holds for stored functions, but not for RAND(), SLEEP() or user variables. */
 bool plan_is_repeatable(const struct expr *expr);
-/* The expression without columns of merged tables. */
+/* Returns the expression with each column of a merged view replaced by the expression that defines
+ * it. */
 struct expr *plan_merged_expr(struct planner *planner, struct expr *expr);
-/* Above FROM, for those who read the merged tables' own slots; the node itself when nobody does. */
+/* Adds a PROJECT above FROM that fills the slots of the merged views' columns. Returns the node
+ * itself if no operator reads these slots. */
 struct plan_node *plan_merged_slots(struct planner *planner, const struct bound_select *select,
                                     struct plan_node *node);
 /* Returns whether a column of one of the block's merged tables calls a stored function. */
 bool plan_merged_calls_routine(const struct planner *planner, const struct bound_select *select);
-/* What must be there before a subquery runs. */
+/* Returns the set of slots that must be filled before the subquery runs. */
 uint64_t *plan_subquery_reads(struct planner *planner, const struct bound_subquery *subquery);
 
-/* Adds what WHERE's ORs say about single tables, and what all their arms say
- * (sql/plan/rewrite/or_factoring.c). */
+/* Adds conditions that the ORs of WHERE imply: those common to all arms, and those about a single
+ * table (sql/plan/rewrite/or_factoring.c). */
 void plan_imply(struct planner *planner, const struct bound_select *select,
                 struct conditions *conditions);
 
-/* All parts, or any of them: an AND or an OR. */
+/* Returns the AND or the OR of the parts, as `kind` says. */
 struct expr *plan_logic_of(struct planner *planner, enum expr_kind kind, struct expr **parts,
                            uint32_t count);
 
-/* `value` IS NULL */
+/* Returns the expression `value IS NULL`. */
 struct expr *plan_is_null_of(struct planner *planner, struct expr *value);
 
-/* The condition is not true when all these slots are NULL (rewrite/null_rejected.c). */
+/* Returns whether the condition cannot be true when all of these slots are NULL
+ * (rewrite/null_rejected.c). */
 bool plan_rejects_null(const struct expr *expr, const uint64_t *slots);
-/* The value is NULL when all these slots are. */
+/* Returns whether the expression is certainly NULL when all of these slots are NULL. */
 bool plan_is_null_with(const struct expr *expr, const uint64_t *slots);
 
-/* Conditions about columns that others say to be constants (rewrite/constant.c). */
+/* Constant propagation: where a condition says that a column equals a constant, substitutes the
+ * constant in the other conditions (rewrite/constant.c). */
 void plan_carry_constants(struct planner *planner, struct conditions *where);
-/* Takes the conditions that read nothing but `known`. */
+/* Moves the conditions that read only `known` from `where` into the one-time filter `gate`. */
 void plan_gate_take(struct planner *planner, struct conditions *where, const uint64_t *known,
                     struct plan_gate *gate);
-/* The node behind them; or another that has no row. */
+/* Attaches the one-time filter to the node. Returns a PLAN_NEVER node instead if a condition is
+ * already known to be false. */
 struct plan_node *plan_gate_close(struct planner *planner, struct plan_node *node,
                                   const struct plan_gate *gate);
 
-/* FROM with the conditions that can be tried in it. `known`: slots of outer query blocks. */
+/* Plans a FROM clause, and takes the conditions that can be evaluated inside it. `known` holds the
+ * slots of enclosing query blocks. */
 MUST_USE enum status plan_from(struct planner *planner, const struct bound_from *from,
                                struct conditions *conditions, const uint64_t *known,
                                struct plan_node **out);
-/* One table; takes from `conditions` what it can decide. */
+/* Plans the read of one table, and takes the conditions that can be evaluated with it. */
 MUST_USE enum status plan_table(struct planner *planner, struct bound_table *table,
                                 struct conditions *conditions, const uint64_t *known,
                                 struct plan_node **out);
 
-/* FROM, WHERE and the subqueries of both: rows before any grouping. */
+/* Plans the rows of a block before any grouping: FROM, WHERE and their subqueries. */
 MUST_USE enum status plan_rows(struct planner *planner, const struct bound_select *select,
                                const uint64_t *known, struct plan_node **out);
-/* Slot for the table's row bytes, UINT32_MAX when nobody writes it. */
+/* Returns the slot for the table's whole stored row, or UINT32_MAX if the statement does not change
+ * the table. */
 uint32_t plan_row_slot(const struct planner *planner, const struct bound_table *table);
-/* The table's columns and its row slot. */
+/* Adds the slots of the table's columns, and its row slot if it has one, to `set`. */
 void slots_of_scan(const struct planner *planner, const struct bound_table *table, uint64_t *set);
 
-/* Values that are computed before the select list (plan/window.c). */
+/* Puts a PROJECT above *node for values that HAVING or a window needs before the select list is
+ * computed (plan/window.c). */
 void plan_early_items(struct planner *planner, struct bound_item *items, uint32_t count,
                       struct plan_node **node);
-/* The block's window functions. */
+/* Adds the operators for the block's window functions above *node. */
 void plan_windows(struct planner *planner, const struct bound_select *select,
                   struct plan_node **node);
-/* Are the rows in the query's order because its windows sorted them? */
+/* Returns whether the sort for the query's window functions already produces the order of its ORDER
+ * BY. */
 bool plan_windows_order(const struct plan_node *root, const struct bound_query *query,
                         const struct bound_select *select);
 
-/* Derived tables and CTEs (plan/derived.c); takes conditions that are tried inside. */
+/* Plans a derived table or CTE (plan/derived.c), and takes the conditions that can be pushed into
+ * it. */
 MUST_USE enum status plan_derived(struct planner *planner, struct bound_table *table,
                                   struct conditions *conditions, const uint64_t *known,
                                   struct plan_node **out);
 
-/* Conditions about a derived table that are tried where its rows are made
+/* Conditions on a derived table that are pushed into its query
  * (sql/plan/rewrite/derived_pushdown.c). */
 struct inside {
     struct expr **conditions;
@@ -265,32 +292,38 @@ struct inside {
 };
 void plan_inside_take(struct planner *planner, const struct bound_table *table,
                       struct conditions *conditions, struct inside *inside);
-/* The query with those in its WHERE that may stand there; the others are left in the list. */
+/* Returns the query with as many of the conditions as possible added to its WHERE. The others stay
+ * in `inside`. */
 const struct bound_query *plan_inside_below(struct planner *planner,
                                             const struct bound_query *query, struct inside *inside);
-/* For those that are left: above all of the query. */
+/* Puts a FILTER for the conditions that remain in `inside` at the top of the derived table's plan.
+ */
 void plan_inside_filter(struct planner *planner, const struct inside *inside,
                         struct plan_query *plan);
 
-/* UPDATE and DELETE (plan/modify.c). */
+/* Plans an UPDATE or DELETE (plan/modify.c). */
 MUST_USE enum status plan_modify(struct planner *planner, const struct bound_modify *bound,
                                  struct plan_modify **out);
 
-/* What comes after the first rows are known (rewrite/first_rows.c). */
+/* Sets planner->limited if the query's LIMIT may be applied before its outer joins and subqueries
+ * (rewrite/first_rows.c). */
 void plan_first_rows_begin(struct planner *planner, const struct bound_query *query);
-/* The node, or its first rows, if nothing else is wanted of it. */
+/* Applies the query's ORDER BY and LIMIT directly above the node, if no later step can remove a
+ * row. Otherwise returns the node itself. */
 struct plan_node *plan_first_rows(struct planner *planner, struct plan_node *node,
                                   const struct conditions *where);
-/* The class of LIMIT plus OFFSET. Statements share a plan only if their classes are equal. */
+/* Returns the size class of LIMIT plus OFFSET. Statements share a plan only if their classes are
+ * equal. */
 uint8_t plan_limit_class(const struct expr *limit, const struct expr *offset,
                          struct eval_context *eval);
 /* Returns the typical number of rows of the query's limit class, or INFINITY for thousands. The
  * plan then depends on that class. */
 double plan_limit_rows(struct planner *planner, const struct bound_query *query);
-/* The scan that the joins at `node` begin with, if it can give its first rows on trial; or NULL. */
+/* Returns the first scan of the joins at `node`, if it can be run with a growing row limit.
+ * Otherwise returns NULL. */
 struct plan_node *plan_leading_scan(struct plan_node *node);
-/* Makes that scan give its rows in the query's order, as many as its trial slot says. Returns the
- * slot, or NULL if no index has the order. */
+/* Makes the scan `node` return its rows in the query's order, up to a limit that it reads from a
+ * new slot. Returns that slot, or NULL if no index has the order. */
 const struct bound_column *plan_trial_scan(struct planner *planner, struct plan_node *node,
                                            const struct bound_query *query);
 
@@ -314,25 +347,29 @@ const struct bound_query *plan_with_implicit_order(struct planner *planner,
 struct first_groups {
     const struct bound_query *query;
     const struct bound_select *select;
-    const struct bound_column *trial; /* NULL: no scan is on trial */
-    uint32_t key_count;               /* the sort keys whose order that scan has */
+    const struct bound_column *trial; /* the slot that limits the driving scan, or NULL */
+    uint32_t key_count; /* number of leading sort keys by which that scan is ordered */
 };
-/* Returns NULL if the query is not of that kind. */
+/* Starts the planning of a query that has GROUP BY or DISTINCT under a LIMIT. Returns NULL for any
+ * other query. */
 struct first_groups *plan_first_groups_begin(struct planner *planner,
                                              const struct bound_query *query);
 /* Returns whether the conditions are the WHERE of the block that planner->first_groups is about. */
 bool plan_wants_first_groups(const struct planner *planner, const struct conditions *where);
-/* Returns whether the first rows of the wanted table, in some index, decide the first groups. */
+/* Returns whether the first groups can be computed from the first rows of some index of the table.
+ */
 bool plan_leads_groups(struct planner *planner, const struct scan_goal *want,
                        const struct access_path *best);
-/* Puts the leading scan of the block's FROM on trial, if it decides the first groups. */
+/* Gives the first scan of the block's FROM a growing row limit, if its first rows determine the
+ * first groups. */
 void plan_first_groups_scan(struct planner *planner, struct plan_node *from);
-/* Adds ORDER BY and LIMIT above a block whose scan is on trial. NULL: no scan is. */
+/* Adds ORDER BY and LIMIT above a block whose scan has a growing row limit. Returns NULL if no scan
+ * has one. */
 struct plan_node *plan_first_groups_end(struct planner *planner, const struct first_groups *groups,
                                         struct plan_node *root);
 
-/* Plans an IN for the rows of want->input. The subquery asks only for the rows that matter to its
- * operand if that costs less (rewrite/in_to_exists.c). */
+/* Plans an IN subquery for the rows of want->input. If that costs less, the subquery looks up only
+ * the rows that could equal the operand (rewrite/in_to_exists.c). */
 MUST_USE enum status plan_in_item(struct planner *planner, const struct apply_want *want,
                                   const uint64_t *known, struct plan_apply *item);
 /* Plans the item's subquery to run for the rows of `input`, which may be NULL. */
@@ -341,7 +378,7 @@ MUST_USE enum status plan_apply_item(struct planner *planner, const struct plan_
 /* Returns whether the statement changes rows, or one of the tables of `from` is read with locks. */
 bool plan_locks_rows(const struct planner *planner, const struct bound_from *from);
 
-/* The block up to its select list. */
+/* Plans one SELECT up to its select list and DISTINCT, without ORDER BY and LIMIT. */
 MUST_USE enum status plan_select(struct planner *planner, const struct bound_select *select,
                                  const uint64_t *known, struct plan_node **out);
 
@@ -352,8 +389,8 @@ bool plan_assigns_variables(const struct bound_query *query);
 bool plan_has_items_in_turn(const struct bound_query *query);
 MUST_USE enum status plan_items_in_turn(struct planner *planner, const struct bound_query *query,
                                         const uint64_t *known, struct plan_query **out);
-/* Returns a PROJECT, without input, of the items that are computed after ORDER BY and LIMIT, and
- * removes them from `root`. NULL: there are none. */
+/* Removes the items that must be computed after ORDER BY and LIMIT from `root`, and returns a
+ * PROJECT for them that has no input yet. Returns NULL if there are none. */
 struct plan_node *plan_late_items(struct planner *planner, struct plan_node *root,
                                   const struct bound_query *query,
                                   const struct bound_select *select);
@@ -362,88 +399,99 @@ struct plan_node *plan_groups_for_variables(struct planner *planner,
                                             const struct bound_select *select,
                                             struct plan_node *grouped);
 
-/* Subqueries that look up keys of their rows (plan/gather.c); `input` gives these, or is NULL. */
+/* Starts the planning of a subquery that runs for each row of `input`, which may be NULL. Until
+ * plan_gather_end, scans may be marked for batched lookups (plan/gather.c). */
 void plan_gather_begin(struct planner *planner, struct gathering *gathering,
                        const struct plan_node *input, const uint64_t *known);
-/* What is planned until plan_repeat_end runs for each row of `input`, too; but nobody gathers. */
+/* Notes that everything planned until plan_repeat_end runs once for each row of `input`. Unlike
+ * plan_gather_begin, it does not allow batched lookups. */
 void plan_repeat_begin(struct planner *planner, struct gathering *gathering,
                        const struct plan_node *input);
 void plan_repeat_end(struct planner *planner);
 void plan_gather_end(struct planner *planner, struct plan_apply *item);
 bool plan_path_is_gathered(const struct access_path *path);
-/* The scan is one of those, if it can be. */
+/* Marks the scan for batched lookups if it is in a correlated subquery and qualifies. */
 void plan_gather(struct planner *planner, struct plan_node *node);
 
-/* No two rows of the block are equal, DISTINCT or not (sql/plan/rewrite/redundant_sort.c). */
+/* Returns whether the block's rows are unique even without DISTINCT
+ * (sql/plan/rewrite/redundant_sort.c). */
 bool plan_distinct_is_needless(struct planner *planner, const struct bound_select *select);
-/* The query for who does not mind in which order its rows come. */
+/* Returns the query without an ORDER BY that affects only the order of its rows. The caller must
+ * not depend on that order. */
 const struct bound_query *plan_without_order(struct planner *planner,
                                              const struct bound_query *query);
-/* Does the order in which the block reads its tables show in its result? */
+/* Returns whether the block's result depends on the order in which its tables return their rows. */
 bool plan_minds_order(const struct planner *planner, const struct bound_select *select);
 
 /* ---- plan/scan.c ---- */
 
 struct scan_goal {
     struct bound_table *table;
-    struct expr **conjuncts; /* about this table alone, and known slots */
+    struct expr **conjuncts; /* conditions that read only this table and `known` */
     uint32_t conjunct_count;
-    const uint64_t *known; /* slots that bounds may read */
-    uint32_t row_slot;     /* for the row's bytes; UINT32_MAX: not wanted */
+    const uint64_t *known; /* slots that the bounds of key ranges may read */
+    uint32_t row_slot;     /* the slot for the whole stored row, or UINT32_MAX */
 };
-/* Path and program; what cannot be pushed is in scan->filter. */
+/* Chooses a scan's access path and compiles its program for the shards. Conditions that cannot be
+ * pushed down go to scan->filter. */
 MUST_USE enum status plan_scan_make(struct planner *planner, const struct scan_goal *want,
                                     struct plan_scan **out);
-/* The same with a path that was chosen already. */
+/* Works like plan_scan_make, but uses the given access path. */
 MUST_USE enum status plan_scan_with(struct planner *planner, const struct scan_goal *want,
                                     struct access_path *path, struct plan_scan **out);
 struct access_input plan_access_input(struct planner *planner, const struct scan_goal *want);
-/* An index whose first part has few values, if that is better than `best` (plan/skip.c); NULL. */
+/* Returns a skip scan path if one costs less than `best`, or else NULL (plan/skip.c). */
 struct access_path *plan_skip(struct planner *planner, const struct scan_goal *want,
                               const struct access_path *best);
-/* Which partitions the conditions leave; NULL: all, or there are none. */
+/* Plans partition pruning for a scan. Returns NULL if the table is not partitioned or all
+ * partitions must be read. */
 const struct plan_partitions *plan_partitions_of(struct planner *planner,
                                                  const struct scan_goal *want);
 struct access_path *plan_path_best(struct planner *planner, const struct scan_goal *want);
-/* The same, and the plan depends on the size of the ranges that are weighed. */
+/* Returns the best access path like plan_path_best, and also records that the plan depends on the
+ * sizes of the ranges that were compared. */
 struct access_path *plan_path_weighed(struct planner *planner, const struct scan_goal *want);
-/* The ranges that were weighed (plan/range.c). */
+/* Stores in the plan the values that its choices depended on, and their size classes
+ * (plan/range.c). */
 void plan_keep_ranges(struct planner *planner, struct plan *plan);
-/* NULL: nothing is known yet. */
+/* Returns the table's statistics, or NULL if there are none yet. Records the table's size for
+ * plan_is_outgrown. */
 const struct table_statistics *plan_statistics(struct planner *planner, const struct table *table);
-/* Can the condition be tried where the table's rows are? */
+/* Returns whether the shards can evaluate the expression on the table's rows. */
 bool plan_is_pushable(struct planner *planner, const struct bound_table *table, struct expr *expr);
-/* The planner's own slot for a value of a scan; NULL when there are no more. */
+/* Adds a slot for a value that the planner introduces. Returns NULL if no slot is left. */
 struct bound_column *plan_slot_new(struct planner *planner, const struct bound_table *table,
                                    const struct column_type *type);
-/* An OR whose arms different indexes know (plan/index_merge.c); NULL: there is none, or it does not
- * pay. */
+/* Plans an OR as a union of scans of different indexes (plan/index_merge.c). Sets *out to NULL if
+ * there is no such OR or the union costs too much. */
 MUST_USE enum status plan_index_merge(struct planner *planner, const struct scan_goal *all,
                                       struct plan_node **out);
-/* A table that a subquery searches for each row, by what no index knows (plan/automatic_index.c);
- * NULL: it is not that. */
+/* Plans a temporary hash index for a table that a correlated subquery searches without a real index
+ * (plan/automatic_index.c). Sets *out to NULL if that does not apply. */
 MUST_USE enum status plan_automatic_index(struct planner *planner, const struct scan_goal *all,
                                           struct plan_node **out);
-/* The same in place of the filter above a table that the statement makes; or that filter. */
+/* Replaces the FILTER above a materialized derived table by a temporary hash index. Returns the
+ * filter itself if that does not apply. */
 struct plan_node *plan_automatic_index_of_kept(struct planner *planner, struct plan_node *filter,
                                                const uint64_t *known);
-/* The share of the table's rows that its conditions leave, without those whose bit is set
- * (plan/sample.c). */
+/* Estimates the fraction of the table's rows that satisfy the conjuncts, ignoring those whose bit
+ * is set in `covered` (plan/sample.c). */
 double plan_selectivity(struct planner *planner, const struct scan_goal *want, uint64_t covered);
-/* What a scan's program computes beyond filter and outputs. */
+/* The aggregation or top-N sort that a scan's program performs in the shards. */
 struct scan_push {
-    const struct plan_group *group;   /* or NULL */
-    const struct bound_order *orders; /* top-n: with what they are of the table's columns */
+    const struct plan_group *group; /* or NULL */
+    /* the top-N sort keys; order_exprs has them in terms of columns */
+    const struct bound_order *orders;
     struct expr **order_exprs;
     uint32_t order_count;
 };
-/* Makes the scan's program again, with this in it. UNSUPPORTED: it cannot be pushed, and the scan
- * is as before. */
+/* Compiles the scan's program again, including `push` unless that is NULL. Returns
+ * STATUS_UNSUPPORTED, and leaves the scan unchanged, if the shards cannot run it. */
 MUST_USE enum status plan_scan_push(struct planner *planner, struct plan_scan *scan,
                                     const struct scan_push *push);
 
-/* MIN and MAX over a scan alone: rows from the ends of indexes instead, if there are any
- * (sql/plan/rewrite/min_max.c). */
+/* Makes MIN and MAX over a single scan read only the ends of indexes (sql/plan/rewrite/min_max.c).
+ * Returns false if no index is suitable. */
 bool plan_read_ends(struct planner *planner, struct plan_node *grouped);
 
 /* Makes the scan below a GROUP or DISTINCT a loose index scan if that costs less
@@ -458,7 +506,7 @@ bool plan_scan_may_change(const struct planner *planner, const struct plan_scan 
 /* Plans the scan again with the path. Returns false, and leaves the scan alone, if that fails. */
 bool plan_scan_change(struct planner *planner, struct plan_scan *scan, struct access_path *path);
 /* Returns a path in the query's order that finds the rows of its LIMIT at less cost than reading
- * all of `best`; or NULL. */
+ * all of `best`. Returns NULL if there is none. */
 struct access_path *plan_ordered_path(struct planner *planner, const struct scan_goal *want,
                                       const struct access_path *best,
                                       const struct bound_query *query);
@@ -473,55 +521,65 @@ bool plan_has_ordered_path(struct planner *planner, const struct scan_goal *want
 bool plan_path_gives_order(struct planner *planner, const struct plan_scan *scan,
                            const struct bound_query *query, const struct bound_select *select,
                            bool *goes_back_out);
-/* An ascending order by the value that the GROUP leaves for one of its keys. */
+/* Returns an ascending sort key on `slot`, in which a GROUP stores the value of `key`. */
 struct bound_order plan_group_order(struct planner *planner, const struct expr *key, uint32_t slot);
 
 struct plan_node *plan_order_and_limit(struct planner *planner, struct plan_node *root,
                                        const struct bound_query *query,
                                        const struct bound_select *select);
-/* The same without moving items. `late`: the PROJECT that will stand above, or NULL. */
+/* Adds ORDER BY and LIMIT like plan_order_and_limit, but postpones no select items. `late` is the
+ * PROJECT that the caller will put on top, or NULL. */
 struct plan_node *plan_sort_and_limit(struct planner *planner, struct plan_node *root,
                                       const struct bound_query *query,
                                       const struct bound_select *select,
                                       const struct plan_node *late);
-/* Reads the scan's rows in the order of the query, if an index has it. */
+/* Makes the scan return its rows in the order of the query's ORDER BY, and may choose another index
+ * for that. Returns false if a sort is needed. */
 bool plan_scan_in_order(struct planner *planner, struct plan_scan *scan,
                         const struct bound_query *query, const struct bound_select *select);
-/* The node and those that it reads row by row may be left in their middle. */
+/* Marks the node, and the nodes that stream rows into it, as likely to be stopped early. They then
+ * start with small batches. */
 void plan_mark_hasty(struct plan_node *node);
-/* The scan that alone decides the order of the block's rows, or NULL. */
+/* Returns the scan that alone determines the order of the block's rows, or NULL. */
 struct plan_scan *plan_ordering_scan(struct plan_node *root, const struct bound_select *select);
-/* Does the path's index put rows in the order of the column next, behind what the first `part`
- * parts say? Parts that are one point may be left out: *part moves to the column's. */
+/* plan_path_order returns whether the path is ordered by `column` after its first *part index
+ * parts, and in which direction. It skips parts that have a single value, and advances *part to the
+ * column's part. */
 enum path_order { PATH_UNORDERED, PATH_RISES, PATH_FALLS };
 enum path_order plan_path_order(const struct access_path *path, uint32_t column, uint32_t *part);
 
-/* A hash join tells the scans of its outer side which keys it has (sql/plan/bloom_filter.c). */
+/* Passes Bloom filters of a hash join's keys to the scans of its outer side
+ * (sql/plan/bloom_filter.c). */
 void plan_push_bloom_filters(struct planner *planner, struct plan_node *join);
 
 /* ---- plan/push.c ---- */
 
-/* GROUP over a scan alone: the scan groups, if it can. */
+/* Pushes partial aggregation into the shards, if the GROUP stands directly above a suitable scan.
+ */
 void plan_push_group(struct planner *planner, struct plan_node *grouped);
-/* SORT with a limit over a scan alone: the scan gives the first rows of each shard. */
+/* Pushes a SORT with a limit into the shards, if it stands directly above a suitable scan. */
 void plan_push_top(struct planner *planner, struct plan_node *sort,
                    const struct bound_select *select);
-/* What an order expression is below the select list. */
+/* Returns the expression behind a sort key, resolving references to select items and to columns of
+ * merged views. */
 struct expr *plan_order_expr(struct planner *planner, const struct bound_select *select,
                              struct expr *expr);
-/* The base column that an order expression is: itself, or a select item that is one. NULL: none. */
+/* Returns the table column that a sort key is, directly or through a select item. Returns NULL for
+ * any other expression. */
 const struct expr *plan_order_column(struct planner *planner, const struct bound_select *select,
                                      struct expr *expr);
 
-/* The program's filter: the scan's pushed conditions and its sieves. */
+/* Emits the filter section of a scan's program: the pushed-down conditions and the Bloom filter
+ * tests. */
 void plan_emit_filter(struct expr_program *program, const struct plan_scan *scan);
 
-/* reads.c */
+/* Computes what one execution of the plan adds to MySQL's status counters (plan/reads.c). */
 struct plan_reads plan_reads_of(const struct plan *plan);
 
 /* ---- prune.c ---- */
 
-/* The last step of planning a query that reads several tables. */
+/* Removes the columns that no operator reads from the scans of a query over several tables. It must
+ * be the last step of planning. */
 void plan_prune(struct planner *planner, const struct plan_query *query);
 
 #endif

@@ -1,22 +1,23 @@
-/* plan/push.c: which aggregates and which ORDER BY .. LIMIT are computed where the rows are?
+/* plan/push.c: pushes aggregation and ORDER BY .. LIMIT (top-N) down to the shards.
  *
- *   GROUP > SCAN           each request gives its groups with partial aggregates; GROUP merges
- *                          those that have equal keys
- *   SORT .. LIMIT > SCAN   each request gives the first limit + offset rows of its own; SORT orders
- *                          them and cuts
+ *     GROUP > SCAN           each request returns its groups with partial aggregates, and GROUP
+ *                            merges those that have equal keys
+ *     SORT .. LIMIT > SCAN   each request returns its first limit + offset rows, and SORT picks
+ *                            the first of all these
  *
- *   (PUSH-1) Only over a scan whose conditions are all pushed or decided by its keys, and which
- *       locks nothing.
- *   (PUSH-2) Keys and order expressions are plain columns, arguments are these or numbers that the
- *       fragments compute as they compute conditions.
- *   - A group's row fits into a message, whatever its values are: of long texts at most one.
- *   - A partial result is exact where SQL's result is: sums of integers and decimals have 65
- *     digits, AVG is a sum and a count.
+ *   (PUSH-1) The scan must take no locks and leave no condition for the SQL daemon to evaluate.
+ *   (PUSH-2) Group keys must be plain columns. Aggregate arguments and sort keys must be plain
+ *       columns or numeric expressions that the shards can evaluate.
+ *   - The row of a group must fit into a message whatever its values are, which rules out several
+ *     long strings.
+ *   - A partial result is exact wherever SQL's result is. Sums of integers and decimals have 65
+ *     digits, and AVG is sent as a sum and a count.
  */
 #include "sql/expr/aggregate.h"
 #include "sql/plan/private.h"
 
-/* PUSH-1 */
+/* Returns whether the node is a plain scan into which aggregation or top-N may be pushed (PUSH-1).
+ */
 static bool scan_may_push(const struct planner *planner, const struct plan_node *node) {
     if (node->kind != PLAN_SCAN) return false;
     const struct plan_scan *scan = node->scan;
@@ -25,7 +26,8 @@ static bool scan_may_push(const struct planner *planner, const struct plan_node 
            !scan->is_top && !scan->is_gathered && scan->trial == NULL;
 }
 
-/* PUSH-2 */
+/* Returns whether the expression is a column of the scan that the shards can group and sort by
+ * (PUSH-2). */
 static bool is_column_of(const struct expr *expr, const struct plan_scan *scan) {
     return expr->kind == EXPR_COLUMN && expr->table == scan->bound &&
            expr->type.kind != COLUMN_JSON;
@@ -36,15 +38,17 @@ static bool is_summed_exactly(const struct column_type *type) {
            column_kind_is_real(type->kind);
 }
 
-/* Their order is that of their numbers where the rows are, that of their texts in SQL. */
+/* Returns whether the type is ENUM or SET. The shards order these by number, but MIN and MAX
+ * compare them by name. */
 static bool is_named(const struct column_type *type) {
     return type->kind == COLUMN_ENUM || type->kind == COLUMN_SET;
 }
 
-/* Computed where the rows are: SUM(price * (1 - discount)). */
+/* Returns whether the expression is numeric and the shards can compute it, as in SUM(price * (1 -
+ * discount)). */
 static bool is_number_of(struct planner *planner, struct expr *expr, const struct plan_scan *scan) {
     bool is_real = column_kind_is_real(expr->type.kind);
-    if (is_real && expr->type.scale < SCALE_NOT_FIXED) return false; /* a row would round it */
+    if (is_real && expr->type.scale < SCALE_NOT_FIXED) return false; /* storing it would round it */
     return is_summed_exactly(&expr->type) && expr->places == PLACES_OF_TYPE &&
            plan_is_pushable(planner, scan->bound, expr);
 }
@@ -65,7 +69,7 @@ static bool aggregate_may_push(struct planner *planner, const struct bound_aggre
     case AGGREGATE_KIND_SUM:
     case AGGREGATE_KIND_AVG: return is_summed_exactly(&arg->type);
     case AGGREGATE_KIND_MIN:
-    case AGGREGATE_KIND_MAX: /* rows hold UTC: a TIMESTAMP that is shown is local */
+    case AGGREGATE_KIND_MAX: /* shards compare TIMESTAMPs in UTC, but SQL in local time */
         return !is_named(&arg->type) && arg->type.kind != COLUMN_TIMESTAMP;
     case AGGREGATE_KIND_BIT_AND:
     case AGGREGATE_KIND_BIT_OR:
@@ -83,7 +87,7 @@ static bool aggregate_may_push(struct planner *planner, const struct bound_aggre
 
 static bool group_may_push(struct planner *planner, const struct plan_group *group,
                            const struct plan_scan *scan) {
-    uint64_t bytes_max = 0; /* of a row of the result */
+    uint64_t bytes_max = 0; /* the largest possible size of a result row */
     if (group->has_rollup || group->has_level) return false;
     for (uint32_t i = 0; i < group->key_count; i++) {
         if (!is_column_of(group->keys[i], scan)) return false;
@@ -133,7 +137,7 @@ const struct expr *plan_order_column(struct planner *planner, const struct bound
     return expr->kind == EXPR_COLUMN ? expr : NULL;
 }
 
-/* PUSH-2 */
+/* Returns whether the shards can sort by the expression (PUSH-2). */
 static bool order_may_push(struct planner *planner, const struct plan_scan *scan,
                            struct expr *expr) {
     if (expr->kind != EXPR_COLUMN) return is_number_of(planner, expr, scan);

@@ -1,34 +1,37 @@
-/* plan/range.c: how many rows does a range hold, and for ranges of which size was a plan made?
+/* plan/range.c: estimates the size of key ranges, and classifies plans by these sizes.
  *
- * Bounds that are literals or ? have values when a statement is planned. With them the range's keys
- * are made as an execution makes them, and the sample that the shards gave of the index
- * (cluster/dictionary/statistics.c) says which share of it they hold.
+ * Bounds that are literals or parameters have values when a statement is planned. The planner
+ * computes the range's keys as an execution would, and compares them with the shards' sample of the
+ * index (cluster/dictionary/statistics.c).
  *
- * But a kept plan serves all values of its text: a day, for which the index is right, and a year,
- * for which the table is read. So a plan lists the ranges that it weighed, and there is one for
- * each combination of their sizes that was met: a size is a class, each a quarter of the one
- * before.
- *   (RANGE-1) Only ranges of tables above ROWS_SUPPOSED, and only where there was something to
- *       choose: a range of the primary key alone is read as it is, whatever its size. So is, in a
- *       statement of one table without LIMIT, a range that was chosen and decides all conditions:
- *       no other way reads fewer rows, so at any size it costs a fifth more than the best at most.
- *   (RANGE-2) The pattern of a LIKE over long texts has a class, too: one that may take very many
- *       steps is tried in front, where others run meanwhile, not where the rows are.
- *   (RANGE-3) So has what the conditions leave of a table, where that decides whether an index is
- *       skipped through (plan/skip.c): its ranges are known only when it runs.
+ * A cached plan is reused for other values, however. An index is right for a range of one day, and
+ * a table scan for a range of one year. So a plan lists the ranges that it depended on, and the
+ * cache keeps one plan for each combination of their size classes. Each class covers a quarter of
+ * the selectivity of the one before.
+ *
+ *   (RANGE-1) A range gets a class only if its table has more than ROWS_SUPPOSED rows and there was
+ *       a real choice. A single range of the primary key is read the same way at any size. So is a
+ *       range that covers all conditions of a one-table statement without LIMIT, because it costs
+ *       at most a fifth more than the best path.
+ *   (RANGE-2) The pattern of a LIKE over long strings has a class too. A pattern that may be very
+ *       slow is evaluated in the SQL daemon, which can yield, and not in the shards.
+ *   (RANGE-3) If the selectivity of a table's conditions decided for or against a skip scan
+ *       (plan/skip.c), that selectivity has a class. The ranges of a skip scan are known only at
+ *       execution.
  */
 #include <math.h>
 
 #include "sql/plan/private.h"
 
-#define POSITIONS_WEIGHED 64 /* more are not worth the time */
+#define POSITIONS_WEIGHED 64 /* a path with more keys is not estimated from the sample */
 #define CLASS_MAX         8
 
 static bool waits(const struct expr *bound) {
     return bound != NULL && (bound->flags & EXPR_WAITS) != 0;
 }
 
-/* No statement runs while another one is planned. */
+/* Returns whether a bound calls a stored function. Such a bound is not evaluated here, because no
+ * statement may run while another one is planned. */
 static bool calls_routine(const struct access_path *path) {
     for (uint32_t i = 0; i < path->part_count; i++) {
         const struct access_part *part = &path->parts[i];
@@ -46,9 +49,9 @@ static bool has_values(const struct access_path *path, const struct access_input
     return positions <= POSITIONS_WEIGHED && !calls_routine(path);
 }
 
-/* A unique index has no entries for NULL, so its sampled keys lack the byte that tells NULL from a
- * value (row/format/key.h). Without that of the first part, a range is near enough for an estimate.
- */
+/* Returns whether the sampled keys of the index lack the byte that distinguishes NULL from a value
+ * (row/format/key.h). A unique index omits it, because it has no entries for NULL. Removing that
+ * byte from the first part of a range is accurate enough for an estimate. */
 static bool lacks_null_mark(const struct access_path *path) {
     const struct index_definition *index = &path->table->definition->indexes[path->index];
     return index->kind == INDEX_UNIQUE && !index_has_key_list(index) &&
@@ -59,8 +62,7 @@ static struct slice without_mark(struct slice key) {
     return key.size == 0 ? key : slice_part(key, 1, key.size - 1);
 }
 
-/* Returns the share of the sampled rows that such an index leaves out for a NULL in its first part.
- */
+/* Returns the fraction of the sampled rows that have NULL in the first column of the index. */
 static double null_fraction(const struct access_path *path,
                             const struct table_statistics *statistics, struct arena *arena) {
     const uint32_t column = path->table->definition->indexes[path->index].parts[0].column;
@@ -117,7 +119,8 @@ static uint8_t class_of(double selectivity) {
     return (uint8_t)MIN((double)CLASS_MAX, -log2(selectivity) / 2);
 }
 
-/* RANGE-3 */
+/* Returns the size class of the rows that satisfy the conditions of a possible skip scan (RANGE-3).
+ */
 static uint8_t class_of_skipping(const struct plan *plan, const struct plan_input *input,
                                  const struct plan_skipping *skipping) {
     struct plan_input own = *input;
@@ -137,7 +140,7 @@ static uint8_t class_of_skipping(const struct plan *plan, const struct plan_inpu
 void plan_weigh(const struct plan *plan, const struct plan_input *input,
                 struct slice *classes_out) {
     uint8_t *classes = arena_alloc(input->arena, plan->class_count);
-    for (uint32_t i = 0; i < plan->patterns.count; i++) /* RANGE-2 */
+    for (uint32_t i = 0; i < plan->patterns.count; i++) /* one class per LIKE pattern (RANGE-2) */
         classes[plan->range_count + i] = expr_pattern_is_slow(plan->patterns.items[i], input->eval);
     for (uint32_t i = 0; i < plan->skipping_count; i++)
         classes[plan->range_count + plan->patterns.count + i] =
@@ -157,7 +160,7 @@ void plan_weigh(const struct plan *plan, const struct plan_input *input,
     *classes_out = slice_of(classes, plan->class_count);
 }
 
-/* RANGE-1 */
+/* Returns whether another size of one of the ranges could lead to a better plan (RANGE-1). */
 static bool has_choice_by_size(const struct planner *planner) {
     const struct access_ranges *ranges = &planner->ranges;
     if (ranges->count != 1 || planner->scan_count > 1 || planner->depends_on_ranges)
@@ -173,7 +176,7 @@ void plan_keep_ranges(struct planner *planner, struct plan *plan) {
     struct slice classes;
     plan->range_count = has_choice_by_size(planner) ? ranges->count : 0;
     plan->patterns = planner->patterns;
-    plan->patterns.eval = NULL; /* that of an execution is asked */
+    plan->patterns.eval = NULL; /* each execution supplies its own values */
     plan->limit = planner->limit;
     plan->offset = planner->offset;
     plan->skippings = planner->skippings;

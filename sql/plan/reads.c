@@ -1,9 +1,9 @@
-/* reads.c: how does a plan read its tables, in the words of MySQL's counters?
+/* reads.c: computes what a plan adds to MySQL's status counters, such as Select_scan.
  *
- * Select_scan and Select_range count queries whose first table is read whole or in ranges,
- * Select_full_join and Select_full_range_join the tables joined to it that way. Whole keys, equal
- * ones and full-text searches count as none of these. Worked out once a plan, so that an execution
- * adds up numbers at most.
+ * Select_scan and Select_range count queries whose first table is read in full or by ranges.
+ * Select_full_join and Select_full_range_join count the joined tables that are read in these ways.
+ * Lookups by equality and full-text searches count as none of these. The numbers are computed once
+ * per plan, so that an execution only has to add them.
  */
 #include "sql/plan/private.h"
 
@@ -22,7 +22,7 @@ static void note_scan(const struct access_path *path, enum place place, struct p
         note_whole(place, reads);
         return;
     }
-    bool is_range = false; /* else all its parts are equal to something */
+    bool is_range = false; /* false if every part equals a single value */
     for (uint32_t i = 0; i < path->part_count; i++)
         is_range |= !path->parts[i].is_points || path->parts[i].interval_count != 1;
     if (is_range && place == PLACE_FIRST) reads->ranges++;

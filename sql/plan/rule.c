@@ -1,5 +1,4 @@
-/* plan/rule.c: which rules does the text of a switch leave out?
- */
+/* plan/rule.c: the names of the planner's rules, and the parser of the switches that list them. */
 #include "sql/plan/rule.h"
 
 #define R(rule, name) [RULE_##rule] = (name),

@@ -1,10 +1,12 @@
-/* sql/plan/rule.h: the names of what the planner does beyond the text, so that each can be left
- * out: the same statement has the same rows with and without it
- * (tests/live/generators/planner_rules.py).
+/* sql/plan/rule.h: the planner's named optimizations, each of which can be switched off.
  *
- * A rule that MySQL has too is called as in its optimizer_switch and is switched there; others are
- * in tessera_switch, since MySQL refuses a name that it does not know. EXPLAIN FORMAT=TREE names
- * those that fired.
+ * A statement must return the same rows with and without a rule, which
+ * tests/live/generators/planner_rules.py checks on generated queries.
+ *
+ * A rule that MySQL also has keeps its MySQL name and is switched in optimizer_switch. The others
+ * are in tessera_switch, because people copy optimizer_switch between servers and MySQL refuses
+ * names that it does not know. EXPLAIN FORMAT=TREE lists the rules that fired. To add one, see
+ * docs/internals/adding-a-planner-rule.md.
  */
 #ifndef SQL_PLAN_RULE_H
 #define SQL_PLAN_RULE_H
@@ -20,7 +22,8 @@ enum plan_rule {
 static_assert(RULE_COUNT <= 64, "a rule is a bit");
 
 const char *rule_name(enum plan_rule rule);
-/* Bits of the rules that a switch, "name=on,name=off,..", has off. */
+/* Parses a switch of the form "name=on,name=off,.." and returns the rules that are off, as bits of
+ * enum plan_rule. Unknown names are ignored. */
 uint64_t rules_off_in(struct slice text);
 
 #endif

@@ -1,18 +1,20 @@
-/* plan/sample.c: which share of a table's rows do conditions leave that no index knows?
+/* plan/sample.c: estimates the selectivity of conditions by evaluating them on sampled rows.
  *
- * The shards gave some of their rows with the statistics (cluster/dictionary/). The conditions are
- * tried on these, so whatever they are about is known about as well as a hundred rows tell it: a
- * share of a half within a tenth, and whether it is less than a hundredth.
- *   (SAMPLE-1) What is computed of the statement's values is computed once. Functions of a row are
- *       guessed: nobody knows how long they take, and planning is not stopped in between.
- *   (SAMPLE-2) Conditions are tried together: those of `city = .. AND country = ..` are hardly
- *       independent.
+ * A table's statistics include up to SAMPLE_ROWS_ALL rows from the shards (cluster/dictionary/).
+ * About a hundred rows are enough to estimate a selectivity of 0.5 to within 0.1, and to recognize
+ * one below 0.01. Unlike a histogram, the sample works for any combination of columns.
+ *
+ *   (SAMPLE-1) Constant subexpressions are evaluated once. A condition that calls a function on the
+ *       row gets a fixed guess instead, because the function may be slow and this code cannot
+ *       yield.
+ *   (SAMPLE-2) The conditions are evaluated together, because conditions such as `city = .. AND
+ *       country = ..` are correlated.
  */
 #include "sql/expr/node.h"
 #include "sql/plan/cost.h"
 #include "sql/plan/private.h"
 
-#define LIST_MAX 64 /* longer ones take too long */
+#define LIST_MAX 64 /* a longer IN list or OR would take too long to evaluate */
 
 struct sample {
     struct planner *planner;
@@ -22,10 +24,10 @@ struct sample {
     struct diagnostics unheard;
     struct expr **conditions;
     uint32_t condition_count;
-    uint64_t *read; /* slots */
+    uint64_t *read; /* the slots that the conditions read */
 };
 
-/* SAMPLE-1 */
+/* Returns whether the expression is cheap enough to evaluate on every sampled row (SAMPLE-1). */
 static bool is_light(const struct expr *expr) {
     switch ((enum expr_kind)expr->kind) {
     case EXPR_SLOT:
@@ -43,7 +45,8 @@ static bool is_light(const struct expr *expr) {
     return true;
 }
 
-/* The condition with the statement's values in it; NULL: one cannot be computed now. */
+/* Returns the expression with its constant subexpressions replaced by their values. Returns NULL if
+ * evaluating one fails. */
 static struct expr *with_values(struct sample *sample, struct expr *expr) {
     struct arena *arena = sample->planner->sets;
     if (expr->kind == EXPR_CONSTANT) return expr;
@@ -61,7 +64,8 @@ static struct expr *with_values(struct sample *sample, struct expr *expr) {
     return copy;
 }
 
-/* False: the condition is not one for the sample. */
+/* Adds a condition to those that are evaluated on the sample. Returns false if it cannot be
+ * evaluated there. */
 static bool condition_take(struct sample *sample, const uint64_t *own, struct expr *expr) {
     const uint8_t unknown = EXPR_NOT_DETERMINISTIC | EXPR_WAITS | EXPR_HAS_SUBQUERY;
     struct planner *planner = sample->planner;
@@ -92,7 +96,8 @@ static bool row_passes(struct sample *sample, const struct bound_table *table, s
     return true;
 }
 
-/* SAMPLE-2 */
+/* Returns the fraction of the sampled rows that satisfy all conditions together (SAMPLE-2). The
+ * result is smoothed, so that it is never 0. */
 static double selectivity_of_rows(struct sample *sample, const struct bound_table *table) {
     uint32_t passed = 0;
     if (sample->condition_count == 0) return 1;

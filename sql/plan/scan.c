@@ -1,8 +1,9 @@
-/* plan/scan.c: what of a table's conditions and columns is pushed to the fragments?
+/* plan/scan.c: compiles the program that a scan sends to the shards.
  *
- * The path decides some conditions by the keys it reads; each of the others is pushed if it can be
- * computed where the rows are and the program has room for it; the rest is the scan's own filter.
- * The outputs are the columns that somebody reads, in the order of the table.
+ * The access path covers some conditions through the keys that it reads. Each other condition is
+ * pushed down if the shards can evaluate it and the program has room for it. The SQL daemon
+ * evaluates the rest (plan_scan.filter). The program returns only the columns that the statement
+ * reads, in table order.
  */
 #include "sql/expr/aggregate.h"
 #include "sql/plan/private.h"
@@ -41,8 +42,8 @@ static void scan_columns(struct planner *planner, struct plan_scan *scan) {
     }
 }
 
-/* The conjunct is pushed, or stays with the scan. Two programs are tried on builders of their own,
- * so that a refused condition leaves nothing in the real one. */
+/* The expression is compiled on a builder of its own, so that a rejected condition leaves no
+ * instructions in the scan's real program. */
 bool plan_is_pushable(struct planner *planner, const struct bound_table *table, struct expr *expr) {
     if (!rule_is_on(planner, RULE_CONDITION_PUSHDOWN)) return false;
     struct program_builder builder;
@@ -75,10 +76,11 @@ static void scan_split(struct planner *planner, struct plan_scan *scan,
     }
 }
 
-/* Conditions one after the other: who fails one is not asked the others. */
+/* The state of emitting a short-circuit AND: the first condition that is not true jumps over the
+ * rest. */
 struct filter_code {
     struct program_builder *builder;
-    program_operand result; /* not true until the last condition is reached, and is */
+    program_operand result; /* is true only if the last condition is reached and is true */
     uint32_t *jumps;
     uint32_t done, count;
 };
@@ -118,7 +120,8 @@ static void filter_add_expr(struct filter_code *code, struct expr_program *progr
 
 #define LIGHT_ARGS_MAX 16
 
-/* LIGHT: a few numbers or dates that are there: it costs little, and can raise nothing. */
+/* A LIGHT condition compares a few numeric or temporal columns and constants. It is cheap and
+ * cannot raise an error, so it may be evaluated first. */
 enum weight { LIGHT, HEAVY };
 static enum weight weight_of(const struct expr *expr) {
     bool compares =
@@ -139,7 +142,8 @@ static void filter_add_some(struct filter_code *code, struct expr_program *progr
         if (weight_of(pushed[i]) == weight) filter_add_expr(code, program, pushed[i]);
 }
 
-/* Light conditions come first, then sieves, then the others as they are written. */
+/* The cheap conditions come first, then the Bloom filters, and then the other conditions in the
+ * order of the SQL text. */
 void plan_emit_filter(struct expr_program *program, const struct plan_scan *scan) {
     uint32_t count = scan->pushed_count + scan->bloom_filter_count;
     if (count == 0) return;
@@ -171,8 +175,8 @@ static void emit_outputs(struct plan_scan *scan, struct program_builder *builder
     }
 }
 
-/* A row of no columns says that there was one: COUNT(*). The primary key's first column stands for
- * it. */
+/* Outputs the first column of the primary key for a scan that reads no column, as for COUNT(*). A
+ * program without outputs would return whole rows. */
 static void emit_non_null_marker(struct plan_scan *scan, struct program_builder *builder) {
     const struct table_definition *definition = scan->bound->base->definition;
     uint32_t column = table_primary(definition)->parts[0].column;
@@ -181,7 +185,7 @@ static void emit_non_null_marker(struct plan_scan *scan, struct program_builder 
                        &scan->bound->base->layout->columns[column].type);
 }
 
-/* Whole rows: column i of the output is column i of the table. */
+/* Sets up the scan to receive whole rows, so that output column i is column i of the table. */
 static void columns_of_whole_rows(struct planner *planner, struct plan_scan *scan) {
     struct bound_column **columns =
         arena_array(planner->arena, struct bound_column *, scan->bound->base->layout->column_count);
@@ -203,7 +207,7 @@ struct bound_column *plan_slot_new(struct planner *planner, const struct bound_t
     return column;
 }
 
-/* Also COUNT(id): no row has to be looked into for it. */
+/* Returns whether the aggregate simply counts rows: COUNT(*), or COUNT of a NOT NULL column. */
 static bool counts_rows(const struct bound_aggregate *aggregate, const struct plan_scan *scan) {
     if (aggregate_kind_of(aggregate) != AGGREGATE_KIND_COUNT) return false;
     if (aggregate->arg_count == 0) return true;
@@ -222,7 +226,8 @@ static enum aggregate_function function_of(const struct bound_aggregate *aggrega
     }
 }
 
-/* Sums of whole numbers and decimals are exact whatever their order. */
+/* Returns the type of a partial aggregate. Integers and decimals are summed as the widest DECIMAL,
+ * so that the sum is exact in any order. */
 static struct column_type partial_type(const struct bound_aggregate *aggregate,
                                        enum aggregate_function function) {
     if (function == AGGREGATE_COUNT || function == AGGREGATE_COUNT_ROWS) {
@@ -235,7 +240,7 @@ static struct column_type partial_type(const struct bound_aggregate *aggregate,
     return column_type_decimal(DECIMAL_PRECISION_MAX, type.kind == COLUMN_DECIMAL ? type.scale : 0);
 }
 
-/* The next column of the scan's output, into a slot of its own. */
+/* Appends a column for a partial aggregate to the scan's output, and gives it a new slot. */
 static enum status add_partial(struct planner *planner, struct plan_scan *scan,
                                const struct column_type *type, uint32_t *slot_out) {
     struct bound_column *column = plan_slot_new(planner, scan->bound, type);
@@ -295,7 +300,8 @@ static enum status emit_groups(struct planner *planner, struct plan_scan *scan,
 
 /* ---- programs ---- */
 
-/* The last half of what was pushed goes back to the scan's own filter. */
+/* Moves the second half of the pushed-down conditions back to the SQL daemon, because the program
+ * was too large. */
 static void scan_take_back(struct plan_scan *scan) {
     uint32_t kept = scan->pushed_count / 2;
     for (uint32_t i = kept; i < scan->pushed_count; i++)
@@ -303,7 +309,7 @@ static void scan_take_back(struct plan_scan *scan) {
     scan->pushed_count = kept;
 }
 
-/* The place of a table's column in the output. */
+/* Returns the position of a table column in the scan's output, or UINT32_MAX. */
 static uint32_t output_of_column(const struct plan_scan *scan, uint32_t column) {
     for (uint32_t i = 0; i < scan->column_count; i++) {
         if (scan->columns[i] != NULL && scan->columns[i]->column == column) return i;
@@ -311,7 +317,7 @@ static uint32_t output_of_column(const struct plan_scan *scan, uint32_t column) 
     return UINT32_MAX;
 }
 
-/* A number that only the order needs: one more column of the output. */
+/* Adds an output column for a sort key that is a computed number. */
 static enum status emit_computed(struct planner *planner, struct plan_scan *scan,
                                  const struct expr *expr, struct expr_program *program,
                                  uint32_t *place_out) {
@@ -328,7 +334,7 @@ static enum status emit_computed(struct planner *planner, struct plan_scan *scan
     return STATUS_OK;
 }
 
-/* The limit is the program's last parameter. */
+/* Emits the sort keys and the limit of a top-N scan. The limit is the program's last parameter. */
 static enum status emit_top(struct planner *planner, struct plan_scan *scan,
                             const struct scan_push *push, struct expr_program *program) {
     for (uint32_t i = 0; i < push->order_count; i++) {

@@ -1,12 +1,13 @@
-/* plan/size.c: for tables of which size was a plan made, and does it still fit?
+/* plan/size.c: detects cached plans whose tables have changed too much in size.
  *
- * A kept plan outlives the tables that it was made for: the first one of a new table is made when
- * nothing is known of it. What was asked for at planning is remembered, and compared now and then.
- * A plan that reads whole keys of one table has no choice and remembers nothing.
+ * The first plan for a new table is made while the table is empty, and would stay in the cache as
+ * it grows. So a plan records the sizes of its tables, and the cache compares them with current
+ * statistics from time to time. A plan that only looks up unique keys of one table records nothing,
+ * because it has no alternative.
  */
 #include "sql/plan/private.h"
 
-#define GROWTH_MAX 4 /* times as many rows, or as few */
+#define GROWTH_MAX 4 /* plan again when a table has grown or shrunk by this factor */
 #define ROWS_FEW   100
 
 static void size_remember(struct planner *planner, const struct table *table,
