@@ -415,8 +415,7 @@ def with_late_arrivals(divergence, at, late):
     """Returns a variation of the case in which the blocked steps `late` lose the race in event `at`.
 
     Each of them is killed before that event, which leaves its locks in place, and is sent again after the event. MySQL then
-    behaves as if the statement's thread had been descheduled just before it requested the contended lock. The variation stops
-    at the divergence and only ends the transactions, so that a later, unrelated deadlock proves nothing."""
+    behaves as if the statement's thread had been descheduled just before it requested the contended lock."""
     case = divergence.case
     sent = [event.step for event in divergence.mysql.events[:divergence.at + 1]]
     steps = []
@@ -431,15 +430,48 @@ def with_late_arrivals(divergence, at, late):
         for again in (case.steps[i] for i in late):
             steps.append(Step(again.connection, again.statement))
             steps += [Step(again.connection, "COMMIT")] * case.is_autocommit(again.connection)
-    endings = (step for number, step in enumerate(case.steps) if number not in sent and step.is_control)
-    return dataclasses.replace(case, steps=(*steps, *endings))
+    return ending_after(divergence, steps)
+
+
+def with_pause(divergence, at, table, key):
+    """Returns a variation of the case in which the statements that event `at` wakes pause when they reach this row.
+
+    The spare connection E locks the row before the event, and releases it when all statements are blocked again. MySQL then
+    behaves as if a statement's thread had been descheduled in the middle of its work."""
+    steps = [divergence.case.steps[event.step] for event in divergence.mysql.events[:divergence.at + 1]]
+    lock = Step("E", f"SELECT v FROM {table} WHERE id = {key} FOR UPDATE")
+    steps[at:at + 1] = [Step("E", "BEGIN"), lock, steps[at], Step("E", "ROLLBACK")]
+    return ending_after(divergence, steps)
+
+
+def ending_after(divergence, steps):
+    """Returns a case that has these steps in place of those up to the divergence. After them it only ends the transactions,
+    so that a later, unrelated deadlock cannot count as proof."""
+    sent = {event.step for event in divergence.mysql.events[:divergence.at + 1]}
+    endings = (step for number, step in enumerate(divergence.case.steps) if number not in sent and step.is_control)
+    return dataclasses.replace(divergence.case, steps=(*steps, *endings))
+
+
+def race_variations(divergence):
+    """Yields variations of the case that differ from it only in the timing of statements that were woken together."""
+    rows = [(sql.split()[2], key) for sql in divergence.case.rows if " VALUES " in sql for key in re.findall(r"\((\d+),", sql)]
+    for at, blocked in races(divergence):
+        for count in range(1, len(blocked)):
+            yield from (with_late_arrivals(divergence, at, late) for late in itertools.permutations(sorted(blocked), count))
+        yield from (with_pause(divergence, at, table, key) for table, key in rows)
 
 
 def deadlocks_in_other_wake_order(divergence):
-    """Returns whether MySQL has the deadlock too if other statements win one of its races."""
-    return any(divergence.deadlocks_on_mysql(with_late_arrivals(divergence, at, late))
-               for at, blocked in races(divergence) for count in range(1, len(blocked))
-               for late in itertools.permutations(sorted(blocked), count))
+    """Returns whether MySQL has the deadlock too if one of its races has another outcome.
+
+    A cycle through the spare connection E proves nothing. InnoDB picks E as the victim of such a cycle, because E has
+    written nothing and holds no row lock while it waits."""
+    for case in race_variations(divergence):
+        outcomes = divergence.play_on_mysql(case).outcomes
+        victims = {case.steps[number].connection for number, outcome in outcomes.items() if outcome == DEADLOCK}
+        if victims and "E" not in victims:
+            return True
+    return False
 
 
 def is_deadlock_of_timing(divergence):

@@ -9,7 +9,7 @@ from case import Wait
 from client import Connection, SqlError
 from generate import GENERATED_ID_FIRST
 
-CONNECTIONS = "ABCD"
+CONNECTIONS = "ABCDE"  # Generated cases use A to D. The rules use E to delay statements.
 ROWS_SHOWN_MAX = 24
 # How long to wait for InnoDB to break a cycle. Its deadlock detector follows only one blocker of each waiter, so it misses
 # some cycles until another lock holder has ended.
@@ -30,7 +30,7 @@ def rows_text(rows, is_ordered):
 
 
 class Server:
-    """One server under test. The object owns a private database, the four connections that play the cases, and a
+    """One server under test. The object owns a private database, the connections that play the cases, and a
     monitor connection for each port."""
     reports_row_waits = reports_metadata_waits = True
 
@@ -49,7 +49,7 @@ class Server:
         self.level = None
 
     def disconnect(self):
-        """Closes the four connections, and ends the statements, transactions and prepared XA branches that a case
+        """Closes the connections, and ends the statements, transactions and prepared XA branches that a case
         has left."""
         for connection in self.connections.values():
             with contextlib.suppress(SqlError):
