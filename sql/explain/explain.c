@@ -1,13 +1,13 @@
-/* explain.c: EXPLAIN: what will a plan do, and what has it done?
+/* explain.c: EXPLAIN FORMAT=TREE and EXPLAIN ANALYZE, and helpers for the other formats.
  *
- * FORMAT=TREE is one text, an operator a line, inputs indented below; explain/table.c and
- * explain/json.c make the other formats. EXPLAIN ANALYZE runs the statement first and adds what
- * measure.c found, each operator's with that of its inputs.
+ * The tree is one string with one operator per line, and inputs are indented below their operator.
+ * explain/table.c and explain/json.c produce the other formats. EXPLAIN ANALYZE runs the statement
+ * first and adds the figures of exec/measure.c. An operator's time and requests include those of
+ * its inputs.
  *
- *   -> Limit: 5 row(s)
- *       -> Filter: (`t`.`a` > 3)
- *           -> Index range scan on t using k  (rows=10)
- *   Rules: derived_merge
+ *     -> Limit  (rows=10)
+ *         -> Index range scan on t using k, with pushed limit  (rows=10)
+ *     Rules: derived_merge
  */
 #include "sql/explain/explain.h"
 #include "sql/explain/private.h"
@@ -18,7 +18,7 @@
 
 #define EXPLAIN_DEPTH_MAX 200
 
-/* ---- columns of the answer ---- */
+/* ---- the result set ---- */
 
 struct result_column explain_column(const char *name) {
     return (struct result_column){.name = slice_of_text(name),
@@ -40,7 +40,7 @@ enum status explain_send(struct execution *execution, struct slice answer,
     return sink->row(sink, &text, 1);
 }
 
-/* ---- what of a scan all formats say ---- */
+/* ---- descriptions of a scan that all formats use ---- */
 
 struct slice explain_index_name(const struct access_path *path) {
     return path->table->definition->indexes[path->index].name;
@@ -150,7 +150,8 @@ static void print_join(struct tree *tree, const struct plan_node *node) {
     buffer_printf(&tree->out, ")");
 }
 
-/* Keys and args of windows are slots: what a PROJECT below has computed into them. */
+/* Prints an expression. If it is a slot that a PROJECT below fills, as for the keys and arguments
+ * of window functions, prints the expression that is computed there. */
 static void print_slot(struct tree *tree, const struct plan_node *node, const struct expr *expr) {
     const struct expr *found = expr;
     for (; node != NULL && expr->kind == EXPR_SLOT && found == expr; node = node->input) {
@@ -237,12 +238,13 @@ static void print_line(struct tree *tree, const struct plan_node *node) {
     UNREACHABLE();
 }
 
-/* As MySQL tells it: means of all loops, milliseconds until the first row and until the last. */
+/* Prints an operator's measurements in MySQL's form. The milliseconds until the first and the last
+ * row, and the rows, are averages over all loops. */
 static void print_measure(struct tree *tree, const struct plan_node *node) {
     const struct measure *measures = tree->execution->context->measures;
     if (measures == NULL) return;
     const struct measure *measure = &measures[node->number];
-    if (measure->is_within) return; /* the join that reads it has it */
+    if (measure->is_within) return; /* counted in the lookup join above it */
     if (measure->loops == 0) {
         buffer_printf(&tree->out, " (never executed)");
         return;
@@ -258,7 +260,7 @@ static void print_measure(struct tree *tree, const struct plan_node *node) {
 
 static void print_node(struct tree *tree, const struct plan_node *node, uint32_t depth) {
     if (node == NULL || depth > EXPLAIN_DEPTH_MAX) return;
-    if (node->kind == PLAN_PROJECT) { /* says nothing */
+    if (node->kind == PLAN_PROJECT) { /* not worth a line */
         print_node(tree, node->input, depth);
         return;
     }
@@ -291,7 +293,7 @@ const struct plan_node *explain_root(const struct plan *plan) {
     return plan->modify != NULL ? plan->modify->source : NULL;
 }
 
-/* What was done to the statement beyond its text. */
+/* Prints the names of the planner's rules that fired. */
 static void print_rules(struct tree *tree, uint64_t rules_used) {
     const char *before = "\nRules: ";
     for (uint32_t i = 0; i < RULE_COUNT; i++) {

@@ -1,15 +1,16 @@
-/* sql/explain/explain.h: EXPLAIN: what will a plan do, and what has it done?
- */
+/* sql/explain/explain.h: EXPLAIN and EXPLAIN ANALYZE. */
 #ifndef SQL_EXPLAIN_EXPLAIN_H
 #define SQL_EXPLAIN_EXPLAIN_H
 
 #include "sql/exec/exec.h"
 
-/* EXPLAIN: rows of text. */
 enum explain_format { EXPLAIN_TRADITIONAL, EXPLAIN_TREE, EXPLAIN_JSON };
+/* Sends the description of context->plan to context->sink as a result set, without running the
+ * plan. */
 MUST_USE enum status explain_plan(struct exec_context *context, enum explain_format format,
                                   struct exec_result *result_out);
-/* EXPLAIN ANALYZE of a query: runs it and tells in the tree what each operator did. */
+/* Runs the query, discards its rows, and sends the plan as a tree with each operator's measured
+ * rows, time and requests. */
 MUST_USE enum status explain_analyze(struct exec_context *context, struct exec_result *result_out);
 
 #endif

@@ -1,10 +1,12 @@
-/* explain/json.c: EXPLAIN FORMAT=JSON: the objects that MySQL's version 1 of the format has.
+/* explain/json.c: EXPLAIN FORMAT=JSON, with the objects of version 1 of MySQL's format.
  *
- *   query_block: ordering_operation > windowing > grouping_operation > duplicates_removal >
- *   nested_loop of
- *   tables, or one table; a table that is made by a query has that one's block in it
+ * The objects nest in this order:
  *
- * Costs are the planner's own (plan/cost.h): a unit is a row that is read.
+ *     query_block > ordering_operation > windowing > grouping_operation > duplicates_removal >
+ *     nested_loop of tables, or one table
+ *
+ * A materialized table contains the query_block of its query. Costs are in the planner's own unit,
+ * which is one row read (plan/cost.h).
  */
 #include "row/json/json.h"
 #include "sql/explain/private.h"
@@ -14,8 +16,8 @@ struct report {
     struct execution *execution;
     struct buffer out;
     uint32_t depth, select_count;
-    bool has_member; /* in the object or array at hand */
-    /* conditions met on the way down, for the first table below */
+    bool has_member; /* the current object or array is not empty, so a comma is needed */
+    /* The last FILTER passed on the way down. Its conditions are printed with the next table. */
     const struct plan_node *filter;
 };
 
@@ -155,8 +157,8 @@ static void print_made(struct report *report, const struct plan_node *node) {
     end(report, '}');
 }
 
-/* What decides about the table's rows: its own conditions, those of filters above, those of the
- * join. */
+/* Prints a table's attached_condition: its own conditions, those of the filter above it, and those
+ * of its join. */
 static void print_attached(struct report *report, const struct plan_node *node,
                            const struct plan_join *join) {
     struct expr *const *lists[5];
@@ -180,7 +182,7 @@ static bool is_table(const struct plan_node *node) {
            node->kind == PLAN_WORK || node->kind == PLAN_AGAIN || node->kind == PLAN_JSON;
 }
 
-/* `join`: whose inner side it is; or NULL. */
+/* Prints one table. `join` is the join whose inner side the table is, or NULL. */
 static void print_table(struct report *report, const struct plan_node *node,
                         const struct plan_node *join) {
     static const char *const ways[] = {
@@ -206,7 +208,7 @@ static bool is_join(const struct plan_node *node) {
     return node->kind >= PLAN_LOOKUP && node->kind <= PLAN_EACH;
 }
 
-/* What is joined, one after the other: outer sides first. */
+/* Prints the tables of a join as a flat list, outer sides first. */
 static void print_joined(struct report *report, const struct plan_node *node) {
     if (node->kind == PLAN_FILTER) report->filter = node;
     if (node->kind == PLAN_FILTER || node->kind == PLAN_PROJECT) {
@@ -258,12 +260,12 @@ static void print_operation(struct report *report, const struct plan_node *node,
     end(report, '}');
 }
 
-/* A sort below a window is the window's. */
+/* Returns the input of a WINDOW, skipping the sort that belongs to it. */
 static const struct plan_node *below_window(const struct plan_node *window) {
     return window->input->kind == PLAN_SORT ? window->input->input : window->input;
 }
 
-/* In the order in which they are computed. */
+/* Prints a stack of WINDOW operators in the order in which they are computed. */
 static void print_windows(struct report *report, const struct plan_node *node) {
     const struct plan_window *window = node->window;
     if (below_window(node)->kind == PLAN_WINDOW) print_windows(report, below_window(node));
@@ -332,7 +334,8 @@ static void print_block(struct report *report, const struct plan_node *root) {
     end(report, '}');
 }
 
-/* INSERT .. VALUES reads nothing; other changes read what they change. */
+/* Prints an INSERT, UPDATE or DELETE, with the plan of the rows that it reads. INSERT .. VALUES has
+ * none. */
 static void print_change(struct report *report, const struct plan *plan) {
     bool is_insert = plan->kind == BOUND_INSERT;
     const char *name = is_insert ? "insert" : plan->modify->bound->is_delete ? "delete" : "update";

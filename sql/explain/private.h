@@ -1,5 +1,4 @@
-/* sql/explain/private.h: what the formats of EXPLAIN share.
- */
+/* sql/explain/private.h: functions that the three formats of EXPLAIN share. */
 #ifndef SQL_EXPLAIN_PRIVATE_H
 #define SQL_EXPLAIN_PRIVATE_H
 
@@ -9,27 +8,30 @@
 
 struct result_column explain_column(const char *name);
 struct value explain_text(struct slice text);
-/* An answer of one row and one column. */
+/* Sends `answer` as a result set of one row and one column. */
 MUST_USE enum status explain_send(struct execution *execution, struct slice answer,
                                   struct exec_result *result);
 MUST_USE enum status explain_table(struct execution *execution, struct exec_result *result);
 MUST_USE enum status explain_json(struct execution *execution, struct exec_result *result);
 
-/* The operators below all that a change does; NULL: INSERT .. VALUES. */
+/* Returns the root of the operators that produce the statement's rows, or NULL for INSERT ..
+ * VALUES. */
 const struct plan_node *explain_root(const struct plan *plan);
 
-/* Of a join; a table that is not joined to another before it is OUTER. */
+/* A table's side in a join. The first table of a block counts as SIDE_OUTER. */
 enum explain_side { SIDE_OUTER, SIDE_INNER };
 struct slice explain_index_name(const struct access_path *path);
 bool explain_is_point(const struct access_path *path);
-/* Each part of the key is one value. */
+/* Returns whether each used index part equals a single value, which is MySQL's access type "ref".
+ */
 bool explain_is_reference(const struct access_path *path);
-/* "const", "ref", "range", .. */
+/* Returns MySQL's name for the scan's access type, such as "const", "ref" or "range". */
 const char *explain_access_type(const struct plan_scan *scan, enum explain_side side);
-/* As MySQL counts them; 0: the whole index. */
+/* Returns key_len, the size of the used index parts as MySQL counts it. It is 0 for a full scan. */
 uint32_t explain_key_bytes(const struct access_path *path);
 
-/* Which partitions a scan reads; NULL: the table has none. */
+/* Finds the partitions that a scan reads with the statement's current values. Sets *out to NULL if
+ * the table is not partitioned. */
 MUST_USE enum status explain_partitions(struct execution *execution, const struct plan_scan *scan,
                                         const struct partition_set **out);
 

@@ -1,5 +1,6 @@
-/* explain/table.c: EXPLAIN FORMAT=TRADITIONAL: MySQL's twelve columns, a row for each table in the
- * order of reading.
+/* explain/table.c: EXPLAIN FORMAT=TRADITIONAL, with MySQL's twelve columns.
+ *
+ * The result has one row for each table, in join order.
  */
 #include "sql/explain/private.h"
 
@@ -17,8 +18,9 @@ struct table_list {
     struct execution *execution;
     struct exec_result *result;
     uint32_t id;
-    bool has_sort, has_group, has_window; /* above the block's tables, for the first one's Extra */
-    bool has_automatic_index;             /* above the next one */
+    /* Operators passed on the way down. They are reported in the Extra column of the next table. */
+    bool has_sort, has_group, has_window;
+    bool has_automatic_index; /* the next table is read through an automatic index */
     const char *select_type;
 };
 
@@ -27,7 +29,8 @@ static void extra_add(struct buffer *extra, const char *text) {
     buffer_append(extra, slice_of_text(text));
 }
 
-/* Bytes of a key part as MySQL counts them: texts that vary have their length in front. */
+/* Returns the size of an index part as MySQL counts it. A string of variable length has two more
+ * bytes for its length. */
 static uint32_t key_part_bytes(const struct column_type *type, uint32_t prefix_chars) {
     bool is_fixed = type->kind == COLUMN_CHAR || type->kind == COLUMN_BINARY;
     bool has_length = column_kind_is_string(type->kind) && !is_fixed;
@@ -65,7 +68,7 @@ static void scan_values(struct table_list *list, const struct plan_scan *scan,
     values[9] = value_of_uint((uint64_t)path->rows);
 }
 
-/* The partitions that are read, with the values that the statement has now. */
+/* Lists the partitions that the scan reads with the statement's current values. */
 static enum status partition_names(struct table_list *list, const struct plan_scan *scan,
                                    struct value *out) {
     struct execution *execution = list->execution;
@@ -123,7 +126,8 @@ static enum status send_table(struct table_list *list, const struct plan_node *n
     return sink->row(sink, values, EXPLAIN_COLUMN_COUNT);
 }
 
-/* Notes 3599. */
+/* Adds the note ER_WINDOW_FUNCTION_IGNORES_FRAME (3599) for each function that ignores its window's
+ * frame, as MySQL's EXPLAIN does. */
 static void tell_ignored_frames(struct execution *execution, const struct plan_window *window) {
     for (uint32_t i = 0; i < window->call_count; i++) {
         const struct bound_window_call *call = window->calls[i];
@@ -140,7 +144,7 @@ static void tell_ignored_frames(struct execution *execution, const struct plan_w
 static enum status send_nodes(struct table_list *list, const struct plan_node *node,
                               enum explain_side side);
 
-/* Another query block: its tables get the next id. */
+/* Sends the rows of a nested query block, whose tables get the next id. */
 static enum status send_block(struct table_list *list, const struct plan_node *root,
                               const char *select_type) {
     struct table_list block = {.execution = list->execution,

@@ -29,7 +29,8 @@ const struct table_statistics *plan_statistics(struct planner *planner, const st
     return statistics;
 }
 
-/* Of so few rows any plan is good. */
+/* Returns whether a table's size has changed by GROWTH_MAX or more. Sizes below ROWS_FEW count as
+ * equal, because any plan is fast for so few rows. */
 static bool size_has_changed(const struct plan_size *size, uint64_t rows) {
     uint64_t then = MAX(size->rows, (uint64_t)ROWS_FEW);
     uint64_t now = MAX(rows, (uint64_t)ROWS_FEW);

@@ -1,13 +1,15 @@
-/* plan/skip.c: when does an index help about whose first part nothing is said?
+/* plan/skip.c: skip scan: uses an index although no condition restricts its first column.
  *
- *   KEY (country, born)      WHERE born > '2020-01-01'
+ *     KEY (country, born)      WHERE born > '2020-01-01'
  *
- * With few countries that is one range for each of them. Which there are is asked when the
- * statement runs (exec/skip.c), a request for each.
+ * If there are few countries, the scan reads one range for each of them. exec/skip.c finds the
+ * countries at execution, with one request per value. See the MySQL Reference Manual, "Skip Scan
+ * Range Access Method".
  *
- *   (PLAN-SKIP-1) The conditions stay: should there be more values by then than are worth a
- *       request, the rest of the index is read as a whole.
- *   (PLAN-SKIP-2) Only where nothing is locked: a new value may come between the requests.
+ *   (PLAN-SKIP-1) All conditions stay filters. If the column turns out to have too many values, the
+ *       executor can then simply read the rest of the index in full.
+ *   (PLAN-SKIP-2) A locking read never uses a skip scan, because a new value could be inserted
+ *       between two requests.
  */
 #include <math.h>
 
@@ -22,7 +24,8 @@ static bool has_few_kinds(const struct index_part *part, const struct column_typ
            type->kind != COLUMN_ENUM && type->kind != COLUMN_SET && type->kind != COLUMN_JSON;
 }
 
-/* Its cost; INFINITY: the first part has too many values. */
+/* Returns the cost of a skip scan through `path`, and sets its estimated rows. Returns INFINITY if
+ * the first column has too many values or an unsuitable type. */
 static double cost_skipping(struct planner *planner, const struct scan_goal *want,
                             struct access_path *path) {
     const struct table *table = want->table->base;
@@ -36,7 +39,8 @@ static double cost_skipping(struct planner *planner, const struct scan_goal *wan
     return (values + 1) * COST_REQUEST + values * COST_KEY + path->rows;
 }
 
-/* With other values the plan may be another one (RANGE-3). */
+/* Records the conditions in the plan, because other values in them may call for another plan
+ * (RANGE-3). */
 static void skipping_keep(struct planner *planner, const struct scan_goal *want) {
     planner->skippings = array_grow(planner->arena, planner->skippings, planner->skipping_count,
                                     &planner->skipping_capacity, sizeof *planner->skippings);
@@ -68,7 +72,7 @@ struct access_path *plan_skip(struct planner *planner, const struct scan_goal *w
     }
     if (is_possible) skipping_keep(planner, want);
     if (found == NULL) return NULL;
-    found->covered = 0; /* PLAN-SKIP-1 */
+    found->covered = 0; /* keep all filters (PLAN-SKIP-1) */
     rule_fired(planner, RULE_SKIP_SCAN);
     return found;
 }

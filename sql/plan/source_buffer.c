@@ -1,9 +1,9 @@
-/* plan/source_buffer.c: reading the whole source of a statement before its first row is written.
+/* plan/source_buffer.c: reads the whole source of a statement before its first row is written.
  *
- * A statement that writes where it reads could meet its own rows again and never end (the Halloween
- * problem). The buffer is a SORT without keys, which is stable and spills to disk. It holds the
- * rows of the source, not the finished writes, so a trigger or a stored function that runs for a
- * row finds the earlier rows in the table, as in MySQL.
+ * A statement that writes to a table that it reads could find its own rows again and never end (the
+ * Halloween problem). The buffer is a SORT without keys, which is stable and spills to disk. It
+ * holds the rows of the source, not the finished writes, so a trigger or a stored function that
+ * runs for a row finds the earlier rows in the table, as in MySQL.
  */
 #include "sql/plan/private.h"
 
@@ -16,7 +16,8 @@ static bool any_reads(struct bound_subquery *const *subqueries, uint32_t count,
     return false;
 }
 
-/* A CTE counts where it is defined. A system table may show the state of any table. */
+/* Returns whether the block may read `table`. A CTE is examined where it is defined. A system table
+ * counts, because it may show the state of any table. */
 static bool select_reads(const struct bound_select *select, const struct table *table) {
     for (uint32_t i = 0; i < select->table_count; i++) {
         const struct bound_table *from = select->tables[i];
@@ -47,7 +48,7 @@ void plan_buffer_insert(struct planner *planner, const struct bound_insert *inse
     if (!query_reads(insert->query, insert->table->base)) return;
     uint64_t *slots = slots_new(planner);
     for (uint32_t i = 0; i < query->item_count; i++) slots_set(slots, query->items[i].slot);
-    /* ON DUPLICATE KEY UPDATE reads the columns below the items. */
+    /* ON DUPLICATE KEY UPDATE may read columns of the source that are not selected. */
     if (insert->reads_source_columns) {
         const struct plan_node *node = query->root;
         while (node->kind == PLAN_LIMIT || node->kind == PLAN_DISTINCT) node = node->input;
@@ -57,8 +58,9 @@ void plan_buffer_insert(struct planner *planner, const struct bound_insert *inse
     node_set_slots(planner, query->root, slots);
 }
 
-/* Without triggers and functions it costs less to hold back the writes (DML-MODIFY-2). A join with
- * several targets or with subqueries in SET must do so too, because these read the old rows. */
+/* Buffers the source only if the statement has triggers or stored functions. Otherwise it costs
+ * less to defer the writes (DML-MODIFY-2). A join with several targets or with subqueries in SET
+ * also defers them, because these must read the old rows. */
 void plan_buffer_update(struct planner *planner, struct plan_modify *plan) {
     const struct bound_statement *statement = planner->input->bound;
     const struct bound_modify *bound = plan->bound;

@@ -1,17 +1,15 @@
-/* plan/subquery.c: where in a plan does a subquery of WHERE or ON run?
+/* plan/subquery.c: decides where in a plan a subquery of WHERE, ON or SET runs.
  *
- *   it reads no row, gives one value, a condition waits for it   once, before the first table is
- *                                                                read: APPLY, first
- *   the ON of an outer join waits for it, it reads the outer     above the outer side
- *   the same, and it reads the inner side                        for each pair of rows:
- *                                                                plan_join.apply
- *   a value that is assigned waits for it                        before that assignment
- *                                                                (plan_modify.applies)
- *   else                                                         above FROM
+ *     the subquery                                    runs
+ *     is uncorrelated, scalar, read by a condition    once, before the first table (APPLY, first)
+ *     is in an outer join's ON, reads the outer side  above the outer side
+ *     is in an outer join's ON, reads the inner side  for each pair of rows (plan_join.apply)
+ *     is in an assigned value                         before that assignment (plan_modify.applies)
+ *     is anywhere else                                above FROM
  *
- * What runs first has its slot filled when tables are read: `id = (SELECT ..)` is a key like any
- * constant. A condition of ON decides which rows match, so it can never wait until the join is
- * made.
+ * A subquery that runs first has its result ready when the tables are read, so `id = (SELECT ..)`
+ * gives an index key like any constant. A subquery in ON decides which rows match, so it cannot be
+ * postponed until after the join.
  */
 #include "sql/expr/node.h"
 #include "sql/plan/cost.h"
@@ -83,22 +81,24 @@ uint64_t *plan_subquery_reads(struct planner *planner, const struct bound_subque
     return set;
 }
 
-/* Slots that the conditions wait for, themselves or through a subquery that reads another's
- * result. */
+/* Returns the slots that the unused conditions read, directly or through a subquery that reads the
+ * result of another subquery. */
 static uint64_t *slots_awaited(struct planner *planner, const struct conditions *conditions) {
     const struct subqueries_pending *pending = planner->subqueries;
     uint64_t *awaited = slots_new(planner);
     planner->work_budget += pending->count + (uint64_t)conditions->count * planner->slot_words;
     for (uint32_t i = 0; i < conditions->count; i++)
         if (!conditions->items[i].is_used) slots_add(planner, awaited, conditions->items[i].slots);
-    for (uint32_t i = pending->count; i > 0; i--) { /* what an operand holds was bound before it */
+    /* an inner subquery comes earlier in the list */
+    for (uint32_t i = pending->count; i > 0; i--) {
         const struct bound_subquery *subquery = pending->items[i - 1];
         if (has_result(awaited, subquery)) slots_of_reads(subquery, awaited);
     }
     return awaited;
 }
 
-/* Can it run there, and is it wanted? `have` and `awaited` are NULL for all slots. */
+/* Returns whether the subquery reads only slots in `have`, and whether its result is in `awaited`.
+ * A NULL set stands for all slots. */
 static bool is_for(struct planner *planner, const struct bound_subquery *subquery,
                    const uint64_t *have, const uint64_t *awaited) {
     if (awaited != NULL && !has_result(awaited, subquery)) return false;
@@ -110,7 +110,7 @@ static bool may_be_first(const struct bound_subquery *subquery) {
     return is_value && !subquery->is_correlated;
 }
 
-/* EXISTS stops at the first row, so its join is planned as under LIMIT 1. */
+/* Adds LIMIT 1 to the join in an EXISTS, so that it is planned to find its first row quickly. */
 static const struct bound_query *first_row_of(struct planner *planner,
                                               const struct bound_query *query) {
     const struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
@@ -136,7 +136,8 @@ enum status plan_apply_item(struct planner *planner, const struct plan_node *inp
     return status;
 }
 
-/* A run may stop at its first row, so no more than a request's worth of its cost is counted. */
+/* Estimates the cost of running a subquery for `rows` rows. A run may stop at its first row, so its
+ * own cost is capped at that of one request. */
 static double cost_of_runs(const struct plan_apply *item, double rows) {
     double cost = item->plan->root->cost;
     if (!item->subquery->is_correlated) return cost;
@@ -176,7 +177,7 @@ enum status plan_apply_make(struct planner *planner, const struct apply_want *wa
         if (status != STATUS_OK) return status;
         apply->cost += cost_of_runs(item, apply->rows);
         slots_of_result(subquery, results);
-        if (have != NULL) slots_add(planner, have, results); /* for those behind it */
+        if (have != NULL) slots_add(planner, have, results); /* later subqueries may read it */
     }
     if (apply == NULL) return STATUS_OK;
     slots_add(planner, results, node_slots(planner, apply));

@@ -6,12 +6,12 @@
  * that it has. The planner reproduces these properties of it:
  *
  *   - The select list is computed when a row is sent, after the sort, the OFFSET and the LIMIT.
- *     That also spares calls of stored functions for rows that are not sent.
+ *     That also avoids calls of stored functions for rows that are not sent.
  *   - Its items are computed from left to right, subqueries included. A subquery that uses a
  *     variable runs again for each row.
  *   - A derived table without FROM is computed before any other table is read.
- *   - A sorted derived table leads its join, so its rows keep their order.
- *   - Groups are made in the order of an index that begins with their keys.
+ *   - A sorted derived table comes first in its join, so its rows keep their order.
+ *   - Groups are returned in the order of an index that begins with their keys.
  *   - A derived table that assigns variables keeps its ORDER BY (plan/derived.c).
  */
 #include "sql/plan/join.h"
@@ -98,8 +98,9 @@ static bool is_ordered_by_group_keys(const struct bound_query *query,
     return true;
 }
 
-/* If the order needs an item with a variable, all are computed before the sort, because they may
- * depend on each other. */
+/* Returns whether some select items must be computed after the sort and the OFFSET. If ORDER BY
+ * needs an item with a variable, all items are computed before the sort, because they may depend on
+ * each other. */
 static bool has_late_items(const struct plan_node *root, const struct bound_query *query,
                            const struct bound_select *select) {
     if (query->order_count == 0 && query->offset == NULL) return false;
@@ -147,7 +148,8 @@ struct plan_node *plan_late_items(struct planner *planner, struct plan_node *roo
 
 /* ---- subqueries of the select list ---- */
 
-/* Puts the subquery above *node. It gets no batches, which would compute earlier items too soon. */
+/* Puts an APPLY for the subquery above *node. Its lookups are not batched, because a batch would
+ * compute the earlier items of later rows too soon. */
 static enum status subquery_add(struct planner *planner, struct bound_subquery *subquery,
                                 const uint64_t *known, struct plan_node **node) {
     struct plan_node *apply = node_new(planner, PLAN_APPLY, *node);
@@ -195,7 +197,7 @@ static bool order_needs_items(const struct bound_query *query, const struct plan
     return false;
 }
 
-#define SUBQUERIES_IN_TURN_MAX 64 /* each makes the tree of operators deeper */
+#define SUBQUERIES_IN_TURN_MAX 64 /* each one makes the operator tree deeper */
 
 enum status plan_items_in_turn(struct planner *planner, const struct bound_query *query,
                                const uint64_t *known, struct plan_query **out) {
@@ -229,7 +231,8 @@ enum status plan_items_in_turn(struct planner *planner, const struct bound_query
 
 /* ---- the order of joins ---- */
 
-/* The query of a unit that is a derived table of an inner join; or NULL. */
+/* Returns the relation's query if it is a non-lateral derived table in an inner join, or else NULL.
+ */
 static const struct bound_query *derived_query(const struct join_relation *relation) {
     bool is_derived = relation->on == NULL && relation->from != NULL &&
                       relation->from->kind == FROM_TABLE &&
@@ -243,7 +246,8 @@ static bool is_initializer(const struct join_relation *relation) {
            relation->node->slot_count == 0;
 }
 
-/* Has no effect if an outer join or a hint says the contrary. */
+/* Requires the relations in `later` to be joined after those in `earlier`. Does nothing if that
+ * contradicts an outer join or a hint. */
 static void try_after(struct join_relations *relations, uint64_t later, uint64_t earlier) {
     uint64_t after[JOIN_RELATIONS_MAX];
     for (uint32_t i = 0; i < relations->count; i++) {
@@ -254,7 +258,8 @@ static void try_after(struct join_relations *relations, uint64_t later, uint64_t
     for (uint32_t i = 0; i < relations->count; i++) relations->items[i].after = after[i];
 }
 
-/* A join reads its inner side first (EXEC-JOIN-1), so the unit that is joined last runs first. */
+/* A join reads its inner side first (EXEC-JOIN-1). So an initializer such as (SELECT @n := 0) is
+ * joined last, which makes it run first. */
 void join_order_for_variables(const struct bound_select *select, struct join_relations *relations) {
     uint64_t others = BIT(relations->count) - 1;
     for (uint32_t i = 0; i < relations->count; i++) {

@@ -1,22 +1,23 @@
-/* plan/window.c: in which order are a block's window functions computed, and how often are its rows
- * sorted for them?
+/* plan/window.c: orders a block's window functions so that they need few sorts.
  *
- *   PROJECT (keys and args) > WINDOW (no order asked) > SORT > WINDOW > WINDOW > SORT > WINDOW
+ *     PROJECT (keys, arguments) > WINDOW (no order) > SORT > WINDOW > WINDOW > SORT > WINDOW
  *
- * Functions whose windows have partition and order in common are one step. Steps that ask for no
- * order come first: they see the rows as they come. Then the step with the most keys is sorted for,
- * and every other one that this order serves stands above it without a sort of its own.
+ * Functions whose windows have the same PARTITION BY and ORDER BY form one "step", which becomes
+ * one WINDOW operator. Steps that need no order come first. Then the rows are sorted for the step
+ * with the most keys, and every step that this order also satisfies follows without a sort of its
+ * own. This repeats until no step is left.
  *
- *   (PLAN-WINDOW-1) The order within a partition is asked for, that of partitions is not: their
- *       keys may stand in any order, and those that other steps want too stand first.
- *   (PLAN-WINDOW-2) An index that has the order is read instead of the first sort.
+ *   (PLAN-WINDOW-1) Only the order within a partition is prescribed, and not the order of the
+ *       partitions. So the partition keys may be sorted in any sequence, and those that other steps
+ *       share come first.
+ *   (PLAN-WINDOW-2) An index that has the required order replaces the first sort.
  */
 #include "sql/plan/private.h"
 
 /* ---- steps ---- */
 
 struct steps {
-    struct plan_window **items; /* NULL: planned */
+    struct plan_window **items; /* an entry becomes NULL once its step is planned */
     uint32_t count;
 };
 
@@ -59,13 +60,13 @@ static struct steps steps_make(struct planner *planner, const struct bound_selec
     return steps;
 }
 
-/* ---- which order serves a step ---- */
+/* ---- which sort order satisfies a step ---- */
 
-/* What rows are sorted by. */
+/* The keys by which the rows are sorted. */
 struct order_list {
     struct bound_order *items;
     uint32_t count;
-    uint32_t partition_count; /* of them: their direction is free */
+    uint32_t partition_count; /* the leading keys that only partition, in either direction */
 };
 
 static bool is_constant(const struct expr *expr) {
@@ -86,7 +87,8 @@ static bool is_partitioned_by(const struct plan_window *step, const struct expr 
     return false;
 }
 
-/* Does the list begin with the step's partition keys, in any order, and go on with its order? */
+/* Returns whether the sort keys begin with the step's partition keys, in any sequence, and continue
+ * with its ORDER BY. */
 static bool list_serves(const struct order_list *list, const struct plan_window *step) {
     uint32_t at = 0, wanted = 0;
     while (at < list->count && is_partitioned_by(step, list->items[at].expr)) at++;
@@ -106,7 +108,8 @@ static bool list_serves(const struct order_list *list, const struct plan_window 
     return true;
 }
 
-/* PLAN-WINDOW-1 */
+/* Counts the unplanned steps that are partitioned by `key`. Keys with a higher count are sorted
+ * first (PLAN-WINDOW-1). */
 static uint32_t times_wanted(const struct steps *steps, const struct expr *key) {
     uint32_t times = 0;
     for (uint32_t i = 0; i < steps->count; i++) {
@@ -141,11 +144,12 @@ static struct order_list list_for(struct planner *planner, const struct steps *s
 
 struct index_order {
     const struct access_path *path;
-    uint32_t part; /* of its index: the next one that is compared */
+    uint32_t part; /* the next index part to compare with a sort key */
     struct order_list *list;
 };
 
-/* The list's key `at` is what the index has next; the partition's keys may change places for it. */
+/* Returns whether the next index part matches the sort key at `at`. Partition keys may be reordered
+ * to achieve that. */
 static bool index_has_key(struct planner *planner, const struct bound_select *select,
                           struct index_order *order, uint32_t at) {
     struct order_list *list = order->list;

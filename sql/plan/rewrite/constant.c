@@ -1,26 +1,30 @@
-/* rewrite/constant.c: what do a block's conditions say before any of its rows is read?
+/* rewrite/constant.c: constant propagation, constant folding and one-time filters.
  *
- *   a = 5 AND b > a + 1    is  a = 5 AND b > 6: an index of b may know
- *   a = 5 AND a = 6        is  a = 5 AND 5 = 6
- *   ? = 1 AND ..           is asked once, before the first row (plan_node.gate)
- *   5 = 6 AND ..           there is no row, and nothing is read
+ *     a = 5 AND b > a + 1    becomes a = 5 AND b > 6, which can use an index on b
+ *     a = 5 AND a = 6        becomes a = 5 AND 5 = 6
+ *     ? = 1 AND ..           is evaluated once, before the first row (plan_node.gate)
+ *     5 = 6 AND ..           is false at planning, so no table is read
  *
- *   (CONSTANT-1) A column gives way to a constant only where `=` means that both are the very same
- *       value: whole numbers of one signedness, dates. 'a' = 'A', and 1.0 = 1.00.
- *   (CONSTANT-2) Columns that are compared with each other stay:
- *       sql/plan/rewrite/equality_propagation.c adds what follows, and the join order wants to know
- *       what connects two tables. So do ORs, which are keys as they are (access_interval.c).
- *   (CONSTANT-3) Computed here is only what no setting of the session changes: not 1 / 3. */
+ *   (CONSTANT-1) A column is replaced by a constant only where `=` implies identical values: for
+ *       integers of the same signedness and for dates. It does not for 'a' = 'A' or 1.0 = 1.00.
+ *   (CONSTANT-2) An equality of two columns is left alone, because the join order search needs to
+ *       know which tables it connects. sql/plan/rewrite/equality_propagation.c derives its
+ *       consequences. ORs are left alone too, because access_interval.c turns them into keys as
+ *       they are.
+ *   (CONSTANT-3) Only operators that no session setting affects are folded. For example, 1 / 3 is
+ *       not.
+ */
 #include "sql/expr/node.h"
 #include "sql/plan/private.h"
 
-#define CONDITIONS_MAX 64 /* longer lists are left as they are */
-/* Parameters are not folded, so b = a + a AND c = b + b AND .. would double at each step. */
+#define CONDITIONS_MAX 64 /* a longer WHERE gets no constant propagation */
+/* Limits the size of a propagated constant. Parameters are not folded, so in b = a + a AND c = b +
+ * b AND .. the expression would double at each step. */
 #define CONSTANT_NODES_MAX 32
 
 /* ---- constants ---- */
 
-/* (CONSTANT-3) */
+/* Returns whether the operator's result is independent of the session's settings (CONSTANT-3). */
 static bool is_foldable(const struct expr *expr) {
     switch ((enum expr_kind)expr->kind) {
     case EXPR_AND:
@@ -44,7 +48,7 @@ static struct expr *folded(struct planner *planner, struct expr *expr) {
     return is_foldable(expr) ? expr_fold(planner->arena, expr) : expr;
 }
 
-/* Of a condition without columns. */
+/* Folds a condition that reads no column, from its leaves up. */
 static struct expr *folded_all(struct planner *planner, struct expr *expr) {
     struct expr *copy = NULL;
     for (uint32_t i = 0; i < expr->arg_count && is_foldable(expr); i++) {
@@ -58,7 +62,8 @@ static struct expr *folded_all(struct planner *planner, struct expr *expr) {
 
 /* ---- columns that are constants ---- */
 
-/* CONSTANT-1 */
+/* Returns whether equality between these types implies identical values, so that the constant can
+ * stand for the column (CONSTANT-1). */
 static bool is_same_value(const struct column_type *column, const struct column_type *constant) {
     if (column_kind_is_integer(column->kind))
         return column_kind_is_integer(constant->kind) && (column->flags & COLUMN_ZEROFILL) == 0 &&
@@ -67,7 +72,8 @@ static bool is_same_value(const struct column_type *column, const struct column_
     return is_date && column->kind == constant->kind && column->scale == constant->scale;
 }
 
-/* `column = constant`, either way round: the two sides. */
+/* Returns whether the condition is `column = constant` or `constant = column`, and sets the two
+ * sides. */
 static bool is_decided(const struct condition_pending *condition, const struct expr **column,
                        struct expr **constant) {
     const struct expr *expr = condition->expr;
@@ -87,7 +93,8 @@ static bool is_decided(const struct condition_pending *condition, const struct e
     return false;
 }
 
-/* Nodes that make nothing of their arguments but what their own type says. */
+/* Returns whether the operator depends only on the values of its arguments, so that a column among
+ * them can be replaced by an equal constant. */
 static bool is_transparent(const struct expr *expr) {
     switch ((enum expr_kind)expr->kind) {
     case EXPR_COMPARE:
@@ -101,8 +108,8 @@ static bool is_transparent(const struct expr *expr) {
     }
 }
 
-/* The expression with the constant in place of the column; itself when it does not read it, or
- * hides it where it must stay. */
+/* Returns the expression with the constant substituted for the column. Returns the expression
+ * itself if no occurrence of the column can be replaced. */
 static struct expr *with_constant(struct planner *planner, struct expr *expr,
                                   const struct expr *column, struct expr *constant) {
     if (expr->kind == EXPR_COLUMN && expr->slot == column->slot) return constant;
@@ -119,7 +126,8 @@ static struct expr *with_constant(struct planner *planner, struct expr *expr,
     return folded(planner, copy);
 }
 
-/* CONSTANT-2 */
+/* Returns whether constants may be substituted into the condition. Equalities of two columns are
+ * excluded (CONSTANT-2). */
 static bool may_change(const struct condition_pending *condition) {
     const struct expr *expr = condition->expr;
     bool joins = expr->kind == EXPR_COMPARE && expr->operation == PROGRAM_EQ &&
@@ -150,7 +158,8 @@ void plan_carry_constants(struct planner *planner, struct conditions *where) {
 
 /* ---- conditions that read no row ---- */
 
-/* 1, 0, or -1 when it is to be told of at each execution. */
+/* Returns 1 if the constant is true and 0 if it is not. Returns -1 if evaluating it raises an error
+ * or warning, which each execution must then report. */
 static int truth_of(struct planner *planner, const struct expr *constant) {
     struct diagnostics diagnostics;
     diagnostics_open(&diagnostics, planner->arena, 0);

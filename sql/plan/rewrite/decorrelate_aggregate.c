@@ -1,35 +1,40 @@
-/* sql/plan/rewrite/decorrelate_aggregate.c: a correlated subquery that gives one aggregate, as a
- * join with groups.
+/* sql/plan/rewrite/decorrelate_aggregate.c: turns a correlated aggregate subquery into a join.
  *
- *   WHERE t.x > (SELECT AVG(u.x) FROM u WHERE u.k = t.k AND u.y = 1)
- *   is    JOIN (SELECT u.k, AVG(u.x) a FROM u WHERE u.y = 1 GROUP BY u.k) g ON g.k = t.k WHERE t.x
- *   > g.a
+ *     WHERE t.x > (SELECT AVG(u.x) FROM u WHERE u.k = t.k AND u.y = 1)
  *
- * PLAN_APPLY would run it for each row of t: right for a few of them, a look-up or a request each
- * for all.
+ * becomes
  *
- *   (DECORRELATE-AGGREGATE-1) The condition must refuse NULL, and the aggregate of no rows be NULL:
- *       then a row without a group is none of the answer, and the join may lose it. So no COUNT.
- *   (DECORRELATE-AGGREGATE-2) What is equal must be one group, as in IN-TO-SEMIJOIN-2: else a row
- *       had two.
- *   (DECORRELATE-AGGREGATE-3) Nothing but those equalities reads the outer row. */
+ *     JOIN (SELECT u.k, AVG(u.x) a FROM u WHERE u.y = 1 GROUP BY u.k) g ON g.k = t.k
+ *     WHERE t.x > g.a
+ *
+ * This is the transformation of Kim, "On Optimizing an SQL-like Nested Query", TODS 1982. Running
+ * the subquery for each row of t costs a lookup or a request per row, so the join is chosen when t
+ * has many rows.
+ *
+ *   (DECORRELATE-AGGREGATE-1) The condition must reject NULL, and the aggregate of no rows must be
+ *       NULL. Then an outer row without a group is not in the result, and the join may drop it.
+ *       This excludes COUNT, and so avoids the well-known COUNT bug.
+ *   (DECORRELATE-AGGREGATE-2) All inner values that equal one outer value must fall into one group,
+ *       as in IN-TO-SEMIJOIN-2. Otherwise the join would duplicate the outer row.
+ *   (DECORRELATE-AGGREGATE-3) Only those equalities may read the outer row.
+ */
 #include "sql/plan/cost.h"
 #include "sql/plan/join.h"
 
-#define ROWS_PER_MATCH 8 /* outer rows that are asked for each that passes, as a guess */
+#define ROWS_PER_MATCH 8 /* assumed outer rows examined for each one that passes */
 
 struct grouping {
     const struct bound_subquery *subquery;
     const struct bound_select *select;
-    uint64_t *inner;      /* slots of its tables */
-    struct expr **keys;   /* columns of its tables, one an equality */
-    struct expr **equals; /* the equalities */
+    uint64_t *inner;      /* the slots of the subquery's tables */
+    struct expr **keys;   /* the inner column of each correlated equality */
+    struct expr **equals; /* the correlated equalities */
     uint32_t key_count;
-    struct expr **rest; /* the other conditions */
+    struct expr **rest; /* the subquery's other conditions */
     uint32_t rest_count;
 };
 
-/* DECORRELATE-AGGREGATE-1 */
+/* Returns whether the subquery's result is NULL when it finds no rows (DECORRELATE-AGGREGATE-1). */
 static bool is_null_of_nothing(struct planner *planner, const struct bound_select *select) {
     uint64_t *slots = slots_new(planner);
     for (uint32_t i = 0; i < select->aggregate_count; i++) {
@@ -63,7 +68,8 @@ static uint64_t *slots_of(struct planner *planner, const struct expr *expr) {
     return slots;
 }
 
-/* The column of the subquery's tables that the condition compares with something outside. */
+/* Returns the inner column that the condition equates with an outer expression, or NULL if the
+ * condition is not such an equality. */
 static struct expr *key_of(struct planner *planner, const struct grouping *grouping,
                            const struct expr *condition) {
     if (condition->kind != EXPR_COMPARE || condition->operation != PROGRAM_EQ) return NULL;
@@ -78,7 +84,7 @@ static struct expr *key_of(struct planner *planner, const struct grouping *group
     return NULL;
 }
 
-/* DECORRELATE-AGGREGATE-3 */
+/* Returns whether the expression reads the outer row (DECORRELATE-AGGREGATE-3). */
 static bool reads_outside(struct planner *planner, const struct grouping *grouping,
                           const struct expr *expr) {
     uint64_t *outer = slots_new(planner);
@@ -105,7 +111,8 @@ static bool aggregates_read_outside(struct planner *planner, const struct groupi
     return reads_outside(planner, grouping, select->items[0].expr);
 }
 
-/* Its conditions as keys and others; false: it is not of this kind. */
+/* Splits the subquery's conditions into correlated equalities and the rest. Returns false if the
+ * subquery cannot be decorrelated. */
 static bool grouping_find(struct planner *planner, const struct bound_subquery *subquery,
                           struct grouping *out) {
     const struct bound_select *select = aggregate_asked(planner, subquery);
@@ -133,7 +140,8 @@ static bool grouping_find(struct planner *planner, const struct bound_subquery *
            !aggregates_read_outside(planner, out);
 }
 
-/* The subquery with its keys, its value in the slot where others look for it. */
+/* Returns the subquery grouped by its correlation columns. Its result goes into the slot that the
+ * outer conditions already read. */
 static struct bound_query *grouped_query(struct planner *planner, const struct grouping *grouping) {
     struct bound_select *select = arena_new(planner->arena, struct bound_select);
     struct bound_query *query = arena_new(planner->arena, struct bound_query);
@@ -156,7 +164,7 @@ static struct bound_query *grouped_query(struct planner *planner, const struct g
     return query;
 }
 
-/* Does some condition that reads the value refuse NULL? All that do are of WHERE. */
+/* Returns whether a condition of WHERE rejects the row when the subquery's result is NULL. */
 static bool refuses_null(struct planner *planner, const struct conditions *where,
                          const struct bound_subquery *subquery) {
     uint64_t *slots = slots_new(planner);
@@ -166,7 +174,7 @@ static bool refuses_null(struct planner *planner, const struct conditions *where
     return false;
 }
 
-/* What PLAN_APPLY does for a row. */
+/* Estimates the cost of running the subquery for one outer row. */
 static double cost_of_asking(struct planner *planner, const struct grouping *grouping) {
     const struct bound_select *select = grouping->select;
     const struct bound_from *from = select->from;
@@ -194,7 +202,9 @@ static enum status grouping_join(struct planner *planner, const struct grouping 
     if (status != STATUS_OK) return status;
     double cost = plan->root->cost + plan->root->rows;
     double each = cost_of_asking(planner, grouping);
-    if (each < COST_REQUEST) /* it stays cheap even if the LIMIT is reached late */
+    /* Batched runs stay cheap even if the LIMIT is reached late, so only for them is the LIMIT
+     * taken into account. */
+    if (each < COST_REQUEST)
         outer_rows =
             MIN(outer_rows, ROWS_PER_MATCH * join_rows_wanted(planner, relations, where, known));
     if (outer_rows * each < OUTWEIGHS * cost) return STATUS_OK;

@@ -1,25 +1,26 @@
-/* sql/plan/rewrite/derived_pushdown.c: which conditions about a derived table are tried where its
- * rows are made?
+/* sql/plan/rewrite/derived_pushdown.c: predicate pushdown into materialized derived tables.
  *
  *   SELECT * FROM (SELECT .., ROW_NUMBER() OVER (PARTITION BY a ORDER BY b) n FROM t) x
  *   WHERE x.a = 5 AND x.n = 1
  *
- * keeps one row instead of all: `n = 1` is tried as the rows come out of the inner query, before
- * they are kept, and `a = 5` is in its WHERE.
+ * Here `a = 5` moves into the WHERE of the inner query, and `n = 1` is evaluated on its output
+ * before that is stored. So the derived table holds one row instead of all.
  *
- *   (DERIVED-PUSHDOWN-1) Only conditions about this table alone, and none into a query with LIMIT:
- *       it counts rows. Nor into a CTE whose rows others read.
- *   (DERIVED-PUSHDOWN-2) Below windows goes only what is said of columns that all of them are
- *       partitioned by, below a grouping what is said of its keys: it takes away whole partitions
- *       and groups.
- *   (DERIVED-PUSHDOWN-3) There, and where equal rows become one, no condition may tell equal values
- *       apart: of 'a' and 'A' in one group only one would be counted.
- *   - Of a union each arm tries what it can, so that an arm of which nothing would be left is not
- *     read. */
+ *   (DERIVED-PUSHDOWN-1) A condition must read only this table. Nothing is pushed into a query with
+ *       LIMIT, where it would change which rows are counted, or into a CTE with several references.
+ *   (DERIVED-PUSHDOWN-2) A condition moves below window functions only if all of them are
+ *       partitioned by its columns, and below GROUP BY only if it reads nothing but group keys. It
+ *       then removes whole partitions or groups.
+ *   (DERIVED-PUSHDOWN-3) Below windows, grouping or duplicate removal, a condition must not
+ *       distinguish values that compare equal. If 'a' and 'A' form one group, it would otherwise
+ *       remove only some of the group's rows.
+ *   - In a UNION, each arm takes the conditions that it can, so that an arm with a false condition
+ *     is not read at all.
+ */
 #include "sql/expr/node.h"
 #include "sql/plan/private.h"
 
-#define ARMS_MAX 256 /* of a union that conditions go into */
+#define ARMS_MAX 256 /* no condition is pushed into a UNION with more arms */
 
 static bool takes_conditions(const struct planner *planner, const struct bound_table *table) {
     const struct bound_query *query = table->query;
@@ -55,7 +56,8 @@ void plan_inside_take(struct planner *planner, const struct bound_table *table,
 
 /* ---- into a block ---- */
 
-/* DERIVED-PUSHDOWN-3 */
+/* Returns whether the expression could give different results for column values that compare equal,
+ * such as 'a' and 'A' (DERIVED-PUSHDOWN-3). */
 static bool tells_equals_apart(const struct expr *expr, const struct expr *parent) {
     if (expr->kind == EXPR_COLUMN) {
         bool has_equals = column_kind_is_text(expr->type.kind) || expr->type.kind == COLUMN_JSON;
@@ -87,7 +89,8 @@ static bool is_group_key(const struct bound_select *select, const struct expr *c
     return false;
 }
 
-/* The block's expression that the column is, if a condition about it may stand in WHERE. */
+/* Returns the inner expression behind a column of the derived table, or NULL if a condition on it
+ * cannot move into the inner WHERE. */
 static struct expr *column_below(const struct bound_select *select, const struct expr *column) {
     struct expr *inner = select->items[column->column].expr;
     bool is_alike = inner->type.kind == column->type.kind &&
@@ -100,7 +103,8 @@ static struct expr *column_below(const struct bound_select *select, const struct
     return !select->is_grouped || is_group_key(select, inner) ? inner : NULL;
 }
 
-/* NULL: some part of it has to stay above. */
+/* Returns the condition in terms of the inner block's columns, or NULL if it cannot move into that
+ * block's WHERE. */
 static struct expr *condition_below(struct planner *planner, const struct bound_select *select,
                                     struct expr *expr) {
     if (expr->kind == EXPR_COLUMN) return column_below(select, expr);
@@ -120,21 +124,23 @@ static bool is_repeatable(const struct bound_select *select) {
     return true;
 }
 
-/* A grouping without keys has a group of no rows. */
+/* Returns whether conditions may move into the block's WHERE. An aggregate without GROUP BY is
+ * excluded, because it returns a row even for empty input. */
 static bool block_takes(const struct bound_select *select) {
     bool is_usual = !select->is_grouped ||
                     (select->group_count > 0 && !select->has_rollup && !select->has_level);
     return select->from != NULL && is_usual && is_repeatable(select);
 }
 
-/* Conditions on their way into a query. */
+/* The state of pushing conditions into a query and its arms. */
 struct pushing {
     struct planner *planner;
     const struct inside *inside;
-    bool makes_classes; /* DERIVED-PUSHDOWN-3: around the query at hand */
+    bool makes_classes; /* an enclosing set operation merges equal rows (DERIVED-PUSHDOWN-3) */
 };
 
-/* The block with those in its WHERE that may stand there; the others are marked in `left`. */
+/* Returns a copy of the block with the conditions added to its WHERE. Sets left[i] for each
+ * condition that cannot be added. */
 static const struct bound_select *block_with(const struct pushing *pushing,
                                              const struct bound_select *select, bool *left) {
     const struct inside *inside = pushing->inside;
@@ -169,7 +175,8 @@ static bool query_takes(const struct bound_query *query) {
     return query->limit == NULL && query->offset == NULL && query->arm_count <= ARMS_MAX;
 }
 
-/* The query with the conditions in its blocks. */
+/* Returns a copy of the query with the conditions pushed into each arm. Sets left[i] for each
+ * condition that some arm cannot take. */
 static const struct bound_query *query_with(const struct pushing *pushing,
                                             const struct bound_query *query, bool *left) {
     struct planner *planner = pushing->planner;
@@ -204,9 +211,10 @@ plan_inside_below(struct planner *planner, const struct bound_query *query, stru
     return query;
 }
 
-/* ---- above everything ---- */
+/* ---- a filter on the query's output ---- */
 
-/* The table's columns are read where the query leaves them. */
+/* Returns the condition with each column of the derived table replaced by the slot of the query's
+ * select item. */
 static struct expr *condition_above(struct planner *planner, const struct bound_query *query,
                                     struct expr *expr) {
     bool is_column = expr->kind == EXPR_COLUMN;

@@ -1,9 +1,10 @@
-/* rewrite/distinct_join.c: a join under DISTINCT that only asks whether a row has a match.
+/* rewrite/distinct_join.c: turns a join under DISTINCT into a semi-join.
  *
  *   SELECT DISTINCT s.name FROM symbol s JOIN quote q ON q.symbol = s.id
  *
- * No column of quote is selected, so its second match could only give a duplicate. A semi-join
- * stops at the first. It cannot lead the join, so it is taken only if the estimates favour it.
+ * No column of quote is selected, so a second match could only produce a duplicate. A semi-join
+ * stops at the first match. Its inner table can no longer come first in the join order, so the rule
+ * applies only if the estimates favour it.
  */
 #include "sql/plan/cost.h"
 #include "sql/plan/join.h"
@@ -15,13 +16,13 @@ static bool conditions_read(const struct planner *planner, const struct conditio
     return false;
 }
 
-/* Returns whether the unit is a table that nothing but the conditions of WHERE reads. */
+/* Returns whether the relation is a base table that only the conditions of WHERE read. */
 static bool only_filters(struct planner *planner, const struct bound_select *select,
                          const struct join_relations *relations, uint32_t place) {
     const struct join_relation *relation = &relations->items[place];
     const struct bound_table *table = join_relation_table(relation);
     if (table == NULL || relation->on != NULL) return false;
-    bool is_own = false; /* the columns of a merged table are all computed above FROM */
+    bool is_own = false; /* false for a table of a merged view, whose columns are read above FROM */
     for (uint32_t i = 0; i < select->table_count; i++) is_own |= select->tables[i] == table;
     for (uint32_t i = 0; i < relations->count; i++) {
         const struct join_relation *other = &relations->items[i];
@@ -38,7 +39,7 @@ static bool only_filters(struct planner *planner, const struct bound_select *sel
     return is_own && !slots_meet(planner, read, relation->slots);
 }
 
-/* Keeps the change if the join then costs much less. */
+/* Makes the relation a semi-join, and undoes that unless the estimated cost falls clearly. */
 static void semijoin_try(struct planner *planner, struct conditions *where, const uint64_t *known,
                          struct join_relations *relations, uint32_t place) {
     struct join_relation *relation = &relations->items[place], before = *relation;

@@ -1,17 +1,18 @@
-/* sql/plan/rewrite/equality_propagation.c: what follows from equalities together?
+/* sql/plan/rewrite/equality_propagation.c: adds the transitive closure of equalities.
  *
- *   a.x = b.x AND b.x = c.x     also  a.x = c.x: a and c can be joined first
- *   a.x = b.x AND a.x = 5       also  b.x = 5: an index of b may know
+ *     a.x = b.x AND b.x = c.x     adds a.x = c.x, so a and c can be joined first
+ *     a.x = b.x AND a.x = 5       adds b.x = 5, which can use an index of b
  *
- *   (EQUALITY-PROPAGATION-1) Only columns of one type and collation: then = is transitive, and the
- *       comparison of two is that of two others. Not TIMESTAMPs: two are compared by the session's
- *       clock, one and a constant in UTC.
- *   (EQUALITY-PROPAGATION-2) What follows says nothing new about how many rows there will be:
- *       join_order.c counts what is equal as one class, and no equality that constants on both
- *       sides decide. */
+ *   (EQUALITY-PROPAGATION-1) The columns must have the same type and collation, because only then
+ *       is = transitive. TIMESTAMPs are excluded, because two columns are compared in local time,
+ *       but a column and a constant in UTC.
+ *   (EQUALITY-PROPAGATION-2) An added equality must not lower the estimated number of rows. So
+ *       join_order.c counts each equivalence class once, and ignores an equality whose sides both
+ *       equal a constant.
+ */
 #include "sql/plan/join.h"
 
-#define EQUALITIES_MAX 48 /* more are left as they are */
+#define EQUALITIES_MAX 48 /* the rule is skipped for more equalities */
 
 static bool is_equality(const struct condition_pending *condition) {
     const struct expr *expr = condition->expr;
@@ -19,7 +20,8 @@ static bool is_equality(const struct condition_pending *condition) {
            expr->operation == PROGRAM_EQ;
 }
 
-/* EQUALITY-PROPAGATION-1 */
+/* Returns whether equality is transitive between columns of these types (EQUALITY-PROPAGATION-1).
+ */
 static bool is_same_type(const struct expr *a, const struct expr *b) {
     const struct column_type *x = &a->type, *y = &b->type;
     const uint32_t sign = COLUMN_UNSIGNED;
@@ -31,7 +33,7 @@ static bool is_same_type(const struct expr *a, const struct expr *b) {
 
 static bool is_column(const struct expr *expr) { return expr->kind == EXPR_COLUMN; }
 
-/* The other side when one is the column. */
+/* If one side of the equality is `column`, returns the other side. Otherwise returns NULL. */
 static struct expr *other_side(const struct expr *equality, const struct expr *column) {
     for (int i = 0; i < 2; i++)
         if (is_column(equality->args[i]) && equality->args[i]->slot == column->slot)
@@ -60,7 +62,8 @@ static void add_equality(struct planner *planner, struct conditions *conditions,
     rule_fired(planner, RULE_EQUALITY_PROPAGATION);
 }
 
-/* The first is an equality of two columns, the second one about one of them. */
+/* Adds the equality that follows from conditions `first` and `second`, if they share a column.
+ * `first` must be an equality of two columns. */
 static void combine(struct planner *planner, struct conditions *conditions, uint32_t first,
                     uint32_t second) {
     const struct expr *equality = conditions->items[first].expr;

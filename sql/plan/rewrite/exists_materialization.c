@@ -1,17 +1,19 @@
-/* rewrite/exists_materialization.c: a correlated EXISTS or IN whose rows are computed once.
+/* rewrite/exists_materialization.c: computes a correlated EXISTS or IN once and joins with it.
  *
  *   FROM owner o WHERE EXISTS (SELECT 1 FROM post p WHERE p.owner = o.id AND <conditions on p>)
  *   FROM owner o JOIN (SELECT DISTINCT p.owner FROM post p WHERE <conditions on p>) ON .. = o.id
  *
- * Without the conditions that read the outer row, the subquery is a block of its own (Kim, "On
- * optimizing an SQL-like nested query", 1982). Its other conditions may hold more subqueries, which
- * are planned in the same way. So a selective condition at the end of a chain leads the whole join.
+ * Without the conditions that read the outer row, the subquery is an independent block (Kim, "On
+ * Optimizing an SQL-like Nested Query", TODS 1982). Its other conditions may hold more subqueries,
+ * which are planned in the same way. So a selective condition at the end of a chain of subqueries
+ * can drive the whole join.
  *
- * A nested EXISTS that reads the outermost row cannot be computed apart from it. Its tables are
- * first joined with those of the block that it stands in, since duplicates do not matter there.
+ * A nested EXISTS that reads the outermost row cannot be computed independently. Its tables are
+ * first joined with those of its enclosing subquery, since duplicates do not matter there.
  *
- * The distinct values can lead only if all correlated conditions are equalities. Otherwise, and for
- * NOT EXISTS, the rows are the inner side of a semi-join or an anti-join.
+ * The subquery's distinct values can come first in the join order only if all correlated conditions
+ * are equalities. Otherwise, and for NOT EXISTS, its rows are the inner side of a semi-join or an
+ * anti-join.
  */
 #include "sql/plan/cost.h"
 #include "sql/plan/join.h"
@@ -20,11 +22,11 @@
 
 struct materialization {
     const struct bound_subquery *subquery;
-    struct bound_select *block; /* without the correlated conditions */
+    struct bound_select *block; /* the subquery without its correlated conditions */
     struct expr **correlated;
     uint32_t correlated_count;
     struct plan_node *rows;
-    struct conditions *on; /* the correlated conditions, after merging */
+    struct conditions *on; /* the correlated conditions, with views merged */
 };
 
 static bool reads(struct planner *planner, const struct expr *expr, const uint64_t *slots) {
@@ -33,7 +35,8 @@ static bool reads(struct planner *planner, const struct expr *expr, const uint64
     return slots_meet(planner, read, slots);
 }
 
-/* The block with the tables and conditions of the EXISTS that is its condition at `place`. */
+/* Returns the block joined with the tables and conditions of the EXISTS that is its condition
+ * number `place`. */
 static const struct bound_select *block_joined(struct planner *planner,
                                                const struct bound_select *select, uint32_t place) {
     struct arena *arena = planner->arena;
@@ -60,7 +63,7 @@ static const struct bound_select *block_joined(struct planner *planner,
             if (block->row_subqueries[i] != nested)
                 both->row_subqueries[both->row_subquery_count++] = block->row_subqueries[i];
     }
-    if (nested->query->limit != NULL) /* EXISTS-TO-SEMIJOIN-4 */
+    if (nested->query->limit != NULL) /* LIMIT 0 acts as a false condition */
         both->where[both->where_count++] = nested->query->limit;
     return both;
 }
@@ -71,8 +74,8 @@ static bool has_base_tables(const struct bound_select *select) {
     return true;
 }
 
-/* Joins the nested EXISTS conditions that read `outer`. Each one adds a table, which ends the loop.
- */
+/* Merges the nested EXISTS conditions that read `outer` into the block. The loop ends, because each
+ * merge adds a table and the number of tables is limited. */
 static const struct bound_select *
 block_flattened(struct planner *planner, const struct bound_select *select, const uint64_t *outer) {
     for (uint32_t i = 0; i < select->where_count && has_base_tables(select);) {
@@ -90,7 +93,8 @@ block_flattened(struct planner *planner, const struct bound_select *select, cons
     return select;
 }
 
-/* Returns false if something other than a plain condition of WHERE reads the outer row. */
+/* Separates the subquery's correlated conditions from the rest of its block. Returns false if
+ * anything other than a plain condition of WHERE reads the outer row. */
 static bool conditions_divide(struct planner *planner, const uint64_t *known,
                               struct materialization *own) {
     const struct bound_subquery *subquery = own->subquery;
@@ -118,7 +122,7 @@ static bool conditions_divide(struct planner *planner, const uint64_t *known,
         else
             return false;
     }
-    if (subquery->query->limit != NULL) /* EXISTS-TO-SEMIJOIN-4 */
+    if (subquery->query->limit != NULL) /* LIMIT 0 acts as a false condition */
         block->where[block->where_count++] = subquery->query->limit;
     for (uint32_t i = 0; subquery->kind == SUBQUERY_IN && i < subquery->column_count; i++) {
         if ((written->items[i].expr->flags & (EXPR_HAS_SUBQUERY | EXPR_NOT_DETERMINISTIC)) != 0 ||
@@ -143,7 +147,8 @@ static enum status rows_plan(struct planner *planner, const uint64_t *known,
     return status;
 }
 
-/* The inner column of an equality that at most one of its distinct values satisfies; or NULL. */
+/* Returns the inner column of an equality that at most one distinct value of that column can
+ * satisfy. Returns NULL for any other condition. */
 static struct expr *key_of(struct planner *planner, const struct expr *condition,
                            const uint64_t *inner) {
     if (condition->kind != EXPR_COMPARE || condition->operation != PROGRAM_EQ) return NULL;
@@ -157,7 +162,8 @@ static struct expr *key_of(struct planner *planner, const struct expr *condition
     return NULL;
 }
 
-/* One item for each correlated condition; NULL unless all are such equalities. */
+/* Returns the inner column of each correlated condition, or NULL unless all of them are suitable
+ * equalities. */
 static struct bound_item *keys_of(struct planner *planner, const struct materialization *own) {
     const uint64_t *inner = node_slots(planner, own->rows);
     struct bound_item *items = arena_array(planner->arena, struct bound_item, own->on->count);
@@ -197,8 +203,9 @@ static bool has_equality(const struct conditions *on) {
     return false;
 }
 
-/* A statement that locks the outer rows lets the subquery lead, because it then locks only the rows
- * that match, as MySQL's semi-join does. Under a LIMIT the outer table must lead (FIRST-ROWS-5). */
+/* Returns whether the subquery may come first in a statement that locks its outer rows. The
+ * statement then locks only the rows that match, as MySQL's semi-join does. Under a LIMIT the outer
+ * table must come first instead (FIRST-ROWS-5). */
 static bool may_lead_locks(const struct planner *planner, const struct bound_select *select) {
     if (planner->has_limit || !has_base_tables(select)) return false;
     for (uint32_t i = 0; i < select->table_count; i++)
@@ -216,7 +223,8 @@ enum status join_materialized(struct planner *planner, const struct join_outer_s
                       (select->semijoins_off & SEMIJOIN_MATERIALIZATION) == 0 &&
                       (!locks || may_lead_locks(planner, select));
     if (!is_allowed) return STATUS_OK;
-    /* A semi-join asks one table for many rows with a request. Anything else takes one for each. */
+    /* A semi-join with one table looks up many outer rows in one request. Any other subquery needs
+     * a request for each outer row. */
     const bool is_batched = select->from->kind == FROM_TABLE && select->row_subquery_count == 0;
     const struct join_estimate outer =
         join_estimate(planner, side->relations, side->where, side->known);

@@ -1,22 +1,23 @@
-/* sql/plan/rewrite/exists_to_semijoin.c: EXISTS, NOT EXISTS, and IN over rows that depend on the
- * outer one, as joins.
+/* sql/plan/rewrite/exists_to_semijoin.c: correlated EXISTS and IN as semi-joins and anti-joins.
  *
  *   WHERE EXISTS (SELECT * FROM u WHERE u.t_id = t.id AND u.n > 5)      t SEMI JOIN u ON ..
  *   WHERE NOT EXISTS (..)                                               t ANTI JOIN u ON ..
  *
- * Both give rows of t alone, each at most once: the first match decides. So u is looked up for many
- * rows in a request, or read once and hashed, where PLAN_APPLY would run it for each row.
+ * Both joins return only rows of t, each at most once, and stop at the first match (MySQL's
+ * FirstMatch strategy). As a join, u is looked up for many rows in one request, or read once and
+ * hashed. As a subquery it would run once for each row of t.
  *
- *   (EXISTS-TO-SEMIJOIN-1) Whatever FROM holds, if nothing but WHERE and inner ONs reads the outer
- *       row; without groups and subqueries of its own (for these see exists_materialization.c).
- *       Several tables are joined by themselves and read as a whole, so there must be many rows
- *       that ask.
- *   (EXISTS-TO-SEMIJOIN-2) NOT IN is one only if neither side can be NULL: an unknown comparison is
- *       no match, and yet refuses the row.
- *   (EXISTS-TO-SEMIJOIN-3) The inner side of an outer join that no condition reads is left out:
- *       there is a row with it or without it.
+ *   (EXISTS-TO-SEMIJOIN-1) The subquery may have any FROM, but only its WHERE and the ONs of inner
+ *       joins may read the outer row. It must have no grouping, and no subqueries of its own (for
+ *       those see exists_materialization.c). Several tables are joined with each other and read in
+ *       full, which pays only for many outer rows.
+ *   (EXISTS-TO-SEMIJOIN-2) NOT IN becomes an anti-join only if neither side can be NULL. An unknown
+ *       comparison is no match for the join, but makes NOT IN reject the row.
+ *   (EXISTS-TO-SEMIJOIN-3) A LEFT JOIN in the subquery is removed if no condition reads its inner
+ *       side, because it cannot change whether a row exists.
  *   (EXISTS-TO-SEMIJOIN-4) The LIMIT of an EXISTS matters only if it is 0, so it becomes a
- *       condition. Its value is unknown here, because one plan serves all literals. */
+ *       condition. Its value is unknown here, because one plan serves all literals.
+ */
 #include "sql/plan/cost.h"
 #include "sql/plan/join.h"
 
@@ -41,7 +42,7 @@ static bool reads(struct planner *planner, const struct expr *expr, const uint64
     return slots_meet(planner, read, slots);
 }
 
-/* Are its rows the same for each row that asks? */
+/* Returns whether the table's rows are the same for every outer row. */
 static bool is_own_table(const struct bound_table *table) {
     switch (table->kind) {
     case BOUND_BASE:
@@ -61,7 +62,8 @@ bool join_on_reads(struct planner *planner, const struct bound_from *from, const
                                        join_on_reads(planner, from->right, slots));
 }
 
-/* `outer`: slots of the rows that ask. */
+/* Returns whether the FROM of a subquery can be planned without the outer row, whose slots are
+ * `outer`. */
 static bool is_own_from(struct planner *planner, const struct bound_from *from,
                         const uint64_t *outer) {
     if (from->kind == FROM_TABLE) return is_own_table(from->table);
@@ -70,7 +72,6 @@ static bool is_own_from(struct planner *planner, const struct bound_from *from,
            is_own_from(planner, from->right, outer);
 }
 
-/* EXISTS-TO-SEMIJOIN-1 */
 const struct bound_select *join_block_asked(struct planner *planner,
                                             const struct bound_subquery *subquery) {
     const struct bound_query *query = subquery->query;
@@ -87,14 +88,16 @@ const struct bound_select *join_block_asked(struct planner *planner,
     return is_plain && is_own_from(planner, select->from, outer) ? select : NULL;
 }
 
-/* What another subquery gives is there only above FROM. */
+/* Returns whether an operand of the IN contains another subquery, whose result is available only
+ * above FROM. */
 static bool waits_for_subquery(const struct bound_subquery *subquery) {
     for (uint32_t i = 0; subquery->operands != NULL && i < subquery->column_count; i++)
         if ((subquery->operands[i]->flags & EXPR_HAS_SUBQUERY) != 0) return true;
     return false;
 }
 
-/* EXISTS-TO-SEMIJOIN-2 */
+/* Returns whether no comparison of the IN can be NULL, as an anti-join requires
+ * (EXISTS-TO-SEMIJOIN-2). */
 static bool has_no_null(const struct bound_subquery *subquery) {
     for (uint32_t i = 0; i < subquery->column_count; i++)
         if ((subquery->comparisons[i]->flags & EXPR_NULLABLE) != 0) return false;
@@ -136,7 +139,7 @@ uint64_t join_relations_read(const struct planner *planner, const struct join_re
     return read != 0 ? read : all;
 }
 
-/* EXISTS-TO-SEMIJOIN-3 */
+/* Removes the trailing LEFT JOINs whose inner side no condition reads (EXISTS-TO-SEMIJOIN-3). */
 static const struct bound_from *from_needed(struct planner *planner, const struct bound_from *from,
                                             const struct conditions *on) {
     while (from->kind == FROM_JOIN && from->join == BOUND_LEFT) {
@@ -159,7 +162,7 @@ static struct join_relation relation_of(struct planner *planner, const struct qu
         conditions_add(planner, on, select->where[i]);
     for (uint32_t i = 0; subquery->kind == SUBQUERY_IN && i < subquery->column_count; i++)
         conditions_add(planner, on, join_compared(planner, select, subquery->comparisons[i]));
-    if (subquery->query->limit != NULL) /* EXISTS-TO-SEMIJOIN-4 */
+    if (subquery->query->limit != NULL) /* LIMIT 0 acts as a false condition */
         conditions_add(planner, on, subquery->query->limit);
     struct join_relation relation = {.kind = question->is_negated ? JOIN_ANTI : JOIN_SEMI,
                                      .on = on};
@@ -173,12 +176,13 @@ double join_table_rows(struct planner *planner, const struct bound_from *from) {
         return join_table_rows(planner, from->left) + join_table_rows(planner, from->right);
     const struct bound_select *merged = plan_merged_select(planner, from->table);
     if (merged != NULL) return join_table_rows(planner, merged->from);
-    if (from->table->kind != BOUND_BASE) return 0; /* made once, whoever asks */
+    if (from->table->kind != BOUND_BASE) return 0; /* computed once in either plan */
     const struct table_statistics *statistics = plan_statistics(planner, from->table->base);
     return statistics == NULL ? ROWS_SUPPOSED : (double)statistics->rows;
 }
 
-/* EXISTS-TO-SEMIJOIN-1: is it less to read the tables than to ask for each row? */
+/* Returns whether reading the subquery's tables once costs less than running it for each outer row
+ * (EXISTS-TO-SEMIJOIN-1). */
 static bool is_worth_reading(struct planner *planner, const struct join_relation *relation,
                              const struct conditions *where, const uint64_t *known,
                              const struct join_relations *relations) {
@@ -196,7 +200,7 @@ static enum status join_first_match(struct planner *planner, const struct join_o
     if (question->is_probed && select->from->kind != FROM_TABLE) return STATUS_OK;
     const struct subqueries_pending before = *planner->subqueries;
     const struct join_relation relation = relation_of(planner, question, side->relations);
-    bool has_subqueries = planner->subqueries->count > before.count; /* of a view in it */
+    bool has_subqueries = planner->subqueries->count > before.count; /* from a merged view */
     if (has_subqueries ||
         !is_worth_reading(planner, &relation, side->where, side->known, side->relations)) {
         *planner->subqueries = before;

@@ -3,28 +3,28 @@
  *   SELECT p.id, COUNT(r.id) FROM post p LEFT JOIN reply r ON r.post = p.id
  *   GROUP BY p.id ORDER BY p.id LIMIT 20
  *
- * If an index of the leading table has the order of the first sort keys, the first groups are made
- * of the first rows of that index. The plan uses the trials of rewrite/first_rows.c: the scan gives
- * a few rows, and the sort asks again for more while too few groups come out.
+ * If an index of the first table has the order of the leading sort keys, the first groups consist
+ * of the first rows of that index. The plan uses the growing row limit of rewrite/first_rows.c: the
+ * scan returns a few rows, and the sort runs its input again with a higher limit while too few
+ * groups come out.
  *
- *   LIMIT > SORT, on trial > HAVING > GROUP or DISTINCT > joins > SCAN p, first rows
+ *     LIMIT > SORT, retrying > HAVING > GROUP or DISTINCT > joins > SCAN p, limited
  *
  * So neither the joins nor the grouping need to preserve an order.
  *
- * A join whose WHERE waits for subqueries gets the same plan, because its rows too are known only
- * above FROM.
+ * A join whose WHERE has subqueries gets the same plan, because these too remove rows above FROM.
  *
  *   (FIRST-GROUPS-1) All rows of a group are equal in those sort keys. Then only the groups with
  *       the scan's last value can be incomplete, and the sort does not count them (SORT-2).
  *   (FIRST-GROUPS-2) The rule never chooses an order, because another page of the same query may
- *       get another plan. A query without ORDER BY has got its order from implicit_order.c.
+ *       get another plan. A query without ORDER BY gets its order from implicit_order.c.
  */
 #include <math.h>
 
 #include "sql/plan/cost.h"
 #include "sql/plan/private.h"
 
-#define KEYS_MAX 4 /* sort keys that are matched with an index */
+#define KEYS_MAX 4 /* most sort keys that are matched with an index */
 #define GAIN_MIN 4
 
 static bool any_varies(struct expr *const *exprs, uint32_t count) {
@@ -33,7 +33,8 @@ static bool any_varies(struct expr *const *exprs, uint32_t count) {
     return false;
 }
 
-/* (FIRST-ROWS-4) Everything above FROM is computed again in each trial. */
+/* Returns whether the block has no side effects or random values, because everything above FROM
+ * runs again on each retry (FIRST-ROWS-4). */
 static bool is_repeatable(const struct bound_select *select) {
     for (uint32_t i = 0; i < select->item_count + select->hidden_item_count; i++)
         if (any_varies(&select->items[i].expr, 1)) return false;
@@ -49,7 +50,9 @@ static bool filters_by_subquery(const struct bound_select *select) {
     return false;
 }
 
-/* DISTINCT could drop a complete group in favour of an incomplete one that is equal so far. */
+/* Returns whether the rule applies to this kind of block. GROUP BY with a real DISTINCT is
+ * excluded, because DISTINCT could drop a complete group in favour of an incomplete one that is
+ * equal so far. */
 static bool has_shape(struct planner *planner, const struct bound_select *select) {
     if (!select->is_grouped) return select->is_distinct || filters_by_subquery(select);
     return select->group_count > 0 && !select->has_rollup &&
@@ -85,7 +88,7 @@ static bool is_group_key(struct planner *planner, const struct bound_table *tabl
     return false;
 }
 
-/* FIRST-GROUPS-1 */
+/* Returns whether all rows of a group have the same value in the column (FIRST-GROUPS-1). */
 static bool is_equal_in_group(struct planner *planner, const struct expr *column) {
     if (!planner->first_groups->select->is_grouped) return true;
     if (is_group_key(planner, column->table, column->column)) return true;
@@ -95,8 +98,8 @@ static bool is_equal_in_group(struct planner *planner, const struct expr *column
     return true;
 }
 
-/* Returns how many first keys of the query's order can be read from an index of the table, if that
- * saves enough; or 0. */
+/* Returns how many leading keys of the query's order an index of the table provides, or 0 if
+ * reading that index would not save enough. */
 static uint32_t keys_in_index(struct planner *planner, const struct scan_goal *want,
                               const struct access_path *best, struct bound_query query) {
     const struct table *table = want->table->base;
@@ -124,7 +127,8 @@ static uint32_t keys_in_index(struct planner *planner, const struct scan_goal *w
 bool plan_leads_groups(struct planner *planner, const struct scan_goal *want,
                        const struct access_path *best) {
     const struct first_groups *groups = planner->first_groups;
-    if (!groups->select->is_grouped && groups->query->order_count == 0) return true; /* streams */
+    /* no sort is needed */
+    if (!groups->select->is_grouped && groups->query->order_count == 0) return true;
     return keys_in_index(planner, want, best, *groups->query) > 0;
 }
 
@@ -134,7 +138,7 @@ void plan_first_groups_scan(struct planner *planner, struct plan_node *from) {
     struct bound_query query = *groups->query;
     if (first == NULL || first->scan->want == NULL || first->scan->path->skips) return;
     query.order_count = keys_in_index(planner, first->scan->want, first->scan->path, query);
-    if (query.order_count == 0) return; /* FIRST-GROUPS-2 */
+    if (query.order_count == 0) return; /* no index has the order (FIRST-GROUPS-2) */
     groups->trial = plan_trial_scan(planner, from, &query);
     groups->key_count = query.order_count;
 }

@@ -1,35 +1,41 @@
-/* rewrite/first_rows.c: how much of a statement with LIMIT is done for its first rows alone?
+/* rewrite/first_rows.c: applies ORDER BY .. LIMIT early, below joins and subqueries.
  *
  *   SELECT p.day, u.name, (SELECT COUNT(*) FROM reply r WHERE r.post = p.id)
  *   FROM post p LEFT JOIN user u ON u.id = p.user ORDER BY p.day DESC LIMIT 20
  *
- * An outer join loses no row of its outer side, and a subquery of the select list none at all. So
- * the first posts are found first, and twenty of them are joined and asked about:
+ * An outer join removes no row of its outer side, and neither does a subquery in the select list.
+ * So the first twenty posts are found first, and only they are joined and passed to the subquery:
  *
- *   LIMIT > SORT > APPLY > LEFT JOIN u > SORT, first rows > SCAN p
+ *     LIMIT > SORT > APPLY > LEFT JOIN u > SORT, top-N > SCAN p
  *
- * An inner join loses rows, and nobody knows how many. Where an index of one table has the order,
- * that table comes first and gives a few rows on trial; when too few of them are left, the join is
- * run again with many more (exec/sort.c). Without an order it is enough to choose the ways of a
- * join for few rows.
+ * An inner join removes an unknown number of rows. If an index of one table has the order, that
+ * table becomes the driving table ("leader") and returns only a few rows. If too few of them
+ * survive the join, the sort runs the join again with a higher limit (exec/sort.c). Each such run
+ * is called a trial. Without ORDER BY it is enough to choose join methods that suit few rows.
  *
- *   (FIRST-ROWS-1) All conditions are tried before, and the order reads nothing that comes later.
- *   (FIRST-ROWS-2) As many rows come through as are wanted, or more: the sort and the limit above
- *       stay, since a join may give its rows in another order.
- *   (FIRST-ROWS-3) A plan is for few rows or for many: its LIMIT is weighed like a range
- *       (plan/range.c).
- *   (FIRST-ROWS-4) A trial leaves nothing behind: it locks no row, calls no program and draws no
- *       number. Only where the whole join would cost much.
- *   (FIRST-ROWS-5) A join that locks rows begins with the ordered table whatever it costs, because
- *       it must lock nothing after its last row. It runs no trial: look-ups keep the order.
+ * These are the conservative and aggressive strategies of Carey and Kossmann, "On Saying 'Enough
+ * Already!' in SQL", SIGMOD 1997.
+ *
+ *   (FIRST-ROWS-1) All conditions are evaluated below the early limit, and ORDER BY reads nothing
+ *       that is computed above it.
+ *   (FIRST-ROWS-2) The early limit passes at least as many rows as the query needs. The final sort
+ *       and limit stay, because a join may reorder its rows.
+ *   (FIRST-ROWS-3) A plan is made either for few rows or for many, so the LIMIT has a size class
+ *       like a key range (plan/range.c).
+ *   (FIRST-ROWS-4) A trial has no side effects: it locks no row, calls no stored routine and draws
+ *       no random number. Trials are used only if the whole join would be expensive.
+ *   (FIRST-ROWS-5) A join that locks rows begins with the ordered table whatever that costs,
+ *       because it must lock nothing beyond its last row. It runs no trials, and its lookup joins
+ *       keep the order instead.
  */
 #include <math.h>
 
 #include "sql/plan/join.h"
 
-#define FIRST_ROWS_MAX 4096 /* of so many, all might as well be joined */
+#define FIRST_ROWS_MAX 4096 /* a LIMIT of this size or more is not applied early */
 
-/* FIRST-ROWS-3 */
+/* The size classes of LIMIT plus OFFSET, and the row count that the planner assumes for each
+ * (FIRST-ROWS-3). */
 static const struct limit_class {
     uint64_t below;
     double typical;
@@ -60,7 +66,8 @@ double plan_limit_rows(struct planner *planner, const struct bound_query *query)
     return limit_classes[class].typical;
 }
 
-/* Nothing above FROM and WHERE but what gives a row for each row. */
+/* Returns whether each row of FROM and WHERE gives exactly one result row, and whether the select
+ * list has no side effects. */
 static bool keeps_rows(const struct bound_select *select) {
     bool is_plain = select->from != NULL && !select->is_grouped && !select->is_distinct &&
                     select->having_count == 0 && select->window_call_count == 0 &&
@@ -76,11 +83,12 @@ void plan_first_rows_begin(struct planner *planner, const struct bound_query *qu
     if (query->limit == NULL || select == NULL || planner->modify != NULL) return;
     if (!rule_is_on(planner, RULE_EARLY_LIMIT) || !keeps_rows(select)) return;
     bool is_alone = select->table_count == 1 && select->row_subquery_count == 0;
-    if (is_alone && select->tables[0]->kind == BOUND_BASE) return; /* plan/order.c */
+    if (is_alone && select->tables[0]->kind == BOUND_BASE) return; /* plan/order.c handles this */
     if (plan_limit_rows(planner, query) < INFINITY) planner->limited = query;
 }
 
-/* What the rows are sorted by, as FROM has it; NULL: something else. */
+/* Returns a sort key as an expression over the columns of FROM, or NULL if it can be computed only
+ * later. */
 static struct expr *order_in_from(struct planner *planner, const struct bound_select *select,
                                   struct expr *expr) {
     const uint8_t later = EXPR_HAS_SUBQUERY | EXPR_NOT_DETERMINISTIC | EXPR_WAITS;
@@ -88,7 +96,7 @@ static struct expr *order_in_from(struct planner *planner, const struct bound_se
     return (expr->flags & later) == 0 && expr->kind != EXPR_SLOT ? expr : NULL;
 }
 
-/* Does the order read any of the slots? Also when nobody knows. */
+/* Returns whether ORDER BY may read one of the slots. It returns true when in doubt. */
 static bool order_reads(struct planner *planner, const uint64_t *set) {
     const struct bound_query *query = planner->limited;
     for (uint32_t i = 0; i < query->order_count; i++) {
@@ -114,7 +122,8 @@ static bool is_awaited(struct planner *planner, const struct join_relation *rela
     return order_reads(planner, relation->slots);
 }
 
-/* (FIRST-ROWS-1) Outer joins that may come last; whoever needs one of them keeps it early. */
+/* A LEFT JOIN can run late if neither WHERE nor ORDER BY reads it, and if no early relation must
+ * come after it (FIRST-ROWS-1). */
 void plan_first_rows_relations(struct planner *planner, const struct conditions *where,
                                struct join_relations *relations) {
     uint64_t late = 0, all = BIT(relations->count) - 1, before;
@@ -135,7 +144,8 @@ void plan_first_rows_relations(struct planner *planner, const struct conditions 
 
 /* ---- inner joins ---- */
 
-/* `later`: flags of conditions that would be tried above the sort of the trial. */
+/* Returns whether the conditions can be evaluated again in each trial, below its sort. `later` has
+ * the flags of expressions that would be evaluated above that sort. */
 static bool is_repeatable(const struct conditions *conditions, uint8_t later) {
     for (uint32_t i = 0; conditions != NULL && i < conditions->count; i++) {
         const struct condition_pending *item = &conditions->items[i];
@@ -227,7 +237,7 @@ const struct bound_column *plan_trial_scan(struct planner *planner, struct plan_
     return first->scan->trial = count;
 }
 
-/* ---- the place ---- */
+/* ---- placing the early limit ---- */
 
 static struct plan_node *limit_make(struct planner *planner, struct plan_node *node,
                                     const struct bound_query *query) {
@@ -260,7 +270,8 @@ static struct plan_node *sort_make(struct planner *planner, struct plan_node *no
     return sort;
 }
 
-/* FIRST-ROWS-5. Returns false if the joins cannot give their rows in the query's order. */
+/* Makes the lookup joins of a locking read keep the order of their first table (FIRST-ROWS-5).
+ * Returns false if the joins cannot return their rows in the query's order. */
 static bool joins_keep_order(struct planner *planner, struct plan_node *node,
                              const struct bound_query *query) {
     struct plan_node *first = node;
@@ -276,7 +287,7 @@ static bool joins_keep_order(struct planner *planner, struct plan_node *node,
 struct plan_node *plan_first_rows(struct planner *planner, struct plan_node *node,
                                   const struct conditions *where) {
     if (!is_of_limited(planner, where)) return node;
-    for (uint32_t i = 0; i < where->count; i++) /* FIRST-ROWS-1 */
+    for (uint32_t i = 0; i < where->count; i++) /* no condition may remain (FIRST-ROWS-1) */
         if (!where->items[i].is_used) return node;
     const struct bound_query *query = planner->limited;
     uint64_t *others = slots_new(planner), *own = node_slots(planner, node);

@@ -43,7 +43,8 @@ static enum key_rank rank_of(const struct expr *key) {
     return rank;
 }
 
-/* Fills `order` with the group keys, the best indexed one first. Returns that key's rank. */
+/* Fills `order` with the group keys, starting with the one that an index serves best. Returns that
+ * key's rank. */
 static enum key_rank order_by_group_keys(struct planner *planner, const struct bound_select *select,
                                          struct bound_order *order) {
     enum key_rank best = RANK_NOT_INDEXED;
@@ -72,13 +73,14 @@ static bool adds_group_order(struct planner *planner, struct bound_query *query)
     query->order = arena_array(planner->arena, struct bound_order, select->group_count);
     query->order_count = select->group_count;
     enum key_rank rank = order_by_group_keys(planner, select, query->order);
-    if (query->limit != NULL) return rank != RANK_NOT_INDEXED; /* IMPLICIT-ORDER-1 */
+    if (query->limit != NULL) return rank != RANK_NOT_INDEXED; /* the same for all pages */
     /* A later part of an index has an order only if WHERE fixes the parts before it. */
     const enum key_rank needed = select->where_count > 0 ? RANK_IN_INDEX : RANK_LEADS_INDEX;
     return rank >= needed && query->order[0].expr->table == select->tables[0];
 }
 
-/* With a WHERE or a join, MySQL may read another index, and DISTINCT keeps the order of that. */
+/* Adds an order for a DISTINCT on the first column of an index. It does not with a WHERE or a join,
+ * because MySQL may then read another index and keep the order of that one. */
 static bool adds_distinct_order(struct planner *planner, struct bound_query *query) {
     const struct bound_select *select = query->arms[0].select;
     if (!select->is_distinct || select->table_count != 1 || select->where_count > 0) return false;

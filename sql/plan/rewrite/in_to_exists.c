@@ -1,11 +1,11 @@
-/* rewrite/in_to_exists.c: an IN that asks only for the value of each outer row. That pays if the
- * subquery runs for each row anyway, or if there are few rows and the subquery has many values.
+/* rewrite/in_to_exists.c: pushes the comparison of an IN into its subquery.
  *
  *   x IN (SELECT y FROM u WHERE ..)      x IN (SELECT y FROM u WHERE .. AND y = x)
  *
- * An index of y then finds the rows (MySQL Reference Manual, "Optimizing Subqueries with the EXISTS
- * Strategy"). Where NULL and false differ, as in NOT IN, the added condition is
- * `y = x OR y IS NULL`, and x must not be nullable.
+ * An index on y then finds the rows for each x (MySQL Reference Manual, "Optimizing Subqueries with
+ * the EXISTS Strategy"). That pays if the subquery runs for each row anyway, or if there are few
+ * outer rows and the subquery has many values. Where NULL and false differ, as in NOT IN, the added
+ * condition is `y = x OR y IS NULL`, and x must not be nullable.
  */
 #include <math.h>
 
@@ -65,14 +65,16 @@ static struct bound_subquery *narrowed(struct planner *planner,
     return copy;
 }
 
-/* Plans the narrowed subquery, and estimates one run of it with a request for each table. */
+/* Plans the subquery with the comparison pushed in, and estimates one run of it as one request per
+ * table plus its rows. */
 static enum status probe_plan(struct planner *planner, const struct plan_node *input,
                               const uint64_t *known, struct plan_apply *probe, double *cost_out) {
     const uint32_t scan_count = planner->scan_count;
     enum status status = plan_apply_item(planner, input, known, probe);
     if (status != STATUS_OK) return status;
     *cost_out = (planner->scan_count - scan_count) * COST_REQUEST + probe->plan->root->cost;
-    /* An automatic index would be built from all rows, which is what this rule is to avoid. */
+    /* An automatic index would be built from all rows, and the purpose of this rule is to avoid
+     * reading them all. */
     for (const struct plan_node *node = probe->plan->root; node != NULL; node = node->input)
         if (plan_is_automatic_index(node)) *cost_out = INFINITY;
     return STATUS_OK;
@@ -82,7 +84,7 @@ static bool is_large(const struct plan_query *whole, double runs) {
     return whole->root->cost > ROWS_SUPPOSED && runs * COST_KEY * OUTWEIGHS < whole->root->cost;
 }
 
-/* About how many different values the subquery has. */
+/* Estimates the number of distinct values that the subquery returns. */
 static double values_of(struct planner *planner, const struct plan_query *whole) {
     const struct expr *item = whole->items[0].expr;
     double rows = whole->root->rows;
@@ -116,7 +118,7 @@ enum status join_weigh_probe(struct planner *planner, const struct join_outer_si
     const struct bound_select *select = subquery->query->arms[0].select;
     bool is_batched = select->from->kind == FROM_TABLE && select->row_subquery_count == 0 &&
                       select->from->table->kind == BOUND_BASE;
-    if (is_batched) { /* it becomes a semi-join, which needs one row of each key */
+    if (is_batched) { /* it becomes a semi-join, which needs one row per key */
         const struct plan_scan *scan = plan_ordering_scan(probe.plan->root, select);
         bool is_decided = scan != NULL && scan->pushed_count + scan->filter_count == 0;
         cost =
@@ -127,7 +129,7 @@ enum status join_weigh_probe(struct planner *planner, const struct join_outer_si
     return STATUS_OK;
 }
 
-/* The condition of WHERE that consists of the subquery alone; or NULL. */
+/* Returns the condition of WHERE that consists of the subquery alone, or NULL. */
 static const struct condition_pending *condition_alone(const struct conditions *where,
                                                        const struct bound_subquery *subquery) {
     for (uint32_t i = 0; i < where->count; i++) {

@@ -1,28 +1,31 @@
-/* sql/plan/rewrite/in_to_semijoin.c: IN (SELECT ..) as a join.
+/* sql/plan/rewrite/in_to_semijoin.c: turns an uncorrelated IN (SELECT ..) into a join.
  *
- *   WHERE t.x IN (SELECT y FROM u WHERE ..)     t JOIN (the different values of y) ON t.x = y
+ *     WHERE t.x IN (SELECT y FROM u WHERE ..)     t JOIN (the distinct values of y) ON t.x = y
  *
- * so that few values lead to many rows by an index, and the order of joins decides which side comes
- * first. The values are a unit like a derived table; each is there once, so no row comes twice.
+ * The distinct values form a relation like a derived table (MySQL's materialization strategy). The
+ * join order search may put it first, so that a few values find their rows of t through an index.
+ * Each value occurs once, so no row of t is duplicated.
  *
- *   (IN-TO-SEMIJOIN-1) Only where it stands as a condition of its own in WHERE, and reads nothing
- *       of the rows: NULL and false are the same there. Other subqueries are PLAN_APPLY's.
- *   (IN-TO-SEMIJOIN-2) "Different" must mean the same as in the comparison: nothing is cast on the
- *       inner side, and the collation is the column's.
- *   (IN-TO-SEMIJOIN-3) With ORDER BY .. LIMIT over one table, many values would give up an order
- *       that an index has: then the table's rows ask for their value one after the other. */
+ *   (IN-TO-SEMIJOIN-1) The IN must be a whole conjunct of WHERE, where NULL and false have the same
+ *       effect, and must not be correlated. PLAN_APPLY runs the subqueries that no rule turns into
+ *       joins.
+ *   (IN-TO-SEMIJOIN-2) DISTINCT and the comparison must agree on which values are equal. So the
+ *       inner side must not be cast, and must be compared in its own collation.
+ *   (IN-TO-SEMIJOIN-3) The rule is skipped for ORDER BY .. LIMIT over one table if the subquery has
+ *       many values. The join would lose the order of an index, which lets the scan stop early.
+ */
 #include "sql/plan/cost.h"
 #include "sql/plan/join.h"
 
-#define VALUES_FEW 0.1 /* of the table's rows */
+#define VALUES_FEW 0.1 /* "few" values, as a fraction of the outer table's rows */
 
 static bool is_floating(const struct expr *expr) { return column_kind_is_real(expr->type.kind); }
 
-/* IN-TO-SEMIJOIN-2 */
 bool join_equals_one(const struct expr *comparison, const struct expr *inner,
                      const struct expr *operand) {
     bool is_text = column_kind_is_string(inner->type.kind);
-    /* Several numbers may equal one text, or one that is rounded. */
+    /* Several distinct strings can equal one number, and several exact numbers can equal one
+     * floating-point value. */
     if (column_kind_is_string(operand->type.kind) != is_text) return false;
     if (is_floating(operand) != is_floating(inner)) return false;
     if ((operand->flags & EXPR_HAS_SUBQUERY) != 0) return false;
@@ -40,7 +43,8 @@ static bool compares_as_they_are(const struct bound_subquery *subquery) {
     return true;
 }
 
-/* IN-TO-SEMIJOIN-1 */
+/* Returns the subquery if the condition is an uncorrelated IN that can become a join
+ * (IN-TO-SEMIJOIN-1), or else NULL. */
 static const struct bound_subquery *subquery_of(const struct condition_pending *condition) {
     const struct expr *expr = condition->expr;
     if (condition->is_used || expr->kind != EXPR_SLOT || expr->subquery == NULL) return NULL;
@@ -63,7 +67,8 @@ struct plan_node *join_different_values(struct planner *planner, struct plan_nod
     return distinct;
 }
 
-/* IN-TO-SEMIJOIN-3 */
+/* Returns false if the join would replace a cheap ORDER BY .. LIMIT over one table by the lookup of
+ * many values (IN-TO-SEMIJOIN-3). */
 static bool keeps_order(struct planner *planner, const struct join_relations *relations,
                         const struct plan_query *plan) {
     if (!planner->wants_first_rows || relations->count != 1) return true;
@@ -76,7 +81,7 @@ static bool keeps_order(struct planner *planner, const struct join_relations *re
 
 enum status join_members(struct planner *planner, struct conditions *where, const uint64_t *known,
                          struct join_relations *relations) {
-    uint32_t count = where->count; /* comparisons are added behind them */
+    uint32_t count = where->count; /* the loop appends new conditions */
     if (!rule_is_on(planner, RULE_SEMIJOIN) || !rule_is_on(planner, RULE_MATERIALIZATION))
         return STATUS_OK;
     for (uint32_t i = 0; i < count && relations->count < JOIN_RELATIONS_MAX; i++) {

@@ -1,22 +1,26 @@
-/* rewrite/merge.c: which derived tables and views are read as if their tables stood in the query
- * itself?
+/* rewrite/merge.c: view merging: replaces a simple view or derived table by its own tables.
  *
- *   SELECT v.x FROM (SELECT a.id x FROM a JOIN b ON .. WHERE b.k > 3) v JOIN c ON c.id = v.x
- *   is    SELECT a.id FROM a JOIN b ON .. JOIN c ON c.id = a.id WHERE b.k > 3
+ *     SELECT v.x FROM (SELECT a.id x FROM a JOIN b ON .. WHERE b.k > 3) v JOIN c ON c.id = v.x
  *
- * so conditions reach indexes, and no row is kept on its way. Before a block is planned, its tables
- * of this kind are listed in planner->merged with what each of their columns is; conditions, group
- * keys and aggregates are then read with those expressions in place (plan_merged_expr). Whoever
- * reads the table's own slots, such as the select list, gets them from a PROJECT above FROM.
+ * becomes
  *
- *   (MERGE-1) Only plain blocks: no groups, DISTINCT, limit or windows, no order that shows, no
- *       subqueries but EXISTS and IN in conditions, and no column like RAND().
- *   (MERGE-2) On the inner side of an outer join, a computed column would have a value for a row
- *       that is missing. So it is computed only if a NOT NULL column of the table is not NULL.
- *   (MERGE-3) A subquery of ON that reads the table needs its slots before FROM is done, and so
- *       does a LATERAL one: then the table stays as it is.
+ *     SELECT a.id FROM a JOIN b ON .. JOIN c ON c.id = a.id WHERE b.k > 3
+ *
+ * Outer conditions can then use the indexes of the inner tables, and no rows are materialized.
+ * Before a block is planned, its mergeable tables are listed in planner->merged with the expression
+ * behind each column. plan_merged_expr substitutes these expressions into conditions, group keys
+ * and aggregates. A PROJECT above FROM fills the view's own slots for other readers, such as the
+ * select list.
+ *
+ *   (MERGE-1) Only simple blocks are merged. They have no grouping, DISTINCT, LIMIT or windows, no
+ *       ORDER BY that affects the result, no subqueries except EXISTS and IN in conditions, and no
+ *       column like RAND().
+ *   (MERGE-2) On the inner side of an outer join, a computed column must be NULL when no row
+ *       matches. So it is computed only if a NOT NULL column of the view is not NULL.
+ *   (MERGE-3) A table is not merged if a subquery in ON or a LATERAL table reads it, because these
+ *       need its slots before the PROJECT above FROM fills them.
  *   (MERGE-4) A stored function is called wherever its column is read, as in MySQL. If its
- *       arguments read the row, the call counts as deterministic: the column had one value for each
+ *       arguments read the row, the call counts as deterministic. The column had one value for each
  *       row, so it can still be a join key or be filtered before a join.
  *   (MERGE-5) Merging puts a column's expression wherever the column is read, so depths add up and
  *       sizes multiply. A table whose columns would grow too deep or too large is materialized.
@@ -31,7 +35,7 @@ enum { MERGED_DEPTH_MAX = 100, MERGED_NODES_MAX = 1 << 17 };
 struct merged_table {
     const struct bound_table *table;
     const struct bound_select *select;
-    struct expr **columns; /* what each column is; NULL: nobody reads it */
+    struct expr **columns; /* the expression behind each column; NULL if it is not read */
     const struct merged_table *next;
 };
 
@@ -85,7 +89,8 @@ static bool reads_column(const struct expr *expr) {
     return expr->kind == EXPR_COLUMN;
 }
 
-/* MERGE-4 */
+/* Returns a copy of a view's column in which the stored function calls that read the row count as
+ * deterministic (MERGE-4). */
 static struct expr *as_deterministic(struct planner *planner, struct expr *expr) {
     if ((expr->flags & EXPR_NOT_DETERMINISTIC) == 0 || !reads_column(expr)) return expr;
     struct expr *copy = expr_copy(planner->arena, expr);
@@ -97,7 +102,7 @@ static struct expr *as_deterministic(struct planner *planner, struct expr *expr)
     return copy;
 }
 
-/* The table that has a row whenever `from` has one. */
+/* Returns the leftmost table of `from`, which no outer join extends with NULLs. */
 static const struct bound_table *first_table(const struct planner *planner,
                                              const struct bound_from *from) {
     while (from->kind == FROM_JOIN) from = from->left;
@@ -105,7 +110,8 @@ static const struct bound_table *first_table(const struct planner *planner,
     return merged != NULL ? first_table(planner, merged->from) : from->table;
 }
 
-/* (MERGE-2) An item that is NULL only when the block's row is missing; or NULL. */
+/* Returns a select item that is NULL only when an outer join finds no row of the block (MERGE-2).
+ * Returns NULL if there is none. */
 static struct expr *item_never_null(struct planner *planner, const struct bound_select *select) {
     const struct bound_table *table = first_table(planner, select->from);
     for (uint32_t i = 0; i < select->item_count && table->kind == BOUND_BASE; i++) {
@@ -120,7 +126,8 @@ static struct expr *item_never_null(struct planner *planner, const struct bound_
     return NULL;
 }
 
-/* (MERGE-2) CASE WHEN witness IS NOT NULL THEN value END; NULL if there is no witness. */
+/* Returns CASE WHEN c IS NOT NULL THEN value END, where c is a NOT NULL column of the block
+ * (MERGE-2). Returns NULL if the block selects no such column. */
 static struct expr *unless_missing(struct planner *planner, const struct bound_select *select,
                                    struct expr *value) {
     struct expr *non_null_item = item_never_null(planner, select);
@@ -146,8 +153,8 @@ static const struct bound_query *query_of(const struct bound_table *table) {
     return is_named_once ? table->cte->query : NULL;
 }
 
-/* (MERGE-1) The subqueries join those of the block around. They read the slots of the block's own
- * tables, which only base tables are sure to keep. */
+/* Returns whether the block's subqueries can move into the enclosing block (MERGE-1). They read the
+ * slots of the block's own tables, and only base tables are certain to keep their slots. */
 static bool subqueries_may_move(const struct bound_select *select) {
     if (select->row_subquery_count == 0) return true;
     for (uint32_t i = 0; i < select->row_subquery_count; i++) {
@@ -161,7 +168,7 @@ static bool subqueries_may_move(const struct bound_select *select) {
     return true;
 }
 
-/* MERGE-1 */
+/* Returns the table's SELECT if it is simple enough to merge (MERGE-1), or else NULL. */
 static const struct bound_select *plain_block(struct planner *planner,
                                               const struct bound_select *outer,
                                               const struct bound_table *table) {
@@ -177,7 +184,8 @@ static const struct bound_select *plain_block(struct planner *planner,
     return is_plain && !plan_assigns_variables(query) ? select : NULL;
 }
 
-/* The item has the very values that the column would have. */
+/* Returns whether the select item's expression gives exactly the values that the materialized
+ * column would hold. */
 static bool item_is_column(const struct bound_item *item, const struct bound_column *column) {
     const struct column_type *a = &item->expr->type, *b = &column->type;
     if ((item->expr->flags & EXPR_HAS_SUBQUERY) != 0 || !plan_is_repeatable(item->expr))
@@ -192,7 +200,7 @@ static bool has_join(const struct bound_from *from, enum bound_join_kind kind) {
     return from->join == kind || has_join(from->left, kind) || has_join(from->right, kind);
 }
 
-/* What LATERAL tables of the block read of their neighbours, before FROM is done. */
+/* Adds the slots that the block's LATERAL tables read from its other tables. */
 static void slots_of_laterals(const struct bound_select *select, uint64_t *slots) {
     for (uint32_t i = 0; i < select->table_count; i++) {
         const struct bound_table *table = select->tables[i];
@@ -201,7 +209,8 @@ static void slots_of_laterals(const struct bound_select *select, uint64_t *slots
     }
 }
 
-/* MERGE-3 */
+/* Returns whether a LATERAL table or a subquery in ON may read the table's slots before FROM is
+ * complete (MERGE-3). */
 static bool is_read_early(struct planner *planner, const struct bound_select *outer,
                           const struct bound_table *table) {
     uint64_t *own = slots_new(planner), *read = slots_new(planner);
@@ -215,7 +224,7 @@ static bool is_read_early(struct planner *planner, const struct bound_select *ou
     return false;
 }
 
-/* And what a JSON_TABLE is made of. */
+/* Adds the slots that the ON conditions and the JSON_TABLE documents in `from` read. */
 static void slots_of_on(struct planner *planner, const struct bound_from *from, uint64_t *set) {
     if (from->kind == FROM_TABLE) {
         if (from->table->kind == BOUND_JSON)
@@ -228,7 +237,8 @@ static void slots_of_on(struct planner *planner, const struct bound_from *from, 
     slots_of_on(planner, from->right, set);
 }
 
-/* Columns that only the select list of the merged block named are read no more (BOUND-1). */
+/* Stops the scans from reading columns that only unused select items of the merged block refer to
+ * (BOUND-1). */
 static void forget_columns(struct planner *planner, const struct merged_table *merged) {
     const struct bound_select *select = merged->select;
     uint64_t *needed = slots_new(planner);
@@ -251,7 +261,7 @@ static void forget_columns(struct planner *planner, const struct merged_table *m
     }
 }
 
-/* Tables that FROM names in the end. */
+/* Counts the tables that the block joins after merging. */
 static uint32_t count_tables(const struct planner *planner, const struct bound_select *select) {
     uint32_t count = 0;
     for (uint32_t i = 0; i < select->table_count; i++) {
@@ -285,7 +295,8 @@ static void merge_table(struct planner *planner, const struct bound_select *oute
         if (value == NULL) return;
         expr_measure(value);
         node_count += (uint64_t)(value->size - 1) * column->foreign_key_count;
-        if (value->depth > MERGED_DEPTH_MAX || node_count > MERGED_NODES_MAX) return; /* MERGE-5 */
+        /* too large (MERGE-5) */
+        if (value->depth > MERGED_DEPTH_MAX || node_count > MERGED_NODES_MAX) return;
         merged->columns[i] = value;
     }
     table->was_merged = 1;

@@ -1,14 +1,16 @@
-/* sql/plan/rewrite/min_max.c: MIN and MAX without reading the table.
+/* sql/plan/rewrite/min_max.c: computes MIN and MAX from the ends of an index.
  *
- * The smallest value of a column is in the first row of an index that begins with it, or that goes
- * on with it behind parts which are one value each; the greatest is in the last. So an aggregate of
- * nothing but MIN and MAX reads, for each of them, one row:
+ * The smallest value of a column is in the first entry of an index on that column, and the greatest
+ * is in the last. Earlier index parts are allowed if each equals a single value. So a query whose
+ * only aggregates are MIN and MAX reads one row for each of them:
  *
  *   GROUP (MIN(a), MAX(b)) > scan  becomes  GROUP > UNION ALL of: first row by a, last row by b
  *
- *   (MIN-MAX-1) With a filter, the first row that passes may be the last of the table. So a path
- *       that leaves conditions open is taken only if the estimates favour it (plan/ordered_path.c).
- *   (MIN-MAX-2) NULLs, which come first, are left out by the range. */
+ *   (MIN-MAX-1) With a filter, the first row that passes may be at the far end of the index. So a
+ *       path that does not cover all conditions is used only if the estimates favour it
+ *       (plan/ordered_path.c).
+ *   (MIN-MAX-2) The range excludes NULLs, which sort first but which MIN ignores.
+ */
 #include "sql/expr/aggregate.h"
 #include "sql/expr/node.h"
 #include "sql/plan/private.h"
@@ -18,7 +20,7 @@ static bool is_end(const struct bound_aggregate *aggregate, const struct plan_sc
     if (kind != AGGREGATE_KIND_MIN && kind != AGGREGATE_KIND_MAX) return false;
     const struct expr *arg = aggregate->args[0];
     bool is_column = arg->kind == EXPR_COLUMN && arg->table == scan->bound;
-    /* ENUM and SET are compared as texts, but stand in the order of their numbers. */
+    /* MIN and MAX compare ENUM and SET by name, but an index orders them by number. */
     return is_column && arg->type.kind != COLUMN_ENUM && arg->type.kind != COLUMN_SET;
 }
 
@@ -34,7 +36,7 @@ static bool may_read_ends(const struct plan_node *grouped) {
     return true;
 }
 
-/* The path goes on with all values of this part but NULL. */
+/* Extends the path by a range over all non-NULL values of index part `part`. */
 static void path_leave_out_nulls(struct planner *planner, struct access_path *path, uint32_t part) {
     struct access_part *parts = arena_array(planner->arena, struct access_part, part + 1);
     if (part > 0) memcpy(parts, path->parts, part * sizeof *parts);
@@ -46,18 +48,19 @@ static void path_leave_out_nulls(struct planner *planner, struct access_path *pa
     path->kind = ACCESS_RANGE;
 }
 
-/* Narrows a path in the order of the column to its values but NULL. Returns false if it cannot. */
+/* Restricts a path to the non-NULL values of the column. Returns false if the path is not ordered
+ * by the column or its NULLs cannot be excluded. */
 static bool path_narrow(struct planner *planner, struct access_path *path, uint32_t column) {
     uint32_t part = 0;
     if (path->arm_count > 0 || plan_path_order(path, column, &part) == PATH_UNORDERED) return false;
     path->rows = 1;
-    if (part < path->part_count) return !access_part_has_null(&path->parts[part]); /* MIN-MAX-2 */
+    if (part < path->part_count) return !access_part_has_null(&path->parts[part]); /* no NULLs */
     if (part < path->table->definition->indexes[path->index].part_count)
         path_leave_out_nulls(planner, path, part);
     return true;
 }
 
-/* The same rows in the order of the column; or NULL. */
+/* Returns a path that reads the rows of `given` in the order of the column, or NULL. */
 static struct access_path *path_by(struct planner *planner, const struct access_path *given,
                                    uint32_t column) {
     const struct table_definition *definition = given->table->definition;
@@ -73,7 +76,8 @@ static struct access_path *path_by(struct planner *planner, const struct access_
     return NULL;
 }
 
-/* (MIN-MAX-1) The path that ORDER BY column LIMIT 1 would take, from any index; or NULL. */
+/* Returns the path, through any index, that ORDER BY column LIMIT 1 would use, or NULL (MIN-MAX-1).
+ */
 static struct access_path *path_by_cost(struct planner *planner, const struct plan_scan *scan,
                                         struct expr *column) {
     if (!plan_scan_may_change(planner, scan)) return NULL;
@@ -86,7 +90,8 @@ static struct access_path *path_by_cost(struct planner *planner, const struct pl
     return path != NULL && path_narrow(planner, path, column->column) ? path : NULL;
 }
 
-/* One row: the first or the last of the path. */
+/* Plans an ordered scan whose first row has the aggregate's result. Returns STATUS_NOT_FOUND if no
+ * index is suitable. */
 static enum status scan_of_end(struct planner *planner, const struct plan_scan *scan,
                                const struct bound_aggregate *aggregate, struct plan_scan **out) {
     struct expr *column = aggregate->args[0];
@@ -128,7 +133,7 @@ static struct plan_node *node_of_end(struct planner *planner, const struct plan_
     return limit;
 }
 
-/* The rows one after the other. */
+/* Returns the UNION ALL of the one-row scans in `ends`. */
 static struct plan_node *node_of_ends(struct planner *planner, const struct plan_group *group,
                                       struct plan_node **ends) {
     uint32_t count = group->aggregate_count;
@@ -166,7 +171,7 @@ bool plan_read_ends(struct planner *planner, struct plan_node *grouped) {
         ends[i] = node_of_end(planner, grouped->input, scan);
     }
     rule_fired(planner, RULE_INDEX_ENDS);
-    planner->scan_count--; /* the scan that is not made */
+    planner->scan_count--; /* the original scan is dropped */
     const struct plan_gate gate = grouped->input->gate;
     grouped->input = count == 1 ? ends[0] : node_of_ends(planner, group, ends);
     grouped->input->gate = gate;

@@ -1,8 +1,11 @@
-/* rewrite/null_rejected.c: can a condition be true for a row whose columns from one side of a join
- * are all NULL?
+/* rewrite/null_rejected.c: decides whether a condition is null-rejecting.
  *
- * A value is NULL as soon as an operand is, for all operators that say so below; AND, OR, IS and
- * functions are asked on their own. "No" is always safe.
+ * A condition is null-rejecting for some columns if it cannot be true when all of them are NULL.
+ * Such a condition above an outer join turns it into an inner join (Galindo-Legaria and Rosenthal,
+ * "Outerjoin Simplification and Reordering for Query Optimization", TODS 1997).
+ *
+ * Most operators return NULL if an operand is NULL. AND, OR and IS NOT NULL have rules of their
+ * own. For anything else, including function calls, the answer is false, which is always safe.
  */
 #include "sql/expr/node.h"
 #include "sql/plan/private.h"

@@ -1,23 +1,25 @@
-/* sql/plan/rewrite/or_factoring.c: what does an OR of ANDs say beyond itself?
+/* sql/plan/rewrite/or_factoring.c: derives simpler conditions from an OR of ANDs.
  *
  *   (a.id = b.id AND a.x = 1 AND b.y = 2) OR (a.id = b.id AND a.x = 3 AND b.y = 4)
  *
- * is true only if
+ * implies
  *
- *   a.id = b.id                  what stands in every arm: joins, keys
- *   a.x = 1 OR a.x = 3           what each arm says about one table: fewer of its rows
- *   b.y = 2 OR b.y = 4
+ *     a.id = b.id                  common to all arms, and usable as a join key
+ *     a.x = 1 OR a.x = 3           about one table, so its scan returns fewer rows
+ *     b.y = 2 OR b.y = 4
  *
- * These are added to the conditions; the OR itself stays, so nothing depends on them.
- *   (OR-FACTORING-1) Only parts that may be tried as often as one likes.
+ * These conditions are added to WHERE. The OR itself stays, so they only speed the query up.
+ *
+ *   (OR-FACTORING-1) Only deterministic parts without subqueries or side effects are copied,
+ *       because they are then evaluated more than once.
  */
 #include "sql/expr/node.h"
 #include "sql/plan/private.h"
 
-#define ARMS_MAX 64 /* longer lists are compared as they are */
+#define ARMS_MAX 64 /* an OR with more arms is not factored */
 
 struct arm {
-    struct expr **parts; /* conjuncts */
+    struct expr **parts; /* the arm's conjuncts */
     uint32_t count;
 };
 
@@ -26,7 +28,7 @@ struct disjunction {
     uint32_t count;
 };
 
-/* OR-FACTORING-1 */
+/* Returns whether the expression may be evaluated more than once (OR-FACTORING-1). */
 static bool may_repeat(const struct expr *expr) {
     return (expr->flags & (EXPR_NOT_DETERMINISTIC | EXPR_WAITS | EXPR_HAS_SUBQUERY)) == 0;
 }
@@ -59,7 +61,7 @@ struct expr *plan_logic_of(struct planner *planner, enum expr_kind kind, struct 
     return expr;
 }
 
-/* What the arm says about these slots alone; NULL: nothing. */
+/* Returns the AND of the arm's conjuncts that read only these slots, or NULL if there are none. */
 static struct expr *arm_about(struct planner *planner, const struct arm *arm,
                               const uint64_t *slots) {
     struct expr **parts = arena_array(planner->arena, struct expr *, arm->count);

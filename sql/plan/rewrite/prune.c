@@ -1,31 +1,33 @@
-/* rewrite/prune.c: which columns need not be brought, though the statement names them?
+/* rewrite/prune.c: column pruning: removes the columns that no operator reads from the scans.
  *
- * Those that only pushed conditions and keys read, and those of EXISTS (SELECT * ..). That is known
- * when the plan is complete: then all its expressions are looked through, scans get programs with
- * fewer outputs, and operators keep fewer slots.
+ * A statement can name a column that the SQL daemon never needs, for example in a pushed-down
+ * condition or in EXISTS (SELECT * ..). That is known only when the plan is complete. This pass
+ * then collects the slots that any expression reads, compiles the scans again with fewer outputs,
+ * and shortens the slot lists of the operators.
  *
- *   (PRUNE-1) A slot that is read anywhere in the plan stays everywhere.
- *   (PRUNE-2) A plan with an operator whose expressions are not all in its node stays as it is.
+ *   (PRUNE-1) A slot that is read anywhere in the plan is kept everywhere.
+ *   (PRUNE-2) A plan is not pruned if it has an operator whose expressions this pass does not
+ *       visit: a window, VALUES, JSON_TABLE or a virtual table.
  */
 #include "base/grow.h"
 #include "sql/plan/private.h"
 
-#define PRUNED_NODES_MAX 512 /* of a plan that is pruned: this does not give way */
+#define PRUNED_NODES_MAX 512 /* larger plans are not pruned, because this pass never yields */
 
 struct pruning {
     struct planner *planner;
-    uint64_t *read, *dropped; /* slots */
+    uint64_t *read, *dropped; /* sets of slots */
     struct plan_node **nodes;
     uint32_t node_count, node_capacity;
-    bool *is_listed; /* by number of a DERIVED, which several nodes may name */
-    bool is_opaque;  /* PRUNE-2 */
+    bool *is_listed; /* by node number, so that a shared DERIVED node is visited once */
+    bool is_opaque;  /* the plan has an operator that prevents pruning (PRUNE-2) */
 };
 
 static bool has_slot(const uint64_t *slots, uint32_t slot) {
     return (slots[slot / 64] >> slot % 64 & 1) != 0;
 }
 
-/* ---- what is read ---- */
+/* ---- finding the slots that are read ---- */
 
 static void note_node(struct pruning *pruning, struct plan_node *node) {
     if (node == NULL || pruning->is_listed[node->number]) return;
@@ -56,7 +58,8 @@ static void note_query(struct pruning *pruning, const struct plan_query *query) 
     note_node(pruning, query->root);
 }
 
-/* Not by path->slots: the sets of a union's arms are gone. */
+/* Notes the slots that the bounds of a path read. It cannot use path->slots, because the slot sets
+ * of a union's arms have been freed. */
 static void note_path(struct pruning *pruning, const struct access_path *path) {
     if (path == NULL) return;
     for (uint32_t i = 0; i < path->arm_count; i++) note_path(pruning, path->arms[i]);
@@ -136,7 +139,7 @@ static void note_operator(struct pruning *pruning, const struct plan_node *node)
     }
 }
 
-/* The list of nodes grows while it is gone through. */
+/* Visits all nodes breadth first. The list of nodes grows during the loop. */
 static void note_all(struct pruning *pruning) {
     for (uint32_t i = 0; i < pruning->node_count; i++) {
         const struct plan_node *node = pruning->nodes[i];
@@ -149,7 +152,7 @@ static void note_all(struct pruning *pruning) {
     }
 }
 
-/* ---- what is not ---- */
+/* ---- removing the others ---- */
 
 static void scan_prune(struct pruning *pruning, struct plan_scan *scan) {
     if (scan->is_grouped || scan->is_top || scan->row_slot != UINT32_MAX) return;
@@ -169,7 +172,8 @@ static void scan_prune(struct pruning *pruning, struct plan_scan *scan) {
     if (plan_scan_push(pruning->planner, &pruned, NULL) == STATUS_OK) *scan = pruned;
 }
 
-/* Into a list of its own: nodes share theirs. */
+/* Removes the dropped slots from a node. It allocates a new list, because nodes share their lists.
+ */
 static void node_prune(const struct pruning *pruning, struct plan_node *node) {
     uint32_t count = 0;
     for (uint32_t i = 0; i < node->slot_count; i++)

@@ -1,18 +1,21 @@
-/* sql/plan/rewrite/redundant_sort.c: which DISTINCT and which ORDER BY would change nothing?
+/* sql/plan/rewrite/redundant_sort.c: removes a DISTINCT or ORDER BY that has no effect.
  *
- *   SELECT DISTINCT id, name FROM t                   no two rows have the same id
- *   SELECT DISTINCT a, COUNT(*) FROM t GROUP BY a     nor two groups the same key
- *   x IN (SELECT y FROM t ORDER BY z)                 who looks for a value does not mind its place
- *   SELECT COUNT(*) FROM (SELECT .. ORDER BY z) d     nor does who counts
+ *     SELECT DISTINCT id, name FROM t                   no two rows have the same id
+ *     SELECT DISTINCT a, COUNT(*) FROM t GROUP BY a     no two groups have the same key
+ *     x IN (SELECT y FROM t ORDER BY z)                 IN ignores the order
+ *     SELECT COUNT(*) FROM (SELECT .. ORDER BY z) d     and so does COUNT
  *
- *   (REDUNDANT-SORT-1) A row of joined tables is told apart by a whole key of each of them: of one
- *       that an outer join misses there is one row for each of the others.
- *   (REDUNDANT-SORT-2) With LIMIT, the order decides which rows there are. */
+ *   (REDUNDANT-SORT-1) The rows of a join are unique if a NOT NULL unique key of every table is
+ *       selected. That also holds for an outer join, which adds at most one NULL-extended row per
+ *       outer row.
+ *   (REDUNDANT-SORT-2) An ORDER BY with LIMIT or OFFSET stays, because it decides which rows are
+ *       returned.
+ */
 #include "sql/plan/private.h"
 
 /* ---- DISTINCT ---- */
 
-/* Is the column among the select list? */
+/* Returns whether the select list contains the column. */
 static bool is_item(struct planner *planner, const struct bound_select *select,
                     const struct bound_table *table, uint32_t column) {
     for (uint32_t i = 0; i < select->item_count; i++) {
@@ -40,7 +43,8 @@ static bool has_whole_key(struct planner *planner, const struct bound_select *se
     return false;
 }
 
-/* REDUNDANT-SORT-1 */
+/* Returns whether the select list contains a unique key of every table in `from`
+ * (REDUNDANT-SORT-1). */
 static bool tells_rows_apart(struct planner *planner, const struct bound_select *select,
                              const struct bound_from *from) {
     if (from->kind == FROM_JOIN)
@@ -75,7 +79,7 @@ bool plan_distinct_is_needless(struct planner *planner, const struct bound_selec
 const struct bound_query *plan_without_order(struct planner *planner,
                                              const struct bound_query *query) {
     bool is_needless = query->order_count > 0 && query->limit == NULL && query->offset == NULL &&
-                       rule_is_on(planner, RULE_NEEDLESS_ORDER); /* REDUNDANT-SORT-2 */
+                       rule_is_on(planner, RULE_NEEDLESS_ORDER);
     if (!is_needless) return query;
     struct bound_query *copy = arena_new(planner->arena, struct bound_query);
     *copy = *query;
