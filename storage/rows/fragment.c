@@ -1,16 +1,18 @@
-/* fragment.c: the tables of a shard, and reading and writing one row of them.
+/* fragment.c: the set of a shard's table fragments, and reads and writes of single rows.
  *
- *   fragments:  blocks of slots | places[] by table id | writers | garbage | retired cells
- *   fragment:   hash index -> rows <- ordered indexes (0: primary key; others by ordinal)
+ *     fragments:  fragment slots | directory by table id | writers | garbage | retired memory
+ *     fragment:   hash index -> rows <- ordered indexes (index 0 is the primary key)
  *
- *   FREE -> OPEN -> DROPPING -> GHOST -> FREE
+ *     states of a slot:  FREE -> OPEN -> DROPPING -> DROPPED -> FREE
  *
- * A fragment that is dropped is not found any more at once; its rows go in steps. Its slot is used
- * again when no garbage entry names it (GHOST), for those are found by slot.
+ * A dropped fragment disappears from the directory at once, and its rows are freed incrementally.
+ * Garbage queue entries refer to a fragment by its slot, so the slot stays in state DROPPED until
+ * the last such entry is gone.
  *
- * Every write puts a new version on top of a row's chain. What it needs is taken before anything
- * is changed, in this order: row, version, garbage entry, index entries, writer's note; a refusal
- * gives it back in reverse.
+ * Every write puts a new version on top of the row's version chain. It first allocates all that it
+ * needs, in this order: the row, the version, a garbage queue entry, index entries, and an entry in
+ * the writer's write set. If an allocation fails, the earlier ones are released and the row is
+ * unchanged.
  */
 #include "row/format/stub.h"
 #include "storage/rows/fragment_private.h"
@@ -49,7 +51,7 @@ void fragment_free(struct fragment *fragment) {
     fragments->used_count--;
 }
 
-/* NULL: slot_max are in use. */
+/* Allocates a fragment slot. Returns NULL if all slot_max slots are in use. */
 static struct fragment *fragment_take(struct fragments *fragments) {
     if (fragments->used_count == fragments->slot_max) return NULL;
     uint32_t slot = fragments->free_first;
@@ -75,7 +77,7 @@ struct writers *fragments_writers(struct fragments *fragments) {
 bool fragments_have_room(const struct fragments *fragments, enum memory_need need,
                          size_t definition_bytes) {
     size_t indexes_bytes = TABLE_INDEX_COUNT_MAX * sizeof(struct fragment_index);
-    uint32_t page_count = 1; /* trees that go */
+    uint32_t page_count = 1; /* one page for the list of dropped index trees */
     page_count += (uint32_t)(indexes_bytes / MEMORY_PAGE_BYTES + 1);
     page_count += (uint32_t)(definition_bytes / MEMORY_PAGE_BYTES + 1);
     return memory_has_pages(fragments->memory, page_count, need);
@@ -85,7 +87,7 @@ uint64_t fragments_garbage_bytes(const struct fragments *fragments) {
     return fragments->garbage.bytes;
 }
 
-/* The first place whose table id is >= table_id. */
+/* Returns the index of the first directory entry whose table id is at least `table_id`. */
 static uint32_t place_search(const struct fragments *fragments, uint32_t table_id) {
     uint32_t low = 0, high = fragments->place_count;
     CHECK(high <= fragments->place_capacity);
@@ -138,9 +140,10 @@ static void place_remove(struct fragments *fragments, uint32_t table_id) {
             (fragments->place_count - at) * sizeof(fragments->places[0]));
 }
 
-/* ---- open, schema, drop ---- */
+/* ---- creating, altering and dropping a fragment ---- */
 
-/* Index structures of a schema; those that `from` has (by id) move over. */
+/* Allocates the index array for a new schema. Indexes that the fragment already has, matched by id,
+ * keep their trees. */
 static enum status indexes_make(struct fragment *fragment, const struct fragment_schema *schema,
                                 uint32_t *cell_out) {
     uint32_t count = schema->definition->index_count;
@@ -171,7 +174,8 @@ static bool indexes_hold(const struct fragment_index *indexes, uint32_t count, u
     return false;
 }
 
-/* Trees that the new indexes do not have are handed over to fragments_empty. */
+/* Queues the trees of indexes that are missing from the new index array, for fragments_empty to
+ * free. */
 static enum status indexes_leave(struct fragment *fragment, const struct fragment_index *indexes,
                                  uint32_t count) {
     struct fragments *owner = fragment->owner;
@@ -253,7 +257,8 @@ const struct fragment_schema *fragment_schema_of(const struct fragment *fragment
     return fragment->schema;
 }
 
-/* A row of a table that goes: no index is looked at. */
+/* Frees a row of a dropped table with all its versions. It leaves the indexes alone, because they
+ * are freed as a whole. */
 static void row_forget(struct fragment *fragment, uint32_t row) {
     const struct memory *memory = fragment_memory(fragment);
     struct row_anchor *anchor = row_at(memory, row);
@@ -344,18 +349,18 @@ void fragment_read_row_ahead(const struct fragment *fragment, uint64_t hash) {
 
 /* ---- write ---- */
 
-/* What a write has taken so far. */
+/* What a write has allocated so far, so that a failure can release it. */
 struct write_parts {
     uint32_t row, version, garbage;
-    uint32_t older; /* newest version before */
+    uint32_t older; /* the row's newest version before this write */
     bool is_new_row;
-    bool is_linked; /* its index entries are there */
-    bool replaces;  /* the newest version is of the same statement, and goes */
+    bool is_linked; /* the new version's index entries were added */
+    bool replaces;  /* the newest version is from the same statement and will be dropped */
     enum memory_need need;
 };
 
-/* Key and row come side by side from a peer; entries of secondary indexes end in the row's own
- * key. */
+/* Returns whether the write's key equals the primary key inside its row. Both arrive separately in
+ * a message. Secondary index entries are built from the row, so a mismatch would corrupt them. */
 static bool write_key_is_right(const struct fragment *fragment,
                                const struct fragment_write *write) {
     if (write->kind == WRITE_DELETE || fragment->index_count == 1) return true;
@@ -381,9 +386,11 @@ static enum status write_check(const struct fragment *fragment, const struct fra
         exists = !version_is_tombstone(newest);
         if (exists && write->replaced_out != NULL) *write->replaced_out = version_row(newest);
         if (version_is_pending(newest)) {
-            bool is_part = anchor_is_part(row_at(memory, parts->row)); /* its stub has the lock */
+            /* a part is covered by its stub row's lock */
+            bool is_part = anchor_is_part(row_at(memory, parts->row));
             if (is_part && version_writer(newest) != write->writer) return STATUS_INVALID;
-            CHECK(version_writer(newest) == write->writer); /* it holds the X lock */
+            /* the writer holds the exclusive lock */
+            CHECK(version_writer(newest) == write->writer);
             CHECK(version_statement(newest) <= write->statement);
             parts->replaces = version_statement(newest) == write->statement;
         }
@@ -394,13 +401,14 @@ static enum status write_check(const struct fragment *fragment, const struct fra
     case WRITE_DELETE: return exists ? STATUS_OK : STATUS_NOT_FOUND;
     case WRITE_PUT: return STATUS_OK;
     }
-    return STATUS_INVALID; /* a number from a message */
+    return STATUS_INVALID; /* the kind came from a message and is unknown */
 }
 
 static enum status write_take(struct fragment *fragment, const struct fragment_write *write,
                               struct write_parts *parts) {
     struct version_make make = {write->row, write->kind == WRITE_DELETE, parts->need};
-    enum memory_need note_need = MAX(parts->need, MEMORY_SHRINK); /* gone with the transaction */
+    /* freed when the transaction ends */
+    enum memory_need note_need = MAX(parts->need, MEMORY_SHRINK);
     const struct memory *memory = fragment_memory(fragment);
     bool may_write = parts->need != MEMORY_GROW || memory_has_share(memory); /* ROWS-MEMORY-6 */
     enum status status = may_write ? STATUS_OK : STATUS_FULL;
@@ -422,8 +430,8 @@ static enum status write_take(struct fragment *fragment, const struct fragment_w
     return status;
 }
 
-/* Gives back what a refused write took. Entries that were linked are unlinked as if the version
- * had been in the chain. */
+/* Releases what a failed write allocated. If index entries were added, it links the version into
+ * the chain briefly, so that version_drop removes them. */
 static void write_give(struct fragment *fragment, const struct write_parts *parts) {
     struct memory *memory = fragment_memory(fragment);
     if (parts->garbage != MEMORY_NONE) garbage_give(fragment->owner, parts->garbage);
@@ -454,7 +462,7 @@ enum status fragment_write(struct fragment *fragment, const struct fragment_writ
     int32_t live = row_live(fragment, parts.row);
     version_set_older(version_at(memory, parts.version), parts.older);
     row_at(memory, parts.row)->newest = parts.version;
-    uint64_t used = MAX(memory->used_bytes, used_before); /* an index may have given some back */
+    uint64_t used = MAX(memory->used_bytes, used_before); /* an index may have freed memory */
     writer_weigh(&fragment->owner->writers, write->writer, used - used_before);
     if (parts.replaces) version_drop(fragment, parts.row, parts.version, parts.older);
     fragment->row_count += (uint64_t)(int64_t)(row_live(fragment, parts.row) - live);
@@ -463,8 +471,9 @@ enum status fragment_write(struct fragment *fragment, const struct fragment_writ
 
 /* ---- apply ---- */
 
-/* The newest committed version, and the pending one right above it. The pending ones lose their
- * marks, because the version that comes below them may carry their keys (FRAGMENT-INDEX-3). */
+/* Returns the row's newest committed version, and in *above_out the pending version directly above
+ * it. Clears the added-entry marks of the pending versions, because the version that will be
+ * inserted below them may have the same keys (FRAGMENT-INDEX-3). */
 static uint32_t row_committed(const struct fragment *fragment, uint32_t row, uint32_t *above_out) {
     const struct memory *memory = fragment_memory(fragment);
     uint32_t at = row_at(memory, row)->newest;
@@ -478,7 +487,8 @@ static uint32_t row_committed(const struct fragment *fragment, uint32_t row, uin
     return at;
 }
 
-/* Puts the linked version between `above` (pending, or none) and `older`. */
+/* Links a committed version, whose index entries exist, into the chain between the pending version
+ * `above` (if any) and parts->older. */
 static void apply_chain(struct fragment *fragment, const struct write_parts *parts, uint32_t above,
                         const struct fragment_image *image) {
     struct memory *memory = fragment_memory(fragment);
@@ -514,7 +524,7 @@ enum status fragment_apply(struct fragment *fragment, const struct fragment_imag
         bool is_known =
             parts.older != MEMORY_NONE &&
             !version_precedes(version_at(memory, parts.older), image->timestamp, image->position);
-        if (is_known) return STATUS_OK; /* D4 */
+        if (is_known) return STATUS_OK; /* the row is already this new (D4) */
     }
     size_t size = image->is_delete ? 0 : image->row.size;
     enum status status = STATUS_OK;

@@ -1,23 +1,29 @@
-/* storage/rows/fragment.h: the rows of one table in one shard, with their hash index and ordered
+/* storage/rows/fragment.h: a fragment, which holds the rows of one table in one shard, with their
  * indexes.
  *
- * The shard's state machine decides (locks, timestamps, log); what is here stores and finds.
- * Nothing waits, nothing is sent. All calls belong to one thread; memory is that of the store
- * (storage/rows/memory.h).
+ * This module stores and finds row versions. The shard's state machine takes the locks, chooses the
+ * timestamps and writes the log. No function here blocks or sends a message, and all calls must
+ * come from the shard's thread. A step is the handling of one event, so long operations take a
+ * budget and continue in later steps. A writer is a transaction's slot in this shard (version.h).
+ * The usual call sequences are:
  *
- *   write:    lock_acquire -> fragment_write (pending version) ... writer_prepare -> append,
- * confirmed -> writer_decide_commit -> fragment_commit until done -> lock_release_all ->
- * writer_close undo:     fragment_undo(statement) | writer_decide_abort -> fragment_undo(0) until
- * done -> as above replica, recovery, checkpoint load, learner:  fragment_apply garbage:
- * fragment_collect, some work each step
+ *     write:    lock_acquire, fragment_write (adds a pending version)
+ *     commit:   writer_prepare, log the record and wait for the replicas, writer_decide_commit,
+ *               fragment_commit until done, lock_release_all, writer_close
+ *     abort:    writer_decide_abort, fragment_undo(0) until done, lock_release_all, writer_close
+ *     roll back one statement:             fragment_undo(statement)
+ *     replication, recovery, shard copy:   fragment_apply
+ *     garbage collection:                  fragment_collect, a little in each step
  *
- *   (FRAGMENT-1) An index entry exists for every (index, key) that some version of a row carries,
- *       pending ones included, and for no other; so an index scan finds what a table scan finds, at
- *       every readable snapshot (V2). An entry may lead to a row whose visible version carries
- *       another key: scans skip it.
- *   - A row has at most one place in the garbage queue, so a queued row handle is never stale.
- *   - Slices of rows and keys are borrowed: see (VERSION-3).
- *   - Trees are read by key from step to step; no position is kept.
+ *   (FRAGMENT-1) An index has an entry for exactly those keys that some version of a row carries,
+ *       including pending versions. An index scan therefore finds the same rows as a table scan at
+ *       every readable snapshot (V2). An entry may lead to a row whose visible version has another
+ *       key, and scans skip such entries.
+ *   - A row with an entry in the garbage queue is never removed, so a queued row handle is never
+ *     stale.
+ *   - Returned slices point into row memory and are valid only briefly (VERSION-3).
+ *   - A scan resumes by key in the next step. It keeps no position in a tree, which may have
+ *     changed.
  */
 #ifndef STORAGE_ROWS_FRAGMENT_H
 #define STORAGE_ROWS_FRAGMENT_H
@@ -33,97 +39,105 @@ struct fragment;
 struct fragments;
 
 #define FRAGMENTS_MAX                                                                              \
-    (1u << 18) /* of a shard: 100,000 tables with a unique key each, and room for dropped ones */
+    (1u << 18) /* per shard: 100,000 tables with a unique index each, plus dropped ones */
 
 /* ---- the fragments of one shard ---- */
 
 struct fragments_options {
-    struct memory *memory; /* of the store; outlives the shard's fragments */
-    struct arena *arena;   /* what is not rows lives here, as long as the shard */
-    uint32_t writer_count; /* transactions at a time */
-    /* tables at a time, hidden ones and those being dropped included; FRAGMENTS_MAX at most */
+    struct memory *memory; /* the store's row memory; must outlive the fragments */
+    struct arena *arena;   /* holds the bookkeeping; must live as long as the shard */
+    uint32_t writer_count; /* initial number of slots for concurrent transactions */
+    /* The most fragments at one time, including index tables and tables that are being dropped. It
+     * must not exceed FRAGMENTS_MAX. */
     uint32_t fragment_count_max;
 };
 struct fragments *fragments_open(const struct fragments_options *options);
-/* Gives all memory back at once: a crash, or a shard that leaves the node. */
+/* Frees all fragments at once, when the shard stops or leaves the node. */
 void fragments_close(struct fragments *fragments);
-/* The shard's table of writers. */
+/* Returns the shard's table of writing transactions. */
 struct writers *fragments_writers(struct fragments *fragments);
-/* At the end of each step: what was retired in it is free from now on, up to `budget` cells at
- * once; true: none is left. */
+/* Frees up to `budget` allocations that were retired (unlinked, but possibly still read) during the
+ * step. Call it at the end of each step. Returns true if none is left. */
 bool fragments_step_end(struct fragments *fragments, uint32_t budget);
-/* All of it. */
+/* Frees all retired allocations, without a budget. */
 void fragments_free_retired(struct fragments *fragments);
-/* Whether a table more may be asked for: a sixteenth is kept for tables that take another's place
- * (APPLY), half of that for replicas that are behind with dropping. */
+/* Returns whether the shard has a slot for one more table. A sixteenth of the slots is reserved.
+ * Tables that replace another one (MEMORY_APPLY) may use half of that reserve. The other half is
+ * for replicas that have not finished freeing dropped tables. */
 bool fragments_have_slots(const struct fragments *fragments, enum memory_need need);
-/* By table id, NULL when there is none. */
+/* Returns the fragment of a table, or NULL if there is none. */
 struct fragment *fragments_find(const struct fragments *fragments, uint32_t table_id);
-/* In rising table id, from the first whose id is >= table_id; NULL at the end. */
+/* Returns the fragment with the lowest table id at or above `table_id`, or NULL if there is none.
+ */
 struct fragment *fragments_next(const struct fragments *fragments, uint32_t table_id);
-/* Whether there is memory for one more table, or another definition of one, whose bytes are kept
- * beside it: asked before it is logged, for then it has to be there. */
+/* Returns whether there is memory for a new table or a new table definition of definition_bytes.
+ * Check this before logging the change, because a logged change must not fail. */
 bool fragments_have_room(const struct fragments *fragments, enum memory_need need,
                          size_t definition_bytes);
-/* Bytes of superseded versions that wait for fragment_collect. */
+/* Returns the bytes of superseded row versions that have not been collected yet. */
 uint64_t fragments_garbage_bytes(const struct fragments *fragments);
-/* Whether some of them go soon: as soon as X has moved. */
+/* Returns whether some garbage waits only for the GC horizon to advance, so that memory will be
+ * freed soon. */
 bool fragments_is_freeing(const struct fragments *fragments);
-/* Whether some may go now. */
+/* Returns whether fragment_collect has work to do at the GC horizon `complete_below`. */
 bool fragments_can_collect(const struct fragments *fragments, uint64_t complete_below);
-/* Of those, about how many wait for a live snapshot to end. */
+/* Returns an estimate of the garbage bytes that live snapshots keep from being collected. */
 uint64_t fragments_held_bytes(const struct fragments *fragments);
 
 /* ---- schema ---- */
 
-/* Layouts computed once from a definition; only read afterwards, and shared by all that work with
- * the table. */
+/* The row and key layouts computed from a table definition. They are immutable and shared by all
+ * users of the table. */
 struct fragment_schema {
     const struct table_definition *definition;
     const struct row_layout *row;
-    const struct key_layout *primary; /* the primary key alone */
-    /* by ordinal in definition->indexes: its key parts; NULL: it is inverted */
+    const struct key_layout *primary; /* layout of the primary key */
+    /* The layout of each index's own key parts, in the order of definition->indexes. It is NULL for
+     * an inverted index. */
     const struct key_layout *const *parts;
-    const struct key_layout *const *entries; /* the same with the primary key behind it */
+    const struct key_layout *const *entries; /* like `parts`, followed by the primary key */
 };
-/* In `arena`, which outlives all use; `definition` is borrowed for as long. */
+/* Computes the layouts in `arena`. The result borrows `definition`, which must live as long. */
 struct fragment_schema *fragment_schema_make(const struct table_definition *definition,
                                              struct arena *arena);
 
-/* An empty fragment of that table, with memory of APPLY. BUSY: fragment_count_max are open; FULL;
- * DUPLICATE: the table has one. */
+/* Creates an empty fragment for a table, using the memory reserve if needed. Returns DUPLICATE if
+ * the table has a fragment, BUSY if all fragment slots are in use, or FULL if there is no memory.
+ */
 MUST_USE enum status fragment_open(struct fragments *fragments,
                                    const struct fragment_schema *schema,
                                    struct fragment **fragment_out);
-/* Frees up to `budget` rows; true when the fragment is gone (also from fragments_find). No
- * transaction uses it, and no writer has an entry for it. */
+/* Drops a fragment incrementally, freeing up to `budget` rows per call. Returns true when it is
+ * gone. fragments_find stops finding it after the first call. No transaction may use the fragment
+ * or have pending writes in it. */
 MUST_USE bool fragment_drop(struct fragment *fragment, uint32_t budget);
-/* From now on by this definition: indexes are matched by index id, new ones begin empty. FULL:
- * nothing changed. Trees of indexes that are gone wait for fragments_empty. */
+/* Switches the fragment to a new table definition. Indexes are matched by id, and new ones start
+ * empty. The trees of removed indexes are freed later by fragments_empty. If this returns FULL,
+ * nothing has changed. */
 MUST_USE enum status fragment_set_schema(struct fragment *fragment,
                                          const struct fragment_schema *schema);
 const struct fragment_schema *fragment_schema_of(const struct fragment *fragment);
 uint32_t fragment_table_id(const struct fragment *fragment);
-/* A fragment at rest has no schema: it may be scanned in the order of the primary key, and
- * dropped. It may rest when no writer has written to it and nothing of it is to be collected. */
+/* Returns whether the fragment has no queued garbage, which is required to unload its schema. The
+ * caller must also ensure that it has no pending writes. A fragment without a loaded schema can
+ * only be scanned in primary key order, or dropped. */
 bool fragment_may_rest(const struct fragment *fragment);
 void fragment_rest(struct fragment *fragment);
-/* The same schema again. */
+/* Gives an unloaded fragment its schema back. The table definition must be unchanged. */
 void fragment_wake(struct fragment *fragment, const struct fragment_schema *schema);
-/* CREATE INDEX on rows that are there: puts the entries of all versions of up to `budget` rows,
- * from behind the primary key `resume->data` on, and leaves there the last one's. The index is
- * WRITE_ONLY or BACKFILL. END: all rows have been seen; OK: go on; FULL: go on when there is
- * memory, or empty the index. */
+/* Fills a new index from existing rows, for CREATE INDEX. It adds entries for all versions of up to
+ * `budget` rows after the primary key in `resume`, and stores the last row's key there. The index
+ * must be in state WRITE_ONLY or BACKFILL. Returns END after the last row, OK if rows remain, or
+ * FULL. After FULL, retry when there is memory or drop the index. */
 MUST_USE enum status fragment_backfill(struct fragment *fragment, uint32_t index, uint32_t budget,
                                        enum memory_need need, struct buffer *resume);
-/* DROP INDEX: frees up to `budget` nodes of trees that no table has any more; true when there are
- * none. */
+/* Frees up to `budget` nodes of the trees of dropped indexes. Returns true if none is left. */
 MUST_USE bool fragments_empty(struct fragments *fragments, uint32_t budget);
 
 /* ---- one row ---- */
 
-/* The primary key's bytes and their hash: hash_bytes (base/hash.h), which the caller has from the
- * bucket. */
+/* An encoded primary key and its hash (key_hash), which the caller has usually computed already to
+ * choose the shard. */
 struct fragment_key {
     struct slice bytes;
     uint64_t hash;
@@ -132,36 +146,39 @@ static inline struct fragment_key fragment_key_of(struct slice bytes) {
     return (struct fragment_key){bytes, key_hash(bytes)};
 }
 
-/* Whether the key has no row, and no open transaction has written to it. */
+/* Returns whether the key has no row and no pending write. */
 bool fragment_key_is_vacant(const struct fragment *fragment, const struct fragment_key *key);
-/* What `view` sees under the key; read_out as for version_find. */
+/* Finds the version of a row that `view` sees. The result and read_out are as for version_find. */
 MUST_USE enum version_found fragment_read(const struct fragment *fragment,
                                           const struct fragment_key *key,
                                           const struct version_view *view,
                                           struct version_read *read_out);
-/* For a list of keys: asks the processor to fetch what fragment_read will need. Call it a few keys
- * ahead. */
+/* Prefetches the hash index's cache line for a key. When reading a list of keys, call it a few keys
+ * ahead of fragment_read. */
 void fragment_read_ahead(const struct fragment *fragment, const struct fragment_key *key);
-/* Some time after that, with the key's hash: the same for its row. */
+/* Prefetches the row for a key's hash. Call it some time after fragment_read_ahead. */
 void fragment_read_row_ahead(const struct fragment *fragment, uint64_t hash);
 
 struct fragment_write {
     struct fragment_key key;
     enum write_kind kind;
-    struct slice row;      /* none for DELETE; copied */
-    uint32_t writer;       /* ACTIVE; holds the X lock of the key */
-    uint32_t statement;    /* never below an earlier one of this writer that was not undone */
-    enum memory_need need; /* a DELETE's is SHRINK at least */
-    /* Or NULL: gets the row that was there, if any; a long one holds for the step. */
+    struct slice row;      /* the new row, which is copied; unused for DELETE */
+    uint32_t writer;       /* an ACTIVE writer that holds the key's exclusive lock */
+    uint32_t statement;    /* at least that of the writer's earlier writes that still stand */
+    enum memory_need need; /* raised to MEMORY_SHRINK for a DELETE */
+    /* If this is not NULL and a row existed, it receives that row. A large row's bytes stay valid
+     * until the end of the step. */
     struct slice *replaced_out;
 };
-/* Puts a pending version on the row. DUPLICATE, NOT_FOUND: as the kind says, by the newest version,
- * own ones included. INVALID: the row is another key's. FULL, TOO_LARGE. After a refusal nothing
- * has changed. */
+/* Adds a pending version to a row. Returns DUPLICATE for an INSERT of an existing row, and
+ * NOT_FOUND for an UPDATE or DELETE of a missing one, judged by the newest version including the
+ * writer's own. Returns INVALID if the row does not match the key, and FULL or TOO_LARGE if it
+ * cannot be stored. After an error nothing has changed. */
 MUST_USE enum status fragment_write(struct fragment *fragment, const struct fragment_write *write);
 
-/* What a writer has written, for its log record: one item a row, the newest version of it, in the
- * order of last writes. Rows that were not there before and are deleted again are left out. */
+/* The final state of one row that a transaction has written, for its log record. Rows are reported
+ * in the order of their last write. A row that the transaction inserted and deleted again is
+ * omitted. */
 struct fragment_written {
     const struct fragment *fragment;
     uint32_t table_id;
@@ -170,21 +187,23 @@ struct fragment_written {
     bool is_delete;
 };
 struct fragment_written_cursor {
-    uint32_t chunk, index; /* zeroed: at the begin */
+    uint32_t chunk, index; /* both 0 at the start */
 };
-/* false at the end. The writer is ACTIVE or PREPARED. */
+/* Returns the next row that an ACTIVE or PREPARED writer has written, or false at the end. */
 bool fragment_written_next(const struct fragments *fragments, uint32_t writer,
                            struct fragment_written_cursor *cursor,
                            struct fragment_written *written_out);
 
-/* A counter of the work, in rows, that was spent searching version chains for index keys. It counts
- * against the budgets of fragment_commit and fragment_undo, beside the writes. */
+/* Returns a running count of the work spent searching version chains for index keys, in units of
+ * rows. That work counts against the budgets of fragment_commit and fragment_undo. */
 uint64_t fragments_search_work(const struct fragments *fragments);
-/* Stamps versions of a COMMITTED writer, up to `budget` writes a call; true: all done, the slot may
- * be closed. Readers see the commit at once, done or not (VERSION-4). */
+/* Stamps the commit timestamp on up to `budget` pending versions of a COMMITTED writer. Returns
+ * true when all are stamped and the writer may be closed. Readers see the whole commit even before
+ * that (VERSION-4). */
 MUST_USE bool fragment_commit(struct fragments *fragments, uint32_t writer, uint32_t budget);
-/* Removes the versions of statements >= `statement`, newest first, up to `budget` writes a call;
- * true: done. Roll back of a statement (X9) for an ACTIVE writer; 0 after writer_decide_abort. */
+/* Removes up to `budget` pending versions of the statements numbered `statement` and higher, newest
+ * first. Returns true when none is left. For an ACTIVE writer this rolls back a statement (X9).
+ * After writer_decide_abort, pass 0 to roll back everything. */
 MUST_USE bool fragment_undo(struct fragments *fragments, uint32_t writer, uint32_t statement,
                             uint32_t budget);
 /* Whether the next write that fragment_undo would remove is an insert into a vacant key. If so, it
@@ -192,7 +211,7 @@ MUST_USE bool fragment_undo(struct fragments *fragments, uint32_t writer, uint32
 bool fragment_undo_vacates(const struct fragments *fragments, uint32_t writer, uint32_t statement,
                            uint32_t *table_id_out, uint64_t *key_hash_out);
 
-/* ---- committed state from elsewhere: replicas, recovery, checkpoint load, learners ---- */
+/* ---- committed rows from replication, recovery and shard copies ---- */
 
 struct fragment_image {
     struct fragment_key key;
@@ -200,27 +219,27 @@ struct fragment_image {
     bool is_delete;
     uint64_t timestamp, position;
 };
-/* Puts a committed version on the row; it is ignored when the row's newest committed one has the
- * same or a later position (D4). May use the reserve. While images come out of order (a learner's
- * copy beside the log) the shard does not collect, so that a deletion is still there when an older
- * image follows it. FULL, TOO_LARGE. */
+/* Adds a committed version to a row, using the memory reserve if needed. Does nothing if the row
+ * already has this version or a newer one (D4). Returns FULL or TOO_LARGE if it cannot be stored.
+ * Images can arrive out of order while a replica receives a full copy beside the log. The shard
+ * must not collect garbage then, or an older image could revive a row whose tombstone is gone. */
 MUST_USE enum status fragment_apply(struct fragment *fragment, const struct fragment_image *image);
 
-/* ---- garbage ---- */
+/* ---- garbage collection ---- */
 
 struct fragment_horizon {
-    uint64_t complete_below;   /* X of V1: the set has every live snapshot at or below it */
-    const uint64_t *snapshots; /* rising */
+    uint64_t complete_below;   /* the GC horizon: all live snapshots up to here are listed (V1) */
+    const uint64_t *snapshots; /* the live snapshots, in ascending order */
     uint32_t snapshot_count;
 };
-/* Drops superseded versions and deletions that V1 allows, with the index entries that nothing
- * needs any more. Looks at up to `budget` rows; true: nothing more to do before the horizon moves.
- */
+/* Frees the superseded versions and tombstones that no snapshot can see (V1), and the index entries
+ * that only they needed. Examines up to `budget` rows. Returns true if nothing more can be freed
+ * until the GC horizon advances. */
 bool fragment_collect(struct fragments *fragments, const struct fragment_horizon *horizon,
                       uint32_t budget);
 
-/* The keys of a row in an inverted index. One without keys has one that is empty; a deletion has
- * none. */
+/* An iterator over a row's keys in an inverted index. A row without keys yields one empty key, and
+ * a tombstone yields none. */
 struct inverted_keys {
     struct key_list_reader list;
     bool is_begun;
@@ -230,72 +249,78 @@ struct inverted_keys {
 
 enum scan_direction { SCAN_FORWARD, SCAN_BACKWARD };
 enum scan_want {
-    SCAN_VISIBLE,    /* rows that the view sees */
-    SCAN_CANDIDATES, /* rows that a locking scan must lock before it knows: also those with a
-                        pending version of another writer. Lock the key, fragment_read with a newest
-                        view, then keep it if fragment_entry_matches: so each row comes exactly once
-                      */
+    SCAN_VISIBLE, /* rows that the view sees */
+    /* Rows that a locking scan must lock, including those with another writer's pending version.
+     * The caller locks the key, reads the newest version with fragment_read, and keeps the row if
+     * fragment_entry_matches. Each row is thus kept exactly once. */
+    SCAN_CANDIDATES,
 };
 struct fragment_scan {
     const struct fragment *fragment;
-    uint32_t index; /* ordinal; 0: in order of the primary key */
+    uint32_t index; /* position in the table's list of indexes; 0 is the primary key */
     enum scan_direction direction;
     enum scan_want want;
-    uint32_t range_flags; /* enum range_flags; byte order of whole entry keys */
-    bool has_parts;       /* of long values, among the rows: for a copy of all there is */
+    uint32_t range_flags; /* enum range_flags; bounds compare bytewise with entry keys */
+    bool has_parts;       /* also return the parts of long values, to copy a whole fragment */
     struct slice lower, upper;
     struct version_view view;
-    struct slice resume;                /* entry key behind which to go on; empty: from the begin */
-    const struct ordered_cursor *begin; /* what fragment_seek found for the range; or NULL */
+    struct slice resume; /* entry key after which to continue; empty for the first call */
+    /* the start that fragment_seek found for this range, or NULL */
+    const struct ordered_cursor *begin;
 };
 struct fragment_row {
-    struct slice key;             /* primary key */
-    struct slice row;             /* VISIBLE: its bytes */
-    struct slice entry;           /* CANDIDATES, and inverted indexes: entry key, in the arena */
-    uint64_t timestamp, position; /* VISIBLE: 0 for the reader's own pending version */
+    struct slice key;   /* primary key */
+    struct slice row;   /* the row's bytes; only for SCAN_VISIBLE */
+    struct slice entry; /* the entry key, for SCAN_CANDIDATES and inverted indexes; in the arena */
+    /* only for SCAN_VISIBLE; 0 for the reader's own pending version */
+    uint64_t timestamp, position;
 };
 struct fragment_batch {
-    struct fragment_row *rows; /* room given by the caller */
+    struct fragment_row *rows; /* output array, provided by the caller */
     uint32_t row_capacity;     /* at least 1 */
-    uint32_t examine_max;      /* entries to look at in this call, at least 1 */
-    size_t bytes_max;    /* of keys and rows: the one that reaches it is the last; 0: no bound */
-    struct arena *arena; /* for resume and entry */
-    uint32_t row_count;  /* out */
-    uint32_t examined;   /* out: entries looked at */
-    uint32_t chain_work; /* out: passing invisible versions, in rows; examine_max bounds it too */
-    size_t bytes;        /* out: of keys and rows */
-    struct slice resume; /* out: entry key of the last entry passed or returned */
-    uint32_t writer;     /* out: MUST_WAIT for it, then go on from resume */
+    uint32_t examine_max;      /* most index entries to examine in this call; at least 1 */
+    size_t bytes_max;          /* stop once keys and rows reach this size; 0 means no limit */
+    struct arena *arena;       /* holds `resume` and the entry keys */
+    uint32_t row_count;        /* out: rows returned */
+    uint32_t examined;         /* out: index entries examined */
+    /* out: cost of skipping invisible versions, in rows; limited by examine_max */
+    uint32_t chain_work;
+    size_t bytes;        /* out: total size of the returned keys and rows */
+    struct slice resume; /* out: key of the last entry that was skipped or returned */
+    uint32_t writer;     /* out: after SCAN_MUST_WAIT, wait for this writer and then resume */
 };
-/* Where some ranges begin, going forward. Short ranges are mostly cache misses, of a leaf and of
- * rows; found together these overlap. Good until the fragment is changed. */
+/* The start positions of several forward range scans, valid until the fragment changes. The cost of
+ * a short range is mostly cache misses, which overlap when several ranges are looked up together.
+ */
 #define FRAGMENT_SEEKS_MAX 16
 struct fragment_seeks {
     struct ordered_cursor begins[FRAGMENT_SEEKS_MAX];
     uint32_t count;
 };
-/* Of the first packed ranges, as many as there is room for. */
+/* Finds where the first FRAGMENT_SEEKS_MAX of the packed `ranges` begin, and prefetches their first
+ * rows. */
 void fragment_seek(const struct fragment *fragment, uint32_t index, struct reader ranges,
                    struct fragment_seeks *seeks_out);
 
 enum scan_result { SCAN_MORE, SCAN_END, SCAN_MUST_WAIT };
-/* Rows come with any result. */
+/* Scans the next batch of rows. Returns SCAN_MORE, SCAN_END, or SCAN_MUST_WAIT if it reached a row
+ * of a prepared transaction. The batch may hold rows in each case. */
 MUST_USE enum scan_result fragment_scan_next(const struct fragment_scan *scan,
                                              struct fragment_batch *batch);
-/* Appends the entry key of a row of that index, for a resume key in the middle of a batch. An
- * inverted index has no such key: its rows come with their entries. */
+/* Appends the key of a row's entry in an index, so that a scan can resume in the middle of a batch.
+ * Do not use it for an inverted index, whose scans return the entry with each row. */
 void fragment_entry_key(const struct fragment *fragment, uint32_t index, struct slice row,
                         struct buffer *out);
-/* Whether the row's bytes carry this entry key; `scratch` is used and given up to the caller. */
+/* Returns whether `row` has the entry key `entry` in the index. It may allocate from `scratch`. */
 bool fragment_entry_matches(const struct fragment *fragment, uint32_t index, struct slice row,
                             struct slice entry, struct arena *scratch);
 
-/* The entries that a row has in an index, one after the other, each into an emptied buffer. Filled
- * in up to `row`. */
+/* An iterator over the entry keys that a row has in an index. Set the fields up to `row` and zero
+ * the rest. Each fragment_entries_next replaces the contents of entry_out. */
 struct fragment_entries {
     const struct fragment *fragment;
     uint32_t index;
-    struct slice key, row; /* primary key, bytes */
+    struct slice key, row; /* the primary key and the row's bytes */
     struct inverted_keys keys;
     bool is_begun;
 };
@@ -304,29 +329,31 @@ bool fragment_entries_next(struct fragment_entries *entries, struct buffer *entr
 /* ---- inverted indexes: a row has an entry for each of its keys ---- */
 
 bool fragment_is_inverted(const struct fragment *fragment, uint32_t index);
-/* The range that a forward scan is in, and those behind it, packed. */
+/* The range that a forward scan is in, and the packed ranges that follow it. */
 struct fragment_ranges {
     struct pack_range current;
     struct reader behind;
 };
-/* Will the scan meet the row again under another entry? `row` has its bytes and its entry. */
+/* Returns whether a scan of an inverted index will reach this row again under a later entry. `row`
+ * must have its bytes and its entry key. */
 bool fragment_comes_again(const struct fragment *fragment, uint32_t index,
                           const struct fragment_row *row, const struct fragment_ranges *ranges);
 
 /* ---- statistics ---- */
 
 struct fragment_statistics {
-    uint64_t row_count;  /* rows whose newest version is no deletion, pending ones included */
-    uint64_t used_bytes; /* rows, versions and indexes */
+    uint64_t row_count;  /* rows whose newest version, even a pending one, is no tombstone */
+    uint64_t used_bytes; /* memory of rows, versions and indexes */
     uint32_t index_count;
-    uint64_t distinct[TABLE_INDEX_COUNT_MAX]; /* by ordinal: approximate count of distinct keys (all
-                                                 parts) */
+    /* estimated distinct keys of each index, over all key parts */
+    uint64_t distinct[TABLE_INDEX_COUNT_MAX];
 };
 void fragment_statistics_of(const struct fragment *fragment,
                             struct fragment_statistics *statistics_out);
-/* Appends some keys of each index, as COUNTED has them. */
+/* Appends evenly spaced sample keys of each index, in the format of the COUNTED message. */
 void fragment_sample(const struct fragment *fragment, struct buffer *out);
-/* Appends some committed rows, as COUNTED has them. */
+/* Appends a sample of rows, which may include uncommitted ones, in the format of the COUNTED
+ * message. */
 void fragment_sample_rows(const struct fragment *fragment, uint32_t shard, struct buffer *out);
 
 #endif

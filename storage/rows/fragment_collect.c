@@ -1,26 +1,32 @@
-/* fragment_collect.c: which versions nobody can see any more, found without a search.
+/* fragment_collect.c: garbage collection of row versions that no snapshot can see.
  *
- * A row with something superseded stands in a queue, in the order of commits:
+ * A commit that supersedes a version puts the row into a queue, so the collector never scans a
+ * table:
  *
- *   queue:       row -> row -> row      looked at once X has passed the superseding timestamp
- *   parked[s]:   row -> row             something of the row is needed by the live snapshot s
+ *     queue:       row -> row -> row    examined once the GC horizon reaches the commit's timestamp
+ *     parked[s]:   row -> row           the live snapshot s still needs a version of these rows
  *
- * A version v below a newer one n (both committed, next to each other) is seen by the snapshots
- * from v's timestamp to just below n's. It goes when n's is at or below X and no live snapshot
- * lies between (V1). When snapshots are dropped from the set, what was parked for them goes to the
- * front of the queue. A deletion that has become the only version goes with its row.
+ * A committed version is visible to the snapshots from its own timestamp up to, but excluding, that
+ * of the next newer version. It is freed when the newer timestamp is at or below the GC horizon and
+ * no live snapshot lies in that interval (V1). One old snapshot therefore retains at most one
+ * version per row. This is interval garbage collection (Lee et al., "Hybrid Garbage Collection for
+ * Multi-Version Concurrency Control in SAP HANA", SIGMOD 2016). When a snapshot ends, its parked
+ * rows move to the front of the queue. A tombstone that is a row's only version is freed together
+ * with the row.
  *
- *   (FRAGMENT-COLLECT-1) A row has at most one entry in the queue and one that is parked; flags in
- *       the anchor say which. A row with a flag is not removed, so no entry is stale. An entry that
- *       comes back from parking keeps its flag.
- *   - Dropping a version between two others never changes who needs the one below: no live snapshot
- *     was there.
- *   (FRAGMENT-COLLECT-2) There are few parked queues. When all are taken, a row waits for another
- *       live snapshot than its own: it goes later, never too early.
- *   - A deletion under a pending version stays; undo notes it again, commit notes the row anyway.
- *   (FRAGMENT-COLLECT-3) Versions that go leave the chain first, all of a visit together; then
- *       their index entries are compared with what is left. So a row that was changed very often
- *       costs its length, not the square of it, and one visit some of it.
+ *   (FRAGMENT-COLLECT-1) A row has at most one queued entry and one parked entry, which two flags
+ *       in its anchor record. A row with either flag is never removed, so no entry is stale. An
+ *       entry that returns from parking keeps its parked flag.
+ *   - Removing a version from the middle of a chain does not change which snapshots need the one
+ *     below it, because no live snapshot was in its interval.
+ *   (FRAGMENT-COLLECT-2) There are only GARBAGE_PARKED_MAX parked queues. When all are in use, a
+ *       row waits for some other live snapshot. It may then be collected later, but never too
+ *       early.
+ *   - A tombstone under a pending version stays. The commit or the rollback of that version queues
+ *     the row again.
+ *   (FRAGMENT-COLLECT-3) All versions that one visit frees leave the chain first. Their index keys
+ *       are then compared with the remaining versions. A long chain thus costs linear instead of
+ *       quadratic time, and each visit does a bounded share of it.
  */
 #include "storage/rows/fragment_private.h"
 
@@ -56,7 +62,7 @@ static uint32_t queue_pop(struct fragments *fragments, struct garbage_queue *que
     return entry;
 }
 
-/* All of `from` before all of `to`. */
+/* Moves all entries of `from` to the front of `to`. */
 static void queue_splice(struct fragments *fragments, struct garbage_queue *to,
                          struct garbage_queue *from) {
     CHECK(to != from);
@@ -109,9 +115,9 @@ void garbage_abandon(struct fragments *fragments) {
     CHECK(fragments->garbage.entry_count == 0);
 }
 
-/* ---- who needs a version ---- */
+/* ---- deciding which versions are needed ---- */
 
-/* The greatest live snapshot in [from, below); false when there is none. */
+/* Finds the greatest live snapshot in [from, below). Returns false if there is none. */
 static bool horizon_find(const struct fragment_horizon *horizon, uint64_t from, uint64_t below,
                          uint64_t *snapshot_out) {
     uint32_t low = 0, high = horizon->snapshot_count;
@@ -128,12 +134,12 @@ static bool horizon_find(const struct fragment_horizon *horizon, uint64_t from, 
     return true;
 }
 
-/* What is left of a row, and what it waits for. */
+/* The result of collecting one row: what was freed, and what its remaining garbage waits for. */
 struct leftover {
-    uint32_t dropped_count; /* versions that went */
-    bool is_gone;           /* nothing is left */
+    uint32_t dropped_count; /* number of versions freed */
+    bool is_gone;           /* the whole row was removed */
     bool waits_for_horizon;
-    uint64_t timestamp; /* then: the smallest that X has to reach */
+    uint64_t timestamp; /* if waits_for_horizon: the lowest GC horizon that frees more */
     bool waits_for_snapshot;
     uint64_t snapshot;
 };
@@ -145,9 +151,9 @@ static void leftover_wait_horizon(struct leftover *leftover, uint64_t timestamp)
     leftover->waits_for_horizon = true;
 }
 
-/* Takes the version right below `newer` out of the chain, onto a list that is linked by `older`.
- * There SAME_KEYS says that the version above it, gone or not, carries the same keys; *same_io says
- * so of the next one. */
+/* Unlinks the version directly below `newer` and pushes it onto *list_io, which is linked through
+ * the `older` field. On that list, VERSION_SAME_KEYS means that the version had the same index keys
+ * as its original newer neighbour. *same_io carries that fact from one call to the next. */
 static void collect_detach(struct fragment *fragment, uint32_t newer, bool *same_io,
                            uint32_t *list_io) {
     const struct memory *memory = fragment_memory(fragment);
@@ -177,7 +183,8 @@ static void collect_free(struct fragment *fragment, uint32_t row, uint32_t list)
     }
 }
 
-/* Drops what may go below `newer`, a committed version. */
+/* Frees the versions below the committed version `newer` that no snapshot needs, at most
+ * STEP_ROWS_MAX of them. */
 static void collect_below(struct fragment *fragment, uint32_t row, uint32_t newer,
                           const struct fragment_horizon *horizon, struct leftover *leftover) {
     const struct memory *memory = fragment_memory(fragment);
@@ -188,7 +195,8 @@ static void collect_below(struct fragment *fragment, uint32_t row, uint32_t newe
     while ((at = version_older(version_at(memory, newer))) != MEMORY_NONE) {
         uint64_t until = version_timestamp(version_at(memory, newer));
         const struct version *version = version_at(memory, at);
-        bool is_cut = leftover->dropped_count == STEP_ROWS_MAX; /* the rest another time */
+        /* leave the rest for a later visit */
+        bool is_cut = leftover->dropped_count == STEP_ROWS_MAX;
         bool is_needed = horizon_find(horizon, version_timestamp(version), until, &snapshot);
         if (until <= horizon->complete_below && !is_needed && !is_cut) {
             collect_detach(fragment, newer, &is_same, &list);
@@ -196,7 +204,8 @@ static void collect_below(struct fragment *fragment, uint32_t row, uint32_t newe
             continue;
         }
         if (is_cut || until > horizon->complete_below) {
-            leftover_wait_horizon(leftover, is_cut ? 1 : until); /* 0 is for parked ones */
+            /* timestamp 1 makes the row due at once */
+            leftover_wait_horizon(leftover, is_cut ? 1 : until);
         } else {
             leftover->waits_for_snapshot = true;
             leftover->snapshot = snapshot;
@@ -208,7 +217,7 @@ static void collect_below(struct fragment *fragment, uint32_t row, uint32_t newe
     collect_free(fragment, row, list);
 }
 
-/* Drops what may go of the row. */
+/* Frees the row's unneeded versions, and removes the row if only an old tombstone is left. */
 static struct leftover collect_row(struct fragment *fragment, uint32_t row,
                                    const struct fragment_horizon *horizon) {
     struct memory *memory = fragment_memory(fragment);
@@ -218,7 +227,7 @@ static struct leftover collect_row(struct fragment *fragment, uint32_t row,
     CHECK(at != MEMORY_NONE);
     while (version_is_pending(version_at(memory, at))) {
         at = version_older(version_at(memory, at));
-        CHECK(at != MEMORY_NONE); /* FRAGMENT-COLLECT-1: there is a committed one */
+        CHECK(at != MEMORY_NONE); /* a queued row has a committed version (FRAGMENT-COLLECT-1) */
     }
     collect_below(fragment, row, at, horizon, &leftover);
     const struct version *newest = version_at(memory, at);
@@ -234,7 +243,7 @@ static struct leftover collect_row(struct fragment *fragment, uint32_t row,
     return leftover;
 }
 
-/* ---- the queue's turn ---- */
+/* ---- processing the queue ---- */
 
 static struct garbage_parked *parked_find(struct fragments *fragments, uint64_t snapshot) {
     struct garbage_parked *parked = fragments->garbage.parked, *unused = NULL;
@@ -245,7 +254,7 @@ static struct garbage_parked *parked_find(struct fragments *fragments, uint64_t 
             return &parked[i];
         }
     }
-    /* FRAGMENT-COLLECT-2 */
+    /* All parked queues are in use, so share one with another snapshot (FRAGMENT-COLLECT-2). */
     if (unused == NULL) return &parked[snapshot % GARBAGE_PARKED_MAX];
     unused->snapshot = snapshot;
     CHECK(unused->queue.last == MEMORY_NONE);
@@ -261,7 +270,8 @@ static void entry_finish(struct fragments *fragments, struct fragment *fragment,
     if (is_last) fragment_free(fragment);
 }
 
-/* The row is still there and waits: the entry does, too, unless another one does already. */
+/* Queues or parks the entry again, because its row still has garbage. Frees the entry if the row
+ * already has another one of that kind. */
 static void entry_requeue(struct fragments *fragments, struct fragment *fragment, uint32_t handle,
                           const struct leftover *leftover) {
     struct garbage_entry *entry = entry_at(fragments, handle);
@@ -277,7 +287,7 @@ static void entry_requeue(struct fragments *fragments, struct fragment *fragment
         entry_set_timestamp(&fragments->garbage, entry, leftover->timestamp);
         queue_push(fragments, &fragments->garbage.queue, handle);
     } else {
-        entry->is_parked = true; /* when it comes back, X is no obstacle */
+        entry->is_parked = true; /* when it returns, it need not wait for the GC horizon */
         struct garbage_parked *parked = parked_find(fragments, leftover->snapshot);
         queue_push(fragments, &parked->queue, handle);
         parked->count++;
@@ -285,7 +295,8 @@ static void entry_requeue(struct fragments *fragments, struct fragment *fragment
     }
 }
 
-/* How much work it was, in rows and versions. */
+/* Collects the row of one queue entry. Returns the work done, which is the number of freed versions
+ * but at least 1. */
 static uint32_t collect_entry(struct fragments *fragments, uint32_t handle,
                               const struct fragment_horizon *horizon) {
     const struct garbage_entry *entry = entry_at(fragments, handle);
@@ -315,7 +326,7 @@ static bool horizon_holds(const struct fragment_horizon *horizon, uint64_t snaps
     return horizon_find(horizon, snapshot, snapshot + 1, &found);
 }
 
-/* What was parked for snapshots that have ended is looked at first. */
+/* Moves the rows that were parked for snapshots that have since ended to the front of the queue. */
 static void unpark(struct fragments *fragments, const struct fragment_horizon *horizon) {
     struct garbage *garbage = &fragments->garbage;
     for (uint32_t i = 0; i < GARBAGE_PARKED_MAX; i++) {

@@ -1,18 +1,20 @@
-/* fragment_commit.c: how the pending versions of a writer become committed, or go.
+/* fragment_commit.c: commit and rollback of a transaction's pending row versions.
  *
- * A writer's entries name rows and statements, in the order of its writes. A row that several
- * statements wrote has one entry and one pending version for each:
+ * A transaction's write set lists rows and statements in the order of the writes. If several
+ * statements wrote a row, it has one entry and one pending version for each of them:
  *
  *   entries:  (row 5, statement 1) (row 7, statement 1) (row 5, statement 3)
  *   row 5:    pending 3 -> pending 1 -> committed
  *
- *   (FRAGMENT-COMMIT-1) The entry whose statement is that of the newest version is the row's last
- *       one. For each of the others, commit drops one pending version below the newest; at the last
- *       one it stamps the newest. So no entry that is still to come names a row that commit has
- *       removed, and a row with many versions is spread over many steps.
- *   (FRAGMENT-COMMIT-2) Undo goes from the newest entry back; the version to drop is always the
- *       newest of its row.
- *   - Both work in pieces. Readers judge by the writer's state, so they cannot tell how far it is.
+ *   (FRAGMENT-COMMIT-1) A row's last entry is the one whose statement matches the row's newest
+ *       version. For each earlier entry, commit frees one pending version below the newest. For the
+ *       last entry, it stamps the newest version with the commit timestamp. No later entry can thus
+ *       refer to a removed row, and the work for a row with many versions can be spread over many
+ *       calls.
+ *   (FRAGMENT-COMMIT-2) Rollback processes the entries from newest to oldest, so it always removes
+ *       the newest version of a row.
+ *   - Both run incrementally. Readers decide visibility from the transaction's state, so they
+ *     cannot observe the progress.
  */
 #include "storage/rows/fragment_private.h"
 
@@ -24,7 +26,7 @@ static struct fragment *entry_fragment(const struct fragments *fragments,
     return fragment;
 }
 
-/* The newest version of the entry's row: a pending one of this writer. */
+/* Returns the newest version of the entry's row, which must be a pending version of this writer. */
 static struct version *entry_newest(const struct fragments *fragments, uint32_t writer,
                                     const struct writer_entry *entry) {
     uint32_t newest = row_at(fragments->memory, entry->row)->newest;
@@ -35,7 +37,7 @@ static struct version *entry_newest(const struct fragments *fragments, uint32_t 
     return version;
 }
 
-/* The version below all pending ones; NULL when there is none. */
+/* Returns the newest committed version below a pending one, or NULL if there is none. */
 static const struct version *version_committed_below(const struct memory *memory,
                                                      const struct version *version) {
     CHECK(version_is_pending(version));
@@ -47,7 +49,7 @@ static const struct version *version_committed_below(const struct memory *memory
     }
 }
 
-/* ---- for the log record ---- */
+/* ---- listing the writes for the log record ---- */
 
 bool fragment_written_next(const struct fragments *fragments, uint32_t writer,
                            struct fragment_written_cursor *cursor,
@@ -59,7 +61,8 @@ bool fragment_written_next(const struct fragments *fragments, uint32_t writer,
             writer_entry_next(&fragments->writers, writer, &cursor->chunk, &cursor->index);
         if (entry == NULL) return false;
         const struct version *newest = entry_newest(fragments, writer, entry);
-        if (version_statement(newest) != entry->statement) continue; /* FRAGMENT-COMMIT-1 */
+        /* a later entry reports this row (FRAGMENT-COMMIT-1) */
+        if (version_statement(newest) != entry->statement) continue;
         bool is_delete = version_is_tombstone(newest);
         const struct version *below = version_committed_below(fragments->memory, newest);
         if (is_delete && (below == NULL || version_is_tombstone(below))) continue;
@@ -90,7 +93,7 @@ static void commit_drop_lower(struct fragment *fragment, uint32_t row) {
     version_drop(fragment, row, newest, older);
 }
 
-/* The row was not there before, and is not there now. */
+/* Removes a row that the committing transaction inserted and then deleted. */
 static void commit_remove_row(struct fragment *fragment, uint32_t row, uint32_t garbage) {
     uint32_t newest = row_at(fragment_memory(fragment), row)->newest;
     CHECK(version_older(version_at(fragment_memory(fragment), newest)) == MEMORY_NONE);
@@ -155,7 +158,8 @@ static void undo_entry(struct fragments *fragments, uint32_t writer,
         return;
     }
     if (entry->garbage == MEMORY_NONE) return;
-    /* collect passes over a deletion that a pending version covers: it comes up again now */
+    /* The collector skips a tombstone under a pending version. The tombstone is now exposed, so
+     * queue the row again. */
     const struct version *below = version_at(fragments->memory, anchor->newest);
     if (!version_is_pending(below) && version_is_tombstone(below))
         garbage_note(fragment, entry->row, version_timestamp(below), entry->garbage);

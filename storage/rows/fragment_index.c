@@ -1,31 +1,31 @@
-/* fragment_index.c: which entries a row has in the ordered indexes, kept by every change of its
- * versions.
+/* fragment_index.c: maintenance of secondary index entries as row versions come and go.
  *
- * An entry (key, row) is there if and only if some version of the row carries the key (FRAGMENT-1).
- * So a new version adds an entry where its key differs from that of the version below, and a
- * version that leaves the chain takes its entry along unless another one carries the same key.
+ * An entry (key, row) exists if and only if some version of the row has that key (FRAGMENT-1). A
+ * new version therefore adds an entry to each index in which its key differs from the previous
+ * version's. A version that leaves the chain removes its entries, unless another version has the
+ * same key.
  *
- * Most updates change no indexed column. VERSION_SAME_KEYS on a version says that all its
- * secondary keys equal those of the version below it; then neither the link nor the unlink looks
- * at any index.
+ * Most updates change no indexed column. VERSION_SAME_KEYS marks a version whose secondary keys all
+ * equal those of the next older version. Such a version is added and removed without touching any
+ * index.
  *
- *   (FRAGMENT-INDEX-1) SAME_KEYS may be missing where it would be true, never the other way round.
- *       It speaks of all indexes that the definition had when the version was linked, and of those
- *       that were backfilled since: backfill clears it where it is not true of the new index.
- *   (FRAGMENT-INDEX-2) An index in state DELETE_ONLY gets no new entries; entries that are not
- *       there are removed in vain.
- *   (FRAGMENT-INDEX-3) A pending version is marked for each index to which it has added a new
- *       entry, because then no older version carries that key. Without the mark, dropping the
- *       version would search the whole chain, and a transaction that has changed one row n times
- *       would take n^2 comparisons to end. A mark may be missing, but is never wrong. Indexes
- *       whose ids share a mark must all have got an entry.
- *   - The primary key never changes, so indexes[0] follows the row, not its versions
- *     (fragment_row.c).
+ *   (FRAGMENT-INDEX-1) VERSION_SAME_KEYS may be missing where it would be true, but it is never set
+ *       wrongly. It covers the indexes that existed when the version was linked and those that were
+ *       backfilled since. A backfill clears the flag where the new index's keys differ.
+ *   (FRAGMENT-INDEX-2) An index in state DELETE_ONLY gets no new entries, so a removal from it may
+ *       find nothing.
+ *   (FRAGMENT-INDEX-3) A pending version has a mark for each index to which it added a new entry,
+ *       which proves that no older version has that key. Without the marks, removing a version
+ *       would search the whole chain, and a transaction that changed one row n times would need n^2
+ *       comparisons to end. A mark may be missing, but is never wrong. If several indexes share a
+ *       mark's bit, it is set only if all of them got an entry.
+ *   - A row's primary key never changes, so indexes[0] has one entry per row, which fragment_row.c
+ *     maintains.
  */
 #include "base/hash.h"
 #include "storage/rows/fragment_private.h"
 
-#define SAME_VERSIONS_MAX 16 /* beyond this, comparing the key is cheaper than reading the flags */
+#define SAME_VERSIONS_MAX 16 /* for longer chains, comparing the key is cheaper */
 
 struct fragment_schema *fragment_schema_make(const struct table_definition *definition,
                                              struct arena *arena) {
@@ -50,7 +50,8 @@ struct fragment_schema *fragment_schema_make(const struct table_definition *defi
     return schema;
 }
 
-/* The version's entry key in `key`; false when a deletion carries none. */
+/* Stores the version's entry key for an index in `key`. Returns false for a tombstone, which has no
+ * key. */
 static bool version_key(const struct fragment *fragment, uint32_t index,
                         const struct version *version, struct buffer *key) {
     CHECK(index > 0 && index < fragment->index_count);
@@ -89,20 +90,23 @@ bool row_keys_are_same(const struct fragment *fragment, uint32_t row) {
     return false;
 }
 
-/* FRAGMENT-INDEX-3. It depends on the id, because ordinals change when an index is dropped. */
+/* Returns the bit that marks a version as having added an entry to this index (FRAGMENT-INDEX-3).
+ * It derives from the index id, because an index's position changes when another index is dropped.
+ */
 static uint32_t index_mark(const struct fragment *fragment, uint32_t index) {
     return 1u << fragment->indexes[index].id % VERSION_ADDED_BITS;
 }
 
-/* ---- link ---- */
+/* ---- adding entries ---- */
 
 static bool index_takes_entries(const struct fragment *fragment, uint32_t index) {
     CHECK(index < fragment->index_count);
-    /* FRAGMENT-INDEX-2 */
+    /* An index that is being created or dropped may only lose entries (FRAGMENT-INDEX-2). */
     return fragment->schema->definition->indexes[index].state != INDEX_DELETE_ONLY;
 }
 
-/* Hash of the key's parts without the primary key, for the count of distinct ones. */
+/* Returns the hash of the index's key parts without the primary key, for the sketch of distinct
+ * keys. */
 static uint64_t index_parts_hash(const struct fragment *fragment, uint32_t index, struct slice row,
                                  struct slice entry) {
     const struct key_layout *parts = fragment->schema->parts[index];
@@ -114,7 +118,8 @@ static uint64_t index_parts_hash(const struct fragment *fragment, uint32_t index
     return hash_bytes(buffer_slice(key));
 }
 
-/* Its count of distinct keys; NULL without memory for it: then the planner knows less. */
+/* Returns the index's sketch of distinct keys, which it allocates on first use. Returns NULL if
+ * there is no memory, which only makes the planner's estimates worse. */
 static struct distinct *index_distinct(struct fragment *fragment, struct fragment_index *at) {
     struct memory *memory = fragment_memory(fragment);
     if (at->distinct == MEMORY_NONE) {
@@ -125,7 +130,8 @@ static struct distinct *index_distinct(struct fragment *fragment, struct fragmen
     return memory_at(memory, at->distinct);
 }
 
-/* Adds the entry of `version`. DUPLICATE: there was none to add, or it was there. */
+/* Adds the version's entry to an index. Returns DUPLICATE if the entry existed or none is needed.
+ */
 static enum status index_add(struct fragment *fragment, uint32_t index, uint32_t row,
                              const struct version *version, enum memory_need need) {
     struct buffer *key = &fragment->owner->key;
@@ -141,7 +147,8 @@ static enum status index_add(struct fragment *fragment, uint32_t index, uint32_t
     return STATUS_OK;
 }
 
-/* What the version needs beyond `below`. After a refusal there is none of it. */
+/* Adds to an inverted index the keys that the version has and the version below it lacks. On
+ * failure, it removes the entries that it added. */
 static enum status index_add_keys(struct fragment *fragment, uint32_t index,
                                   const struct inverted_row *row, enum memory_need need) {
     if (!index_takes_entries(fragment, index)) return STATUS_OK;
@@ -166,7 +173,8 @@ static bool keys_equal(const struct fragment *fragment, uint32_t index, const st
     return slice_equal(buffer_slice(key_a), buffer_slice(key_b));
 }
 
-/* The entries of the first indexes, which another one had no room for. */
+/* Removes the entries that were just added to the first `count` indexes, after a later index ran
+ * out of memory. `added` has one bit per index. */
 static void indexes_take_back(struct fragment *fragment, uint32_t count,
                               const struct inverted_row *row, const uint64_t *added) {
     while (--count > 0) {
@@ -180,7 +188,8 @@ static void indexes_take_back(struct fragment *fragment, uint32_t count,
     }
 }
 
-/* FRAGMENT-INDEX-3. `added` has a bit for each ordinal. */
+/* Marks a pending version with the indexes to which it added an entry (FRAGMENT-INDEX-3). `added`
+ * has one bit per index. */
 static void version_mark_added(const struct fragment *fragment, struct version *version,
                                const uint64_t *added) {
     uint32_t with_entry = 0, without_entry = 0;
@@ -223,9 +232,10 @@ enum status fragment_index_link(struct fragment *fragment, uint32_t row, uint32_
     return status;
 }
 
-/* ---- unlink ---- */
+/* ---- removing entries ---- */
 
-/* Whether a version of the row other than `version` carries the key. */
+/* Returns whether a version of the row other than `version` has the entry key that is in the
+ * scratch buffer owner->key. */
 static bool row_carries_key(const struct fragment *fragment, uint32_t index, uint32_t row,
                             const struct version *version) {
     const struct memory *memory = fragment_memory(fragment);
@@ -254,7 +264,7 @@ void fragment_index_unlink(struct fragment *fragment, uint32_t row, uint32_t new
     bool has_below = version_older(version) != MEMORY_NONE;
     bool same_below = has_below && (version_flags_of(version) & VERSION_SAME_KEYS) != 0;
     CHECK(newer == NULL || version_older(newer) == version_handle);
-    /* FRAGMENT-INDEX-1 */
+    /* The version above gets a new neighbour, whose keys may differ (FRAGMENT-INDEX-1). */
     if (newer != NULL && !same_below) version_clear_flag(newer, VERSION_SAME_KEYS);
     if (same_above || same_below || version_is_tombstone(version)) return;
     if (anchor_is_part(row_at(memory, row))) return;
@@ -290,10 +300,10 @@ void fragment_index_forget(struct fragment *fragment, uint32_t row, uint32_t ver
     }
 }
 
-/* ---- indexes that come and go ---- */
+/* ---- creating and dropping indexes ---- */
 
-/* Adds the entries of all versions of the row, and makes FRAGMENT-INDEX-1 and FRAGMENT-INDEX-3 true
- * of this index. */
+/* Adds entries for all versions of a row to a new index. Clears the flags and marks that are not
+ * true for this index (FRAGMENT-INDEX-1, FRAGMENT-INDEX-3). */
 static enum status backfill_row(struct fragment *fragment, uint32_t index, uint32_t row,
                                 enum memory_need need) {
     const struct memory *memory = fragment_memory(fragment);
@@ -309,7 +319,7 @@ static enum status backfill_row(struct fragment *fragment, uint32_t index, uint3
                                  ? inverted_add(fragment, index, &own, need)
                                  : index_add(fragment, index, row, version, need);
         if (status != STATUS_OK && status != STATUS_DUPLICATE)
-            return status; /* what was added is right, and found again */
+            return status; /* the entries added so far are valid; a retry skips them */
         at = version_older(version);
         if ((version_flags_of(version) & VERSION_SAME_KEYS) == 0) continue;
         CHECK(at != MEMORY_NONE);
@@ -334,7 +344,7 @@ enum status fragment_backfill(struct fragment *fragment, uint32_t index, uint32_
         if (status != STATUS_OK) return status;
         resume->size = 0;
         buffer_append(resume, row_key(row_at(memory, row)));
-        more = ordered_next(&cursor); /* only the other tree has changed */
+        more = ordered_next(&cursor); /* still valid, because the primary tree is unchanged */
     }
     return more ? STATUS_OK : STATUS_END;
 }

@@ -1,16 +1,19 @@
-/* fragment_inverted.c: the entries of an inverted index: one for each key that a row has.
+/* fragment_inverted.c: inverted indexes, which have one entry for each key in a row's key list.
  *
- *   row    | .. | list: cat, dog | ..            row/format/key_list.h; whoever writes the row
- *   makes it index  | 01 cat | primary key | --> row
- *          | 01 dog | primary key | --> row      a row without keys: | 00 | primary key |
+ *     row    | .. | list: cat, dog | .. |
+ *     index  | 01 cat | primary key | --> row
+ *            | 01 dog | primary key | --> row      a row without keys: | 00 | primary key |
  *
- * Nothing here knows what the keys are. The rules are those of the other indexes (FRAGMENT-1):
- * an entry is there as long as some version of the row has its key.
+ * FULLTEXT and multi-valued indexes use this. The SQL daemon computes the sorted key list and
+ * stores it in the row (row/format/key_list.h), so this file need not know what the keys mean. As
+ * in other indexes, an entry exists as long as some version of the row has its key (FRAGMENT-1).
  *
- *   (FRAGMENT-INVERTED-1) Two versions are compared by walking both lists once, never key by key,
- *       so a change of a long text costs its length, and the tree only what has changed.
- *   (FRAGMENT-INVERTED-2) A scan meets a row once for each of its keys in the scan's ranges. It
- *       takes the last: what comes behind is still in the request, what was before may not be. */
+ *   (FRAGMENT-INVERTED-1) Two versions are compared by merging their sorted lists. An update of a
+ *       long text thus takes linear time, and touches the tree only for the keys that changed.
+ *   (FRAGMENT-INVERTED-2) A scan reaches a row once for each of the row's keys in the scanned
+ *       ranges, and returns it only the last time. The request still holds the later ranges, but
+ *       may no longer hold the earlier ones.
+ */
 #include "row/format/key_list.h"
 #include "storage/rows/fragment_private.h"
 
@@ -38,7 +41,8 @@ bool inverted_keys_next(struct inverted_keys *keys, struct slice *key_out) {
     return has_item || is_first;
 }
 
-/* Moves on to the first key that is not below `key`; is it the same? */
+/* Advances the iterator to the first key that is not below `key`. Returns whether that key equals
+ * `key`. */
 static bool keys_reach(struct inverted_keys *keys, struct slice key, struct slice *at,
                        bool *has_at) {
     while (*has_at && slice_compare(*at, key) < 0) *has_at = inverted_keys_next(keys, at);
@@ -91,7 +95,8 @@ enum status inverted_add(struct fragment *fragment, uint32_t index, const struct
 
 /* ---- removing ---- */
 
-/* Bits, one a key: some other version of the row in the chain has it. */
+/* Sets a bit in `needed` for each key of row->version that another version in the row's chain also
+ * has. */
 static void mark_needed(const struct fragment *fragment, uint32_t index,
                         const struct inverted_row *row, size_t key_count, struct buffer *needed) {
     const struct memory *memory = fragment_memory(fragment);
@@ -158,7 +163,8 @@ bool fragment_entries_next(struct fragment_entries *entries, struct buffer *entr
 
 /* ---- scans ---- */
 
-/* Of an entry: what stands before the primary key. */
+/* Returns whether an index entry belongs to `key`, by comparing the bytes that precede its primary
+ * key. */
 static bool entry_has_key(struct slice entry, struct slice key) {
     if (entry.size == 0 || (entry.data[0] == KEY_LIST_MARK_EMPTY) != (key.size == 0)) return false;
     struct slice rest = slice_part(entry, 1, entry.size);
@@ -178,7 +184,8 @@ bool fragment_is_inverted(const struct fragment *fragment, uint32_t index) {
     return index_is_inverted(fragment, index);
 }
 
-/* Where the entry's key lies: < 0 left of the range, 0 in it, > 0 right of it. */
+/* Returns a negative number if the entry lies before the range, 0 if it is inside, and a positive
+ * number if it lies after it. */
 static int place_of(const struct pack_range *range, struct slice entry) {
     bool has_lower = (range->flags & RANGE_LOWER_NONE) == 0;
     bool has_upper = (range->flags & RANGE_UPPER_NONE) == 0;
@@ -193,13 +200,13 @@ static int place_of(const struct pack_range *range, struct slice entry) {
     return high == 0 && (range->flags & RANGE_UPPER_OPEN) == 0 ? 0 : 1;
 }
 
-/* The range has all that begins with its lower bound, and that is the entry's whole key: so it has
- * no other key of the row. */
+/* Returns whether the range covers exactly the entries of this entry's key. Such a range cannot
+ * contain another key of the row. */
 static bool is_of_one_key(const struct pack_range *range, const struct fragment_row *row) {
     struct slice lower = range->lower, upper = range->upper;
     if (range->flags != RANGE_UPPER_OPEN || lower.size == 0) return false;
     if (row->entry.size != lower.size + row->key.size) return false;
-    size_t size = lower.size; /* key_successor leaves out what cannot be raised */
+    size_t size = lower.size; /* key_successor drops trailing 0xff bytes */
     while (size > 0 && lower.data[size - 1] == 0xff) size--;
     return size > 0 && upper.size == size && memcmp(lower.data, upper.data, size - 1) == 0 &&
            upper.data[size - 1] == lower.data[size - 1] + 1;
@@ -223,7 +230,7 @@ bool fragment_comes_again(const struct fragment *fragment, uint32_t index,
         int place = place_of(&range, buffer_slice(entry));
         while (place > 0 && unpack_range(&behind, &range))
             place = place_of(&range, buffer_slice(entry));
-        if (place >= 0) return place == 0; /* > 0: there are no more ranges */
+        if (place >= 0) return place == 0; /* if positive, no range is left */
     }
     return false;
 }

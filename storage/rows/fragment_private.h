@@ -1,5 +1,5 @@
-/* storage/rows/fragment_private.h: what fragment*.c and inspect.c share.
- */
+/* storage/rows/fragment_private.h: the internal structures of fragments, shared by fragment*.c and
+ * inspect.c. */
 #ifndef STORAGE_ROWS_FRAGMENT_PRIVATE_H
 #define STORAGE_ROWS_FRAGMENT_PRIVATE_H
 
@@ -11,15 +11,16 @@
 #include "storage/rows/version_private.h"
 
 enum { GARBAGE_PARKED_MAX = 64 };
-/* Comparing this many keys, or passing this many versions, costs about as much as a row of work. */
+/* Comparing this many keys, or skipping this many versions, costs about as much as processing one
+ * row. */
 enum { KEYS_PER_WORK_ROW = 16, VERSIONS_PER_WORK_ROW = 64 };
 
-/* ---- the place of a version inside its row's cell ---- */
+/* ---- the inline version, which is stored in the same allocation as the row's anchor ---- */
 
 enum {
-    ROW_INLINE_UNITS_MASK = 0x0fff, /* of row_anchor.inline_units */
-    ROW_IS_PART = 0x1000,           /* of a long value: FRAGMENT-ROW-2 */
-    ROW_INLINE_USED = 0x2000,       /* a version is there */
+    ROW_INLINE_UNITS_MASK = 0x0fff, /* the size bits of row_anchor.inline_units */
+    ROW_IS_PART = 0x1000,           /* the row is a part of a long value (FRAGMENT-ROW-2) */
+    ROW_INLINE_USED = 0x2000,       /* the inline space holds a version */
     ROW_QUEUED = 0x4000,            /* the row has an entry in the garbage queue */
     ROW_PARKED = 0x8000,            /* the row has an entry that waits for a snapshot to end */
 };
@@ -33,7 +34,8 @@ static inline uint32_t row_inline_version(const struct row_anchor *anchor, uint3
 static inline uint32_t row_inline_bytes(const struct row_anchor *anchor) {
     return (anchor->inline_units & ROW_INLINE_UNITS_MASK) * MEMORY_UNIT_BYTES;
 }
-/* A row without room has the next cell behind it, which may be a version's of its own. */
+/* Returns whether `version` is the row's inline version. The size test is needed because a row
+ * without inline space may be directly followed by a separately allocated version. */
 static inline bool row_has_inline(const struct row_anchor *anchor, uint32_t row, uint32_t version) {
     return row_inline_bytes(anchor) > 0 && version == row_inline_version(anchor, row);
 }
@@ -51,16 +53,17 @@ static inline void row_clear_flag(struct row_anchor *anchor, uint32_t flag) {
     anchor->inline_units = (uint16_t)(anchor->inline_units & ~flag);
 }
 
-/* ---- garbage ---- */
+/* ---- garbage collection ---- */
 
-/* A cell of its own, taken when the write is made, so that a commit never lacks memory. */
+/* An entry of the garbage queue. It is allocated when the row is written, so that a commit cannot
+ * run out of memory. */
 struct garbage_entry {
     uint32_t next;
     uint32_t row;
     uint64_t fragment_slot : 18;
     uint64_t is_parked : 1; /* the entry waits, or has waited, for a snapshot to end */
-    /* Otherwise there is nothing to do until X has passed the superseding version. These are the
-     * low bits of its timestamp; garbage.timestamp_max supplies the others. */
+    /* The low bits of the timestamp that the GC horizon must reach before an entry that is not
+     * parked is examined. garbage.timestamp_max supplies the high bits. */
     uint64_t timestamp_low : 45;
 };
 #define GARBAGE_TIMESTAMP_MASK (((uint64_t)1 << 45) - 1)
@@ -71,7 +74,7 @@ struct garbage_queue {
     uint32_t first, last;
 };
 struct garbage_parked {
-    uint64_t snapshot; /* for which its rows wait */
+    uint64_t snapshot; /* the snapshot whose end these rows wait for */
     struct garbage_queue queue;
     uint64_t count;
 };
@@ -79,16 +82,17 @@ struct garbage {
     struct garbage_queue queue;
     struct garbage_parked parked[GARBAGE_PARKED_MAX];
     uint64_t entry_count, parked_count;
-    uint64_t bytes;         /* of superseded versions */
-    uint64_t timestamp_max; /* the largest that an entry was given */
+    uint64_t bytes;         /* total size of the superseded versions */
+    uint64_t timestamp_max; /* the largest timestamp that any entry has had */
 };
 
 /* ---- fragments ---- */
 
 struct fragment_index {
-    uint32_t id; /* of its definition */
+    uint32_t id; /* the index's id in the table definition */
     struct ordered_index tree;
-    /* cell of a struct distinct; MEMORY_NONE: no key was added, or there was no memory for it */
+    /* The handle of the index's struct distinct. It is MEMORY_NONE if no key was added or there was
+     * no memory. */
     uint32_t distinct;
 };
 
@@ -96,7 +100,7 @@ enum fragment_state {
     FRAGMENT_FREE,
     FRAGMENT_OPEN,
     FRAGMENT_DROPPING,
-    FRAGMENT_GHOST, /* dropped; garbage entries still name its slot */
+    FRAGMENT_GHOST, /* freed, but garbage queue entries still refer to its slot */
 };
 
 struct fragment {
@@ -104,20 +108,20 @@ struct fragment {
     const struct fragment_schema *schema;
     enum fragment_state state;
     uint32_t slot;
-    uint32_t next_free; /* FREE: the next such slot */
+    uint32_t next_free; /* in state FREE: the next free slot */
     uint32_t table_id;
     uint32_t index_count;
     uint32_t indexes_cell;          /* handle of `indexes` */
-    struct fragment_index *indexes; /* by ordinal of the definition */
-    struct row_hash_index hash;     /* opened with the first row */
-    uint64_t row_count;             /* newest version is no deletion */
-    uint64_t row_bytes;             /* cells of rows and versions */
-    uint64_t garbage_count;         /* entries that name this slot */
+    struct fragment_index *indexes; /* in the order of the table definition's indexes */
+    struct row_hash_index hash;     /* allocated when the first row is added */
+    uint64_t row_count;             /* rows whose newest version is no tombstone */
+    uint64_t row_bytes;             /* memory of rows and versions, without indexes */
+    uint64_t garbage_count;         /* garbage queue entries that refer to this slot */
 };
 
-/* Trees of dropped indexes: a cell. */
+/* The trees of dropped indexes that still have to be freed. It is allocated in row memory. */
 struct fragment_trees {
-    uint32_t next; /* cell */
+    uint32_t next; /* handle of the next struct fragment_trees */
     uint32_t count, room;
     struct ordered_index trees[];
 };
@@ -135,18 +139,18 @@ struct fragments {
     struct memory *memory;
     struct writers writers;
     struct arena *arena;
-    struct fragment **blocks; /* FRAGMENT_BLOCK slots each, made when they are needed */
-    uint32_t slot_count;      /* made */
+    struct fragment **blocks; /* arrays of FRAGMENT_BLOCK slots, allocated on demand */
+    uint32_t slot_count;      /* slots created so far */
     uint32_t slot_max;
-    uint32_t free_first;           /* FRAGMENT_NONE: none of those made is free */
-    uint32_t used_count;           /* not free */
-    struct fragment_place *places; /* open ones by rising table id */
+    uint32_t free_first;           /* head of the free list, or FRAGMENT_NONE */
+    uint32_t used_count;           /* slots that are not free */
+    struct fragment_place *places; /* the directory of open fragments, sorted by table id */
     uint32_t place_count, place_capacity;
     struct garbage garbage;
-    uint32_t retired_first;       /* cells to give back at the end of the step */
-    uint32_t trees_first;         /* cell of struct fragment_trees: to be emptied */
-    uint64_t compared_count;      /* keys of other versions that were compared to remove entries */
-    struct buffer key, other_key; /* scratch of fragment_index.c; keep their capacity */
+    uint32_t retired_first;       /* list of allocations to free at the end of the step */
+    uint32_t trees_first;         /* list of struct fragment_trees, for fragments_empty */
+    uint64_t compared_count;      /* keys compared so far while removing index entries */
+    struct buffer key, other_key; /* scratch buffers for index keys, reused between calls */
 };
 
 #define FRAGMENT_BLOCK 64
@@ -155,65 +159,73 @@ struct fragments {
 static inline struct fragment *fragment_at(const struct fragments *fragments, uint32_t slot) {
     return &fragments->blocks[slot / FRAGMENT_BLOCK][slot % FRAGMENT_BLOCK];
 }
-/* MEMORY_NONE: there is none. */
+/* Returns the handle of the row with this primary key, or MEMORY_NONE. */
 static inline uint32_t fragment_row_find(const struct fragment *fragment, struct slice key,
                                          uint64_t hash) {
     if (fragment->hash.group_count == 0) return MEMORY_NONE;
     return hash_index_find(&fragment->hash, key, hash);
 }
-/* Nothing is left of it: its slot may be used again. */
+/* Returns the slot of a fully freed fragment to the free list. */
 void fragment_free(struct fragment *fragment);
 
 static inline struct memory *fragment_memory(const struct fragment *fragment) {
     return fragment->owner->memory;
 }
 
-/* fragment_row.c: rows and versions as cells */
+/* ---- fragment_row.c: allocation of rows and versions ---- */
 
-/* A row without a version, in the hash index and the primary ordered index. `size` bytes of a row
- * get room inside its cell if they are not too many. FULL, TOO_LARGE: nothing is left. */
+/* Creates a row without versions and adds it to the hash index and the primary ordered index.
+ * Reserves inline space for a version of `size` bytes, unless that is too large. After FULL or
+ * TOO_LARGE, no row was created. */
 MUST_USE enum status row_make(struct fragment *fragment, const struct fragment_key *key,
                               size_t size, enum memory_need need, uint32_t *row_out);
-/* Takes a row without versions out of both indexes and retires it. */
+/* Removes a row without versions from the hash index and the primary ordered index, and retires it.
+ */
 void row_remove(struct fragment *fragment, uint32_t row);
 struct version_make {
     struct slice bytes;
     bool is_tombstone;
     enum memory_need need;
 };
-/* A committed version of timestamp and position 0 that is not in the chain yet. */
+/* Allocates a version for the row, inline if it fits. The version is not linked into the chain yet,
+ * and its timestamp and position are 0. */
 MUST_USE enum status version_make(struct fragment *fragment, uint32_t row,
                                   const struct version_make *make, uint32_t *version_out);
-/* Retires a version that is in no chain. */
+/* Frees a version that is not in a chain. Inline space is reusable at once, and other memory after
+ * the step. */
 void version_free(struct fragment *fragment, uint32_t row, uint32_t version);
-/* Takes `version`, which is right below `newer` (MEMORY_NONE: the newest), out of the chain, with
- * the index entries that only it needs. */
+/* Unlinks and frees `version`, with the index entries that only it needs. `newer` is the version
+ * directly above it, or MEMORY_NONE if it is the newest. */
 void version_drop(struct fragment *fragment, uint32_t row, uint32_t newer, uint32_t version);
-/* The newest version moves into the row's cell when it is committed and there is room. */
+/* Moves the row's newest version into the inline space, if it is committed and the space is free
+ * and large enough. */
 void row_settle(struct fragment *fragment, uint32_t row);
-/* Counts the row by its newest version: call it around each change of the newest version. */
+/* Returns 1 if the row counts toward row_count, and otherwise 0. Call it before and after changing
+ * the newest version. */
 int32_t row_live(const struct fragment *fragment, uint32_t row);
-/* The one way of giving back what a reader could hold: at the end of the step. */
+/* Schedules an allocation to be freed at the end of the step. All memory that a reader may still
+ * point to must be freed this way. */
 void fragment_retire(struct fragment *fragment, uint32_t handle, size_t size);
 
-/* fragment_index.c: entries of the secondary indexes */
+/* ---- fragment_index.c: entries of the secondary indexes ---- */
 
-/* Puts the entries of a version that will be right above `older` (MEMORY_NONE: nothing) and sets
- * VERSION_SAME_KEYS. FULL, TOO_LARGE: no entry was added. */
+/* Adds the index entries of a version that will be linked directly above `older`, which may be
+ * MEMORY_NONE. Sets VERSION_SAME_KEYS if no key differs. After FULL or TOO_LARGE, no entry was
+ * added. */
 MUST_USE enum status fragment_index_link(struct fragment *fragment, uint32_t row, uint32_t version,
                                          uint32_t older, enum memory_need need);
-/* The version is in the chain, below `newer` (MEMORY_NONE: newest), and leaves it: removes the
- * entries that no other version of the row needs. */
+/* Removes the index entries that only `version` needs. The version must still be in the chain,
+ * directly below `newer` (MEMORY_NONE if it is the newest). */
 void fragment_index_unlink(struct fragment *fragment, uint32_t row, uint32_t newer,
                            uint32_t version);
-/* The version has left the chain, perhaps with others of the same keys: removes its entries that no
- * version in the chain needs. */
+/* Removes the index entries of an already unlinked version that no version in the chain needs. An
+ * entry may be gone already, if another unlinked version had the same key. */
 void fragment_index_forget(struct fragment *fragment, uint32_t row, uint32_t version);
-/* Whether all versions of the row carry the same secondary keys, as far as the flags of a few
- * versions tell. */
+/* Returns true if the VERSION_SAME_KEYS flags prove that all versions of the row have the same
+ * secondary keys. It gives up on long chains. */
 bool row_keys_are_same(const struct fragment *fragment, uint32_t row);
 
-/* fragment_inverted.c: indexes that have an entry for each key in a list */
+/* ---- fragment_inverted.c: indexes with an entry for each key in a list ---- */
 
 static inline bool index_is_inverted(const struct fragment *fragment, uint32_t index) {
     return fragment->schema->entries[index] == NULL;
@@ -221,35 +233,38 @@ static inline bool index_is_inverted(const struct fragment *fragment, uint32_t i
 struct inverted_keys inverted_keys_of(const struct fragment *fragment, uint32_t index,
                                       const struct version *version);
 bool inverted_keys_next(struct inverted_keys *keys, struct slice *key_out);
-/* The entry of such a key, into an emptied buffer. */
+/* Replaces the contents of `out` with the index entry for `key` and the primary key `primary`. */
 void inverted_entry(struct slice key, struct slice primary, struct buffer *out);
 struct inverted_row {
     uint32_t row;
     const struct version *version;
-    const struct version *below; /* whose entries are there; NULL: none */
+    const struct version *below; /* a version whose entries exist already, or NULL */
 };
-/* Puts what is not there yet. After a refusal some entries may be: INVERTED_SOME. */
+/* Adds the entries of row->version that are missing. After an error some may have been added, and
+ * inverted_remove with INVERTED_SOME removes them. */
 MUST_USE enum status inverted_add(struct fragment *fragment, uint32_t index,
                                   const struct inverted_row *row, enum memory_need need);
 enum inverted_removal { INVERTED_ALL, INVERTED_SOME /* some entries may be missing */ };
-/* Removes the version's entries that no other one in the chain needs. */
+/* Removes the version's entries that no other version in the chain needs. */
 void inverted_remove(struct fragment *fragment, uint32_t index, const struct inverted_row *row,
                      enum inverted_removal removal);
-/* Have both the same keys? */
+/* Returns whether two versions have the same keys in an inverted index. It is false if either is a
+ * tombstone. */
 bool inverted_is_same(const struct fragment *fragment, uint32_t index, const struct version *a,
                       const struct version *b);
 bool inverted_has_entry(const struct fragment *fragment, uint32_t index, struct slice row,
                         struct slice entry);
 
-/* fragment_collect.c */
+/* ---- fragment_collect.c: the garbage queue ---- */
 
-/* A cell for garbage_note. FULL. */
+/* Allocates a queue entry for a later garbage_note. Returns FULL if there is no memory. */
 MUST_USE enum status garbage_take(struct fragments *fragments, enum memory_need need,
                                   uint32_t *entry_out);
 void garbage_give(struct fragments *fragments, uint32_t entry);
-/* The row has something to collect once X reaches `timestamp`; the entry is used or given back. */
+/* Queues the row for collection once the GC horizon reaches `timestamp`. Takes ownership of
+ * `entry`, and frees it if the row is already queued. */
 void garbage_note(struct fragment *fragment, uint32_t row, uint64_t timestamp, uint32_t entry);
-/* Gives back all entries of all queues. */
+/* Frees all queued and parked entries without collecting their rows. */
 void garbage_abandon(struct fragments *fragments);
 
 #endif

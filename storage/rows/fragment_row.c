@@ -1,23 +1,26 @@
-/* fragment_row.c: rows and versions as cells of memory, and how they come and go.
+/* fragment_row.c: allocation and deferred freeing of rows and their versions.
  *
- *   cell of a row:  | anchor 8 | key | pad to 16 | room for a version, or nothing |
+ *     a row's allocation:  | anchor, 8 bytes | key | padding to 16 | space for one version |
  *
- * A row that is made for up to INLINE_BYTES_MAX of bytes gets room for them in its cell, rounded
- * up to the size class. The room holds one version at a time: ROW_INLINE_USED says so. Other
- * versions have cells of their own. See version.c for the picture.
+ * A row of up to INLINE_BYTES_MAX bytes gets inline space for one version, rounded up to the size
+ * class. ROW_INLINE_USED tells whether that space is occupied. All other versions are allocated
+ * separately. version.c describes the layout.
  *
  *   (FRAGMENT-ROW-1) A row is in the hash index and in the primary ordered index exactly as long as
  *       it exists.
- *   (FRAGMENT-ROW-2) A part of a long value (row/format/stub.h) has versions as a row has. But it
- *       is in no other index, is not counted, and only who copies the fragment meets it in a scan.
- *   - A row without versions exists only inside one call.
- *   - What goes away is retired, not given: slices of it hold until the end of the step. The room
- *     inside a cell may be used again at once. */
+ *   (FRAGMENT-ROW-2) A part of a long value (row/format/stub.h) is stored and versioned like a row.
+ *       It has no secondary index entries and is not counted. Only scans that copy the whole
+ *       fragment return it.
+ *   - A row without versions exists only during a single call.
+ *   - Removed rows and versions are retired, which means that they are freed at the end of the
+ *     current step (the handling of one event). Slices into them stay valid until then. Inline
+ *     space, however, may be reused at once.
+ */
 #include "base/hash.h"
 #include "row/format/stub.h"
 #include "storage/rows/fragment_private.h"
 
-#define HASH_PAGES_FIRST 3 /* for its root, a directory and a segment */
+#define HASH_PAGES_FIRST 3 /* pages for a new hash index's root, directory and segment */
 
 enum { INLINE_BYTES_MAX = 8192 };
 static_assert(INLINE_BYTES_MAX + VERSION_HEADER_BYTES + KEY_ENCODED_BYTES_MAX + 64 <=
@@ -27,10 +30,10 @@ static_assert(MEMORY_PAGE_BYTES / 2 / MEMORY_UNIT_BYTES <= ROW_INLINE_UNITS_MASK
               "the room fits its field");
 static_assert(KEY_ENCODED_BYTES_MAX <= UINT16_MAX, "key sizes are 16 bits");
 
-/* ---- retire ---- */
+/* ---- deferred freeing ---- */
 
-/* Lies over the first bytes of a retired cell: over header or anchor, never over bytes that a
- * slice shows. */
+/* The list node of a retired allocation. It overwrites only the version header or the anchor, so
+ * slices of the key and the row stay readable. */
 struct retired {
     uint32_t next;
     uint32_t size;
@@ -87,7 +90,8 @@ static enum status row_take_cell(struct fragment *fragment, const struct fragmen
     return STATUS_OK;
 }
 
-/* For the first row. A table that was emptied to make room begins in the reserve. */
+/* Creates the hash index when the first row is added. It may use the memory reserve, so that a
+ * table that was truncated to free memory can accept rows again. */
 static enum status fragment_open_hash(struct fragment *fragment, enum memory_need need) {
     struct memory *memory = fragment_memory(fragment);
     CHECK(fragment->hash.group_count == 0);
@@ -111,7 +115,8 @@ enum status row_make(struct fragment *fragment, const struct fragment_key *key, 
     if (status == STATUS_OK) {
         status = hash_index_insert(&fragment->hash, key->hash, row, need);
         if (status == STATUS_OK) {
-            *row_out = row; /* only now: who made it takes it out of both indexes again */
+            /* only on success, because the caller's cleanup removes the row from both indexes */
+            *row_out = row;
             return STATUS_OK;
         }
         enum status undone = ordered_index_remove(primary, key->bytes);
@@ -158,7 +163,7 @@ enum status version_make(struct fragment *fragment, uint32_t row, const struct v
         fragment->row_bytes += memory_class_bytes(bytes);
     }
     struct version *version = version_at(memory, *version_out);
-    version->low = version->high = 0; /* not as a whole: its padding may lie behind the cell */
+    version->low = version->high = 0; /* a struct assignment would overrun a 16-byte tombstone */
     if (make->is_tombstone) {
         version_set_flag(version, VERSION_TOMBSTONE);
         return STATUS_OK;

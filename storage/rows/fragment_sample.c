@@ -1,14 +1,15 @@
-/* fragment_sample.c: which keys does an index hold, and what is in the rows, about?
+/* fragment_sample.c: samples of index keys and rows for the planner's selectivity estimates.
  *
- * The planner asks how many rows a range has before it knows which one it will ask about, and
- * cannot wait for each. So it gets, every few seconds, some keys that cut each index into parts of
- * about equal size. They are found by as many ways down the tree, whatever its size, and nothing is
- * kept for them: no change of a row pays, and they are never old.
+ * The planner cannot wait for a shard each time it estimates a range. It therefore fetches, every
+ * few seconds, keys that divide each index into parts of about equal size, which form an equi-depth
+ * histogram. Each key costs one descent of the B+ tree. Nothing is stored for the histogram, so
+ * writes pay nothing and it is never stale when it is computed.
  *
- * Conditions about other columns it tries on some whole rows. They are found in the same way; an
- * order that halves the gaps each time (0, 8, 4, 12, 2, ..) spreads them well wherever it ends.
- * Shards look at places of their own: a table's rows are in all of them by hash, so at the same
- * places they would all find the same values of a key's first column.
+ * The planner estimates other conditions by evaluating them on a few whole rows, found in the same
+ * way. The rows are taken in bit-reversed order (0, 8, 4, 12, 2, ...), so they are spread evenly
+ * even if the size limit ends the sample early. Each shard shifts its sample positions. Rows are
+ * distributed by hash, so the same positions would give every shard the same values of a key's
+ * first column.
  *
  * A sampled row need not be committed. A commit over several shards is acknowledged while its rows
  * are still prepared, so an ANALYZE TABLE that follows a bulk load would otherwise find none.
@@ -16,8 +17,9 @@
 #include "storage/rows/fragment_private.h"
 #include "wire/request.h"
 
-#define SHIFTS 8 /* of the places in different shards */
-/* Each row of the sample costs every plan some time, which only a large table repays. */
+#define SHIFTS 8 /* different offsets of the sample positions among shards */
+/* Each sampled row adds to the planning time of every query, so a small fragment gives a smaller
+ * sample. */
 #define SMALL_ROWS_MAX    2048
 #define SMALL_SAMPLE_ROWS 16
 

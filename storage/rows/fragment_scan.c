@@ -1,21 +1,19 @@
-/* fragment_scan.c: rows in the order of an index, as a reader sees them.
+/* fragment_scan.c: index range scans with MVCC visibility checks.
  *
- * A scan keeps no place in the tree from call to call, only the key of the last entry that it has
- * passed: rows, and whole nodes, may come and go between calls. Within one, entries are taken a
- * leaf at a time, so that their rows are on their way into the cache before they are looked at.
+ * Rows and tree nodes may come and go between two calls, so a scan remembers only the key of the
+ * last entry that it finished. Within a call, it reads the entries of a whole leaf at once and
+ * prefetches their rows.
  *
- *   from --> (entry > resume, or >= lower) ... entry ... (end of range) -->      forward
+ * Each entry leads to a row, and version_find chooses the version that the reader sees. The scan
+ * returns the row under this entry only if that version has the entry's key. It skips the
+ * comparison when flags show that all versions have the same keys (row_keys_are_same).
  *
- * Each entry leads to a row; the view decides which version of it is seen (version_find). The row
- * belongs into the result under this entry only if that version carries the entry's key. Where all
- * versions carry the same keys, which flags tell (row_keys_are_same), nothing need be compared.
- *
- *   (FRAGMENT-SCAN-1) A row is returned under exactly one entry of an index, whatever versions it
- *       has.
- *   - A call looks at examine_max entries at most, passes none unseen, and `resume` names the last
- *     one done with. The entry of a row to wait for is not done with.
- *   - A row that an open transaction has changed n times has n versions and up to n entries. So a
- *     call remembers what it saw of the last such row, and counts the versions that it passes.
+ *   (FRAGMENT-SCAN-1) A row is returned under exactly one entry of an ordinary index, however many
+ *       versions it has.
+ *   - A call examines at most examine_max entries and skips none. `resume` names the last finished
+ *     entry. An entry whose row must be waited for is not finished.
+ *   - A row that an open transaction has changed n times has n versions and up to n entries. A call
+ *     therefore caches the visibility result of the last row, and counts skipped versions as work.
  */
 #include "storage/rows/fragment_private.h"
 
@@ -34,7 +32,8 @@ static struct ordered_point upper_point(struct slice upper, uint32_t flags) {
                                                                      : ORDERED_AFTER);
 }
 
-/* To the first entry that the call looks at. */
+/* Positions the cursor on the first entry that this call examines. Returns false if there is none.
+ */
 static bool scan_seek(const struct fragment_scan *scan, struct ordered_cursor *cursor) {
     CHECK(scan->index < scan->fragment->index_count);
     const struct ordered_index *tree = &scan->fragment->indexes[scan->index].tree;
@@ -76,7 +75,8 @@ void fragment_seek(const struct fragment *fragment, uint32_t index, struct reade
     }
 }
 
-/* FRAGMENT-SCAN-1 */
+/* Returns whether `version` has the key of the entry at the cursor, so that the row is returned
+ * under this entry (FRAGMENT-SCAN-1). */
 static bool scan_entry_is_of(const struct fragment_scan *scan, const struct ordered_cursor *cursor,
                              uint32_t row, const struct version *version) {
     const struct fragment *fragment = scan->fragment;
@@ -92,9 +92,10 @@ static bool scan_entry_is_of(const struct fragment_scan *scan, const struct orde
     return ordered_key_equals(cursor, buffer_slice(key));
 }
 
-#define OPEN_VERSIONS_MAX 16 /* compared for one entry; with more, the scan just locks the row */
+#define OPEN_VERSIONS_MAX 16 /* most versions to compare; beyond that, the scan locks the row */
 
-/* Whether a pending version of another writer is on top: then only its outcome will tell. */
+/* Returns whether the row's newest version is another transaction's pending write. Whether the row
+ * matches then depends on that transaction's outcome. */
 static bool row_is_open(const struct fragment_scan *scan, uint32_t row) {
     const struct memory *memory = fragment_memory(scan->fragment);
     const struct version *newest = version_at(memory, row_at(memory, row)->newest);
@@ -102,8 +103,9 @@ static bool row_is_open(const struct fragment_scan *scan, uint32_t row) {
     return version_is_pending(newest) && version_writer(newest) != scan->view.writer;
 }
 
-/* Whether the open row can have the entry, depending on how its writer ends. An entry that only
- * older versions have is kept for snapshots, and must not make a locking scan wait for the row. */
+/* Returns whether a row with another transaction's pending write can have the entry's key after
+ * that transaction ends. An entry that only older versions have is kept for snapshots, and must not
+ * make a locking scan wait for the row. */
 static bool open_row_may_have(const struct fragment_scan *scan, const struct ordered_cursor *cursor,
                               uint32_t row) {
     const struct memory *memory = fragment_memory(scan->fragment);
@@ -137,20 +139,22 @@ static inline void batch_add(const struct fragment_scan *scan, struct fragment_b
     row->position = read->position;
 }
 
-/* The only version of its row, committed before the view: so are most, and all is known of them. */
+/* Returns whether this is the row's only version, is no tombstone, and was committed within the
+ * snapshot. Most rows are like this and need no further checks. */
 static bool version_is_settled(const struct version *version, const struct version_view *view) {
     return !version_is_pending(version) && !version_is_tombstone(version) &&
            version_older(version) == MEMORY_NONE && version_timestamp(version) <= view->snapshot;
 }
 
-/* The last result of version_find within one call. */
+/* The cached result of the last version_find within one call. */
 struct last_read {
     uint32_t row;
     enum version_found found;
     struct version_read read;
 };
 
-/* One entry; false: its row is to be waited for. */
+/* Examines one index entry and adds its row to the batch if it qualifies. Returns false if the scan
+ * must wait for the row's writer. */
 static bool scan_visit(const struct fragment_scan *scan, struct fragment_batch *batch,
                        const struct ordered_cursor *cursor, uint32_t row, struct last_read *last) {
     const struct fragment *fragment = scan->fragment;
@@ -187,7 +191,8 @@ static bool scan_visit(const struct fragment_scan *scan, struct fragment_batch *
     UNREACHABLE();
 }
 
-/* Where the next call goes on: behind `last`, or where this one did. */
+/* Sets the key after which the next call continues. That is the key at `last`, or the previous
+ * resume key if no entry was finished. */
 static void scan_set_resume(const struct fragment_scan *scan, struct fragment_batch *batch,
                             const struct ordered_cursor *last) {
     CHECK(batch->examined <= batch->examine_max);
@@ -205,7 +210,8 @@ static bool batch_is_full(const struct fragment_batch *batch) {
            (batch->bytes_max > 0 && batch->bytes >= batch->bytes_max);
 }
 
-/* From the cursor on, a leaf at a time. *last_out: the last entry that is done with, if any. */
+/* Scans from the cursor, one leaf at a time, until the range ends or the batch is full. *last_out
+ * gets the last finished entry, if any. */
 static enum scan_result scan_walk(const struct fragment_scan *scan, struct fragment_batch *batch,
                                   struct ordered_cursor cursor, struct ordered_cursor *last_out) {
     const bool is_forward = scan->direction == SCAN_FORWARD;
@@ -219,7 +225,7 @@ static enum scan_result scan_walk(const struct fragment_scan *scan, struct fragm
     last_read.row = MEMORY_NONE;
     last_out->index = cursor.index;
     do {
-        /* One more than there is room for tells MORE from END. */
+        /* Read one entry more than fits, to tell SCAN_MORE from SCAN_END. */
         ordered_run_read(&cursor, batch->row_capacity - batch->row_count + 1, &run);
         for (uint32_t i = 0; i < run.count; i++) {
             if (i > 0) cursor.at += (uint32_t)run.step;

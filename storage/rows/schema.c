@@ -1,18 +1,18 @@
-/* schema.c: table definitions in force, and what is opened against them.
+/* schema.c: applies schema changes to a shard, and caches table layouts and programs.
  *
- *   SCHEMA_CREATE    a new table with an empty fragment; SCHEMA_REPLACE alike, for a TRUNCATE
- *   SCHEMA_ALTER     a new definition for the fragment; new indexes are empty; the one before stays
- *                    valid (ROWS-SCHEMA-1)
- *   SCHEMA_REVERT    an ALTER that not all shards have taken goes back: what was planned before it
- *                    stays valid, so transactions that write are not waited for
- *   SCHEMA_BACKFILL  fills an index that already takes new entries, some rows a step, on each
- *                    replica for itself
- *   SCHEMA_DROP      the table is gone at once, its rows are freed some a step
+ *     SCHEMA_CREATE    creates a table with an empty fragment
+ *     SCHEMA_REPLACE   does the same for TRUNCATE, and may use the memory reserve
+ *     SCHEMA_ALTER     installs a new definition, whose new indexes start empty; the previous
+ *                      version stays valid (ROWS-SCHEMA-1)
+ *     SCHEMA_REVERT    undoes an ALTER that not all shards accepted; plans from before that
+ *                      ALTER stay valid, so it need not wait for writing transactions
+ *     SCHEMA_BACKFILL  fills an index that already gets new entries; each replica does this
+ *                      itself, a few rows at a time
+ *     SCHEMA_DROP      hides the table at once, and frees its rows incrementally
  *
- *   at rest <-> awake: layouts and opened programs        ROWS-SCHEMA-5
- *
- * An ALTER that makes an index public ends its backfill first, so that replicas agree on what is
- * public.
+ * An ALTER first completes any running backfill, so that an index is complete on every replica when
+ * it becomes public. Indexes pass through the intermediate states of Rae et al., "Online,
+ * Asynchronous Schema Change in F1", VLDB 2013.
  */
 #include "storage/rows/schema.h"
 
@@ -20,9 +20,9 @@
 #include "wire/meta.h"
 
 #define BACKFILL_ALL     UINT32_MAX
-#define TABLES_AWAKE_MAX 1024 /* of a shard, of those that may rest */
-#define REST_LOOKS_MAX   64   /* a call */
-#define WORK_TABLES_MAX  64   /* a call */
+#define TABLES_AWAKE_MAX 1024 /* per shard; tables that are in use may exceed it */
+#define REST_LOOKS_MAX   64   /* tables that one eviction pass examines */
+#define WORK_TABLES_MAX  64   /* tables that one schema_work call advances */
 
 void schema_open(struct shard_schema *schema, struct chunk_source *source, struct memory *memory,
                  struct fragments *fragments) {
@@ -34,7 +34,7 @@ void schema_open(struct shard_schema *schema, struct chunk_source *source, struc
     list_open(&schema->working);
 }
 
-/* ---- awake and at rest ROWS-SCHEMA-5 ---- */
+/* ---- loading and unloading tables (ROWS-SCHEMA-5) ---- */
 
 static void table_forget_programs(struct shard_table *table) {
     for (uint32_t i = 0; table->programs != NULL && i < TABLE_PROGRAM_SLOTS; i++)
@@ -64,7 +64,7 @@ static void table_wake(struct shard_schema *schema, struct shard_table *table) {
     struct table_definition *definition = NULL;
     enum status status =
         table_decode(schema_definition_of(schema, table), &table->layout_arena, &definition);
-    CHECK(status == STATUS_OK); /* it was decoded when it came */
+    CHECK(status == STATUS_OK); /* the same bytes were decoded when they were stored */
     table->layout = fragment_schema_make(definition, &table->layout_arena);
     fragment_wake(table->fragment, table->layout);
     list_push_last(&schema->awake, &table->awake_link);
@@ -130,7 +130,8 @@ struct shard_table *schema_next(const struct shard_schema *schema, uint32_t tabl
         struct shard_table *table = schema_peek(schema, id);
         if (table != NULL) return table;
         if (id == UINT32_MAX) return NULL;
-        fragment = fragments_next(schema->fragments, id + 1); /* that one is being dropped */
+        /* skip a table that is being dropped */
+        fragment = fragments_next(schema->fragments, id + 1);
     }
     return NULL;
 }
@@ -145,7 +146,8 @@ enum status schema_use(struct shard_schema *schema, uint32_t table_id, uint32_t 
     return STATUS_OK;
 }
 
-/* ROWS-SCHEMA-3 */
+/* Returns whether a request planned with `version` may read the index. That includes an index that
+ * was public in the previous version and is now being dropped (ROWS-SCHEMA-3). */
 static bool index_is_readable(const struct shard_table *table, const struct index_definition *index,
                               uint32_t version) {
     if (index->state == INDEX_PUBLIC) return true;
@@ -205,7 +207,8 @@ static bool schema_has_dropped(const struct shard_schema *schema, uint32_t table
     return false;
 }
 
-/* OK for a definition of that table; it is in `arena`. */
+/* Decodes a table definition into `arena`. Returns INVALID if it belongs to another table than
+ * `table_id`. */
 static enum status schema_decode(uint32_t table_id, struct slice bytes, struct arena *arena,
                                  struct table_definition **definition_out) {
     enum status status = table_decode(bytes, arena, definition_out);
@@ -213,7 +216,8 @@ static enum status schema_decode(uint32_t table_id, struct slice bytes, struct a
     return (*definition_out)->id == table_id ? STATUS_OK : STATUS_INVALID;
 }
 
-/* FULL, before anything is logged: a shard says that it is full, and goes on. */
+/* Checks that the change's definition is valid and that the shard has room for it. This happens
+ * before the change is logged, so that a full shard can refuse it and keep running. */
 static enum status schema_check_definition(const struct shard_schema *schema,
                                            const struct record_schema *change,
                                            struct arena *scratch) {
@@ -226,7 +230,8 @@ static enum status schema_check_definition(const struct shard_schema *schema,
     if (change->schema_change == SCHEMA_CREATE || change->schema_change == SCHEMA_REPLACE)
         has_room = has_room && fragments_have_slots(schema->fragments, need);
     if (has_room) return STATUS_OK;
-    return has_to ? STATUS_BUSY : STATUS_FULL; /* what was dropped before makes room */
+    /* a replacing table waits for dropped ones to be freed */
+    return has_to ? STATUS_BUSY : STATUS_FULL;
 }
 
 static bool table_has_index(const struct shard_table *table, uint32_t index_id) {
@@ -236,7 +241,8 @@ static bool table_has_index(const struct shard_table *table, uint32_t index_id) 
     return false;
 }
 
-/* V3: a version ends when no transaction holds it. */
+/* Returns BUSY while open transactions have written to the table, and closes it to new writers
+ * meanwhile. A schema version may end only when no transaction uses it (V3). */
 static enum status schema_check_uses(struct shard_table *table) {
     table->is_closing = table->use_count > 0;
     return table->is_closing ? STATUS_BUSY : STATUS_OK;
@@ -266,12 +272,12 @@ enum status schema_check(struct shard_schema *schema, const struct record_schema
         if (table == NULL) return STATUS_NOT_FOUND;
         return table_has_index(table, change->index_id) ? STATUS_OK : STATUS_INVALID;
     case SCHEMA_FENCE:
-    case SCHEMA_AWAIT: break; /* no change */
+    case SCHEMA_AWAIT: break; /* these requests change no schema */
     }
     return STATUS_INVALID;
 }
 
-/* A cell with a copy of the bytes. */
+/* Copies an encoded definition into row memory and returns its handle. */
 static enum status definition_keep(struct shard_schema *schema, struct slice bytes,
                                    uint32_t *cell_out) {
     enum status status = memory_take(schema->memory, bytes.size, MEMORY_APPLY, cell_out);
@@ -290,7 +296,8 @@ enum status schema_restore(struct shard_schema *schema, uint32_t table_id, uint3
     struct fragment *fragment = NULL;
     if (status == STATUS_OK) status = definition_keep(schema, definition_bytes, &cell);
     if (status == STATUS_OK) {
-        const struct fragment_schema indexes = {.definition = definition}; /* it begins at rest */
+        /* no layouts: the table starts unloaded */
+        const struct fragment_schema indexes = {.definition = definition};
         status = fragment_open(schema->fragments, &indexes, &fragment);
         if (status == STATUS_OK)
             fragment_rest(fragment);
@@ -300,7 +307,7 @@ enum status schema_restore(struct shard_schema *schema, uint32_t table_id, uint3
     arena_close(&scratch);
     if (status != STATUS_OK) return status;
     struct shard_table *table = pool_take(&schema->pool);
-    CHECK(table != NULL); /* as many as there are fragments */
+    CHECK(table != NULL); /* the pool has an entry for every fragment */
     table->table_id = table_id;
     table->version = table->previous = version;
     table->fragment = fragment;
@@ -345,12 +352,13 @@ static void table_backfill_end(struct shard_schema *schema, struct shard_table *
     arena_close(&table->backfill_arena);
 }
 
-/* END: all entries are there. */
+/* Continues the table's index backfill for up to `budget` rows. Returns END when the index is
+ * complete, or FULL. */
 static enum status table_backfill_work(struct shard_table *table, uint32_t budget,
                                        enum memory_need need) {
     CHECK(table->backfill_index_id != 0 && table->fragment != NULL);
     uint32_t ordinal = table_ordinal_any(table, table->backfill_index_id);
-    if (ordinal == 0) return STATUS_END; /* the index is gone */
+    if (ordinal == 0) return STATUS_END; /* the index was dropped */
     enum status status =
         fragment_backfill(table->fragment, ordinal, budget, need, &table->backfill_resume);
     table->is_backfill_stuck = status == STATUS_FULL;
@@ -366,8 +374,8 @@ static enum status table_backfill_finish(struct shard_schema *schema, struct sha
     return STATUS_OK;
 }
 
-/* The table works by the definition in `arena` from now on, which it takes over. FULL: nothing
- * changed. */
+/* Switches the table to `definition`, and takes ownership of the `arena` that holds it. If this
+ * returns FULL, nothing has changed. */
 static enum status table_set_definition(struct shard_schema *schema, struct shard_table *table,
                                         const struct table_definition *definition,
                                         struct arena *arena, struct slice bytes) {
@@ -446,12 +454,12 @@ enum status schema_apply(struct shard_schema *schema, const struct record_schema
         table_work_begin(schema, table);
         return STATUS_OK;
     case SCHEMA_FENCE:
-    case SCHEMA_AWAIT: break; /* in no log */
+    case SCHEMA_AWAIT: break; /* these requests are never logged */
     }
     return STATUS_CORRUPT;
 }
 
-/* true: there is more to do now. */
+/* Continues the table's drop or backfill. Returns whether more work can be done now. */
 static bool table_work(struct shard_schema *schema, struct shard_table *table, uint32_t budget) {
     if (table->is_dropped) {
         if (!fragment_drop(table->fragment, budget)) return true;

@@ -1,20 +1,22 @@
-/* storage/rows/schema.h: the tables of a shard, as its log made them (V3).
+/* storage/rows/schema.h: a shard's catalog of tables, with the schema versions that its log has put
+ * in force (V3).
  *
- *   - A schema version enters through the log and is in force once confirmed; replicas agree at
- *     equal positions.
- *   (ROWS-SCHEMA-1) At most two adjacent versions of a table are valid: what was planned with an
- *       older one than `previous` is refused (OLD_SCHEMA) and planned again.
- *   (ROWS-SCHEMA-2) Opened programs are kept by their bytes, for the definition they were opened
- *       with; a new definition forgets them.
- *   (ROWS-SCHEMA-3) An index on its way out is read by what was planned while it was public: it is
- *       kept up until the version before is used by nobody.
- *   (ROWS-SCHEMA-4) A backfill that finds no memory is stuck: nobody steps it again for its own
- *       sake, and who waits for it is told FULL. It goes on with the next turn that finds room, or
- *       ends with the index.
- *   (ROWS-SCHEMA-5) A table that nobody asks for is at rest: its definition's bytes and an empty
- *       fragment, some hundred bytes. Its layouts are made when somebody looks it up, and a bounded
- *       number of them stays. One whose fragment has pending versions or garbage stays awake, since
- *       commits and collection come to a fragment without looking the table up.
+ *   - A schema change enters through the log and takes effect when the replicas have confirmed it.
+ *     Replicas at the same log position therefore have the same schema.
+ *   (ROWS-SCHEMA-1) At most two adjacent versions of a table are valid. A request that was planned
+ *       with a version older than `previous` fails with OLD_SCHEMA, and the SQL daemon plans it
+ *       again.
+ *   (ROWS-SCHEMA-2) Each table caches its opened programs (compiled filters and expressions), keyed
+ *       by their bytes. A new table definition empties the cache.
+ *   (ROWS-SCHEMA-3) A request that was planned while an index was public may still read it after
+ *       DROP INDEX has begun. The index is maintained until no request uses the earlier version.
+ *   (ROWS-SCHEMA-4) An index backfill that runs out of memory is stuck. It schedules no further
+ *       work, and requests that wait for it get FULL. It continues when a later call of schema_work
+ *       finds memory, or ends when the index is dropped.
+ *   (ROWS-SCHEMA-5) An unused table is unloaded, which leaves only its encoded definition and its
+ *       fragment. A lookup computes its layouts again, and only a bounded number of tables stay
+ *       loaded. A table with pending versions or garbage stays loaded, because commit and garbage
+ *       collection reach its fragment without a lookup.
  */
 #ifndef STORAGE_ROWS_SCHEMA_H
 #define STORAGE_ROWS_SCHEMA_H
@@ -26,51 +28,52 @@
 #include "storage/log/record.h"
 #include "storage/rows/fragment.h"
 
-#define TABLE_PROGRAM_SLOTS 64 /* ROWS-SCHEMA-2; a power of two */
+#define TABLE_PROGRAM_SLOTS 64 /* size of the program cache; a power of two (ROWS-SCHEMA-2) */
 
 struct table_program {
     struct arena program_arena;
     uint64_t hash;
     struct slice bytes;
-    const struct program *program; /* NULL: the slot is free */
+    const struct program *program; /* NULL if the cache slot is free */
 };
 
 struct shard_table {
     uint32_t table_id;
-    uint32_t version;          /* schema version that made the definition */
-    uint32_t previous;         /* oldest one still valid (ROWS-SCHEMA-1) */
-    uint32_t use_count;        /* transactions that wrote to it */
-    bool is_closing;           /* a change waits for them: new ones are refused */
-    bool is_dropped;           /* not found any more; the fragment goes in schema_work */
-    bool is_used;              /* looked up since schema_rest came by */
-    struct fragment *fragment; /* NULL once it is gone */
+    uint32_t version;   /* the schema version that introduced this definition */
+    uint32_t previous;  /* the oldest version that is still valid (ROWS-SCHEMA-1) */
+    uint32_t use_count; /* open transactions that have written to the table */
+    bool is_closing; /* a schema change waits for use_count to reach 0; new writers are refused */
+    bool is_dropped; /* hidden from lookups; schema_work frees the fragment */
+    bool is_used;    /* looked up since the last eviction pass */
+    struct fragment *fragment; /* NULL after a dropped table's rows are freed */
     uint32_t definition_cell,
-        definition_bytes;                 /* of row memory: for checkpoints, learners and waking */
-    const struct fragment_schema *layout; /* NULL: at rest ROWS-SCHEMA-5 */
+        definition_bytes; /* handle and size of the encoded definition in row memory */
+    const struct fragment_schema *layout; /* NULL while the table is unloaded (ROWS-SCHEMA-5) */
     struct arena layout_arena;
-    struct table_program *programs; /* TABLE_PROGRAM_SLOTS in layout_arena; NULL: none yet */
+    /* the program cache in layout_arena, or NULL before first use */
+    struct table_program *programs;
     struct list_link awake_link;
-    struct list_link work_link;    /* a drop or a backfill is under way */
-    uint32_t backfill_index_id;    /* 0: none under way */
-    bool is_backfill_stuck;        /* ROWS-SCHEMA-4 */
-    struct buffer backfill_resume; /* primary key behind which it goes on */
+    struct list_link work_link;    /* in shard_schema.working during a drop or a backfill */
+    uint32_t backfill_index_id;    /* the index that is being backfilled, or 0 */
+    bool is_backfill_stuck;        /* the backfill ran out of memory (ROWS-SCHEMA-4) */
+    struct buffer backfill_resume; /* the primary key after which the backfill continues */
     struct arena backfill_arena;
 };
 
 #define SCHEMA_DROPPED_KEPT                                                                        \
-    1024 /* ids of tables dropped last: a CREATE that comes again late is none */
+    1024 /* dropped table ids to remember, so that a late duplicate CREATE is ignored */
 
 struct shard_schema {
     struct chunk_source *source;
-    struct memory *memory; /* of the store */
+    struct memory *memory; /* the store's row memory */
     struct fragments *fragments;
-    struct pool pool;    /* of struct shard_table */
+    struct pool pool;    /* allocates struct shard_table */
     struct map tables;   /* table id -> struct shard_table */
-    struct list awake;   /* ROWS-SCHEMA-5, looked up last: behind */
-    struct list working; /* backfills under way, and dropped ones whose rows are not freed yet */
+    struct list awake;   /* the loaded tables, next eviction candidate first (ROWS-SCHEMA-5) */
+    struct list working; /* tables with a running backfill, or dropped but not yet freed */
     uint32_t awake_count, work_count;
-    uint32_t version_max;                  /* of all changes applied */
-    uint32_t dropped[SCHEMA_DROPPED_KEPT]; /* a ring */
+    uint32_t version_max;                  /* the highest schema version applied so far */
+    uint32_t dropped[SCHEMA_DROPPED_KEPT]; /* ring buffer of recently dropped table ids */
     uint32_t dropped_next;
 };
 
@@ -78,48 +81,57 @@ void schema_open(struct shard_schema *schema, struct chunk_source *source, struc
                  struct fragments *fragments);
 void schema_close(struct shard_schema *schema);
 
-/* Awake; NULL when there is none, or it is dropped. */
+/* Returns a table and loads its layouts if needed. Returns NULL if the table does not exist or is
+ * dropped. */
 struct shard_table *schema_find(struct shard_schema *schema, uint32_t table_id);
-/* The same as it is, perhaps at rest. */
+/* Like schema_find, but does not load the table, so its `layout` may be NULL. */
 struct shard_table *schema_peek(const struct shard_schema *schema, uint32_t table_id);
 struct slice schema_definition_of(const struct shard_schema *schema,
                                   const struct shard_table *table);
-/* The table for a request that was planned with `version`: NOT_FOUND,
- * OLD_SCHEMA (ROWS-SCHEMA-1). */
+/* Finds the table for a request that was planned with schema `version`. Returns OLD_SCHEMA if the
+ * table is gone or that version is no longer valid (ROWS-SCHEMA-1). Version 0 skips the version
+ * check. */
 MUST_USE enum status schema_use(struct shard_schema *schema, uint32_t table_id, uint32_t version,
                                 struct shard_table **table_out);
-/* Ordinal of an index by its id, for a request that was planned with `version`; INVALID when there
- * is none or it could not be read then (ROWS-SCHEMA-3). */
+/* Finds the position of an index in the table definition from its id. Returns INVALID if there is
+ * no such index, or if a request planned with `version` may not read it (ROWS-SCHEMA-3). */
 MUST_USE enum status table_index_ordinal(const struct shard_table *table, uint32_t version,
                                          uint32_t index_id, uint32_t *ordinal_out);
-/* The program of these bytes, opened once. NULL for empty bytes. CORRUPT. */
+/* Returns the opened program for `bytes` from the table's cache, and opens it on a miss. Empty
+ * bytes give NULL. Returns CORRUPT for malformed bytes. A later call may evict the program. */
 MUST_USE enum status table_program_open(struct shard_schema *schema, struct shard_table *table,
                                         struct slice bytes, const struct program **program_out);
 
-/* Whether a change can enter the log: DUPLICATE, NOT_FOUND, INVALID, CORRUPT; BUSY while
- * transactions that wrote to the table are open (V3): the table is closed to new ones meanwhile,
- * ask again. END: it is in force already. FULL: there are as many tables as a shard takes, or no
- * memory for one more; for one that replaces another, that is BUSY. */
+/* Checks on the primary whether a schema change may be logged. Returns
+ *     OK         it may
+ *     END        it is in force already
+ *     BUSY       retry: open transactions have written to the table (V3), which refuses new
+ *                writers meanwhile; or a replacing table waits for dropped ones to be freed
+ *     FULL       the shard has no memory or no slot for another table
+ *     DUPLICATE, NOT_FOUND, INVALID, CORRUPT   the change does not fit the catalog
+ */
 MUST_USE enum status schema_check(struct shard_schema *schema, const struct record_schema *change,
                                   struct arena *scratch);
-/* On every replica, once confirmed. FULL: the rows' memory is; BUSY: fragments of dropped tables
- * have no room to go. */
+/* Applies a confirmed schema change. Every replica calls it. Returns FULL if row memory is
+ * exhausted, or BUSY if dropped tables still occupy all fragment slots. */
 MUST_USE enum status schema_apply(struct shard_schema *schema, const struct record_schema *change);
-/* The table as a checkpoint has it; the fragment is new. */
+/* Creates a table with an empty fragment from an encoded definition, such as one in a checkpoint.
+ */
 MUST_USE enum status schema_restore(struct shard_schema *schema, uint32_t table_id,
                                     uint32_t version, struct slice definition);
-/* Works on drops and backfills that are under way, about `budget` rows in all; false: nothing is
- * left to do. */
+/* Continues the running drops and backfills for about `budget` rows. Returns whether more work can
+ * be done now. */
 bool schema_work(struct shard_schema *schema, uint32_t budget);
-/* Of drops alone: backfills take memory. */
+/* Like schema_work, but only continues drops, because backfills would consume memory. */
 bool schema_make_room(struct shard_schema *schema, uint32_t budget);
-/* Drops all tables, with as much work; true: none is left. */
+/* Drops all tables incrementally, about `budget` rows per call. Returns true when none is left. */
 bool schema_empty(struct shard_schema *schema, uint32_t budget);
-/* Between steps: tables that nobody looked up lately go to rest, while too many are awake
- * ROWS-SCHEMA-5. */
+/* Unloads tables that were not looked up recently, while too many are loaded (ROWS-SCHEMA-5). It
+ * uses the CLOCK (second chance) policy. Call it only between steps, when no request holds a
+ * layout. */
 void schema_rest(struct shard_schema *schema);
-/* The table with the lowest id >= table_id that is not dropped, perhaps at rest; NULL at the end.
- * */
+/* Returns the table with the lowest id at or above `table_id` that is not dropped, or NULL. It does
+ * not load the table. */
 struct shard_table *schema_next(const struct shard_schema *schema, uint32_t table_id);
 
 #endif

@@ -1,26 +1,30 @@
-/* version.c: what a row is in memory, who sees which version, and what a writer has written.
+/* version.c: the memory layout of row versions, the MVCC visibility check, and transactions' write
+ * sets.
  *
- *   anchor cell:   | newest 4 | key size 2 | room 2 | key | pad | a version, while it fits |
- *   version cell:  | low 8 | high 8 | size 4 | row bytes |     a deletion:  | low 8 | high 8 |
+ *     anchor:     | newest 4 | key size 2 | inline size 2 | key | padding | inline version |
+ *     version:    | low 8 | high 8 | size 4 | row bytes |
+ *     tombstone:  | low 8 | high 8 |
  *
- *   anchor.newest -> pending (statement 7) -> pending (statement 3) -> committed -> committed -> 0
- *                    \------ one writer, holds the X lock ------/      newer          older
+ *     anchor.newest -> pending (statement 7) -> pending (statement 3) -> committed -> committed
+ *                      \--- one writer, holds the exclusive lock ---/      newer        older
  *
- * The anchor never moves, so indexes hold its handle. A row that is inserted gets its version in
- * the same cell: a point read touches the hash index's line and the row's, nothing more. An update
- * writes its version elsewhere; when the superseded one in the anchor's cell is collected, the
- * place inside is free again, and fragment_collect moves the newest version back into it. So a row
- * that nobody reads in the past is one cell.
+ * Version chains run from newest to oldest and indexes point to the anchor, so an update touches no
+ * index whose key is unchanged. Wu et al. compare such designs ("An Empirical Evaluation of
+ * In-Memory Multi-Version Concurrency Control", VLDB 2017).
+ *
+ * An inserted row stores its first version inline, in the anchor's allocation. A point read then
+ * touches only the hash index and that allocation. An update allocates its version separately. Once
+ * the old inline version is collected, fragment_collect moves the newest version into the inline
+ * space if it fits.
  *
  * Header bits:  committed  low = timestamp 56 | position's low 8
  *                          high = flags 4 | older 32 | position's next 28
  *               pending    low = writer 32 | statement 32
  *                          high = flags 4 | older 32 | added entries 28
  *
- *   - The entries of a writer are in the order of its writes; each names a row that has a pending
- *     version of that statement. There is one entry for each pending version.
- *   - Chunks of entries are linked both ways: undo walks from the newest, commit from the oldest
- *     and frees them as it goes.
+ *   - A write set has one entry for each pending version, in the order of the writes.
+ *   - The write set is a doubly linked list of chunks. Rollback starts at the newest entry. Commit
+ *     starts at the oldest and frees the chunks as it goes.
  */
 #include "storage/rows/version.h"
 
@@ -105,16 +109,17 @@ void version_clear_flag(struct version *version, enum version_flags flag) {
     version->high &= ~((uint64_t)flag << VERSION_FLAGS_SHIFT);
 }
 
-/* ---- who sees what ---- */
+/* ---- visibility ---- */
 
 enum pending_answer { PENDING_SEEN, PENDING_PASSED, PENDING_AWAITED };
 
-/* (VERSION-4), but for the reader's own versions. */
+/* Decides from a writer's state whether a reader sees, skips or waits for its pending versions
+ * (VERSION-4). The caller handles the reader's own versions. */
 static enum pending_answer view_judge_writer(const struct version_view *view,
                                              const struct writer_slot *writer) {
     if (view->snapshot == SNAPSHOT_DECIDED)
         return writer->state == WRITER_COMMITTED ? PENDING_SEEN : PENDING_PASSED;
-    bool in_time = writer->timestamp <= view->snapshot; /* true without a snapshot */
+    bool in_time = writer->timestamp <= view->snapshot; /* always true for SNAPSHOT_NEWEST */
     switch (writer->state) {
     case WRITER_ACTIVE:
     case WRITER_ABORTED: return PENDING_PASSED;
@@ -133,7 +138,8 @@ static enum version_found version_found_of(const struct version *version,
     return version_is_tombstone(version) ? VERSION_ABSENT : VERSION_VISIBLE;
 }
 
-/* VERSION-6. Returns NULL if the usual rules decide, as they do for the reader's own writes. */
+/* Returns the version that a READ UNCOMMITTED read sees (VERSION-6). Returns NULL if the usual
+ * rules decide, as they do for the reader's own writes. */
 static const struct version *version_find_dirty(const struct writers *writers, uint32_t newest,
                                                 const struct version_view *view) {
     for (uint32_t at = newest; at != MEMORY_NONE;) {

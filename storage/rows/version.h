@@ -1,25 +1,30 @@
-/* storage/rows/version.h: the versions of a row, who may see which, and the table of writers.
+/* storage/rows/version.h: multi-version concurrency control (MVCC): version chains, visibility, and
+ * the table of writing transactions.
  *
- * A row is an anchor (key, handle of the newest version) that never moves while the row exists;
- * indexes point at anchors. Versions hang from it, newest first. See version.c for the layout.
+ * A row is an anchor, which holds the primary key and the handle of the newest version. The anchor
+ * never moves, and indexes point to it. The versions form a chain from newest to oldest. A pending
+ * version belongs to a transaction that has not yet been stamped as committed. A writer is such a
+ * transaction's slot in this shard. version.c describes the memory layout.
  *
- *   (VERSION-1) Committed versions of a row fall in log position from newest to oldest (T5);
- *       timestamps never rise.
- *   (VERSION-2) Pending versions are all of one writer (it holds the row's X lock) and above all
- *       committed ones; their statement numbers fall from newest to oldest, at most one per
- *       statement.
- *   (VERSION-3) A version's bytes never change once written. A slice of them is good until the step
- *       ends, or until fragment_collect, fragment_undo or fragment_commit runs, whichever is first.
- *   (VERSION-4) A reader that meets pending versions asks the writer: its own are visible to it;
- *       ACTIVE and ABORTED are passed over; PREPARED is waited for when its timestamp is at or
- *       below the snapshot, or when there is no snapshot (T7, T8); COMMITTED counts as committed at
- *       the writer's timestamp.
+ *   (VERSION-1) From newest to oldest, a row's committed versions have decreasing log positions
+ *       (T5), and their timestamps never increase.
+ *   (VERSION-2) All pending versions of a row belong to the writer that holds its exclusive lock,
+ *       and lie above all committed versions. There is at most one per statement, and statement
+ *       numbers decrease from newest to oldest.
+ *   (VERSION-3) A version's bytes never change. A slice of them is valid until the current step
+ *       (the handling of one event) ends, or until fragment_collect, fragment_undo or
+ *       fragment_commit runs, whichever comes first.
+ *   (VERSION-4) The writer's state decides whether a pending version is visible. A transaction sees
+ *       its own versions. Readers skip those of ACTIVE and ABORTED writers. They wait for a
+ *       PREPARED writer if its timestamp is at or below their snapshot, or if they have no snapshot
+ *       (T7, T8). The versions of a COMMITTED writer count as committed at its timestamp.
  *   (VERSION-5) A version keeps only the low bits of its log position. They are needed only to
  *       order versions with the same timestamp, and those are close to each other in the log
  *       (CLOCK-1), so they are compared by serial number arithmetic (RFC 1982).
- *   (VERSION-6) A dirty read (READ UNCOMMITTED) sees the newest version that is not rolled back. A
- *       stub is the exception: its parts are fetched later, when they may be gone or not written
- *       yet, so the reader falls back on VERSION-4 and its snapshot for that row.
+ *   (VERSION-6) A dirty read (READ UNCOMMITTED) sees the newest version that is not rolled back.
+ *       The exception is a stub, a row whose long values are stored in separate parts. The parts
+ *       are fetched later, when they may be gone or not written yet, so the reader falls back on
+ *       VERSION-4 and its snapshot for that row.
  */
 #ifndef STORAGE_ROWS_VERSION_H
 #define STORAGE_ROWS_VERSION_H
@@ -27,9 +32,10 @@
 #include "storage/rows/memory.h"
 
 #define TIMESTAMP_BITS 56
-#define TIMESTAMP_MAX  (((uint64_t)1 << TIMESTAMP_BITS) - 1) /* timestamps are values of C */
-#define POSITION_BITS  36 /* of a log position, as a version keeps it (VERSION-5) */
-#define POSITION_MASK  (((uint64_t)1 << POSITION_BITS) - 1)
+/* timestamps are values of the snapshot counter */
+#define TIMESTAMP_MAX (((uint64_t)1 << TIMESTAMP_BITS) - 1)
+#define POSITION_BITS 36 /* bits of its log position that a version keeps (VERSION-5) */
+#define POSITION_MASK (((uint64_t)1 << POSITION_BITS) - 1)
 
 /* Returns the largest number up to `limit` whose bits within `mask` are `low`. */
 static inline uint64_t version_widen(uint64_t low, uint64_t mask, uint64_t limit) {
@@ -38,7 +44,8 @@ static inline uint64_t version_widen(uint64_t low, uint64_t mask, uint64_t limit
 
 #define WRITER_NONE UINT32_MAX /* no slot */
 
-/* A transaction's name: (incarnation of its SQL daemon, its number there). */
+/* The cluster-wide id of a transaction: the incarnation of its SQL daemon, and its number in that
+ * daemon. */
 struct writer_id {
     uint32_t incarnation;
     uint64_t txn_number;
@@ -47,102 +54,108 @@ struct writer_id {
 enum writer_state {
     WRITER_FREE,
     WRITER_ACTIVE,
-    WRITER_PREPARED,  /* its record is appended (T6, T7): timestamp is its own */
-    WRITER_COMMITTED, /* decided: timestamp and position are final, versions are being stamped */
-    WRITER_ABORTED,   /* decided: versions are being removed */
+    WRITER_PREPARED,  /* its log record is appended, but the outcome is not final (T6, T7) */
+    WRITER_COMMITTED, /* timestamp and position are final; its versions are being stamped */
+    WRITER_ABORTED,   /* its versions are being removed */
 };
 
-/* One write of a writer, for commit and undo: the row got a pending version in this statement. */
+/* One entry of a transaction's write set, used by commit and rollback. It records that a statement
+ * added a pending version to a row. */
 struct writer_entry {
     uint32_t fragment_slot;
     uint32_t row; /* handle of the anchor */
     uint32_t statement;
-    uint32_t garbage; /* entry for the garbage queue, MEMORY_NONE: none will be needed */
+    uint32_t garbage; /* preallocated garbage queue entry, or MEMORY_NONE if none is needed */
 };
 
 struct writer_slot {
     enum writer_state state;
     struct writer_id id;
-    uint64_t timestamp;   /* PREPARED: own one (T3); COMMITTED: the commit's */
-    uint64_t position;    /* COMMITTED: of the commit's or the decision's record */
-    uint64_t write_count; /* writes noted and not yet stamped or undone */
-    uint32_t chunk_first; /* handles of the oldest and the newest chunk of entries */
+    uint64_t timestamp;   /* the proposed timestamp if PREPARED (T3); the final one if COMMITTED */
+    uint64_t position;    /* if COMMITTED: log position of the COMMIT or COMPLETE record */
+    uint64_t write_count; /* write set entries that are not yet stamped or undone */
+    uint32_t chunk_first; /* handle of the write set's oldest chunk */
     uint32_t chunk_last;
-    uint32_t taken_count; /* COMMITTED: entries of the oldest chunk that are done */
-    uint64_t bytes;       /* that its writes took; less with each that is taken back or stamped */
+    uint32_t taken_count; /* if COMMITTED: entries of the oldest chunk that are already stamped */
+    uint64_t bytes;       /* memory of its writes; shrinks as they are stamped or undone */
     uint32_t next_free;
 };
 
-/* The transactions of one shard that may write. The shard moves the states; slot numbers are also
- * the owners of locks (storage/rows/lock.h). */
+/* The table of a shard's transactions that may write or lock rows. The shard changes their states.
+ * Slot numbers also identify lock owners (storage/rows/lock.h). */
 struct writers {
     struct memory *memory;
     struct writer_slot *slots;
-    uint32_t slot_count; /* all */
+    uint32_t slot_count; /* used and free slots */
     uint32_t used_count;
-    uint32_t free_first; /* WRITER_NONE: none */
+    uint32_t free_first; /* head of the free list, or WRITER_NONE */
 };
 
-/* Slots live in `arena`. */
+/* Initializes the table with `slot_count` free slots, which are allocated in `arena`. */
 void writers_open(struct writers *writers, struct memory *memory, struct arena *arena,
                   uint32_t slot_count);
 /* Adds free slots up to `slot_count`. Slots keep their numbers, but move in memory. */
 void writers_grow(struct writers *writers, struct arena *arena, uint32_t slot_count);
-/* An ACTIVE slot; BUSY when all are taken. The lowest free numbers are not preferred, but the order
- * is that of the calls. */
+/* Takes a free slot for a transaction and makes it ACTIVE. Returns BUSY if all slots are in use.
+ * The slot number depends only on the order of calls. */
 MUST_USE enum status writer_open(struct writers *writers, struct writer_id id, uint32_t *slot_out);
-/* CHECKs that the writer has no pending version left: after fragment_commit or fragment_undo said
- * so. */
+/* Frees a slot. The writer must have no pending versions, so fragment_commit or fragment_undo must
+ * have finished. */
 void writer_close(struct writers *writers, uint32_t slot);
 static inline struct writer_slot *writer_at(const struct writers *writers, uint32_t slot) {
     CHECK(slot < writers->slot_count);
     return &writers->slots[slot];
 }
-/* ACTIVE -> PREPARED; timestamp as T3 says. Also right for a one-shard commit from append on (T6).
- */
+/* Moves an ACTIVE writer to PREPARED with its proposed timestamp (T3). A single-shard commit is
+ * also PREPARED from the time its record is appended until the replicas confirm it (T6). */
 void writer_prepare(struct writers *writers, uint32_t slot, uint64_t timestamp);
-/* Of a PREPARED one: its commit will not be below `timestamp`. */
+/* Raises the timestamp of a PREPARED writer, when its commit is known not to be below `timestamp`.
+ */
 void writer_raise(struct writers *writers, uint32_t slot, uint64_t timestamp);
-/* ACTIVE or PREPARED -> COMMITTED: from now on every reader sees its versions at that timestamp. */
+/* Moves an ACTIVE or PREPARED writer to COMMITTED. From now on, readers treat its pending versions
+ * as committed at `timestamp`. */
 void writer_decide_commit(struct writers *writers, uint32_t slot, uint64_t timestamp,
                           uint64_t position);
-/* ACTIVE or PREPARED -> ABORTED: from now on no reader sees its versions. */
+/* Moves an ACTIVE or PREPARED writer to ABORTED. From now on, no other transaction sees its
+ * versions. */
 void writer_decide_abort(struct writers *writers, uint32_t slot);
-/* Notes a write; FULL leaves nothing behind. */
+/* Appends an entry to the writer's write set. If this returns FULL, nothing has changed. */
 MUST_USE enum status writer_note(struct writers *writers, uint32_t slot, struct writer_entry entry,
                                  enum memory_need need);
-/* What the write took (ROWS-MEMORY-6). */
+/* Charges the memory of a write to the writer and to the store's undecided bytes (ROWS-MEMORY-6).
+ */
 void writer_weigh(struct writers *writers, uint32_t slot, uint64_t bytes);
-/* Removes the newest entry into entry_out; NOT_FOUND when there is none. */
+/* Moves the newest entry of the write set into entry_out. Returns NOT_FOUND if the set is empty. */
 MUST_USE enum status writer_unnote(struct writers *writers, uint32_t slot,
                                    struct writer_entry *entry_out);
-/* The newest entry without removing it; NULL when there is none. */
+/* Returns the newest entry of the write set, or NULL if the set is empty. */
 const struct writer_entry *writer_newest(const struct writers *writers, uint32_t slot);
 /* ---- a row: anchor and versions ---- */
 
 enum version_flags {
-    VERSION_PENDING = 1,   /* names writer and statement instead of timestamp and position */
-    VERSION_TOMBSTONE = 2, /* the row is deleted here; no bytes */
+    VERSION_PENDING = 1,   /* the header holds writer and statement, not timestamp and position */
+    VERSION_TOMBSTONE = 2, /* this version deletes the row and has no bytes */
     VERSION_SAME_KEYS = 4, /* all secondary index keys equal those of the next older version */
 };
 
-/* 128 bits of header; bits by flags:
+/* One version of a row. The 128 bits in `low` and `high` hold these fields, with widths in bits:
  *   committed: timestamp 56 | position 36 | older 32 | flags 4
- *   pending:   writer 32, statement 32    | added entries 28 | older 32 | flags 4 */
+ *   pending:   writer 32, statement 32    | added entries 28 | older 32 | flags 4
+ */
 struct version {
     uint64_t low, high;
-    uint32_t size; /* of the bytes behind */
+    uint32_t size; /* length of `bytes` */
     uint8_t bytes[];
 };
 #define VERSION_HEADER_BYTES 20
 static_assert(offsetof(struct version, bytes) == VERSION_HEADER_BYTES, "bytes follow the size");
-#define VERSION_TOMBSTONE_BYTES 16 /* it has no size: many are written when memory is full */
+#define VERSION_TOMBSTONE_BYTES 16 /* omits `size`, because deletes must fit when memory is full */
 static_assert(offsetof(struct version, size) == VERSION_TOMBSTONE_BYTES, "the smallest cell");
 
 struct row_anchor {
-    uint32_t newest;       /* handle of the newest version; may lie inside this cell */
-    uint16_t key_size;     /* primary key bytes behind this struct */
-    uint16_t inline_units; /* of 16 bytes: room for a version inside this cell; 0: none */
+    uint32_t newest;       /* handle of the newest version, which may be the inline one */
+    uint16_t key_size;     /* length of `key`, the primary key */
+    uint16_t inline_units; /* inline space for a version in 16-byte units, plus ROW_ flags */
     uint8_t key[];
 };
 static_assert(sizeof(struct row_anchor) == 8,
@@ -158,26 +171,28 @@ static inline bool version_is_tombstone(const struct version *v) {
     return (v->high >> 60 & VERSION_TOMBSTONE) != 0;
 }
 static inline uint32_t version_older(const struct version *v) { return (uint32_t)(v->high >> 28); }
-/* Of a committed version. */
+/* Returns the commit timestamp of a committed version. */
 static inline uint64_t version_timestamp(const struct version *version) {
     CHECK(!version_is_pending(version));
     return version->low >> (64 - TIMESTAMP_BITS);
 }
-/* Returns the low POSITION_BITS of its log position. */
+/* Returns the low POSITION_BITS bits of a committed version's log position. */
 uint64_t version_position(const struct version *version);
-/* Whether it was committed before the commit with this timestamp and log position (VERSION-5). */
+/* Returns whether the version was committed before the commit with this timestamp and log position
+ * (VERSION-5). */
 bool version_precedes(const struct version *version, uint64_t timestamp, uint64_t position);
-/* Of a pending version. */
+/* These return the writer's slot and the statement number of a pending version. */
 uint32_t version_writer(const struct version *version);
 uint32_t version_statement(const struct version *version);
-/* Marks for the indexes to which the version has added an entry (FRAGMENT-INDEX-3). */
+/* A pending version has this many bits to mark the indexes to which it added an entry
+ * (FRAGMENT-INDEX-3). */
 #define VERSION_ADDED_BITS 28
 uint32_t version_added(const struct version *version);
 void version_set_added(struct version *version, uint32_t marks);
 static inline struct slice version_row(const struct version *v) {
     return version_is_tombstone(v) ? SLICE_EMPTY : (struct slice){v->bytes, v->size};
 }
-/* What it takes in memory, in its header's unit. */
+/* Returns the size of the version in bytes, including its header. */
 static inline size_t version_bytes(const struct version *v) {
     return version_is_tombstone(v) ? VERSION_TOMBSTONE_BYTES
                                    : VERSION_HEADER_BYTES + (size_t)v->size;
@@ -195,7 +210,8 @@ static inline struct row_anchor *row_at(const struct memory *memory, uint32_t ro
 static inline struct version *version_at(const struct memory *memory, uint32_t version) {
     return memory_at(memory, version);
 }
-/* Whether a chain that begins here is empty, or begins with a committed deletion. */
+/* Returns whether the chain that begins at `version` is empty or begins with a committed tombstone.
+ */
 static inline bool version_is_vacancy(const struct memory *memory, uint32_t version) {
     if (version == MEMORY_NONE) return true;
     const struct version *newest = version_at(memory, version);
@@ -205,20 +221,20 @@ static inline struct slice row_key(const struct row_anchor *row) {
     return (struct slice){row->key, row->key_size};
 }
 
-/* ---- who sees what ---- */
+/* ---- visibility ---- */
 
-#define SNAPSHOT_NEWEST UINT64_MAX /* no snapshot: the newest committed version */
-/* The newest decided version; prepared ones are passed over: for checkpoints and copies (R3),
- * never for readers. */
+#define SNAPSHOT_NEWEST UINT64_MAX /* no snapshot: read the newest committed version */
+/* Reads the newest committed version and skips prepared ones without waiting. This is only for
+ * checkpoints and shard copies (R3), never for queries. */
 #define SNAPSHOT_DECIDED (UINT64_MAX - 1)
 
 struct version_view {
-    uint64_t snapshot; /* or SNAPSHOT_NEWEST */
-    uint32_t writer;   /* whose pending versions are visible, WRITER_NONE: nobody's */
-    uint32_t
-        statement_below; /* of those, only versions of statements below this (UINT32_MAX: all): a
-                            statement that scans what it changes does not meet its own work */
-    bool is_dirty;       /* VERSION-6 */
+    uint64_t snapshot; /* a timestamp, SNAPSHOT_NEWEST or SNAPSHOT_DECIDED */
+    uint32_t writer;   /* the reader's own writer slot, or WRITER_NONE */
+    /* The reader sees its own versions only from statements below this number, so that a statement
+     * does not scan its own changes. UINT32_MAX means all. */
+    uint32_t statement_below;
+    bool is_dirty; /* READ UNCOMMITTED (VERSION-6) */
 };
 
 static inline struct version_view version_view_newest(void) {
@@ -230,19 +246,20 @@ static inline struct version_view version_view_snapshot(uint64_t snapshot) {
 
 enum version_found {
     VERSION_VISIBLE,
-    VERSION_ABSENT,    /* no row, or a deletion is visible */
-    VERSION_MUST_WAIT, /* for the outcome of `writer` (VERSION-4) */
+    VERSION_ABSENT,    /* there is no visible version, or it is a tombstone */
+    VERSION_MUST_WAIT, /* wait for the outcome of version_read.writer (VERSION-4) */
 };
 
 struct version_read {
-    const struct version
-        *version; /* VISIBLE; also the deletion of ABSENT, NULL when there is none */
-    uint64_t timestamp, position; /* of it (VERSION-5); 0 when it is the reader's own pending one */
-    uint32_t writer;              /* MUST_WAIT: the slot to wait for */
-    uint32_t passed_count;        /* newer versions that the reader may not see */
+    const struct version *version; /* the visible version, which may be a tombstone, or NULL */
+    /* that version's commit (VERSION-5); 0 for the reader's own write */
+    uint64_t timestamp, position;
+    uint32_t writer;       /* after VERSION_MUST_WAIT: the writer slot to wait for */
+    uint32_t passed_count; /* invisible newer versions that were skipped */
 };
 
-/* What `view` sees of the chain that begins at `newest`. */
+/* Finds the version that `view` sees in the chain that begins at `newest`, and describes it in
+ * read_out. */
 MUST_USE enum version_found version_find(const struct writers *writers, uint32_t newest,
                                          const struct version_view *view,
                                          struct version_read *read_out);

@@ -1,14 +1,14 @@
-/* storage/rows/version_private.h: what version.c shares with fragment*.c and inspect.c.
- */
+/* storage/rows/version_private.h: the layout of write sets, shared by version.c, fragment*.c and
+ * inspect.c. */
 #ifndef STORAGE_ROWS_VERSION_PRIVATE_H
 #define STORAGE_ROWS_VERSION_PRIVATE_H
 
 #include "storage/rows/version.h"
 
-/* Entries of a writer's writes, oldest first; linked both ways. Most transactions write little: the
- * first chunk is one cache line. */
+/* One chunk of a transaction's write set, with its entries in the order of the writes. Most
+ * transactions write few rows, so the first chunk is only one cache line. */
 struct writer_chunk {
-    uint32_t older, newer; /* handles */
+    uint32_t older, newer; /* handles of the neighbouring chunks */
     uint32_t count;        /* entries used */
     uint32_t room;
     struct writer_entry entries[];
@@ -26,14 +26,16 @@ static_assert(sizeof(struct writer_entry) == 16, "63 entries and a header are 10
 #define VERSION_OLDER_SHIFT 28
 #define VERSION_FLAGS_SHIFT 60
 
-/* The entry after (*chunk_io, *index_io), both 0 at the begin, in the order of writes; NULL at the
- * end. */
+/* Returns the next entry of the write set in the order of the writes, or NULL at the end. Set
+ * *chunk_io and *index_io to 0 before the first call. */
 const struct writer_entry *writer_entry_next(const struct writers *writers, uint32_t slot,
                                              uint32_t *chunk_io, uint32_t *index_io);
-/* Removes the oldest entry of a COMMITTED writer; NOT_FOUND when there is none. */
+/* Moves the oldest entry of a COMMITTED writer's write set into entry_out. Returns NOT_FOUND if the
+ * set is empty. */
 MUST_USE enum status writer_take_oldest(struct writers *writers, uint32_t slot,
                                         struct writer_entry *entry_out);
-/* Gives back the chunks of all writers, whatever they name, and frees the slots. */
+/* Frees the write sets of all writers without touching their rows. It is used when the whole shard
+ * is closed. */
 void writers_abandon(struct writers *writers);
 
 #endif
