@@ -1,29 +1,31 @@
-/* hash_index.c: one cache line from a key's hash to its row, and no insert that pays for a resize.
+/* hash_index.c: linear hashing with buckets of one cache line.
  *
- * Three levels (DESIGN section 7): the bucket of the key has led to this fragment; the hash leads
- * to a segment of 64 groups, and to one group in it:
+ * Linear hashing grows the table one bucket at a time, so no insert pays for a full rehash (Litwin,
+ * "Linear Hashing: A New Tool for File and Table Addressing", VLDB 1980). The buckets, called
+ * groups here, lie in segments under a directory (Larson, "Dynamic Hash Tables", CACM 1988):
  *
  *   root -> | directory page |..      directory page -> | segment |.. x 256
  *   segment -> | group |.. x 64       group, one cache line: | 12 tags | overflow | 12 rows |
  *
- * A tag is 8 bits of the hash, 0 for an empty place: 1 in 255 foreign rows is looked at in vain.
+ * A tag is 8 bits of the hash, and 0 marks an empty entry. A lookup reads only the rows whose tag
+ * matches, which is about 1 in 255 of the other rows in its group.
  *
- * Growth is linear hashing. With 2^level <= group_count < 2^(level + 1), the groups below
- * group_count - 2^level have been split this round. When an insert makes the groups more than two
- * thirds full on average, one group is split into itself and a new last one: a dozen rows are
- * looked at. Segments, directory pages and the root (which doubles, and is 16 KiB at a billion
- * rows) are allocated when the last group crosses into one.
+ * With 2^level <= group_count < 2^(level + 1), the groups below group_count - 2^level have been
+ * split in this round. When the groups are more than two thirds full on average, an insert splits
+ * the next group into itself and a new last group, which rehashes about a dozen rows. Segments and
+ * directory pages are allocated when the last group first needs them. The root doubles in size, and
+ * takes 32 KiB at a billion rows.
  *
- *   (HASH-INDEX-1) Group of a hash: its bits 32 and up, modulo 2^(level + 1), less 2^level when
- *       that group is not there yet. The low bits are not used: all keys of a fragment come from
- *       some of the buckets, so those are not free to vary. The tag is bits 24 to 31.
- *   (HASH-INDEX-2) A split never needs memory for overflow groups: those of the old group suffice
- *       for both.
- *   (HASH-INDEX-3) When memory is short, groups are not split; chains grow, and nothing else
- *       happens.
+ *   (HASH-INDEX-1) A hash's group is given by its bits 32 and up, modulo 2^(level + 1), minus
+ *       2^level if that group does not exist yet. The tag is bits 24 to 31. The low bits choose the
+ *       shard, so they vary too little within a fragment.
+ *   (HASH-INDEX-2) A split never allocates overflow groups, because those of the old group suffice
+ *       for both new chains.
+ *   (HASH-INDEX-3) When memory is short, groups are not split. Overflow chains then grow longer,
+ *       but the index stays correct.
  *
- * Groups are not merged: an emptied fragment keeps 10 bytes for each row that it once had, until
- * it is dropped.
+ * Groups are never merged. An emptied fragment keeps about 8 bytes for each row that it once had,
+ * until it is dropped.
  */
 #include "storage/rows/hash_index.h"
 
@@ -31,7 +33,7 @@
 
 enum {
     GROUP_ENTRIES = 12,
-    GROUP_ENTRIES_MEAN = 8, /* then split */
+    GROUP_ENTRIES_MEAN = 8, /* a higher mean load triggers a split */
     SEGMENT_GROUPS = 64,
     DIRECTORY_SEGMENTS = 256,
     ROOT_PAGES_FIRST = 4,
@@ -40,7 +42,7 @@ enum {
 
 struct hash_group {
     uint8_t tags[GROUP_ENTRIES];
-    uint32_t overflow; /* handle of a group */
+    uint32_t overflow; /* handle of the next group in the chain, or MEMORY_NONE */
     uint32_t rows[GROUP_ENTRIES];
 };
 static_assert(sizeof(struct hash_group) == 64, "one cache line");
@@ -51,7 +53,7 @@ static_assert(1 << LEVEL_FIRST == SEGMENT_GROUPS, "a new index has one full segm
 
 static const uint64_t every_byte = 0x0101010101010101;
 
-/* ---- places ---- */
+/* ---- addressing ---- */
 
 static uint8_t tag_of(uint64_t hash) {
     uint8_t tag = (uint8_t)(hash >> 24);
@@ -82,9 +84,9 @@ static struct hash_group *group_overflow(const struct row_hash_index *index,
     return memory_at(index->memory, group->overflow);
 }
 
-/* A bit at 8 * n + 7 for each place n whose tag is `tag`. The lowest bit is right; higher ones may
- * be false, so the reader compares what it finds. `from` is 0 or 8: the tags' first or second word.
- */
+/* Compares several tags at once, and returns a word with bit 8 * n + 7 set for each entry n whose
+ * tag equals `tag`. The lowest set bit is exact, but higher ones may be false positives, so callers
+ * must verify them. `from` is 0 for the first eight tags and 8 for the last four. */
 static uint64_t group_match(const struct hash_group *group, uint8_t tag, uint32_t from) {
     uint64_t tags = from == 0 ? load_le64(group->tags) : load_le32(group->tags + 8);
     uint64_t ends = from == 0 ? every_byte << 7 : every_byte << 7 & UINT32_MAX;
@@ -92,7 +94,7 @@ static uint64_t group_match(const struct hash_group *group, uint8_t tag, uint32_
     return (differs - every_byte) & ~differs & ends;
 }
 
-/* The first empty place, GROUP_ENTRIES when there is none. */
+/* Returns the index of the group's first empty entry, or GROUP_ENTRIES if it is full. */
 static uint32_t group_empty_place(const struct hash_group *group) {
     uint64_t low = group_match(group, 0, 0);
     if (low != 0) return (uint32_t)__builtin_ctzll(low) / 8;
@@ -272,12 +274,12 @@ static enum status hash_index_add_segment(struct row_hash_index *index, enum mem
     return STATUS_OK;
 }
 
-/* Where the entries of a split go: two chains, and the old chain's overflow groups to build them
- * from. */
+/* The state of a split. It distributes entries over two chains, and builds them from the old
+ * chain's overflow groups. */
 struct split {
     struct row_hash_index *index;
     struct hash_group *tails[2];
-    uint32_t spare; /* linked by `overflow` */
+    uint32_t spare; /* list of reusable overflow groups, linked by `overflow` */
 };
 
 static void split_append(struct split *split, uint32_t side, uint8_t tag, uint32_t row) {
@@ -324,7 +326,7 @@ static void hash_index_split(struct row_hash_index *index) {
         if (next == MEMORY_NONE) break;
         struct hash_group *group = memory_at(index->memory, next);
         old = *group;
-        group->overflow = split.spare; /* its entries are copied: it may serve again */
+        group->overflow = split.spare; /* its entries were copied, so it can be reused */
         split.spare = next;
     }
     struct hash_group spares = {.overflow = split.spare};
@@ -337,7 +339,7 @@ static void hash_index_grow(struct row_hash_index *index) {
     if (index->group_count == UINT32_MAX) return;
     if (index->group_count == index->segment_count * SEGMENT_GROUPS) {
         CHECK(index->group_count % SEGMENT_GROUPS == 0);
-        /* HASH-INDEX-3 */
+        /* Without memory for a new segment, skip the split (HASH-INDEX-3). */
         if (hash_index_add_segment(index, MEMORY_GROW) != STATUS_OK) return;
     }
     hash_index_split(index);
@@ -398,5 +400,5 @@ void hash_index_remove(struct row_hash_index *index, uint64_t hash, uint32_t row
         index->overflow_count--;
         return;
     }
-    UNREACHABLE(); /* the entry was there */
+    UNREACHABLE(); /* the caller guarantees that the entry exists */
 }

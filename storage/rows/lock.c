@@ -1,27 +1,27 @@
-/* lock.c: the row lock table of one shard: a hash table of locks, and their holders. The queues of
- * waiting requests are in lock_queue.c.
+/* lock.c: a shard's hash table of row locks and their holders.
  *
- *   bucket -> lock -> lock                 lock -> granted: claim - claim   (all S, or one X)
- *                                               -> waiting: claim - claim   (FIFO)
- *   owner  -> lone lock - claim - ..       what it holds, newest first
- *          -> waiting claim                one at most
+ * The structure is the lock manager of Gray and Reuter ("Transaction Processing: Concepts and
+ * Techniques", 1993). A lock entry is one owner's granted or waiting request for one lock.
+ * lock_queue.c manages the waiting entries.
  *
- *   free -> WAITING -> GRANTED -> free     WAITING -> free: time-out, cancel
- *      \------------------^
+ *     bucket -> lock -> lock         lock -> granted: entry - entry  (all shared, or one exclusive)
+ *                                         -> waiting: entry - entry  (FIFO)
+ *     owner  -> inline lock - entry - ...    the locks that it holds, newest first
+ *            -> waiting entry                at most one
  *
- * A lock exists while somebody holds it or waits for it. Locks and claims are cells of 32 bytes.
- * Most locks never have a second claim, so the first one is in the lock's own cell: it costs a
- * bucket's line and that cell. When somebody else comes, the cell becomes the claim, which its
- * owner's list names, and the lock gets a new one (lock_open).
+ * A lock exists only while it has a holder or a waiter. Locks and entries take 32 bytes each. Most
+ * locks never have a second owner, so an inline lock stores its only holder in itself. When a
+ * second owner arrives, that allocation becomes the first holder's entry, and the lock moves to a
+ * new allocation (lock_expand).
  *
- * The buckets double when there are more locks than buckets: each acquire then moves two buckets of
- * the old array, so no acquire pays for all. Without memory for that, chains grow.
+ * The bucket array doubles when there are more locks than buckets. Each new lock then moves two
+ * buckets of the old array, so no request pays for the whole rehash. If there is no memory for a
+ * larger array, the chains grow longer.
  *
- *   (LOCK-5) A lock has a waiting claim only when its first waiting one is not compatible with
- *       the granted ones.
- *   (LOCK-6) Buckets of the old array below moved_count are empty.
- *   (LOCK-7) A holding keeps its handle as long as it lasts: who walks through an owner's list may
- *       rest while others ask for its locks.
+ *   (LOCK-5) If a lock has waiting entries, the first one conflicts with the holders.
+ *   (LOCK-6) The old array's buckets below moved_count are empty.
+ *   (LOCK-7) A held lock keeps its handle in the owner's list until it is released. An iteration
+ *       over that list can therefore pause while other owners request the same locks.
  */
 #include "storage/rows/lock_private.h"
 
@@ -57,7 +57,7 @@ static void buckets_give(struct lock_table *table, struct lock_buckets *buckets)
     *buckets = (struct lock_buckets){0};
 }
 
-/* Moves one bucket of the old array. */
+/* Rehashes one bucket of the old array into the new one, and frees the old array after the last. */
 static void bucket_move(struct lock_table *table) {
     CHECK(table->moved_count < table->old.count);
     uint32_t at = table->old.array[table->moved_count];
@@ -95,7 +95,8 @@ struct lock_table *lock_table_open(struct arena *arena, struct memory *memory,
         (struct lock_table){.memory = memory, .grant_first = OWNER_NONE, .grant_last = OWNER_NONE};
     deadline_open(&table->deadlines, arena->source);
     lock_table_grow(table, arena, owner_count);
-    table->buckets.count = BUCKETS_FIRST; /* in the arena: a shard opens when memory is full, too */
+    /* in the arena, because a shard must open even if row memory is full */
+    table->buckets.count = BUCKETS_FIRST;
     table->buckets.array = arena_array(arena, uint32_t, BUCKETS_FIRST);
     memset(table->buckets.array, 0, BUCKETS_FIRST * sizeof(uint32_t));
     return table;
@@ -107,7 +108,8 @@ void lock_table_grow(struct lock_table *table, struct arena *arena, uint32_t own
     for (uint32_t i = 0; i < table->owner_count; i++) {
         owners[i] = table->owners[i];
         if (!deadline_is_armed(&owners[i].deadline)) continue;
-        deadline_disarm(&table->deadlines, &table->owners[i].deadline); /* it must not move */
+        /* the deadline heap points to the old copy */
+        deadline_disarm(&table->deadlines, &table->owners[i].deadline);
         owners[i].deadline = (struct deadline){0};
         deadline_arm(&table->deadlines, &owners[i].deadline, table->owners[i].deadline.at_us);
     }
@@ -127,7 +129,7 @@ void lock_table_close(struct lock_table *table) {
     buckets_give(table, &table->buckets);
 }
 
-/* ---- locks and claims as cells ---- */
+/* ---- allocating locks and entries ---- */
 
 void lock_fetch(const struct lock_table *table, struct lock_name name) {
     __builtin_prefetch(bucket_of(table, name), 1);
@@ -142,7 +144,7 @@ static enum memory_need lock_need(const struct lock_request *wanted) {
     return MAX(wanted->need, MEMORY_SHRINK);
 }
 
-/* What the bucket's chain names it by. */
+/* Returns the address of the link in the bucket's chain that points to `lock`. */
 static uint32_t *lock_link(const struct lock_table *table, uint32_t lock) {
     uint32_t *link = bucket_of(table, lock_name_of(lock_at(table, lock)));
     while (*link != lock) {
@@ -180,7 +182,7 @@ static void holding_remove(struct lock_table *table, uint32_t cell) {
     owner->count--;
 }
 
-/* A lone one. */
+/* Creates an inline lock, whose only holder is the requester. */
 static enum status lock_make(struct lock_table *table, const struct lock_request *wanted,
                              uint32_t *lock_out) {
     struct lock_name name = wanted->name;
@@ -202,7 +204,8 @@ static enum status lock_make(struct lock_table *table, const struct lock_request
     return STATUS_OK;
 }
 
-/* Somebody else comes, so a lone lock gets a cell beside its holder's (LOCK-7). */
+/* Prepares an inline lock for a second owner. The lock moves to a new allocation, and the old one
+ * becomes the first holder's entry, so that the holder's handle stays valid (LOCK-7). */
 static enum status lock_open(struct lock_table *table, const struct lock_request *wanted,
                              uint32_t *lock_io) {
     uint32_t cell = *lock_io, opened;
@@ -223,7 +226,7 @@ static enum status lock_open(struct lock_table *table, const struct lock_request
     return STATUS_OK;
 }
 
-/* Nobody holds it any more, nobody waits for it. */
+/* Frees a lock that has no holder and no waiter left. */
 static void lock_forget(struct lock_table *table, uint32_t lock) {
     *lock_link(table, lock) = lock_at(table, lock)->next;
     table->lock_count--;
@@ -267,7 +270,8 @@ static void granted_remove(struct lock_table *table, uint32_t claim) {
     memory_give(table->memory, claim, sizeof(struct lock_claim));
 }
 
-/* Whether the granted ones leave room for the request, whatever waits. */
+/* Returns whether the entry is compatible with the lock's current holders. It ignores waiting
+ * entries. */
 static bool granted_admit(const struct lock_table *table, const struct lock_claim *claim) {
     const struct lock *lock = lock_at(table, claim->lock);
     if (lock->granted_count == 0) return true;
@@ -289,7 +293,7 @@ void lock_advance(struct lock_table *table, uint32_t lock) {
 
 /* ---- acquire ---- */
 
-/* It cannot be granted now. */
+/* Queues a request that cannot be granted now, or refuses it if its policy is not to wait. */
 static enum lock_outcome acquire_wait(struct lock_table *table, uint32_t lock, uint32_t upgrades,
                                       const struct lock_request *wanted) {
     uint32_t claim;
@@ -301,12 +305,14 @@ static enum lock_outcome acquire_wait(struct lock_table *table, uint32_t lock, u
     return LOCK_QUEUED;
 }
 
-/* Moves a final holding among the tentative ones, so that lock_retract can make it shared again. */
+/* Makes a final lock that was just upgraded tentative, so that lock_retract can downgrade it to
+ * shared again. */
 static void holding_note_upgrade(struct lock_table *table, uint32_t held) {
     struct lock_holding *holding = holding_at(table, held);
     struct lock_owner *owner = owner_at(table, holding->owner);
     if (owner->lock_round == 0 || owner->final_count == 0) return;
-    /* A holding of this round is tentative already. If only the tags agree, it stays exclusive. */
+    /* A lock of this round is tentative already. If the tags match only by collision, the lock just
+     * stays exclusive. */
     if (holding->round_tag == round_tag_of(owner)) return;
     holding_remove(table, held);
     holding_insert(table, held);
@@ -329,7 +335,8 @@ static enum lock_outcome acquire_upgrade(struct lock_table *table, uint32_t lock
     return LOCK_GRANTED;
 }
 
-/* Refused without a cell: who asks so often meets a holder. */
+/* Returns whether a request that must not wait conflicts with an inline lock. SKIP LOCKED scans
+ * meet many such locks, and this test spares them an allocation. */
 static bool is_refused_at_once(const struct lock_table *table, uint32_t lock,
                                const struct lock_request *wanted) {
     const struct lock_holding *lone = &lock_at(table, lock)->holding;
@@ -386,7 +393,7 @@ void lock_note_written(struct lock_table *table, struct lock_name name, uint32_t
     if (held != MEMORY_NONE) holding_at(table, held)->is_written = true;
 }
 
-/* Of what is held. */
+/* Returns the name of a held lock, given the handle of an inline lock or of a granted entry. */
 static struct lock_name holding_name(const struct lock_table *table, uint32_t cell) {
     bool is_lone = holding_at(table, cell)->is_lone;
     return lock_name_of(lock_at(table, is_lone ? cell : claim_at(table, cell)->lock));
@@ -473,7 +480,8 @@ void lock_enter_round(struct lock_table *table, uint32_t number, uint32_t lock_r
     owner->retract_next = MEMORY_NONE;
 }
 
-/* Takes back one tentative holding. The gate stays as long as its owner has ranges. */
+/* Releases one tentative lock, or downgrades it if it was upgraded. The owner's gate lock stays,
+ * because its ranges still need it. */
 static void holding_retract(struct lock_table *table, struct lock_owner *owner, uint32_t held) {
     struct lock_holding *holding = holding_at(table, held);
     if (range_is_gate_of(table, holding->owner, holding_name(table, held))) {
@@ -505,8 +513,8 @@ bool lock_retract(struct lock_table *table, uint32_t number, uint32_t lock_round
     return true;
 }
 
-/* The holding behind this one in its owner's list; starts to fetch what the release of this one
- * will touch. */
+/* Prefetches the bucket that releasing `held` will touch. Returns the next lock in the owner's
+ * list. */
 static uint32_t release_fetch(const struct lock_table *table, uint32_t held) {
     if (held == MEMORY_NONE) return MEMORY_NONE;
     lock_fetch(table, holding_name(table, held));
@@ -518,7 +526,7 @@ bool lock_release_all(struct lock_table *table, uint32_t number, uint32_t budget
     CHECK(budget > 0);
     if (owner->waiting != MEMORY_NONE || owner->has_grant) lock_cancel(table, number);
     if (owner->range_count > 0 && !range_release(table, number, &budget)) return false;
-    uint32_t ahead = owner->first; /* further back in the list than what is released, so it stays */
+    uint32_t ahead = owner->first; /* runs ahead of the releases, so it is never freed first */
     for (uint32_t i = 0; i < RELEASES_AHEAD; i++) ahead = release_fetch(table, ahead);
     for (; owner->first != MEMORY_NONE && budget > 0; budget--) {
         ahead = release_fetch(table, ahead);

@@ -1,24 +1,29 @@
-/* storage/rows/lock.h: row locks of one shard: S and X, FIFO queues, time-outs, deadlocks.
+/* storage/rows/lock.h: a shard's lock manager, with shared and exclusive row locks, FIFO queues,
+ * timeouts and deadlock detection.
  *
- * A lock is named by table and hash of the primary key's bytes, so that a missing key can be locked
- * like a row. Two keys with the same 64-bit hash share a lock: that makes one wait too many, never
- * a wrong answer. Owners are writer slots (storage/rows/version.h).
+ * A lock is named by a table id and the 64-bit hash of a primary key, so a key without a row can be
+ * locked too. Two keys with the same hash share a lock, which can cause a needless wait but never a
+ * wrong result. The owner of a lock is a transaction, identified by its writer slot
+ * (storage/rows/version.h).
  *
- *   (LOCK-1) Granted requests of one lock are compatible: any number of S, or one X. An owner has
- *       one request a lock.
- *   (LOCK-2) A request waits behind earlier waiting ones, even when it is compatible with the
- *       granted ones. Only an upgrade (its owner holds S, wants X) goes before those that hold
- *       nothing.
+ *   (LOCK-1) A lock has any number of shared holders, or one exclusive holder. An owner holds a
+ *       lock at most once.
+ *   (LOCK-2) A request queues after earlier waiting requests, even if it is compatible with the
+ *       holders. Only an upgrade from shared to exclusive goes ahead of owners that do not hold the
+ *       lock.
  *   (LOCK-3) An owner waits for at most one lock.
- *   (LOCK-4) Queueing a request looks for no deadlock, because the caller may give the wait up at
- *       once. The shard calls lock_find_victim when the request is really suspended. The detector
- *       in the system shard finds cycles over several shards from lock_wait_of (X10).
- *   - Grants are queued in the order in which they happen; the shard takes them with
- *     lock_grant_next and resumes the requests. Nothing depends on addresses.
- *   - Locks stay when a statement is undone, as in InnoDB, except those of its inserts.
- *   - The locks and ranges of an owner's latest round are tentative: lock_retract takes them back
- *     (X15). They are the newest in the owner's lists, so making them final costs nothing.
- *   - Table 0 is none: locks of that number are the gates of range_lock.h.
+ *   (LOCK-4) Queueing a request does not check for deadlocks, because the caller may cancel the
+ *       wait at once. The shard calls lock_find_victim when it really suspends the request. The
+ *       detector in the system shard finds cycles across shards from lock_wait_of (X10).
+ *   - Grants are queued in the order in which they happen. The shard fetches them with
+ *     lock_grant_next and resumes the requests. The order never depends on memory addresses.
+ *   - A statement that is rolled back keeps its locks, as in InnoDB, except those on the rows that
+ *     it inserted.
+ *   - A statement may lock rows in rounds. The locks and ranges of an owner's latest round are
+ *     tentative, and lock_retract releases them (X15). They are the newest in the owner's lists, so
+ *     making them final costs nothing.
+ *   - No table has id 0. Locks with that id are the gate locks through which transactions wait for
+ *     range locks (range_lock.h).
  */
 #ifndef STORAGE_ROWS_LOCK_H
 #define STORAGE_ROWS_LOCK_H
@@ -30,141 +35,148 @@ struct lock_table;
 
 struct lock_name {
     uint32_t table_id;
-    uint64_t key_hash; /* hash_bytes of the primary key's bytes */
+    uint64_t key_hash; /* hash_bytes of the encoded primary key */
 };
 
 enum lock_outcome {
-    LOCK_GRANTED, /* now, or the owner already held it in this mode or a stronger one */
-    LOCK_QUEUED,  /* lock_grant_next, lock_expire_next or lock_cancel will end it */
-    LOCK_REFUSED, /* NOWAIT or SKIP LOCKED, and somebody is in the way */
+    LOCK_GRANTED, /* granted now, or already held in this mode or a stronger one */
+    LOCK_QUEUED,  /* the wait ends through lock_grant_next, lock_expire_next or lock_cancel */
+    LOCK_REFUSED, /* the lock is not free, and the policy is NOWAIT or SKIP LOCKED */
     LOCK_FULL,    /* no memory for another lock */
 };
 
 struct lock_request {
     struct lock_name name;
     uint32_t owner;      /* writer slot */
-    enum lock_mode mode; /* SHARED or EXCLUSIVE */
+    enum lock_mode mode; /* LOCK_SHARED or LOCK_EXCLUSIVE */
     enum wait_policy policy;
     uint64_t now_us;
-    uint64_t deadline_us;  /* WAIT_TIMEOUT: when it gives up */
-    uint64_t cookie;       /* comes back with the grant or the time-out */
-    enum memory_need need; /* SHRINK at least */
-    uint32_t weight;       /* of the owner's transaction, should it wait in a deadlock */
+    uint64_t deadline_us;  /* when the wait times out; only for WAIT_TIMEOUT */
+    uint64_t cookie;       /* returned with the grant or the timeout */
+    enum memory_need need; /* raised to at least MEMORY_SHRINK */
+    uint32_t weight;       /* the transaction's weight, for choosing a deadlock victim */
 };
 
-/* A wait that ended. */
+/* Identifies a wait that ended with a grant or a timeout. */
 struct lock_ended {
     uint32_t owner;
     uint64_t cookie;
     uint64_t wait_id;
 };
 
-/* Tables live in `arena`; locks in `memory`. `owner_count` is the number of writer slots. */
+/* Creates a lock table in `arena`. The locks themselves are allocated in `memory`. `owner_count` is
+ * the number of writer slots. */
 struct lock_table *lock_table_open(struct arena *arena, struct memory *memory,
                                    uint32_t owner_count);
 /* Adds owners up to `owner_count`. Locks and waits stay as they are. */
 void lock_table_grow(struct lock_table *table, struct arena *arena, uint32_t owner_count);
-/* Gives the locks' memory back. */
+/* Releases all locks and frees their memory. */
 void lock_table_close(struct lock_table *table);
 
+/* Grants a lock, queues the request, or refuses it. The owner must not be waiting already (LOCK-3).
+ */
 MUST_USE enum lock_outcome lock_acquire(struct lock_table *table,
                                         const struct lock_request *request);
-/* Whether lock_acquire would grant the request at once. The owner may be WRITER_NONE. */
+/* Returns whether lock_acquire would grant the request at once. The owner may be WRITER_NONE. */
 bool lock_is_available(const struct lock_table *table, const struct lock_request *request);
-/* Starts to fetch what lock_acquire will look at: the bucket; and, some time later, the first lock
- * in it. */
+/* lock_fetch prefetches the hash bucket that lock_acquire will read. Some time later,
+ * lock_fetch_first prefetches the first lock in that bucket. */
 void lock_fetch(const struct lock_table *table, struct lock_name name);
 void lock_fetch_first(const struct lock_table *table, struct lock_name name);
-/* Mode in which the owner holds it; LOCK_NONE. */
+/* Returns the mode in which the owner holds the lock, or LOCK_NONE. */
 enum lock_mode lock_held(const struct lock_table *table, struct lock_name name, uint32_t owner);
-/* Who else holds the lock or waits for it, LOCK_BLOCKERS_MAX of them at most; how many there
- * are. */
+/* lock_blockers stores up to LOCK_BLOCKERS_MAX other owners that hold or wait for the lock in
+ * owners_out. It returns their number, or LOCK_BLOCKERS_MAX + 1 if there are more. */
 #define LOCK_BLOCKERS_MAX 16
 uint32_t lock_blockers(const struct lock_table *table, struct lock_name name, uint32_t owner,
                        uint32_t *owners_out);
-/* The same for the other holders of the lock that `waiter` waits for, without its queue. */
+/* Like lock_blockers, for the lock that `waiter` waits for, but reports only the other holders and
+ * not the waiters. */
 uint32_t lock_awaited_holders(const struct lock_table *table, uint32_t waiter,
                               uint32_t *owners_out);
-/* The owner has written the row: what says so says that it holds the lock. NOT_FOUND is no error:
- * nothing is noted. */
+/* Marks the owner's lock as belonging to a row that it has written. The logged write implies the
+ * lock, so a prepare record need not list it. Does nothing if the owner does not hold the lock. */
 void lock_note_written(struct lock_table *table, struct lock_name name, uint32_t owner);
-/* What the owner holds, newest first; false at the end. *cursor is 0 at the begin, and good as long
- * as the owner asks for no lock and releases none. */
+/* A lock that an owner holds. lock_held_next iterates over them, newest first, and returns false at
+ * the end. *cursor starts at 0 and is valid until the owner requests or releases a lock. */
 struct lock_held {
     struct lock_name name;
     enum lock_mode mode;
-    bool is_written; /* lock_note_written */
+    bool is_written; /* set by lock_note_written */
 };
 bool lock_held_next(const struct lock_table *table, uint32_t owner, uint32_t *cursor,
                     struct lock_held *held_out);
-/* Releases one lock before the end (READ COMMITTED: a row that the filter dropped). NOT_FOUND: not
- * held. The owner must not wait for it. */
+/* Releases one lock before the transaction ends, as READ COMMITTED does for a row that fails the
+ * filter. Returns NOT_FOUND if the owner does not hold it. The owner must not be waiting for this
+ * lock. */
 MUST_USE enum status lock_release_one(struct lock_table *table, struct lock_name name,
                                       uint32_t owner);
-/* Releases a lock that the owner has asked for only once, because it does not need the row after
- * all. Any other lock stays. The owner must not be waiting. */
+/* Releases a lock on a row that the owner turned out not to need, but only if the owner has
+ * requested it just once. The owner must not be waiting. */
 void lock_release_unneeded(struct lock_table *table, struct lock_name name, uint32_t owner);
-/* After lock_forget_wait, the next request for a lock that a wait was granted counts as the first,
- * so that lock_release_unneeded can release it. lock_release_unclaimed releases it if no such
- * request has come. */
+/* A request that waited for a lock runs again and asks for the lock a second time. After
+ * lock_forget_wait, that second request counts as the first, so lock_release_unneeded can still
+ * release the lock. lock_release_unclaimed releases the lock if no such request came. */
 void lock_forget_wait(struct lock_table *table, struct lock_name name, uint32_t owner);
 void lock_release_unclaimed(struct lock_table *table, struct lock_name name, uint32_t owner);
-/* Releases the lock on the key of an undone insert. If the owner had a shared lock on the key
+/* Releases the lock on the key of a rolled-back insert. If the owner held a shared lock on the key
  * before, it keeps that. */
 void lock_release_vacated(struct lock_table *table, struct lock_name name, uint32_t owner);
 /* Makes the locks of the owner's earlier rounds final. The locks that it takes from now on are
  * tentative, unless lock_round is 0. */
 void lock_enter_round(struct lock_table *table, uint32_t owner, uint32_t lock_round);
-/* Takes back the tentative locks and ranges of that round, at most *budget_io of them, and counts
- * them off the budget. Returns false if some are left: call it again before any other request of
- * the owner. */
+/* Releases the tentative locks and ranges of `lock_round`, at most *budget_io of them, and
+ * subtracts their number from the budget. Returns false if some are left. It must then be called
+ * again before any other request of the owner. */
 MUST_USE bool lock_retract(struct lock_table *table, uint32_t owner, uint32_t lock_round,
                            uint32_t *budget_io);
-/* Releases up to `budget` ranges and locks of the owner, newest first; true when none is left. Its
- * wait, if any, is cancelled first. */
+/* Cancels the owner's wait, if any, and releases up to `budget` of its ranges and locks, newest
+ * first. Returns true when none is left. */
 MUST_USE bool lock_release_all(struct lock_table *table, uint32_t owner, uint32_t budget);
-/* Ends the owner's wait without a grant (KILL, statement time-out, victim of the cross-shard
- * detector); locks that it holds stay, and a grant that nobody has taken yet is not given out any
- * more. false: it does not wait. */
+/* Ends the owner's wait without a grant, for KILL, a statement timeout or a deadlock victim. The
+ * owner keeps the locks that it holds, but lock_grant_next will not report a grant that is still
+ * queued. Returns false if the owner was not waiting. */
 bool lock_cancel(struct lock_table *table, uint32_t owner);
 
-/* The next grant since the last call, oldest first; false: no more. A grant stays valid when it is
- * taken late. */
+/* Removes the oldest queued grant into grant_out, or returns false if there is none. The owner
+ * holds the lock from the moment of the grant, however late this is called. */
 bool lock_grant_next(struct lock_table *table, struct lock_ended *grant_out);
-/* Earliest deadline of all waits; UINT64_MAX. */
+/* Returns the earliest deadline of all waits, or UINT64_MAX if no request is waiting. */
 uint64_t lock_deadline_next(const struct lock_table *table);
-/* Ends one wait whose deadline is at or before now, earliest first; false: none. */
+/* Cancels the wait with the earliest deadline if that is at or before now_us. Returns false if no
+ * wait has expired. */
 bool lock_expire_next(struct lock_table *table, uint64_t now_us, struct lock_ended *expired_out);
 
-/* Locks held and waited for by the owner, and its ranges. */
+/* Returns the number of locks and ranges that the owner holds or waits for. */
 uint64_t lock_count_of(const struct lock_table *table, uint32_t owner);
-/* Locks with a holder or a waiter, over all owners. */
+/* Returns the number of locks that have a holder or a waiter. */
 uint64_t lock_count(const struct lock_table *table);
 uint32_t lock_wait_count(const struct lock_table *table);
 
 /* ---- deadlocks (X10) ---- */
 
 #define LOCK_NO_VICTIM UINT32_MAX
-/* Looks for a cycle of waits through `owner`, which must be waiting. Returns the owner whose wait
- * is to be ended, or LOCK_NO_VICTIM. Further cycles may remain after that wait has ended. */
+/* Searches the wait-for graph for a cycle through `owner`, which must be waiting. Returns the
+ * victim whose wait must be ended, or LOCK_NO_VICTIM. Other cycles may remain after that. */
 uint32_t lock_find_victim(struct lock_table *table, uint32_t owner);
-/* The number of holders that lock_find_victim has looked at since the table was opened. */
+/* Returns how many holders lock_find_victim has visited since the table was opened. */
 uint64_t lock_visit_count(const struct lock_table *table);
 
 struct lock_waiting {
-    uint64_t wait_id; /* never used twice by a lock table */
+    uint64_t wait_id; /* unique within the lock table */
     uint64_t since_us;
     uint32_t weight;
     uint32_t queue; /* waits with the same number wait for the same holders (WAIT-GRAPH-1) */
     bool is_first;  /* true for exactly one wait of each queue */
 };
-/* Returns false if the owner does not wait. */
+/* Describes the owner's wait for the cross-shard deadlock detector. Returns false if the owner is
+ * not waiting. */
 bool lock_wait_of(const struct lock_table *table, uint32_t owner, struct lock_waiting *wait_out);
-/* Walks the other holders of the lock that `waiter` waits for; returns false at the end. *cursor
- * starts at 0 and is valid until the table changes. */
+/* Iterates over the other holders of the lock that `waiter` waits for, and returns false at the
+ * end. *cursor starts at 0 and is valid until the table changes. */
 bool lock_holder_next(const struct lock_table *table, uint32_t waiter, uint32_t *cursor,
                       uint32_t *holder_out);
-/* Whether `waiter` waits for a lock that `holder` holds. */
+/* Returns whether `waiter` waits for a lock that `holder` holds. */
 bool lock_waits_for(const struct lock_table *table, uint32_t waiter, uint32_t holder);
 
 #endif

@@ -1,6 +1,5 @@
-/* storage/rows/lock_private.h: the structures of the lock table, which lock.c, lock_queue.c,
- * range_lock.c and wait_graph.c share.
- */
+/* storage/rows/lock_private.h: the structures of the lock table, shared by lock.c, lock_queue.c,
+ * range_lock.c and wait_graph.c. */
 #ifndef STORAGE_ROWS_LOCK_PRIVATE_H
 #define STORAGE_ROWS_LOCK_PRIVATE_H
 
@@ -10,49 +9,51 @@
 #define OWNER_NONE  UINT32_MAX
 #define RANGE_LISTS 64
 
-/* How the owner came by a lock. It decides whether the lock may be released early. */
+/* How the owner acquired a lock. This decides whether the lock may be released early. */
 enum holding_origin {
-    HOLDING_NEW,       /* one request has asked for it */
-    HOLDING_REQUESTED, /* a second request has asked for it, and may rely on it */
-    HOLDING_UNCLAIMED, /* a wait has been granted it, and the request has yet to ask again */
+    HOLDING_NEW,       /* requested once */
+    HOLDING_REQUESTED, /* requested again, so another request may rely on it */
+    HOLDING_UNCLAIMED, /* granted after a wait; the resumed request has not asked again yet */
     HOLDING_UPGRADED,  /* it was shared until a tentative request made it exclusive */
 };
 
-/* What its owner knows of a lock: the second half of a claim, or of a lone lock. */
+/* The owner's side of a held lock. It is the second half of both struct lock_entry and an inline
+ * struct lock. */
 struct lock_holding {
     uint32_t owner;
-    uint32_t next, previous; /* granted ones of the owner */
+    uint32_t next, previous; /* the owner's list of held locks */
     uint8_t mode;            /* enum lock_mode */
     uint8_t origin : 2;      /* enum holding_origin */
-    uint8_t round_tag : 6;   /* a hash of the lock round in which it was granted; 0: none */
-    uint8_t is_written : 1;  /* lock_note_written */
+    uint8_t round_tag : 6;   /* a hash of the lock round that acquired it, or 0 */
+    uint8_t is_written : 1;  /* set by lock_note_written */
     uint8_t was_shared : 1;  /* it became exclusive by an upgrade */
     uint8_t is_lone;
 };
 
-/* Lone: its only holder is in its cell. Else two lists of claims. Cells of 32 bytes in the store's
- * memory, named by handles. */
+/* A row lock, 32 bytes in row memory. An inline lock stores its only holder in `holding`. Any other
+ * lock has a list of granted entries and a list of waiting entries. */
 struct lock {
     uint64_t key_hash;
     uint32_t table_id;
-    uint32_t next; /* in the bucket */
+    uint32_t next; /* next lock in the hash bucket */
     union {
-        struct lock_holding holding; /* lone */
+        struct lock_holding holding; /* valid if holding.is_inline */
         struct {
             uint32_t granted_first;
             uint32_t waiting_first, waiting_last;
-            uint32_t granted_count; /* below LOCK_OWNERS_MAX: its last byte is that of is_lone */
+            /* below 2^24, so its top byte, which overlays is_inline, is 0 */
+            uint32_t granted_count;
         };
     };
 };
 static_assert(sizeof(struct lock) == 32, "two locks a cache line");
 #define LOCK_OWNERS_MAX (1u << 24)
 
-/* What one owner has of one lock, or waits for. */
+/* One owner's granted or waiting request for one lock. */
 struct lock_claim {
     uint32_t lock;
-    uint32_t next, previous; /* granted or waiting ones of the lock */
-    uint32_t upgrades;       /* waiting: the owner's granted claim, or MEMORY_NONE */
+    uint32_t next, previous; /* the lock's list of granted or of waiting entries */
+    uint32_t upgrades; /* for a waiting upgrade: the owner's granted entry; else MEMORY_NONE */
     struct lock_holding holding;
 };
 static_assert(sizeof(struct lock_claim) == 32, "as large as a lock: the one becomes the other");
@@ -60,32 +61,35 @@ static_assert(offsetof(struct lock, holding) == MEMORY_UNIT_BYTES &&
                   offsetof(struct lock_claim, holding) == MEMORY_UNIT_BYTES,
               "holding_at finds it without knowing which it is");
 
-/* By writer slot. */
+/* The lock state of one transaction, indexed by its writer slot. */
 struct lock_owner {
-    uint32_t first;   /* newest holding: a granted claim or a lone lock */
-    uint32_t count;   /* holdings */
-    uint32_t waiting; /* MEMORY_NONE: it does not wait */
-    uint32_t weight;  /* of the request that waits */
-    /* wait_graph.c: the last search that reached this owner, and the waiter that it came from */
+    uint32_t first;   /* the newest held lock: a granted entry or an inline lock */
+    uint32_t count;   /* number of held locks */
+    uint32_t waiting; /* the waiting entry, or MEMORY_NONE */
+    uint32_t weight;  /* deadlock weight from the waiting request */
+    /* The last deadlock search that reached this owner, and the waiter from which it came
+     * (wait_graph.c). */
     uint32_t mark, reached_from;
-    uint32_t lock_mark; /* the last search that looked at the lock whose first waiter this is */
+    uint32_t lock_mark; /* the last search that visited the lock whose first waiter this is */
     uint64_t wait_id;
-    uint64_t since_us; /* of the wait */
+    uint64_t since_us; /* when the wait began */
     uint64_t cookie;
-    uint32_t grant_next, grant_previous; /* OWNER_NONE; in the list of grants not yet taken */
+    /* links in the queue of unreported grants, or OWNER_NONE */
+    uint32_t grant_next, grant_previous;
     bool has_grant;
     struct deadline deadline;
-    /* range_lock.c: newest of its ranges; how many; beyond which they are joined */
+    /* The owner's newest range lock, its number of ranges, and the count above which they are
+     * merged (range_lock.c). */
     uint32_t range_first, range_count, range_max;
-    uint64_t gate; /* 0: it has none (RANGE-LOCK-2) */
-    /* While lock_round is not 0, all holdings but the oldest final_count are tentative. */
+    uint64_t gate; /* number of its gate lock, or 0 (RANGE-LOCK-2) */
+    /* While lock_round is not 0, all held locks except the oldest final_count are tentative. */
     uint32_t lock_round, final_count;
-    uint32_t retract_next; /* the holding at which lock_retract goes on; or MEMORY_NONE */
+    uint32_t retract_next; /* the lock at which lock_retract continues, or MEMORY_NONE */
 };
 
 struct lock_buckets {
-    uint32_t *array; /* handles of locks */
-    uint32_t cell;   /* that the array is in; MEMORY_NONE: it is the first one, in the arena */
+    uint32_t *array; /* handle of the first lock in each bucket */
+    uint32_t cell;   /* handle of `array`; MEMORY_NONE for the initial array in the arena */
     uint32_t count;
 };
 
@@ -96,15 +100,15 @@ struct lock_table {
     uint32_t waiting_count;
     uint64_t lock_count;
     struct lock_buckets buckets;
-    struct lock_buckets old; /* while the table grows: buckets >= moved_count are still there */
+    struct lock_buckets old; /* during a rehash: its buckets from moved_count on are still in use */
     uint32_t moved_count;
     uint32_t grant_first, grant_last;
     uint64_t wait_id_last;
     uint32_t mark_last;
-    uint32_t *reached; /* of wait_graph.c: owner_count entries */
+    uint32_t *reached; /* queue of the deadlock search, with owner_count entries */
     uint64_t visit_count;
     struct deadline_heap deadlines;
-    uint32_t range_sets[RANGE_LISTS]; /* range_lock.c, by table; MEMORY_NONE: no range is there */
+    uint32_t range_sets[RANGE_LISTS]; /* lists of range sets, hashed by table id (range_lock.c) */
     uint64_t gate_last;
 };
 
@@ -114,7 +118,7 @@ static inline struct lock *lock_at(const struct lock_table *table, uint32_t lock
 static inline struct lock_claim *claim_at(const struct lock_table *table, uint32_t claim) {
     return memory_at(table->memory, claim);
 }
-/* Of a granted or waiting claim, or a lone lock. */
+/* Returns the holding inside a lock entry or an inline lock. */
 static inline struct lock_holding *holding_at(const struct lock_table *table, uint32_t cell) {
     return memory_at(table->memory, cell + 1);
 }
@@ -150,9 +154,10 @@ static inline uint32_t lock_find(const struct lock_table *table, struct lock_nam
     return MEMORY_NONE;
 }
 
-/* Returns the cell with the owner's holding of the lock, or MEMORY_NONE. The cell is in the lock's
- * list and in the owner's. Walking both at once costs only the shorter one, which matters for a row
- * that thousands share. */
+/* Returns the handle of the owner's granted entry or inline lock, or MEMORY_NONE if it does not
+ * hold the lock. The entry is in both the lock's list and the owner's list. Walking both at once
+ * costs only as much as the shorter one, which matters for a row that thousands of transactions
+ * share. */
 static inline uint32_t granted_find(const struct lock_table *table, uint32_t lock, uint32_t owner) {
     const struct lock *here = lock_at(table, lock);
     if (here->holding.is_lone) return here->holding.owner == owner ? lock : MEMORY_NONE;
@@ -168,30 +173,34 @@ static inline uint32_t granted_find(const struct lock_table *table, uint32_t loc
 
 /* ---- lock.c ---- */
 
-/* Adds the claim to the holders of its lock and to the holdings of its owner. */
+/* Adds the entry to its lock's holders and to its owner's held locks. */
 void lock_add_holder(struct lock_table *table, uint32_t claim);
-/* Called after a claim has left the lock. Grants the first waiting claims as far as they are
- * compatible with the holders (LOCK-5), and frees the lock if it has no claim left. */
+/* Grants waiting entries in order as long as they are compatible with the holders (LOCK-5), and
+ * frees the lock if it has no entry left. Call it after an entry has left the lock or was
+ * downgraded. */
 void lock_advance(struct lock_table *table, uint32_t lock);
 
 /* ---- lock_queue.c ---- */
 
-/* Puts the claim into the queue of its lock and arms the request's deadline. */
+/* Puts the entry into its lock's wait queue and arms the request's deadline. */
 void lock_queue_wait(struct lock_table *table, uint32_t claim, const struct lock_request *wanted);
-/* Makes the waiting claim a granted one. An upgrade makes its owner's S claim X instead. */
+/* Grants a waiting entry. For an upgrade, it makes the owner's shared entry exclusive and frees the
+ * waiting one. */
 void lock_queue_grant(struct lock_table *table, uint32_t claim);
 
 /* ---- range_lock.c ---- */
 
-/* Releases up to *budget of the owner's ranges, and takes them off it; true when none is left. */
+/* Releases up to *budget of the owner's ranges, and subtracts their number from the budget. Returns
+ * true when none is left. */
 bool range_release(struct lock_table *table, uint32_t owner, uint32_t *budget);
 
-/* Releases up to *budget of the ranges that the owner locked in its current round, and counts them
- * off the budget. Returns true when none is left. */
+/* Like range_release, but only for the ranges that the owner locked in its current round. */
 bool range_retract(struct lock_table *table, uint32_t owner, uint32_t *budget);
-/* Whether the lock is the gate that the owner holds for its ranges. */
+/* Returns whether `name` is the gate lock on which other transactions wait for this owner's ranges.
+ */
 bool range_is_gate_of(const struct lock_table *table, uint32_t owner, struct lock_name name);
-/* Lets the writers that wait for the owner's ranges look again, because some ranges are gone. */
+/* Wakes the transactions that wait for the owner's ranges, so that they check again after some
+ * ranges were released. It replaces the owner's gate lock with a new one. */
 void range_reopen_gate(struct lock_table *table, uint32_t owner);
 
 #endif

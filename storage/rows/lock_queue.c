@@ -1,18 +1,20 @@
-/* lock_queue.c: the wait queues of row locks, with their grants, time-outs and cancellations.
+/* lock_queue.c: the wait queues of row locks, with their grants, timeouts and cancellations.
  *
- * Each lock has a FIFO queue of waiting claims (LOCK-2). lock.c decides when a request has to wait
+ * Each lock has a FIFO queue of waiting entries (LOCK-2). lock.c decides when a request has to wait
  * and when the first one can be granted. A granted owner joins the table's list of grants, from
  * which the shard resumes the suspended requests.
  *
- * An upgrade waits with a claim of its own beside the granted S claim, which becomes X when the
- * upgrade is granted. Upgrades stand before all other waiting claims, in the order of their
- * arrival. A second upgrade of the same lock is always a deadlock, and wait_graph.c finds it.
+ * An upgrade waits with an entry of its own beside the owner's shared entry, which becomes
+ * exclusive when the upgrade is granted. Upgrades stand before all other waiting entries, in the
+ * order of their arrival. A second upgrade of the same lock is always a deadlock, and wait_graph.c
+ * finds it.
  */
 #include "storage/rows/lock_private.h"
 
 /* ---- the queue of a lock ---- */
 
-/* Upgrades go behind earlier upgrades, others to the end (LOCK-2). */
+/* Inserts an entry into its lock's wait queue. An upgrade goes after the earlier upgrades, and any
+ * other entry goes to the end (LOCK-2). */
 static void waiting_insert(struct lock_table *table, uint32_t claim) {
     struct lock_claim *waiting = claim_at(table, claim);
     struct lock *lock = lock_at(table, waiting->lock);
@@ -52,7 +54,7 @@ static void waiting_remove(struct lock_table *table, uint32_t claim) {
         lock->waiting_first = waiting->next;
 }
 
-/* ---- waits that begin and end ---- */
+/* ---- beginning and ending waits ---- */
 
 void lock_queue_wait(struct lock_table *table, uint32_t claim, const struct lock_request *wanted) {
     struct lock_owner *owner = owner_at(table, wanted->owner);
@@ -67,7 +69,8 @@ void lock_queue_wait(struct lock_table *table, uint32_t claim, const struct lock
     deadline_arm(&table->deadlines, &owner->deadline, wanted->deadline_us);
 }
 
-/* The claim leaves the queue; it stays a cell. */
+/* Removes an entry from the wait queue and disarms its deadline. The caller grants or frees the
+ * entry. */
 static void wait_end(struct lock_table *table, uint32_t claim) {
     struct lock_owner *owner = owner_at(table, claim_at(table, claim)->holding.owner);
     CHECK(owner->waiting == claim);
@@ -124,7 +127,8 @@ void lock_queue_grant(struct lock_table *table, uint32_t claim) {
 bool lock_cancel(struct lock_table *table, uint32_t number) {
     struct lock_owner *owner = owner_at(table, number);
     uint32_t claim = owner->waiting;
-    if (owner->has_grant) grants_remove(table, number); /* whom it was for is not there any more */
+    /* the request that waited for this grant is gone */
+    if (owner->has_grant) grants_remove(table, number);
     if (claim == MEMORY_NONE) return false;
     uint32_t lock = claim_at(table, claim)->lock;
     CHECK(claim_at(table, claim)->holding.owner == number);
@@ -134,7 +138,7 @@ bool lock_cancel(struct lock_table *table, uint32_t number) {
     return true;
 }
 
-/* ---- what the shard asks for ---- */
+/* ---- reporting grants and timeouts to the shard ---- */
 
 static struct lock_ended lock_ended_of(const struct lock_table *table, uint32_t number) {
     const struct lock_owner *owner = owner_at(table, number);

@@ -1,41 +1,44 @@
-/* memory.c: how one region serves cells of all sizes without moving any.
+/* memory.c: a slab allocator with segregated size classes over one fixed region.
  *
- *   region:  | page table | free bits | page | page | ...         pages of 32 KiB
- *   page:    | cell | cell | cell | never touched |               all of one class
+ *     region:  | page table | free bitmap | page | page | ...       pages of 32 KiB
+ *     page:    | slot | slot | slot | never used |                  all of one size class
  *
- * Classes: every 16 bytes up to 512, eight steps an octave up to 4096, then a 7th to a half of a
- * page. What is larger than half a page takes whole pages in a row, the first of which remembers
- * how many.
+ * Size classes are 16 bytes apart up to 512, then eight per power of two up to 4096, and then a
+ * seventh to a half of a page. A larger allocation takes a run of consecutive pages, whose first
+ * page records the length.
  *
- * A class keeps a list of its pages that have a free cell; a page's free cells are linked by
- * 16-bit numbers in their first bytes. Cells beyond `touched` were never handed out, so a new page
- * costs nothing until used. Pages are found in a bit map, lowest first: what is in use stays
- * together, and the order depends on the calls alone.
+ * As in Bonwick's design ("The Slab Allocator: An Object-Caching Kernel Memory Allocator", USENIX
+ * Summer 1994), each class keeps a list of its partly used pages. A page's free slots are linked by
+ * 16-bit numbers in their first bytes. Slots beyond `touched` were never used, so a new page needs
+ * no initialization. The lowest free page is always taken first, which keeps the used memory
+ * compact and makes handles deterministic.
  *
- *   (ROWS-MEMORY-2) A page is in its class's partial list if and only if it has a free or untouched
- *       cell.
- *   - Entries of the page table are valid for pages whose free bit is clear.
- *   (ROWS-MEMORY-3) Free cells and untouched ones are poisoned from the moment the page is taken;
- *       so a page that goes back stays poisoned, and pages never used cost no shadow memory.
- *   (ROWS-MEMORY-4) A page that becomes empty as the only partial one of its class stays, so that a
- *       cell which is taken and given in turn costs no page each time. Such pages count as free,
- *       and are reclaimed when no other page is.
- *   (ROWS-MEMORY-5) What was taken with SHRINK, and goes with its transaction, has pages of its
- *       own: rows do not fill up what the reserve gave, and no page of rows is kept by a lock.
- *   (ROWS-MEMORY-7) Deletes leave holes, and a page with one row left serves nobody else. So where
- *       no page is left, a cell may lie in a hole of a larger class; and as far as there are holes,
- *       growing may take a part of the reserve, since the index of what fills them has to grow.
+ *   (ROWS-MEMORY-2) A page is in its class's partial list if and only if it has a free or never
+ *       used slot.
+ *   - A page table entry is valid only while the page's free bit is clear.
+ *   (ROWS-MEMORY-3) A page is poisoned for AddressSanitizer when a class takes it, and stays
+ *       poisoned when it is freed. Pages that were never used thus need no shadow memory.
+ *   (ROWS-MEMORY-4) A class keeps a page that becomes empty if it is the class's only partial page.
+ *       Otherwise, allocating and freeing one slot repeatedly would take and release a page each
+ *       time. Such pages count as free, and are reclaimed when no other page is left.
+ *   (ROWS-MEMORY-5) MEMORY_SHRINK allocations, which are short-lived, use separate pages. Rows
+ *       therefore never fill the pages that those took from the reserve, and a lock never pins a
+ *       page of rows.
+ *   (ROWS-MEMORY-7) Deletes leave holes, and a page with one remaining row cannot serve another
+ *       class. When no page is left, an allocation may therefore use a free slot of a larger class.
+ *       While there are holes, MEMORY_GROW may also use up to an eighth of the reserve, because the
+ *       rows that fill the holes need new index nodes.
  */
 #include "storage/rows/memory.h"
 
 #include "base/sanitize.h"
 
 struct memory_page {
-    uint16_t list;       /* of `partial` that it belongs to, or LIST_RUN */
-    uint16_t used_count; /* cells taken */
-    uint16_t touched;    /* cells that were ever taken */
-    uint16_t free_first; /* number + 1 of a free cell, 0: none */
-    uint32_t next;       /* partial list; of a run's first page: pages in the run */
+    uint16_t list;       /* index in memory.partial, or LIST_RUN for a run of pages */
+    uint16_t used_count; /* slots in use */
+    uint16_t touched;    /* slots that were ever used */
+    uint16_t free_first; /* number of the first free slot plus 1, or 0 */
+    uint32_t next;       /* next page in the partial list, or the length of a run */
     uint32_t previous;
 };
 static_assert(sizeof(struct memory_page) == 16, "0.05% of the region");
@@ -47,7 +50,7 @@ enum {
     OCTAVE_BYTES_MAX = 4096,
     CELL_IN_PAGE_BYTES_MAX = MEMORY_PAGE_BYTES / 2,
     PAGE_COUNT_MIN = 16,
-    HOLES_PART = 8, /* of the reserve (ROWS-MEMORY-7) */
+    HOLES_PART = 8, /* holes unlock up to 1/8 of the reserve (ROWS-MEMORY-7) */
 };
 
 static const uint16_t class_bytes[CLASS_COUNT] = {
@@ -66,7 +69,7 @@ static uint32_t class_of(size_t size) {
     if (size <= SMALL_BYTES_MAX) return (uint32_t)((size - 1) / 16);
     if (size <= OCTAVE_BYTES_MAX) {
         uint32_t last = (uint32_t)size - 1;
-        uint32_t octave = 31 - (uint32_t)__builtin_clz(last); /* 9, 10, 11 */
+        uint32_t octave = 31 - (uint32_t)__builtin_clz(last); /* 9, 10 or 11 */
         return 32 + (octave - 9) * 8 + ((last - (1u << octave)) >> (octave - 3));
     }
     uint32_t number = 56;
@@ -109,7 +112,7 @@ static void page_mark_taken(struct memory *memory, uint32_t page) {
     memory->page_top = MAX(memory->page_top, page + 1);
 }
 
-/* The lowest free page from `from` on; page_count when there is none. */
+/* Returns the lowest free page at or after `from`, or page_count if there is none. */
 static uint32_t page_find_free(const struct memory *memory, uint32_t from) {
     uint32_t word_count = (memory->page_count + 63) / 64;
     for (uint32_t word = from / 64; word < word_count; word++) {
@@ -120,7 +123,7 @@ static uint32_t page_find_free(const struct memory *memory, uint32_t from) {
     return memory->page_count;
 }
 
-/* What free cells in taken pages come to. */
+/* Returns the free space inside the used pages, in pages. */
 static uint32_t hole_pages(const struct memory *memory) {
     uint32_t taken = memory->page_count - memory->own_page_count - memory->page_free_count;
     return taken - (uint32_t)(memory->used_bytes / MEMORY_PAGE_BYTES);
@@ -134,8 +137,9 @@ bool memory_has_pages(const struct memory *memory, uint32_t page_count, enum mem
     return free_count >= kept && free_count - kept >= page_count;
 }
 
-/* Pages count, not cells: what a class leaves unused is of no use to others. Where deletes have
- * left cells free in all pages, small transactions fill them. */
+/* Free memory is counted in whole pages, because the free slots of one class are useless to the
+ * others. A sixty-fourth of the region is always allowed, so that small transactions can fill the
+ * holes that deletes left. */
 bool memory_has_share(const struct memory *memory) {
     uint32_t free_count = memory->page_free_count + memory->page_empty_count;
     uint32_t kept_count = 2 * memory->kept_page_count[MEMORY_SHRINK];
@@ -151,7 +155,7 @@ bool memory_is_filled(const struct memory *memory, uint32_t percent) {
     return !memory_has_pages(memory, left_count, MEMORY_GROW);
 }
 
-/* The first of `count` free pages in a row; page_count when there are none. */
+/* Returns the first page of a run of `count` free pages, or page_count if there is none. */
 static uint32_t page_find_run(const struct memory *memory, uint32_t count) {
     uint32_t start = page_find_free(memory, memory->page_free_hint), length = 0;
     for (uint32_t page = start; page < memory->page_count; page++) {
@@ -227,7 +231,7 @@ static void partial_remove(struct memory *memory, uint32_t list, uint32_t page) 
     if (entry->next != 0) memory->pages[entry->next].previous = entry->previous;
 }
 
-/* A page without a taken cell is free for all. */
+/* Takes an empty page from its size class and marks it as free. */
 static void class_give_page(struct memory *memory, uint32_t page) {
     const struct memory_page *entry = &memory->pages[page];
     CHECK(entry->used_count == 0);
@@ -235,7 +239,7 @@ static void class_give_page(struct memory *memory, uint32_t page) {
     page_mark_free(memory, page);
 }
 
-/* Takes from the classes what they keep (ROWS-MEMORY-4). */
+/* Frees the empty pages that size classes have kept (ROWS-MEMORY-4). */
 static void memory_reclaim(struct memory *memory) {
     for (uint32_t list = 0; list < MEMORY_LIST_COUNT && memory->page_empty_count > 0; list++) {
         uint32_t page = memory->partial[list];
@@ -246,7 +250,7 @@ static void memory_reclaim(struct memory *memory) {
     CHECK(memory->page_empty_count == 0);
 }
 
-/* ---- cells ---- */
+/* ---- slots ---- */
 
 static enum status list_add_page(struct memory *memory, uint32_t list, enum memory_need need) {
     if (!memory_has_pages(memory, 1, need)) return STATUS_FULL;
@@ -269,12 +273,13 @@ static uint8_t *page_take_cell(struct memory *memory, uint32_t page, size_t size
     struct memory_page *entry = &memory->pages[page];
     uint32_t bytes = class_bytes[entry->list % MEMORY_CLASS_MAX];
     CHECK(!page_is_full(entry, bytes));
-    /* ROWS-MEMORY-4 */
+    /* A kept empty page is used again, so it no longer counts as free (ROWS-MEMORY-4). */
     if (entry->used_count == 0 && entry->touched > 0) memory->page_empty_count--;
     uint32_t number = entry->touched;
     if (entry->free_first != 0) number = entry->free_first - 1u;
     uint8_t *cell = page_address(memory, page) + (size_t)number * bytes;
-    sanitize_unpoison(cell, MAX(size, sizeof(entry->free_first))); /* it holds the link */
+    /* a free slot holds the 2-byte link */
+    sanitize_unpoison(cell, MAX(size, sizeof(entry->free_first)));
     if (entry->free_first != 0)
         entry->free_first = load_le16(cell);
     else
@@ -307,8 +312,9 @@ static enum status memory_take_run(struct memory *memory, size_t size, enum memo
     return STATUS_OK;
 }
 
-/* (ROWS-MEMORY-7) The next larger class that has a free cell of the same alignment; LIST_RUN: none.
- * A page without a taken cell counts as free and is left alone (ROWS-MEMORY-4). */
+/* Returns the list of the next larger size class that has a free slot with sufficient alignment, or
+ * LIST_RUN if there is none (ROWS-MEMORY-7). It skips empty pages, because they count as free
+ * (ROWS-MEMORY-4). */
 static uint32_t list_with_hole(const struct memory *memory, uint32_t list) {
     uint32_t bytes = class_bytes[list % MEMORY_CLASS_MAX];
     uint32_t alignment = MIN(bytes & -bytes, 64u);
@@ -352,8 +358,8 @@ static void memory_give_run(struct memory *memory, uint32_t first, size_t size) 
     memory->touch_count++;
 }
 
-/* A full page becomes a partial one; an empty one that the class kept is not needed any
- * more (ROWS-MEMORY-4). */
+/* Puts a formerly full page back on its partial list. If the class kept an empty page, that page is
+ * no longer needed and is freed (ROWS-MEMORY-4). */
 static void page_has_room_again(struct memory *memory, uint32_t page) {
     uint32_t list = memory->pages[page].list;
     uint32_t first = memory->partial[list];

@@ -1,25 +1,23 @@
-/* storage/rows/memory.h: the memory of rows and indexes of one store, in cells named by 32-bit
+/* storage/rows/memory.h: the allocator for a store's rows, indexes and locks, addressed by 32-bit
  * handles.
  *
- * One region, reserved by the caller (server/ maps it, sim/ takes a small one), is cut into pages
- * of 32 KiB. A page serves cells of one size class; what is larger than half a page gets pages in a
- * row. A page is not touched before its first cell is taken. One that has no taken cell any more
- * goes back, but for one that each class keeps until somebody needs it.
+ * The caller reserves one region, which the allocator divides into pages of 32 KiB. Each page holds
+ * slots of one size class. An allocation larger than half a page gets consecutive whole pages. A
+ * page is not touched before its first use, so unused memory is only address space.
  *
- *   - A handle is the offset in units of 16 bytes: handle -> pointer is one addition. 0 is no cell.
- *     Cells are aligned to 16 bytes, those of a power of two up to 64 to their size, nodes of 1024
- *     to 64.
- *   - A cell never moves.
- *   (ROWS-MEMORY-1) GROW requests are refused (FULL) when they would eat into the reserve. What
- *       makes room in the end, or takes little and is gone with its transaction, may use most of
- *       it: SHRINK. What is decided already, on a replica or a new primary, may use it all: APPLY.
- *       Nothing but memory_take can fail.
- *   (ROWS-MEMORY-6) What is undecided here comes to all replicas with its commit, and so does what
- *       is undecided on other primaries. So rows are refused as soon as each of them could not have
- *       as much undecided as this one, beside what all have, with room left for deletes (SHRINK):
- *       who writes rows asks memory_has_share.
- *   - Free cells are poisoned in ASan builds, and the tail of a taken cell behind the asked size,
- *     too.
+ *   - A handle is an offset in units of 16 bytes, which limits the region to 64 GiB. Handle 0 is
+ *     invalid. Allocations are aligned to 16 bytes. Those of 32 or 64 bytes are aligned to their
+ *     size, and B+ tree nodes to 64 bytes.
+ *   - An allocation never moves.
+ *   (ROWS-MEMORY-1) A part of the region is a reserve, and each request states its need.
+ *       MEMORY_GROW fails with FULL instead of using the reserve. MEMORY_SHRINK, for operations
+ *       that free memory in the end or hold it only until their transaction ends, may use three
+ *       quarters of it. MEMORY_APPLY, for changes that are already decided, may use all of it.
+ *   (ROWS-MEMORY-6) Every replica must store a transaction once it commits, and several primaries
+ *       may share the same replicas. A primary therefore refuses new rows as soon as its free
+ *       memory could not also hold an equal amount of uncommitted data from each peer, with room
+ *       left for deletes. Code that writes rows checks this with memory_has_share.
+ *   - In AddressSanitizer builds, free slots and the bytes after the requested size are poisoned.
  */
 #ifndef STORAGE_ROWS_MEMORY_H
 #define STORAGE_ROWS_MEMORY_H
@@ -29,78 +27,84 @@
 
 #define MEMORY_UNIT_BYTES       16
 #define MEMORY_PAGE_BYTES       32768
-#define MEMORY_CLASS_MAX        64 /* size classes, see memory.c */
+#define MEMORY_CLASS_MAX        64 /* upper bound on the number of size classes */
 #define MEMORY_LIST_COUNT       (2 * MEMORY_CLASS_MAX)
 #define MEMORY_NEED_COUNT       3
-#define MEMORY_NONE             0           /* the handle of no cell */
-#define MEMORY_CELL_BYTES_MAX   (64u << 20) /* of one take */
+#define MEMORY_NONE             0           /* the null handle */
+#define MEMORY_CELL_BYTES_MAX   (64u << 20) /* the largest allocation */
 #define MEMORY_REGION_BYTES_MAX ((uint64_t)UINT32_MAX * MEMORY_UNIT_BYTES)
 
-/* ROWS-MEMORY-1, rising: MAX of two is the more urgent one. */
+/* How much of the reserve an allocation may use (ROWS-MEMORY-1). The values ascend, so MAX of two
+ * needs is the more urgent one. */
 enum memory_need {
-    MEMORY_GROW,   /* more rows and indexes */
-    MEMORY_SHRINK, /* deletes, locks, notes of writes, the empty table of a TRUNCATE */
-    MEMORY_APPLY,  /* confirmed records, undecided prepares */
+    MEMORY_GROW,   /* new rows and index entries */
+    MEMORY_SHRINK, /* deletes, locks, write sets and new tables */
+    MEMORY_APPLY,  /* confirmed log records and recovered prepared transactions */
 };
 
 struct memory_page;
 
 struct memory {
-    uint8_t *base;             /* of the region, aligned to a page */
-    struct memory_page *pages; /* table of pages, at the region's start */
-    uint64_t *free_words;      /* a bit for each page that is free */
-    uint32_t page_count;       /* all, the table's own included */
+    uint8_t *base;             /* start of the region, aligned to a page */
+    struct memory_page *pages; /* the page table, at the start of the region */
+    uint64_t *free_words;      /* bitmap of the free pages */
+    uint32_t page_count;       /* including the pages that hold the page table */
     uint32_t own_page_count;
     uint32_t page_free_count;
-    uint32_t
-        page_empty_count;    /* of classes' pages: one without a taken cell is kept by each class */
-    uint32_t page_free_hint; /* no page below it is free */
-    uint32_t page_top; /* pages from here on were never used: their entries are not yet valid */
-    uint32_t kept_page_count[MEMORY_NEED_COUNT]; /* by need: pages that it leaves free */
-    uint32_t partial[MEMORY_LIST_COUNT]; /* first page with a free cell, 0: none: ROWS-MEMORY-5 */
-    uint64_t used_bytes;                 /* of cells taken, rounded to their class */
-    uint64_t cell_count;                 /* cells taken */
-    uint64_t touch_count;                /* cells taken or given so far: how much work was done */
-    /* of the cells that undecided transactions took: on no other replica yet (ROWS-MEMORY-6) */
+    uint32_t page_empty_count; /* empty pages that size classes keep for reuse */
+    uint32_t page_free_hint;   /* no page below this one is free */
+    uint32_t page_top; /* pages from here on were never used, and have no valid table entry */
+    /* for each need, the pages that it must leave free */
+    uint32_t kept_page_count[MEMORY_NEED_COUNT];
+    /* for each list, its first page with a free slot, or 0 (ROWS-MEMORY-5) */
+    uint32_t partial[MEMORY_LIST_COUNT];
+    uint64_t used_bytes;  /* allocated bytes, rounded up to the size classes */
+    uint64_t cell_count;  /* live allocations */
+    uint64_t touch_count; /* allocations plus frees so far, as a measure of work */
+    /* Memory of uncommitted transactions, which the other replicas do not hold yet (ROWS-MEMORY-6).
+     */
     uint64_t undecided_bytes;
-    uint32_t peer_count; /* other nodes that hold the same rows, and may be primary of some */
+    uint32_t peer_count; /* other nodes that replicate these shards and may be primaries */
 };
 
-/* `region` is aligned to MEMORY_PAGE_BYTES and zeroed or never touched; bytes beyond
- * MEMORY_REGION_BYTES_MAX are not used. INVALID when it is smaller than 16 pages. `reserve_percent`
- * of the pages are the reserve (ROWS-MEMORY-1). */
+/* Initializes the allocator over `region`, which must be aligned to MEMORY_PAGE_BYTES and be zeroed
+ * or untouched. Bytes beyond MEMORY_REGION_BYTES_MAX are not used. `reserve_percent` of the pages
+ * form the reserve (ROWS-MEMORY-1). Returns INVALID if the region has fewer than 16 pages. */
 MUST_USE enum status memory_open(struct memory *memory, void *region, uint64_t region_bytes,
                                  uint32_t reserve_percent);
-/* Forgets all cells. The region is the caller's again; in ASan builds nothing of it is poisoned. */
+/* Discards all allocations and returns the region to the caller, without AddressSanitizer
+ * poisoning. */
 void memory_close(struct memory *memory);
 
-/* A cell of at least `size` bytes (1 to MEMORY_CELL_BYTES_MAX), not zeroed. FULL: (ROWS-MEMORY-1);
- * TOO_LARGE.
+/* Allocates `size` bytes, which are not zeroed. `size` must not be 0. Returns FULL if no memory is
+ * available for this need (ROWS-MEMORY-1), or TOO_LARGE if `size` exceeds the largest allocation.
  */
 MUST_USE enum status memory_take(struct memory *memory, size_t size, enum memory_need need,
                                  uint32_t *handle_out);
-/* `size` is what was asked for: half of a pair of checks. */
+/* Frees an allocation. `size` must be the size that was requested, and is checked against the
+ * page's size class. */
 void memory_give(struct memory *memory, uint32_t handle, size_t size);
 
-/* Of a handle, or of handle + n for the n-th unit inside a cell. */
+/* Returns the address of an allocation. `handle + n` addresses its n-th unit of 16 bytes. */
 static inline void *memory_at(const struct memory *memory, uint32_t handle) {
     return memory->base + (size_t)handle * MEMORY_UNIT_BYTES;
 }
 static inline uint32_t memory_units(size_t bytes) {
     return (uint32_t)((bytes + MEMORY_UNIT_BYTES - 1) / MEMORY_UNIT_BYTES);
 }
-/* Bytes that memory_take(size) really takes. */
+/* Returns the bytes that an allocation of `size` bytes occupies after rounding to its size class.
+ */
 size_t memory_class_bytes(size_t size);
 
-/* Whether `page_count` more pages could be taken with that need: for who must know before it
- * begins. */
+/* Returns whether `page_count` more pages are available for this need. Use it before an operation
+ * that must not fail halfway. */
 bool memory_has_pages(const struct memory *memory, uint32_t page_count, enum memory_need need);
-/* Whether the peers can take what is undecided here, and this node as much of each:
- * (ROWS-MEMORY-6). */
+/* Returns whether this node may accept more uncommitted rows, given that each peer may replicate as
+ * much to it (ROWS-MEMORY-6). */
 bool memory_has_share(const struct memory *memory);
-/* Whether more than that part of what rows may take is in use. */
+/* Returns whether more than `percent` of the memory outside the reserve is in use. */
 bool memory_is_filled(const struct memory *memory, uint32_t percent);
-/* Pages in use, their free cells included. */
+/* Returns the bytes of all pages in use, including their free slots. */
 uint64_t memory_page_bytes_used(const struct memory *memory);
 
 #endif

@@ -1,27 +1,30 @@
-/* ordered_index.c: how nodes make a tree that splits downwards and merges upwards.
+/* ordered_index.c: a B+ tree with top-down splits and bottom-up merges.
  *
- * Leaves hold the entries and are linked both ways; inner nodes hold separators. The inside of a
- * node is ordered_node.c's.
+ * Leaves hold the entries and are doubly linked. Inner nodes hold separators, which are shortened
+ * as in Bayer and Unterauer, "Prefix B-Trees", ACM TODS 1977. ordered_node.c implements the layout
+ * of a node.
  *
- *   (ORDERED-INDEX-1) Keys rise strictly within a node and over the leaves. Child i of an inner
- *       node holds the keys >= separator i and < separator i + 1; a separator is the shortest
- *       prefix that tells the two leaves apart when they split, so inner nodes stay small.
- *   (ORDERED-INDEX-2) An insert splits on its way down every inner node that could not take one
- *       more longest separator. So a split always finds room above, takes its memory before it
- *       changes anything, and FULL leaves a good tree.
- *   (ORDERED-INDEX-3) A remove takes no memory: a node that falls below a quarter is merged with a
- *       neighbour under the same parent when both together fill three quarters at most, or one is
- *       empty. A leaf without such a neighbour may stay empty.
- *   (ORDERED-INDEX-4) An insert behind the last entry of all does not halve the last leaf, it
- *       begins the next one: rising keys fill leaves to the end.
+ *   (ORDERED-INDEX-1) Keys ascend strictly within a node and across the leaves. Child i of an inner
+ *       node holds the keys from separator i up to, but excluding, separator i + 1. A separator is
+ *       the shortest prefix that distinguishes two leaves when they split, which keeps inner nodes
+ *       small.
+ *   (ORDERED-INDEX-2) On its way down, an insert splits every inner node that lacks room for one
+ *       more separator of maximum size. A split therefore always finds room in the parent. It
+ *       allocates before it changes anything, so the tree stays valid after FULL.
+ *   (ORDERED-INDEX-3) A removal allocates no memory. A node that falls below a quarter full is
+ *       merged with a sibling if both together fill at most three quarters of a node, or if one is
+ *       empty. A leaf without such a sibling may stay empty.
+ *   (ORDERED-INDEX-4) An insert after the tree's last entry starts a new leaf instead of halving
+ *       the full one. Ascending keys thus fill their leaves completely.
  */
 #include "storage/rows/ordered_node.h"
 
-/* The way down to a leaf. at[i]: 0 is first_child of nodes[i], n is slot n - 1. */
+/* The path from the root to a leaf. at[i] is the child taken in nodes[i], where 0 is first_child
+ * and n is slot n - 1. */
 struct path {
     uint32_t nodes[ORDERED_LEVEL_MAX];
     uint32_t at[ORDERED_LEVEL_MAX];
-    uint32_t depth; /* inner nodes above the leaf */
+    uint32_t depth; /* number of inner nodes above the leaf */
     uint32_t leaf;
 };
 
@@ -29,7 +32,7 @@ static struct ordered_node *node_at(const struct ordered_index *index, uint32_t 
     return memory_at(index->memory, node);
 }
 
-/* ---- nodes and long tails in memory ---- */
+/* ---- allocating nodes and long key tails ---- */
 
 static enum status node_take(struct ordered_index *index, uint32_t level, enum memory_need need,
                              uint32_t *node_out) {
@@ -48,7 +51,8 @@ static void node_give(struct ordered_index *index, uint32_t node) {
     memory_give(index->memory, node, ORDERED_NODE_BYTES);
 }
 
-/* Makes the entry ready to be put into a node: a long tail gets its cell. */
+/* Prepares an entry for insertion. If its key is too long to be stored in a node, this allocates
+ * the key's tail separately. */
 static enum status entry_take(struct ordered_index *index, struct ordered_entry *entry,
                               enum memory_need need) {
     CHECK(entry->key.size <= ORDERED_KEY_BYTES_MAX);
@@ -76,7 +80,7 @@ void ordered_index_open(struct ordered_index *index, struct memory *memory) {
     *index = (struct ordered_index){.memory = memory};
 }
 
-/* ---- the way down ---- */
+/* ---- descending the tree ---- */
 
 static void path_find(const struct ordered_index *index, const struct ordered_point *point,
                       struct path *path) {
@@ -110,8 +114,7 @@ uint32_t ordered_index_find(const struct ordered_index *index, struct slice key)
 
 /* ---- split ---- */
 
-/* The shortest key that is above `left` and not above `right` (ORDERED-INDEX-1): a prefix of
- * right. */
+/* Returns the shortest prefix of `right` that is greater than `left` (ORDERED-INDEX-1). */
 static struct slice separator_between(struct slice left, struct slice right) {
     size_t common = 0, size = MIN(left.size, right.size);
     while (common < size && left.data[common] == right.data[common]) common++;
@@ -128,8 +131,8 @@ static void leaf_link_after(struct ordered_index *index, uint32_t left, uint32_t
     if (right_node->next != MEMORY_NONE) node_at(index, right_node->next)->previous = right;
 }
 
-/* Splits child `at` of `parent`, a full leaf, for an insert of `key`. The parent has
- * room (ORDERED-INDEX-2). */
+/* Splits the full leaf that is child `at` of `parent`, to make room for `key`. The parent must have
+ * room for the separator (ORDERED-INDEX-2). */
 static enum status leaf_split(struct ordered_index *index, struct ordered_node *parent, uint32_t at,
                               struct slice key, enum memory_need need) {
     uint8_t left_bytes[ORDERED_KEY_BYTES_MAX], right_bytes[ORDERED_KEY_BYTES_MAX];
@@ -159,8 +162,8 @@ static enum status leaf_split(struct ordered_index *index, struct ordered_node *
     return STATUS_OK;
 }
 
-/* Splits child `at` of `parent`, an inner node: its middle separator moves up. The parent has room
- * (ORDERED-INDEX-2). */
+/* Splits the inner node that is child `at` of `parent`, and moves its middle separator up. The
+ * parent must have room for it (ORDERED-INDEX-2). */
 static enum status inner_split(struct ordered_index *index, struct ordered_node *parent,
                                uint32_t at, enum memory_need need) {
     uint8_t key_bytes[ORDERED_KEY_BYTES_MAX];
@@ -184,10 +187,11 @@ static enum status inner_split(struct ordered_index *index, struct ordered_node 
     return STATUS_OK;
 }
 
-/* Whether the node must be split before something of that key goes into it. */
+/* Returns whether an insert of `key` must split the node before it enters it. */
 static bool node_is_tight(const struct ordered_node *node, struct slice key) {
     if (node->level == 0) return !ordered_node_has_room(node, key.size);
-    /* ORDERED-INDEX-2 */
+    /* An inner node must have room for any separator that a split below may add (ORDERED-INDEX-2).
+     */
     return ordered_node_used_bytes(node) + ORDERED_ENTRY_BYTES_MAX > ORDERED_ROOM_BYTES;
 }
 
@@ -212,8 +216,8 @@ static enum status root_grow(struct ordered_index *index, enum memory_need need)
     return STATUS_OK;
 }
 
-/* A root that was given a new one above and then could not be split is still a good tree, one level
- * too high. */
+/* Removes root nodes that have only one child. They result from merges, and from an insert that
+ * added a root and then failed to split the old one. */
 static void root_shrink(struct ordered_index *index) {
     while (index->level_count > 1) {
         uint32_t root = index->root;
@@ -226,7 +230,8 @@ static void root_shrink(struct ordered_index *index) {
     }
 }
 
-/* The leaf that takes the key, with room for it. */
+/* Descends to the leaf for `key` and splits full nodes on the way, so that the leaf has room for
+ * the key. */
 static enum status insert_descend(struct ordered_index *index, struct slice key,
                                   enum memory_need need, struct ordered_node **leaf_out) {
     struct ordered_point point = ordered_point_of(key, ORDERED_BEFORE);
@@ -286,7 +291,8 @@ static void leaf_unlink(struct ordered_index *index, const struct ordered_node *
     if (leaf->next != MEMORY_NONE) node_at(index, leaf->next)->previous = leaf->previous;
 }
 
-/* Bytes of a node made of both: between inner nodes, the separator comes down. */
+/* Returns the bytes that two siblings would use if merged. Inner nodes also take in the separator
+ * between them. */
 static uint32_t merged_bytes(const struct ordered_node *left, const struct ordered_node *right,
                              const struct ordered_slot *separator) {
     uint32_t bytes = ordered_node_used_bytes(left) + ordered_node_used_bytes(right);
@@ -294,7 +300,8 @@ static uint32_t merged_bytes(const struct ordered_node *left, const struct order
     return bytes;
 }
 
-/* Moves all of child `at` + 1 into child `at` when (ORDERED-INDEX-3) allows it. */
+/* Merges child `at` + 1 into child `at` if they are small enough (ORDERED-INDEX-3). Returns whether
+ * it did. */
 static bool children_merge(struct ordered_index *index, struct ordered_node *parent, uint32_t at) {
     CHECK(at < parent->slot_count);
     uint32_t right_handle = ordered_node_child(parent, at + 1);
@@ -325,7 +332,7 @@ static bool children_merge(struct ordered_index *index, struct ordered_node *par
     return true;
 }
 
-/* Merges upwards from the leaf as far as nodes have become small. */
+/* Merges underfull nodes with their siblings, from the leaf upward. */
 static void path_merge(struct ordered_index *index, const struct path *path) {
     uint32_t node = path->leaf;
     for (uint32_t depth = path->depth; depth-- > 0;) {
@@ -359,7 +366,7 @@ enum status ordered_index_remove(struct ordered_index *index, struct slice key) 
     return STATUS_OK;
 }
 
-/* Gives back the leftmost leaf and what it leaves empty above it. */
+/* Frees the leftmost leaf, and the inner nodes that have no child left afterwards. */
 static void drop_first_leaf(struct ordered_index *index) {
     uint32_t parents[ORDERED_LEVEL_MAX], depth = 0, at = index->root;
     while (node_at(index, at)->level > 0) {
@@ -409,7 +416,8 @@ static const struct ordered_slot *cursor_slot(const struct ordered_cursor *curso
     return &leaf->slots[cursor->at];
 }
 
-/* From a place between entries to the entry behind it; leaves may be empty (ORDERED-INDEX-3). */
+/* Moves a cursor that may be past the end of its leaf to the next entry, skipping empty leaves
+ * (ORDERED-INDEX-3). Returns false at the end of the tree. */
 static bool cursor_settle_right(struct ordered_cursor *cursor) {
     const struct ordered_node *leaf = cursor_leaf(cursor);
     while (cursor->at >= leaf->slot_count) {
@@ -422,7 +430,8 @@ static bool cursor_settle_right(struct ordered_cursor *cursor) {
     return true;
 }
 
-/* From a place between entries to the entry before it. */
+/* Moves the cursor to the entry before its position, skipping empty leaves. Returns false at the
+ * start of the tree. */
 static bool cursor_settle_left(struct ordered_cursor *cursor) {
     while (cursor->at == 0) {
         uint32_t previous = cursor_leaf(cursor)->previous;
@@ -513,12 +522,13 @@ bool ordered_key_equals(const struct ordered_cursor *cursor, struct slice key) {
                                key);
 }
 
-/* ---- many at once ---- */
+/* ---- batched reads with prefetching ---- */
 
 enum { LINE_BYTES = 64, ROW_FETCHED_BYTES = 3 * LINE_BYTES };
 static_assert(ORDERED_ROOM_BYTES / ORDERED_SLOT_BYTES <= ORDERED_RUN_MAX, "a run holds a leaf");
 
-/* Always inline: a function that only prefetches counts as having no effect, and is dropped. */
+/* Prefetches the first `bytes` of an allocation. It must be inlined, because the compiler drops
+ * calls to a function that only prefetches. */
 __attribute__((always_inline)) static inline void cell_fetch(const struct ordered_index *index,
                                                              uint32_t cell, size_t bytes) {
     const uint8_t *memory = memory_at(index->memory, cell);
@@ -549,7 +559,8 @@ void ordered_run_read(const struct ordered_cursor *cursor, uint32_t count_max,
         cell_fetch(index, neighbour, ORDERED_NODE_BYTES);
 }
 
-/* The leaf itself is not touched. */
+/* Returns the handle of the leaf for a point without reading that leaf, so that the caller can
+ * prefetch it. */
 static uint32_t leaf_of(const struct ordered_index *index, const struct ordered_point *point) {
     uint32_t at = index->root;
     for (uint32_t level = index->level_count; level > 1; level--) {

@@ -1,17 +1,20 @@
-/* ordered_node.c: how keys lie in one node, and how a search mostly compares two registers.
+/* ordered_node.c: a slotted B+ tree node with abbreviated keys.
  *
- *   node, 1024 bytes:  | header 32 | slot | slot | ... ->   free   <- ... | tail | tail |
- *   slot, 16 bytes:    | head: first 8 key bytes | row or child 4 | key size 2 | tail offset 2 |
- *   inner node:        first_child | slot: separator, child | slot: separator, child | ...
+ *     node, 1024 bytes:  | header 32 | slot | slot | ... ->   free   <- ... | tail | tail |
+ *     slot, 16 bytes:    | abbreviated key 8 | row or child 4 | key size 2 | tail offset 2 |
+ *     inner node:        first_child | slot: separator, child | slot: separator, child | ...
  *
- * The head is a number in memcmp order. The tail is the rest of the key: in the node, or, when
- * longer than 88 bytes, in a cell of its own whose handle is in the node. An entry thus takes at
- * most ORDERED_ENTRY_BYTES_MAX of a node, and a node holds 9 of the longest and 62 of integers.
+ * The abbreviated key is the key's first 8 bytes as a big-endian number, so most comparisons need
+ * only two integers. Graefe and Larson call this a poor man's normalized key ("B-Tree Indexes and
+ * CPU Caches", ICDE 2001). The tail is the rest of the key. A tail of up to 88 bytes is stored in
+ * the node. A longer one is allocated separately, and the node holds its handle. A node thus holds
+ * at least 9 entries, and 62 if the keys have at most 8 bytes.
  *
- *   - Of two keys with equal heads, one shorter than a head is a prefix of the other.
- *   (ORDERED-NODE-1) heap_dead counts the bytes of removed tails; compaction makes them free, and
- *       checks of space count them as free.
- *   - change_count is raised by every change: a reader beside the owner will validate by it.
+ *   - If two keys have equal abbreviated keys and one is shorter than 8 bytes, the shorter key is a
+ *     prefix of the other.
+ *   (ORDERED-NODE-1) heap_dead counts the bytes of removed tails. Space checks count them as free,
+ *       because compaction can reclaim them.
+ *   - change_count increases with every change to the node's slots.
  */
 #include "storage/rows/ordered_node.h"
 
@@ -45,7 +48,6 @@ struct slice ordered_slot_tail(const struct memory *memory, const struct ordered
     return slice_of(bytes, slot->key_size - (size_t)ORDERED_HEAD_BYTES);
 }
 
-/* The slot's key in `bytes`, which has room for it. */
 struct slice ordered_slot_copy_key(const struct memory *memory, const struct ordered_node *node,
                                    const struct ordered_slot *slot, uint8_t *bytes) {
     uint8_t head[ORDERED_HEAD_BYTES];
@@ -56,7 +58,7 @@ struct slice ordered_slot_copy_key(const struct memory *memory, const struct ord
     return slice_of(bytes, slot->key_size);
 }
 
-/* Points come from requests: one may be longer than any key, and lies between two like others. */
+/* The key comes from a request and may be longer than any stored key. It still orders correctly. */
 struct ordered_point ordered_point_of(struct slice key, enum ordered_side side) {
     struct ordered_point point = {.key = key, .side = side};
     point.head_low = ordered_head_of(key, 0);
@@ -75,7 +77,7 @@ bool ordered_slot_is_left_by_tail(const struct memory *memory, const struct orde
         int order = memcmp(tail.data, point->key.data + ORDERED_HEAD_BYTES, common);
         if (order != 0) return order < 0;
     }
-    /* one is a prefix of the other */
+    /* The common bytes are equal, so one key is a prefix of the other. */
     if (size < point->key.size) return true;
     switch (point->side) {
     case ORDERED_BEFORE: return false;
@@ -85,18 +87,19 @@ bool ordered_slot_is_left_by_tail(const struct memory *memory, const struct orde
     UNREACHABLE();
 }
 
-/* How many slots have a smaller head. Without a branch on the heads, which would be mispredicted
- * every other time (Khuong and Morin, "Array layouts for comparison-based searching", 2017). */
+/* Returns how many slots have a smaller abbreviated key. The binary search is branch-free, because
+ * a branch would be mispredicted half of the time (Khuong and Morin, "Array Layouts for
+ * Comparison-Based Searching", ACM JEA 2017). */
 static uint32_t heads_below(const struct ordered_node *node, uint64_t head) {
     uint32_t low = 0;
     bool is_behind_all = node->slot_count == 0 || node->slots[node->slot_count - 1].head < head;
-    if (is_behind_all) return node->slot_count; /* rising keys, for which a branch is faster */
+    if (is_behind_all) return node->slot_count; /* ascending inserts make this branch predictable */
     for (uint32_t count = node->slot_count; count > 1; count -= count / 2)
         low += count / 2 & -(uint32_t)(node->slots[low + count / 2 - 1].head < head);
     return low + (node->slots[low].head < head);
 }
 
-/* How many slots are left of the point. */
+/* Searches the abbreviated keys first, and compares tails only among the slots that tie. */
 uint32_t ordered_node_search(const struct memory *memory, const struct ordered_node *node,
                              const struct ordered_point *point) {
     CHECK(node->slot_count <= ORDERED_ROOM_BYTES / ORDERED_SLOT_BYTES);
@@ -113,8 +116,7 @@ uint32_t ordered_node_search(const struct memory *memory, const struct ordered_n
     return low;
 }
 
-/* The same for a separator that equals the point's key: its child is right of
- * it (ORDERED-INDEX-1). */
+/* A key that equals a separator belongs to the child on the separator's right (ORDERED-INDEX-1). */
 uint32_t ordered_node_search_child(const struct memory *memory, const struct ordered_node *node,
                                    const struct ordered_point *point) {
     uint32_t at = ordered_node_search(memory, node, point);
@@ -146,7 +148,6 @@ bool ordered_node_has_room(const struct ordered_node *node, size_t key_size) {
            ORDERED_ROOM_BYTES;
 }
 
-/* Puts `size` bytes onto the heap; there is room. */
 uint16_t ordered_node_push_heap(struct ordered_node *node, const void *bytes, size_t size) {
     CHECK(ORDERED_HEADER_BYTES + (size_t)node->slot_count * ORDERED_SLOT_BYTES + size <=
           node->heap_from);
@@ -177,7 +178,6 @@ void ordered_node_compact(struct ordered_node *node) {
     CHECK(node->slot_count == old->slot_count);
 }
 
-/* There is room: (ORDERED-INDEX-2) or ordered_node_has_room. The long tail becomes the node's. */
 void ordered_node_insert(struct ordered_node *node, uint32_t at,
                          const struct ordered_entry *entry) {
     CHECK(at <= node->slot_count);
@@ -199,7 +199,6 @@ void ordered_node_insert(struct ordered_node *node, uint32_t at,
     node->change_count++;
 }
 
-/* Takes the slot out; a long tail stays allocated and is the caller's. */
 void ordered_node_remove_slot(struct ordered_node *node, uint32_t at) {
     CHECK(at < node->slot_count);
     node->heap_dead = (uint16_t)(node->heap_dead + ordered_tail_bytes(node->slots[at].key_size));
@@ -213,7 +212,6 @@ void ordered_node_remove_slot(struct ordered_node *node, uint32_t at) {
     node->change_count++;
 }
 
-/* Keeps the first `count` slots. */
 void ordered_node_cut(struct ordered_node *node, uint32_t count) {
     CHECK(count <= node->slot_count);
     for (uint32_t i = count; i < node->slot_count; i++)
@@ -230,7 +228,6 @@ bool ordered_slot_equals(const struct memory *memory, const struct ordered_node 
     return tail.size == 0 || memcmp(tail.data, key.data + ORDERED_HEAD_BYTES, tail.size) == 0;
 }
 
-/* The slot at which the bytes before it are half of all; neither side is empty. */
 uint32_t ordered_node_middle(const struct ordered_node *node) {
     uint32_t bytes = 0, half = ordered_node_used_bytes(node) / 2, at = 0;
     CHECK(node->slot_count >= 2);

@@ -1,5 +1,7 @@
-/* storage/rows/ordered_node.h: one node of an ordered index; ordered_index.c makes the tree of
- * them.
+/* storage/rows/ordered_node.h: the layout of one B+ tree node, used by ordered_index.c.
+ *
+ * A key is stored as an abbreviated key, which is its first 8 bytes as a number, and a tail with
+ * the remaining bytes. ordered_node.c has a picture.
  */
 #ifndef STORAGE_ROWS_ORDERED_NODE_H
 #define STORAGE_ROWS_ORDERED_NODE_H
@@ -20,20 +22,20 @@ enum {
 
 struct ordered_slot {
     uint64_t head;
-    uint32_t child; /* leaf: the row */
+    uint32_t child; /* handle of the child node, or of the row in a leaf */
     uint16_t key_size;
-    uint16_t tail; /* offset of the tail, or of the handle of a long one; 0: none */
+    uint16_t tail; /* offset in the node of the tail, or of a long tail's handle; 0 if none */
 };
 static_assert(sizeof(struct ordered_slot) == ORDERED_SLOT_BYTES, "four slots a cache line");
 
 struct ordered_node {
     uint32_t change_count;
     uint16_t slot_count;
-    uint16_t level;          /* 0: leaf */
-    uint16_t heap_from;      /* offset of the lowest byte in use of the heap */
-    uint16_t heap_dead;      /* ORDERED-NODE-1 */
-    uint32_t first_child;    /* inner: of keys below the first separator */
-    uint32_t next, previous; /* leaves */
+    uint16_t level;          /* 0 for a leaf */
+    uint16_t heap_from;      /* offset at which the heap of tails begins; it grows downward */
+    uint16_t heap_dead;      /* heap bytes of removed tails (ORDERED-NODE-1) */
+    uint32_t first_child;    /* in an inner node: the child for keys below the first separator */
+    uint32_t next, previous; /* in a leaf: the neighbouring leaves */
     uint32_t unused[2];
     struct ordered_slot slots[];
 };
@@ -43,26 +45,29 @@ static_assert(ORDERED_KEY_BYTES_MAX <= UINT16_MAX, "key sizes are 16 bits");
 static_assert(ORDERED_ROOM_BYTES / 2 - ORDERED_ENTRY_BYTES_MAX >= ORDERED_ENTRY_BYTES_MAX,
               "a half node takes an entry");
 
-/* A key to put into a node, and the cell of its tail when that is long. */
+/* An entry that is about to be inserted into a node. */
 struct ordered_entry {
     struct slice key;
     uint32_t child;
-    uint32_t long_tail; /* MEMORY_NONE: none */
+    uint32_t long_tail; /* handle of the separately allocated tail, or MEMORY_NONE */
 };
 
-/* The first 8 bytes as a number in memcmp order; a shorter key is filled up with `filler`. */
+/* Returns the abbreviated key: the first 8 bytes as a big-endian number. A shorter key is padded
+ * with `filler`. */
 uint64_t ordered_head_of(struct slice key, uint8_t filler);
-/* Bytes of the node that the tail of such a key takes. */
+/* Returns how many bytes of a node's heap a key of this size needs. */
 uint32_t ordered_tail_bytes(size_t key_size);
 bool ordered_tail_is_long(size_t key_size);
-/* The cell of the long tail, MEMORY_NONE when it is not long. */
+/* Returns the handle of the slot's separately allocated tail, or MEMORY_NONE if it has none. */
 uint32_t ordered_slot_long_tail(const struct ordered_node *node, const struct ordered_slot *slot);
 struct slice ordered_slot_tail(const struct memory *memory, const struct ordered_node *node,
                                const struct ordered_slot *slot);
-/* The slot's key in `bytes`, which has room for ORDERED_KEY_BYTES_MAX. */
+/* Copies the slot's whole key into `bytes`, which must have room for ORDERED_KEY_BYTES_MAX, and
+ * returns it. */
 struct slice ordered_slot_copy_key(const struct memory *memory, const struct ordered_node *node,
                                    const struct ordered_slot *slot, uint8_t *bytes);
-/* Where the heads do not decide. */
+/* Returns whether the slot lies before the point, in the case that their abbreviated keys do not
+ * decide it. */
 bool ordered_slot_is_left_by_tail(const struct memory *memory, const struct ordered_node *node,
                                   const struct ordered_slot *slot,
                                   const struct ordered_point *point);
@@ -74,32 +79,36 @@ static inline bool ordered_slot_is_left(const struct memory *memory,
     if (slot->head > point->head_high) return false;
     return ordered_slot_is_left_by_tail(memory, node, slot, point);
 }
-/* How many slots are left of the point. */
+/* Returns the number of slots that lie before the point. */
 uint32_t ordered_node_search(const struct memory *memory, const struct ordered_node *node,
                              const struct ordered_point *point);
-/* The same in an inner node: the child in which the point lies. Child 0 is first_child. */
+/* Returns the number of the inner node's child that contains the point. Child 0 is first_child. */
 uint32_t ordered_node_search_child(const struct memory *memory, const struct ordered_node *node,
                                    const struct ordered_point *point);
 uint32_t ordered_node_child(const struct ordered_node *node, uint32_t at);
-/* Of slots and tails; ORDERED_ROOM_BYTES at most. */
+/* Returns the bytes that slots and live tails use, which is at most ORDERED_ROOM_BYTES. */
 uint32_t ordered_node_used_bytes(const struct ordered_node *node);
 bool ordered_node_has_room(const struct ordered_node *node, size_t key_size);
-/* Puts bytes onto the heap; there is contiguous room. Returns their offset. */
+/* Copies bytes onto the node's heap and returns their offset. The node must have that much
+ * contiguous free space. */
 uint16_t ordered_node_push_heap(struct ordered_node *node, const void *bytes, size_t size);
 void ordered_node_append_slot(struct ordered_node *to, const struct ordered_node *from,
                               const struct ordered_slot *slot);
 void ordered_node_compact(struct ordered_node *node);
-/* There is room. The long tail becomes the node's. */
+/* Inserts an entry as slot `at`. The node must have room, and takes ownership of the entry's long
+ * tail. */
 void ordered_node_insert(struct ordered_node *node, uint32_t at, const struct ordered_entry *entry);
-/* A long tail stays allocated and is the caller's. */
+/* Removes slot `at`. The caller becomes the owner of its long tail, if it has one. */
 void ordered_node_remove_slot(struct ordered_node *node, uint32_t at);
-/* Keeps the first `count` slots. */
+/* Truncates the node to its first `count` slots. It frees no long tails. */
 void ordered_node_cut(struct ordered_node *node, uint32_t count);
 bool ordered_slot_equals(const struct memory *memory, const struct ordered_node *node,
                          const struct ordered_slot *slot, struct slice key);
-/* The slot at which the bytes before it are half of all; neither side is empty. */
+/* Returns the slot at which to split the node into halves of about equal bytes. Neither half is
+ * empty. */
 uint32_t ordered_node_middle(const struct ordered_node *node);
-/* Appends copies of slots of a node of the same level; the caller cuts `from`. */
+/* Appends `count` slots of `from`, starting at `at`, to a node of the same level. The caller must
+ * then remove them from `from`. */
 void ordered_node_move_slots(struct ordered_node *from, uint32_t at, uint32_t count,
                              struct ordered_node *to);
 

@@ -1,11 +1,11 @@
-/* outcome.c: what became of transactions that are over here, until nobody can ask any more.
+/* outcome.c: the table of transaction outcomes, trimmed by the low watermarks of the SQL daemons.
  *
- *   by_hash:   hash(id) -> entry -> entry (same hash, any id)
- *   by_daemon: incarnation -> daemon: mark, exceptions, list of its entries in order of arrival
+ *     by_hash:   hash(id) -> entry -> entry (other ids with the same hash)
+ *     by_daemon: incarnation -> low watermark, exceptions, entries in order of arrival
  *
- * A mark walks its daemon's list once; what it passes goes. The list is in order of arrival, not of
- * numbers, so the walk does not stop early; marks come a few times a second and lists hold what was
- * committed in between.
+ * A new low watermark walks its daemon's whole list and frees the entries that it has passed. The
+ * walk cannot stop early, because the list is not sorted by transaction number. It is cheap anyway:
+ * watermarks arrive a few times per second, and the list holds only the commits since the last one.
  */
 #include "storage/rows/outcome.h"
 
@@ -82,7 +82,8 @@ enum status outcome_put(struct outcomes *outcomes, const struct outcome_entry *o
         map_put(&outcomes->by_hash, hash, entry);
         list_push_last(&daemon->outcomes, &entry->link);
     } else if (entry->kind != OUTCOME_KIND_ENDED) {
-        CHECK(outcome->kind == OUTCOME_KIND_ENDED || outcome->kind == entry->kind); /* X4: one */
+        /* an outcome never changes (X4) */
+        CHECK(outcome->kind == OUTCOME_KIND_ENDED || outcome->kind == entry->kind);
         if (outcome->kind == entry->kind) CHECK(entry->timestamp == outcome->timestamp);
         return STATUS_OK;
     }

@@ -1,17 +1,21 @@
-/* storage/rows/outcome.h: how transactions ended, for who asks later (X4, X5).
+/* storage/rows/outcome.h: the outcomes of finished transactions, kept for participants that ask
+ * later (X4, X5).
  *
- * Kept by every replica, fed by the log alone, so that replicas agree and checkpoints can hold
- * it.
- *   - An outcome, or a tombstone (an abort placed where no prepare was), stays until the mark of
- *     its SQL daemon has passed it (X5).
- *   (OUTCOME-1) Numbers below the mark and not among its exceptions are over: every message about
- *       them is refused.
- *   (OUTCOME-2) An incarnation that meta has ended begins nothing any more. What it left prepared
- *       in other shards is still finished there, by asking here: its commits are kept, and whatever
- *       is not among them is presumed aborted. Meta lists ended incarnations for a long time; when
- *       it lists one no more, all of it is forgotten, and nothing is presumed.
- *   (OUTCOME-3) An `ended` entry is no outcome: an unprepared transaction that this shard dropped
- *       by itself (X10). It is not logged and dies with the term, as the transaction did.
+ * Every replica builds this table from the log, so that replicas agree and checkpoints can store
+ * it. Each SQL daemon reports a low watermark, a transaction number below which it needs no
+ * outcomes except for a list of exceptions. An incarnation is one run of a SQL daemon.
+ *
+ *   - An outcome or an abort marker stays until the low watermark of its SQL daemon has passed it
+ *     (X5).
+ *   (OUTCOME-1) A transaction below the low watermark that is not an exception is over. The shard
+ *       refuses every message about it.
+ *   (OUTCOME-2) An incarnation that the controller has ended starts no new transactions. Other
+ *       shards may still hold its prepared transactions and ask for their outcomes. Its commits are
+ *       therefore kept, and its other transactions are presumed aborted. The controller lists an
+ *       ended incarnation for a long time. After that, the shard forgets it and presumes nothing.
+ *   (OUTCOME-3) An OUTCOME_KIND_ENDED entry records an unprepared transaction that this shard
+ *       aborted by itself (X10). It is not logged, and is dropped when the term changes, as the
+ *       transaction would have been.
  */
 #ifndef STORAGE_ROWS_OUTCOME_H
 #define STORAGE_ROWS_OUTCOME_H
@@ -25,27 +29,28 @@
 enum outcome_kind { OUTCOME_KIND_COMMITTED = 1, OUTCOME_KIND_ABORTED = 2, OUTCOME_KIND_ENDED = 3 };
 
 struct outcome_entry {
-    struct list_link link;      /* in its daemon's list, in order of arrival */
-    struct outcome_entry *next; /* of the same hash */
+    struct list_link link;      /* in its SQL daemon's list, in order of arrival */
+    struct outcome_entry *next; /* next entry with the same hash */
     struct writer_id id;
     enum outcome_kind kind;
-    uint64_t timestamp;        /* COMMITTED */
-    uint64_t position;         /* of the record; waiting askers are answered once it is confirmed */
-    uint32_t matched, changed; /* rows, of a request that committed in the same step */
+    uint64_t timestamp; /* the commit timestamp, for OUTCOME_KIND_COMMITTED */
+    uint64_t position;  /* log position of the outcome; inquiries wait until it is confirmed */
+    uint32_t matched, changed; /* row counts of a request that also committed the transaction */
 };
 
 enum outcome_daemon_state {
     OUTCOME_DAEMON_LIVE,
-    OUTCOME_DAEMON_ENDED, /* OUTCOME-2 */
+    OUTCOME_DAEMON_ENDED, /* ended by the controller (OUTCOME-2) */
     OUTCOME_DAEMON_FORGOTTEN,
 };
 
-/* One SQL daemon's incarnation. */
+/* The outcomes and the low watermark of one incarnation of a SQL daemon. */
 struct outcome_daemon {
     uint32_t incarnation;
     enum outcome_daemon_state state;
     uint64_t low_watermark;
-    uint64_t *exceptions; /* rising, all below mark */
+    /* ascending transaction numbers below low_watermark that are still needed */
+    uint64_t *exceptions;
     uint32_t exception_count, exception_capacity;
     struct list outcomes;
 };
@@ -60,33 +65,40 @@ struct outcomes {
 void outcomes_open(struct outcomes *outcomes, struct chunk_source *source);
 void outcomes_close(struct outcomes *outcomes);
 
-/* NULL: nothing is known. */
+/* Returns the outcome of a transaction, or NULL if none is stored. */
 const struct outcome_entry *outcome_find(const struct outcomes *outcomes, struct writer_id id);
-/* Notes it, once; an ENDED entry gives way. BUSY when the table is full. */
+/* Records an outcome. Recording the same outcome again does nothing, and a logged outcome replaces
+ * an OUTCOME_KIND_ENDED entry. Returns BUSY if the table is full. */
 MUST_USE enum status outcome_put(struct outcomes *outcomes, const struct outcome_entry *outcome);
-/* OUTCOME-1 */
+/* Returns whether messages about the transaction must be refused, because the low watermark has
+ * passed it (OUTCOME-1) or its SQL daemon has ended. */
 bool outcome_is_over(const struct outcomes *outcomes, struct writer_id id);
-/* Of an ended daemon, and nothing was committed here that its mark has not passed (OUTCOME-2). */
+/* Returns whether the transaction is presumed aborted (OUTCOME-2). That is the case if its SQL
+ * daemon has ended, the low watermark has not passed it, and this shard has no commit for it. */
 bool outcome_is_presumed_aborted(const struct outcomes *outcomes, struct writer_id id);
-/* A mark from its daemon or from the log: forgets what it passes. Lower marks change nothing.
- * exceptions: packed u64, rising. CORRUPT when they are not. */
+/* Advances a SQL daemon's low watermark and forgets the outcomes that it passes. A lower watermark
+ * is ignored. `exceptions` must hold ascending u64 values below the watermark, or the result is
+ * CORRUPT. Returns BUSY if the table of daemons is full. */
 MUST_USE enum status outcome_low_watermark(struct outcomes *outcomes, uint32_t incarnation,
                                            uint64_t low_watermark, struct slice exceptions);
-/* Whether a mark tells anything new: it is higher than the one known, or has fewer exceptions. */
+/* Returns whether a low watermark is worth logging, because it is higher than the known one, or
+ * equal with fewer exceptions. */
 bool outcome_low_watermark_is_news(const struct outcomes *outcomes, uint32_t incarnation,
                                    uint64_t low_watermark, uint32_t exception_count);
-/* Whether anything is kept of a daemon that is not ended. */
+/* Returns whether the table has an entry for this incarnation and the incarnation has not ended. */
 bool outcome_knows_daemon(const struct outcomes *outcomes, uint32_t incarnation);
-/* Meta has ended the incarnation and it has no transaction left here: everything of it is over,
- * commits stay. */
+/* Records that the controller has ended an incarnation that has no transaction left in this shard.
+ * Only its commits are kept (OUTCOME-2). */
 void outcome_end_daemon(struct outcomes *outcomes, uint32_t incarnation);
-/* Meta does not list it any more: commits go, too (OUTCOME-2). */
+/* Forgets even the commits of an incarnation, because the controller no longer lists it
+ * (OUTCOME-2). */
 void outcome_forget_daemon(struct outcomes *outcomes, uint32_t incarnation);
-/* A new term: (OUTCOME-3) entries go. */
+/* Drops all OUTCOME_KIND_ENDED entries when a new term begins (OUTCOME-3). */
 void outcome_forget_ended(struct outcomes *outcomes);
 uint64_t outcome_count(const struct outcomes *outcomes);
 
-/* Walks the daemons (cursor from 0), for checkpoints; their outcomes are in the list. */
+/* Iterates over the SQL daemons for a checkpoint, and returns NULL at the end. *cursor starts at 0.
+ */
 const struct outcome_daemon *outcome_daemon_next(const struct outcomes *outcomes, uint64_t *cursor);
 
 #endif

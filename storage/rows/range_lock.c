@@ -1,26 +1,27 @@
-/* range_lock.c: who has looked through what, and what may not come there now?
+/* range_lock.c: a shard's key-range locks, kept in one interval tree for each index.
  *
- *   lists by table -> set (table, index) -> tree of ranges        range_tree.h
- *   owner -> range - range                                        all of his, newest first
+ *     hash lists by table -> set (table, index) -> interval tree of ranges (range_tree.h)
+ *     owner -> range - range - ...                 all of its ranges, newest first
  *
- * A scan that goes on from step to step locks from its begin to where it is, each time further: a
- * range that begins where one of the owner's does, or ends where his newest one does, takes its
- * place. So does the same question asked again. A tentative range replaces no final one, because
- * the final one has to stay when the tentative one is taken back.
+ * A scan that continues over several calls locks from its start to its current position each time.
+ * A new range therefore replaces the owner's range with the same start, or its newest range if that
+ * has the same end. Repeating a query adds no range either. A tentative range never replaces a
+ * final one, because the final one must remain if the tentative one is retracted.
  *
- *   (RANGE-LOCK-5) A set exists while it has ranges.
+ *   (RANGE-LOCK-5) A set exists only while it has ranges.
  */
 #include "storage/rows/range_lock.h"
 #include "storage/rows/lock_private.h"
 
-/* The ranges of one index. */
+/* The locked ranges of one index, of all owners. */
 struct range_set {
     struct range_place place;
-    uint32_t next; /* in the list of its tables */
+    uint32_t next; /* next set in the same hash list */
     uint32_t root;
-    uint32_t lowest, highest, joined; /* while an owner's ranges are joined: RANGE-LOCK-3 */
-    bool joins_covering;              /* one of the ranges that are being joined covers rows */
-    uint32_t covering_count;          /* ranges that cover rows (RANGE-LOCK-6) */
+    /* scratch while an owner's ranges are merged (RANGE-LOCK-3) */
+    uint32_t lowest, highest, joined;
+    bool joins_covering;     /* one of the ranges that are being merged also locks its rows */
+    uint32_t covering_count; /* ranges that also lock their rows (RANGE-LOCK-6) */
 };
 
 static struct range_set *set_at(const struct lock_table *table, uint32_t set) {
@@ -48,7 +49,7 @@ bool range_is_in(const struct lock_table *table, struct range_place place) {
     return set_find(table, place) != MEMORY_NONE;
 }
 
-/* It has no range; RANGE-LOCK-5. */
+/* Frees a set whose last range is gone (RANGE-LOCK-5). */
 static void set_forget(struct lock_table *table, uint32_t set) {
     const struct range_set *going = set_at(table, set);
     uint32_t *link = &table->range_sets[list_of(going->place.table_id)];
@@ -148,7 +149,7 @@ bool range_retract(struct lock_table *table, uint32_t number, uint32_t *budget) 
     return true;
 }
 
-/* ---- too many (RANGE-LOCK-3) ---- */
+/* ---- merging an owner's ranges when it has too many (RANGE-LOCK-3) ---- */
 
 static void join_look(const struct lock_table *table, uint32_t handle) {
     const struct range *range = range_at(table->memory, handle);
@@ -162,7 +163,8 @@ static void join_look(const struct lock_table *table, uint32_t handle) {
     if (range_end_compare(&upper, &highest) > 0) set->highest = handle;
 }
 
-/* One that covers all of the owner's in the set. Without memory they stay as they are. */
+/* Sets set->joined to one range that spans all of the owner's ranges in the set. If there is no
+ * memory for it, the ranges stay unmerged. */
 static void join_make(struct lock_table *table, uint32_t number, uint32_t handle) {
     struct range_set *set = set_at(table, handle);
     if (set->joined != MEMORY_NONE) return;
@@ -197,19 +199,22 @@ static void ranges_join(struct lock_table *table, uint32_t number) {
         struct range_set *set = set_at(table, range_at(table->memory, at)->set);
         set->lowest = set->highest = set->joined = MEMORY_NONE;
         set->joins_covering = false;
-        range_at(table->memory, at)->lock_round = 0; /* it may stand for final ones */
+        /* make it final, because it may replace final ranges */
+        range_at(table->memory, at)->lock_round = 0;
     }
     owner->range_max = MAX(2 * owner->range_count, (uint32_t)RANGES_OF_OWNER_MAX);
 }
 
-/* ---- lock ---- */
+/* ---- locking a range ---- */
 
-/* A number that no owner had before, spread over the buckets. */
+/* Returns the lock name of a gate number. The multiplication spreads consecutive numbers over the
+ * hash buckets. */
 static struct lock_name gate_name(uint64_t gate) {
     return (struct lock_name){0, gate * 0x9e3779b97f4a7c15u};
 }
 
-/* RANGE-LOCK-2 */
+/* Gives the owner a new gate lock, on which writers wait for its ranges, unless it has one
+ * (RANGE-LOCK-2). */
 static enum status gate_take(struct lock_table *table, const struct range_request *wanted) {
     struct lock_owner *owner = owner_at(table, wanted->owner);
     if (owner->gate != 0) return STATUS_OK;
@@ -260,7 +265,7 @@ static bool range_is_replaced(const struct lock_table *table, const struct range
            range_end_compare(&upper, &wanted->upper) <= 0;
 }
 
-/* The owner's range whose place this one may take; MEMORY_NONE. */
+/* Returns the owner's range that the requested one may extend and replace, or MEMORY_NONE. */
 static uint32_t range_continued(const struct lock_table *table, uint32_t set,
                                 const struct range_request *wanted) {
     uint32_t same =
@@ -274,7 +279,8 @@ static uint32_t range_continued(const struct lock_table *table, uint32_t set,
     return is_continued ? newest : MEMORY_NONE;
 }
 
-/* No row has a longer key, so what is behind that many bytes decides nothing. */
+/* Truncates a bound that is longer than any index key. The extra bytes cannot affect a comparison
+ * with a stored key. */
 static struct range_end end_cut(struct range_end end) {
     if (end.key.size <= ORDERED_KEY_BYTES_MAX) return end;
     return (struct range_end){slice_part(end.key, 0, ORDERED_KEY_BYTES_MAX), ORDERED_AFTER};
@@ -305,7 +311,7 @@ enum status range_lock(struct lock_table *table, const struct range_request *req
     return STATUS_OK;
 }
 
-/* ---- what is in the way ---- */
+/* ---- conflict checks ---- */
 
 bool range_covers_rows_in(const struct lock_table *table, struct range_place place) {
     uint32_t set = set_find(table, place);

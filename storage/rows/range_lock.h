@@ -1,24 +1,22 @@
-/* storage/rows/range_lock.h: what transactions have looked through, so that nothing new comes into
- * it before they have ended.
+/* storage/rows/range_lock.h: key-range locks, which prevent phantom rows (X12).
  *
- * A row lock keeps a row as it was read; a range keeps away the rows that were not there. It is an
- * interval of one index of one table's rows in this shard. What is written brings entries into
- * indexes; if another transaction's range holds such an entry, its writer waits.
+ * A row lock protects a row that was read. A range lock keeps new rows out of an interval of one
+ * index that a transaction has scanned in this shard. A write that would add an index entry inside
+ * another transaction's range must wait.
  *
- *   (RANGE-LOCK-1) Ranges do not exclude each other, whatever overlaps: who has looked at the same
- *       gap is no hindrance. So to lock a range never waits, and never closes a circle.
- *   (RANGE-LOCK-2) Who holds a range holds its own gate, an exclusive row lock of no table, and
- *       gives it back behind his last range. Who may not write yet asks for the gate, shared: so he
- *       waits as for any row, with a place in the graph of waits (LOCK-4, X10). When he has it, he
- *       looks again.
- *   (RANGE-LOCK-3) An owner's ranges are bounded. When they become too many, those of each index
- *       are joined to one, from the first begin to the last end; they are fewer then than the
- *       indexes that he has read.
- *   (RANGE-LOCK-4) Nobody pays for a table without ranges but with one test (range_is_any).
+ *   (RANGE-LOCK-1) Ranges never conflict with each other, like InnoDB's gap locks. Locking a range
+ *       therefore never waits and never completes a deadlock cycle.
+ *   (RANGE-LOCK-2) A transaction that holds ranges also holds its gate, an exclusive lock with
+ *       table id 0, until its last range is released. A blocked writer requests that gate in shared
+ *       mode. It thus waits as for any row lock and appears in the wait-for graph (LOCK-4, X10).
+ *       Once it gets the gate, it checks the ranges again.
+ *   (RANGE-LOCK-3) The number of an owner's ranges is bounded. When it has too many, its ranges in
+ *       each index are merged into one, from the lowest start to the highest end.
+ *   (RANGE-LOCK-4) A write to a table without range locks pays only for one test (range_is_any).
  *   (RANGE-LOCK-6) Lock escalation: a range may also stand for shared locks on all rows in it. A
- *       transaction that wants such a row exclusively waits for the gate first. So a large shared
- *       scan needs no memory for each row. Very many shared look-ups of primary keys are replaced
- *       in the same way, by one range over the whole table.
+ *       transaction that wants such a row exclusively waits for the gate first. A large shared scan
+ *       thus needs no memory per row. Very many shared lookups of primary keys are replaced in the
+ *       same way, by one range over the whole table.
  */
 #ifndef STORAGE_ROWS_RANGE_LOCK_H
 #define STORAGE_ROWS_RANGE_LOCK_H
@@ -26,40 +24,44 @@
 #include "storage/rows/lock.h"
 #include "storage/rows/range_tree.h"
 
-#define RANGES_OF_OWNER_MAX 1024 /* RANGE-LOCK-3 */
+#define RANGES_OF_OWNER_MAX 1024 /* an owner's ranges are merged above this count (RANGE-LOCK-3) */
 
 struct range_place {
     uint32_t table_id;
-    uint32_t index_id; /* 0: the primary key */
+    uint32_t index_id; /* 0 is the primary key */
 };
 struct range_request {
     struct range_place place;
     struct range_end lower, upper;
     uint32_t owner;
-    enum memory_need need; /* SHRINK at least */
-    bool covers_rows;      /* RANGE-LOCK-6 */
+    enum memory_need need; /* raised to at least MEMORY_SHRINK */
+    bool covers_rows;      /* the range also locks its rows in shared mode (RANGE-LOCK-6) */
 };
-/* FULL: there is no memory. The owner does not wait for a lock. */
+/* Locks a range, which never waits. Returns FULL if there is no memory. The owner must not be
+ * waiting for a lock. */
 MUST_USE enum status range_lock(struct lock_table *table, const struct range_request *wanted);
 
-/* Whether somebody has ranges in the table, or in one with which it shares a list. */
+/* Returns false if the table certainly has no range locks. It may return true because of another
+ * table in the same hash list. */
 bool range_is_any(const struct lock_table *table, uint32_t table_id);
-/* Whether somebody has some in this index. */
+/* Returns whether any transaction holds a range in this index. */
 bool range_is_in(const struct lock_table *table, struct range_place place);
-/* Whether some range in this index covers its rows (RANGE-LOCK-6). */
+/* Returns whether some range in this index also locks its rows (RANGE-LOCK-6). */
 bool range_covers_rows_in(const struct lock_table *table, struct range_place place);
-/* An entry that another owner's range holds: his gate in gate_out; false: there is none. */
+/* An index entry that a transaction wants to add or lock. range_is_barred returns whether another
+ * transaction's range blocks it, and if so stores the gate lock to wait for in gate_out. */
 struct range_entry {
     struct range_place place;
     struct slice key;
     uint32_t owner;   /* the transaction that writes or locks the row */
-    bool is_existing; /* the row is there already, so only a range that covers rows is in the way */
+    bool is_existing; /* the row exists, so only a range that locks its rows blocks it */
 };
 bool range_is_barred(const struct lock_table *table, const struct range_entry *entry,
                      struct lock_name *gate_out);
 static inline bool lock_is_gate(const struct lock_name *name) { return name->table_id == 0; }
 
-/* An owner's ranges, for its prepare (X6): as lock_held_next. */
+/* A range that an owner holds. range_held_next iterates over them like lock_held_next, so that a
+ * prepare record can list them (X6). */
 struct range_held {
     struct range_place place;
     struct range_end lower, upper;

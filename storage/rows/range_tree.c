@@ -1,20 +1,21 @@
-/* range_tree.c: see range_tree.h.
+/* range_tree.c: an interval tree that is balanced as a treap.
  *
  *                  [c - t]  reach: [c - t]
- *                 /       \
- *          [a - d]         [e - k]  reach: [f - m]
- *                               \
+ *                  |     |
+ *           [a - d]       [e - k]  reach: [f - m]
+ *                               |
  *                                [f - m]
  *
- * A new node comes in as a leaf and is turned upwards until its parent weighs more; one that goes
- * is turned downwards until it is a leaf. Every turn, and every node on the way up, computes its
- * reach anew from its children's.
+ * A new node is inserted as a leaf and rotated upward until its parent has a higher priority. A
+ * node that is removed is first rotated downward until it has at most one child. Each rotation, and
+ * each node on the path to the root, recomputes `reach` from its children.
  */
 #include "storage/rows/range_tree.h"
 
-/* ---- places ---- */
+/* ---- comparing bounds ---- */
 
-/* What stands behind the bytes that both have: an end by its side, or the next byte. */
+/* If two bounds agree in their common bytes, the next symbol decides their order. It is the next
+ * key byte, or the bound's side if its key has ended. */
 enum { SYMBOL_BEFORE, SYMBOL_AFTER, SYMBOL_BYTES, SYMBOL_AFTER_PREFIX = SYMBOL_BYTES + 256 };
 
 static int end_symbol(const struct range_end *end, size_t at) {
@@ -33,8 +34,8 @@ int range_end_compare(const struct range_end *a, const struct range_end *b) {
     return order != 0 ? order : end_symbol(a, size) - end_symbol(b, size);
 }
 
-/* An interval holds a key when it begins before the place right behind the key and does not end
- * before it. */
+/* Returns the position just after `key`. An interval contains the key if it starts before this
+ * position and does not end before it. */
 static struct range_end behind_key(struct slice key) {
     return (struct range_end){key, ORDERED_AFTER};
 }
@@ -51,7 +52,7 @@ static bool range_ends_behind(const struct memory *memory, uint32_t range,
     return range_end_compare(&upper, place) >= 0;
 }
 
-/* ---- shape ---- */
+/* ---- balancing ---- */
 
 static uint32_t range_weight(uint32_t range) {
     CHECK(range != MEMORY_NONE);
@@ -59,7 +60,7 @@ static uint32_t range_weight(uint32_t range) {
     return (mixed ^ mixed >> 13) * 0xc2b2ae35u;
 }
 
-/* RANGE-TREE-3 */
+/* Recomputes which interval in the node's subtree ends last (RANGE-TREE-3). */
 static void reach_update(const struct memory *memory, uint32_t range) {
     struct range *node = range_at(memory, range);
     const uint32_t children[] = {node->left, node->right};
@@ -72,13 +73,13 @@ static void reach_update(const struct memory *memory, uint32_t range) {
     }
 }
 
-/* Up to the root. */
+/* Recomputes `reach` for a node and all its ancestors. */
 static void reach_update_from(const struct memory *memory, uint32_t range) {
     for (; range != MEMORY_NONE; range = range_at(memory, range)->parent)
         reach_update(memory, range);
 }
 
-/* `child` (perhaps none) takes the place of `range` under its parent. */
+/* Puts `child`, which may be MEMORY_NONE, in the place of `range` under its parent. */
 static void parent_set_child(const struct memory *memory, uint32_t *root, uint32_t range,
                              uint32_t child) {
     uint32_t parent = range_at(memory, range)->parent;
@@ -91,7 +92,7 @@ static void parent_set_child(const struct memory *memory, uint32_t *root, uint32
         range_at(memory, parent)->right = child;
 }
 
-/* The node and its parent change places; the order stays. */
+/* Rotates a node above its parent, which preserves the order of the tree. */
 static void turn_up(const struct memory *memory, uint32_t *root, uint32_t range) {
     struct range *node = range_at(memory, range);
     uint32_t above = node->parent;
@@ -109,7 +110,8 @@ static void turn_up(const struct memory *memory, uint32_t *root, uint32_t range)
     reach_update(memory, range);
 }
 
-/* RANGE-TREE-1 */
+/* Compares a node with the sort key (lower, owner), and returns a negative number if the node comes
+ * first (RANGE-TREE-1). */
 static int range_order(const struct memory *memory, uint32_t range, const struct range_end *lower,
                        uint32_t owner) {
     const struct range *node = range_at(memory, range);
@@ -164,8 +166,9 @@ static bool subtree_reaches(const struct memory *memory, uint32_t range,
     return range != MEMORY_NONE && range_ends_behind(memory, range_at(memory, range)->reach, place);
 }
 
-/* Where the left side reaches the place and holds no interval around it, one there begins behind
- * the place, and so does everything to the right. */
+/* Returns the subtree's first interval that contains `place`, or MEMORY_NONE. It never backtracks.
+ * If the left subtree reaches `place` but has no match, one of its intervals starts after `place`,
+ * and so do all intervals to the right. */
 static uint32_t subtree_first(const struct memory *memory, uint32_t range,
                               const struct range_end *place) {
     while (subtree_reaches(memory, range, place)) {

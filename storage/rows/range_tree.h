@@ -1,39 +1,39 @@
-/* storage/rows/range_tree.h: which of many intervals of an index's keys hold a key?
+/* storage/rows/range_tree.h: an interval tree that finds the locked ranges that contain a key.
  *
- * A search tree by where the intervals begin; each node knows the one below it that reaches
- * furthest, so a search leaves out what ends before the key. Its shape comes from the handles of
- * the cells, as if they were random: the depth grows with the logarithm of the count, whatever the
- * order in which intervals come.
+ * It is a binary search tree ordered by the start of the intervals. Each node also records which
+ * interval in its subtree ends last, so a search skips subtrees that end before the key (Cormen,
+ * Leiserson, Rivest and Stein, "Introduction to Algorithms"). The tree is balanced as a treap
+ * (Seidel and Aragon, "Randomized Search Trees", Algorithmica 1996). A node's priority is a hash of
+ * its handle, so the expected depth is logarithmic for any insertion order.
  *
- *   (RANGE-TREE-1) Nodes to the left of one begin before it or with it, those to the right with it
- *       or behind it; with the same begin they stand by owner.
- *   (RANGE-TREE-2) A node's weight is above those of its children.
- *   (RANGE-TREE-3) `reach` names the node of its subtree, itself included, that ends last.
+ *   (RANGE-TREE-1) Nodes are ordered by their start, and nodes with the same start by owner.
+ *   (RANGE-TREE-2) A node's priority is higher than those of its children.
+ *   (RANGE-TREE-3) `reach` is the node that ends last in the subtree, including the subtree's root.
  */
 #ifndef STORAGE_ROWS_RANGE_TREE_H
 #define STORAGE_ROWS_RANGE_TREE_H
 
 #include "storage/rows/ordered_index.h"
 
-/* Where an interval begins or ends: a place between keys, as an ordered_point. */
+/* One bound of an interval. Like an ordered_point, it is a position between keys. */
 struct range_end {
     struct slice key;
     enum ordered_side side;
 };
-/* Negative: a is left of b. */
+/* Returns a negative number, 0 or a positive number if `a` lies before, at or after `b`. */
 int range_end_compare(const struct range_end *a, const struct range_end *b);
 
-/* A cell of row memory. */
+/* A locked range, which is also a tree node. It is allocated in row memory. */
 struct range {
     uint32_t parent, left, right, reach;
-    uint32_t set; /* of range_lock.c, and so are the next three */
+    uint32_t set; /* handle of its range_set; range_lock.c owns this and the owner fields */
     uint32_t owner;
     uint32_t owner_next, owner_previous;
-    uint32_t lock_round; /* in which it was locked; 0: it was final at once */
+    uint32_t lock_round; /* the lock round that acquired it, or 0 if it is final */
     uint16_t lower_size, upper_size;
-    uint8_t covers_rows;            /* RANGE-LOCK-6 */
+    uint8_t covers_rows;            /* it also locks its rows in shared mode (RANGE-LOCK-6) */
     uint8_t lower_side, upper_side; /* enum ordered_side */
-    uint8_t bytes[];                /* both keys */
+    uint8_t bytes[];                /* the lower key, followed by the upper key */
 };
 static_assert(ORDERED_KEY_BYTES_MAX <= UINT16_MAX, "the sizes of an end fit");
 
@@ -49,13 +49,14 @@ static inline struct range_end range_upper(const struct range *range) {
                               (enum ordered_side)range->upper_side};
 }
 
-/* `root` is MEMORY_NONE for an empty tree. */
+/* These insert and remove a range, and update *root, which is MEMORY_NONE for an empty tree. */
 void range_tree_insert(const struct memory *memory, uint32_t *root, uint32_t range);
 void range_tree_remove(const struct memory *memory, uint32_t *root, uint32_t range);
-/* The owner's interval that begins there; MEMORY_NONE. */
+/* Returns the owner's interval that starts exactly at `lower`, or MEMORY_NONE. */
 uint32_t range_tree_find(const struct memory *memory, uint32_t root, const struct range_end *lower,
                          uint32_t owner);
-/* The first interval, by its begin, that holds the key, and the next behind one; MEMORY_NONE. */
+/* These iterate over the intervals that contain `key`, ordered by their start. They return
+ * MEMORY_NONE at the end. */
 uint32_t range_tree_first(const struct memory *memory, uint32_t root, struct slice key);
 uint32_t range_tree_next(const struct memory *memory, uint32_t range, struct slice key);
 

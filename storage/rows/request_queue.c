@@ -1,7 +1,7 @@
-/* request_queue.c: requests that wait, and the ones that may run again.
+/* request_queue.c: the queues of a shard's suspended and ready requests.
  *
- * The message and its bytes are copied once, when the request first has to wait; a request that
- * never waits is never copied. See request_queue.h for the rules.
+ * A message is copied once, when its request first has to wait. A request that never waits is never
+ * copied. request_queue.h states the invariants.
  */
 #include "storage/rows/request_queue.h"
 

@@ -17,7 +17,8 @@
 
 enum {
     VISITS_MAX = 16384,
-    /* InnoDB weighs lock structures, and one of them covers the locked rows of a whole page. */
+    /* InnoDB's weight counts lock structures, and one of them covers the locked rows of a whole
+     * page. This many row locks approximate one such structure. */
     LOCKS_PER_WEIGHT = 128,
 };
 
@@ -77,7 +78,8 @@ static uint32_t mark_next(struct lock_table *table) {
 /* Returns false if this search has looked at the holders of the waiter's lock before. */
 static bool search_enter_lock(struct lock_table *table, uint32_t waiter, uint32_t mark) {
     const struct lock_claim *claim = waiting_claim(table, waiter);
-    if (claim->upgrades != MEMORY_NONE) return true; /* WAIT-GRAPH-1 */
+    /* an upgrade is a queue of its own (WAIT-GRAPH-1) */
+    if (claim->upgrades != MEMORY_NONE) return true;
     struct lock_owner *first = owner_at(table, first_waiter(table, claim->lock));
     if (first->lock_mark == mark) return false;
     first->lock_mark = mark;
@@ -113,8 +115,9 @@ static uint32_t better_victim(const struct lock_table *table, uint32_t first, ui
     return a->wait_id > b->wait_id ? first : second;
 }
 
-/* An S request waits for S holders only because of the X request at the head of the queue, so that
- * one is a member of the cycle too. */
+/* Returns the better victim among a waiter and the owner that makes it wait. A shared request waits
+ * for shared holders only because an exclusive request is first in the queue, so that request
+ * belongs to the cycle too. */
 static uint32_t victim_of_wait(const struct lock_table *table, uint32_t waiter) {
     const struct lock_claim *claim = waiting_claim(table, waiter);
     const struct lock_claim *holder = claim_at(table, lock_at(table, claim->lock)->granted_first);
@@ -123,7 +126,8 @@ static uint32_t victim_of_wait(const struct lock_table *table, uint32_t waiter) 
 }
 
 uint32_t lock_find_victim(struct lock_table *table, uint32_t requester) {
-    if (owner_at(table, requester)->count == 0) return LOCK_NO_VICTIM; /* nobody waits for it */
+    /* it holds no lock, so it is in no cycle */
+    if (owner_at(table, requester)->count == 0) return LOCK_NO_VICTIM;
     uint32_t member = search_cycle(table, requester);
     if (member == OWNER_NONE) return LOCK_NO_VICTIM;
     uint32_t victim = victim_of_wait(table, requester);
