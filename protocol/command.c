@@ -1,11 +1,11 @@
-/* command.c: what does the client want?
+/* command.c: decoding of the client's command packets.
  *
- * The first byte of a packet says which command it is; the rest is read here, borrowed from the
- * packet. What needs the prepared statement to be understood (COM_STMT_EXECUTE's values) stays
- * bytes: parameter.c reads them once the statement is found.
+ * The first byte of a packet identifies the command. The decoded fields point into the packet. The
+ * values of COM_STMT_EXECUTE can be decoded only with the prepared statement at hand, so they stay
+ * encoded here, and parameter.c reads them later.
  *
- * Commands that MySQL 8.4 refuses, such as COM_SLEEP or COM_CREATE_DB, and the binlog commands are
- * unknown here.
+ * Commands that MySQL 8.4 refuses, such as COM_SLEEP and COM_CREATE_DB, count as unknown. So do the
+ * commands of the binary log.
  */
 #include "protocol/connection.h"
 
@@ -27,7 +27,7 @@ static void read_query(const struct protocol *protocol, struct reader *reader,
 static void read_execute(struct reader *reader, struct client_command *command) {
     command->execute.statement_id = reader_u32(reader);
     command->execute.flags = reader_u8(reader);
-    (void)reader_u32(reader); /* iterations: always 1 */
+    (void)reader_u32(reader); /* Skip the iteration count, which is always 1. */
     command->execute.bytes = reader_take(reader, reader_left(reader));
 }
 
@@ -47,7 +47,7 @@ static void read_fetch(struct reader *reader, struct client_command *command) {
     command->fetch.row_count = reader_u32(reader);
 }
 
-/* False: no such command. */
+/* Decodes the arguments of the command. Returns false if the command is unknown. */
 static bool read_command(const struct protocol *protocol, struct reader *reader,
                          struct client_command *command) {
     switch (command->kind) {
@@ -65,7 +65,7 @@ static bool read_command(const struct protocol *protocol, struct reader *reader,
     case COMMAND_SET_OPTION: command->option = reader_u16(reader); return true;
     case COMMAND_PROCESS_KILL: command->connection_id = reader_u32(reader); return true;
     case COMMAND_REFRESH: command->subcommand = reader_u8(reader); return true;
-    case COMMAND_SHUTDOWN: /* its byte is optional */
+    case COMMAND_SHUTDOWN: /* The argument of this command is optional. */
         command->subcommand = reader_left(reader) > 0 ? reader_u8(reader) : 0;
         return true;
     case COMMAND_QUIT:

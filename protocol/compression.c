@@ -1,18 +1,20 @@
-/* compression.c: how do packets travel compressed?
+/* compression.c: the compression layer of the MySQL protocol, with zlib or zstd.
  *
- * compressed packet: | size 3 | sequence 1 | unpacked size 3 | size bytes |
+ *     compressed packet: | size 3 | sequence 1 | uncompressed size 3 | size bytes |
  *
- * The bytes are a piece of the stream of packets, cut anywhere. An unpacked size of 0 says that
- * they are not packed: what is short or does not shrink goes as it is.
+ * The payload is a part of the stream of ordinary packets, cut at any byte. An uncompressed size of
+ * 0 means that the payload is not compressed, which is used for data that is short or does not
+ * shrink.
  *
- *   (COMPRESSION-1) Numbers count compressed packets, from 0 at each command; a client may start
- *       again from 0 when it sends the next command ahead.
- *   - One compressed packet is unpacked only when the packets unpacked before hold no whole one, so
- *     at most one packet and 16 MB wait unpacked. */
+ *   (COMPRESSION-1) The sequence numbers count compressed packets, from 0 for each command. A
+ *       number of 0 is always accepted, because a client may pipeline its next command.
+ *   - A packet is decompressed only when the input holds no whole ordinary packet. The decompressed
+ *     input is therefore bounded by one packet and 16 MiB.
+ */
 #include "protocol/connection.h"
 
 #define COMPRESSION_HEADER_BYTES   ((size_t)7)
-#define COMPRESSION_BYTES_MIN      ((size_t)50) /* shorter: not worth it; MySQL's limit */
+#define COMPRESSION_BYTES_MIN      ((size_t)50) /* MySQL does not compress shorter data either. */
 #define COMPRESSION_PIECE_BYTES    ((size_t)MIB)
 #define COMPRESSION_ZLIB_LEVEL     6
 #define COMPRESSION_ZSTD_LEVEL     3
@@ -67,7 +69,7 @@ enum status compression_take(struct protocol *protocol) {
     return status;
 }
 
-/* One piece as one compressed packet. */
+/* Appends the bytes to the output as one compressed packet. */
 static void compression_piece(struct protocol *protocol, struct slice piece) {
     struct output *to = &protocol->compressed_out;
     size_t bound = MAX(compress_bound(compression_method(protocol), piece.size), piece.size);

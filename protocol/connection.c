@@ -1,4 +1,4 @@
-/* connection.c: how does a connection live, from the greeting to the close?
+/* connection.c: the state machine of a client connection, from the greeting to the close.
  *
  *                     TLS
  *                     ^ |
@@ -9,28 +9,32 @@
  *                     |          |   CHANGE_USER      command_done                |
  *                     +----------+---------------+--------------------+-----------+--> CLOSED
  *
- * LOGIN has states of its own, in login.c. DROPPING lies on a second way from READY to EXECUTING.
+ * LOGIN has states of its own, in login.c. A command that is too large for memory passes through
+ * DROPPING on its way from READY to EXECUTING.
  *
- *   (PROTOCOL-CONNECTION-1) One effect is said at a time (`due`), once. While an answer is awaited
- *       no packet is taken, so a client may send ahead: the next command waits in the input.
- *   (PROTOCOL-CONNECTION-2) What the running command or login borrows is held in the
- *       input (PACKET-1) until it is done.
- *   (PROTOCOL-CONNECTION-3) Before LOGIN is over, a packet is at most 16 KB, what waits is at most
- *       20 KB, and the buffers together stay below PRELOGIN_BYTES_MAX: two input buffers (one
- *       held), the exchange and the output.
- *   (PROTOCOL-CONNECTION-4) Bytes that follow a TLS request in clear are TLS's; none of them is
- *       ever taken for a packet.
- *   (PROTOCOL-CONNECTION-5) The OK of a login travels uncompressed; what follows it, either way, is
- *       compressed if that was agreed.
- *   (PROTOCOL-CONNECTION-6) A long packet is kept only while the source has room (base/meter.h). A
- *       command that does not fit is read to its end and reported as COMMAND_DROPPED, so that the
- *       client gets an error and keeps its connection. A compressed stream or a file ends instead.
+ *   (PROTOCOL-CONNECTION-1) At most one effect is pending, in `due`, and it is returned once. No
+ *       packet is consumed until the driver has answered it. A client may therefore pipeline
+ *       commands, which wait in the input.
+ *   (PROTOCOL-CONNECTION-2) The packet of the running command or login stays pinned in the input
+ *       (PACKET-1), because the decoded fields point into it.
+ *   (PROTOCOL-CONNECTION-3) Until a client has logged in, a packet has at most 16 KiB and its
+ *       buffered input at most 20 KiB. Two input buffers, the exchange and the output then stay
+ *       below PRELOGIN_BYTES_MAX.
+ *   (PROTOCOL-CONNECTION-4) All bytes after a TLS request go to the TLS library. None is read as a
+ *       packet, so an attacker cannot inject clear-text commands into the secure session.
+ *   (PROTOCOL-CONNECTION-5) The OK packet that ends a login is not compressed. If compression was
+ *       negotiated, everything after it is, in both directions.
+ *   (PROTOCOL-CONNECTION-6) A long packet is buffered only while the connection's memory limit
+ *       allows it (base/meter.h). A command that does not fit is read to its end and reported as
+ *       COMMAND_DROPPED, so that the client gets an error and keeps its connection. With
+ *       compression or LOCAL INFILE data, the connection is closed instead.
  */
 #include "protocol/connection.h"
 
 #include "base/meter.h"
 
-#define SHORT_PACKET_BYTES (256 * KIB) /* PROTOCOL-CONNECTION-6 */
+/* Input up to this size is exempt from the memory limit (PROTOCOL-CONNECTION-6). */
+#define SHORT_PACKET_BYTES (256 * KIB)
 
 enum connection_state { GREETING, TLS, LOGIN, READY, DROPPING, EXECUTING, INFILE, CLOSED };
 
@@ -83,7 +87,8 @@ void protocol_close(struct protocol *protocol) {
 static void connection_close(struct protocol *protocol) {
     if (protocol->machine.state == CLOSED) return;
     machine_move(&protocol->machine, CLOSED);
-    login_close(protocol); /* answers that come late find no exchange */
+    /* Without an exchange, late answers to the login's effects are ignored. */
+    login_close(protocol);
     protocol->due = PROTOCOL_CLOSE;
 }
 
@@ -102,7 +107,7 @@ void protocol_end(struct protocol *protocol, enum mysql_error error, struct slic
     }
 }
 
-/* ---- Bytes in ---- */
+/* ---- Input ---- */
 
 static bool is_stranger(const struct protocol *protocol) {
     uint8_t state = protocol->machine.state;
@@ -146,7 +151,7 @@ static void connection_drop_packet(struct protocol *protocol) {
     protocol->due = PROTOCOL_COMMAND;
 }
 
-/* PROTOCOL-CONNECTION-6 */
+/* Handles a packet that exceeds the connection's memory limit (PROTOCOL-CONNECTION-6). */
 static void connection_refuse_packet(struct protocol *protocol) {
     if (protocol->machine.state != READY || protocol->compression != COMPRESSION_NONE) {
         connection_fail(protocol, ER_DA_CONN_LIMIT,
@@ -158,7 +163,8 @@ static void connection_refuse_packet(struct protocol *protocol) {
     connection_drop_packet(protocol);
 }
 
-/* The next packet, or END; a broken stream ends the connection and gives END too. */
+/* Takes the next complete packet from the input, or returns STATUS_END. After a protocol error it
+ * closes the connection and also returns STATUS_END. */
 static enum status connection_packet(struct protocol *protocol, struct slice *payload_out) {
     bool uses_compression = protocol->compression != COMPRESSION_NONE;
     enum packet_order order = uses_compression ? PACKET_ORDER_ADOPTED : PACKET_ORDER_CHECKED;
@@ -187,7 +193,7 @@ static enum status connection_packet(struct protocol *protocol, struct slice *pa
     return STATUS_END;
 }
 
-/* ---- Packets into states ---- */
+/* ---- Packet handlers ---- */
 
 static void on_greeting_packet(struct protocol *protocol, struct slice payload) {
     if (handshake_is_tls_request(protocol, payload)) {
@@ -208,7 +214,8 @@ static void on_greeting_packet(struct protocol *protocol, struct slice payload) 
     login_begin(protocol);
 }
 
-/* No command runs any more; the next one counts from 0. The reply gets its numbers before that. */
+/* Prepares for the next command, whose sequence numbers start at 0. The reply is compressed first,
+ * because it needs the old numbers. */
 static void connection_idle(struct protocol *protocol) {
     if (protocol->compression != COMPRESSION_NONE) compression_output(protocol);
     input_release(&protocol->input);
@@ -282,7 +289,7 @@ static void on_packet(struct protocol *protocol, struct slice payload) {
     UNREACHABLE();
 }
 
-/* ---- Effects out ---- */
+/* ---- Effects ---- */
 
 static void effect_fill(struct protocol *protocol, struct protocol_effect *effect) {
     struct exchange *exchange = protocol->exchange;
@@ -326,7 +333,7 @@ void protocol_next(struct protocol *protocol, struct protocol_effect *effect_out
     effect_fill(protocol, effect_out);
 }
 
-/* ---- Answers ---- */
+/* ---- Answers from the driver ---- */
 
 void protocol_tls_started(struct protocol *protocol) {
     if (protocol->machine.state == CLOSED) return;
@@ -335,8 +342,9 @@ void protocol_tls_started(struct protocol *protocol) {
     machine_move(&protocol->machine, GREETING);
 }
 
-/* The plain bytes on their way become the first of the compressed
- * stream's. (PROTOCOL-CONNECTION-5) */
+/* Turns compression on. The existing buffers become those of the compressed stream, so the unsent
+ * OK leaves uncompressed, and input that has already arrived is decompressed
+ * (PROTOCOL-CONNECTION-5). */
 static void compression_begin(struct protocol *protocol) {
     CHECK(protocol->input.joined == 0);
     CHECK(input_size(&protocol->compressed) == 0);
@@ -387,7 +395,7 @@ void reply_infile_request(struct protocol *protocol, struct slice file_name) {
     machine_move(&protocol->machine, INFILE);
 }
 
-/* ---- What was agreed ---- */
+/* ---- Negotiated settings ---- */
 
 uint32_t protocol_capabilities(const struct protocol *protocol) { return protocol->capabilities; }
 
@@ -415,7 +423,7 @@ void protocol_set_multi_statements(struct protocol *protocol, enum multi_stateme
     }
 }
 
-/* ---- Bytes out ---- */
+/* ---- Output ---- */
 
 static struct output *output_outer(struct protocol *protocol) {
     return protocol->compression == COMPRESSION_NONE ? &protocol->output

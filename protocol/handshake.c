@@ -1,4 +1,4 @@
-/* handshake.c: what do the packets of a login hold?
+/* handshake.c: the formats of the packets in the connection phase.
  *
  * greeting: | 10 | version NUL | connection id 4 | nonce 8 | 0 | capabilities low 2 |
  *           | collation 1 | status 2 | capabilities high 2 | 21 | 10 zeros | nonce 12 NUL |
@@ -9,13 +9,13 @@
  * change:   | 17 | user NUL | response | database NUL | [collation 2] | [plugin NUL] |
  *           | [attributes] |
  *
- * The response comes with a length-encoded size, with a size of one byte, or ends with a NUL: the
- * capabilities say which. Clients leave out parts at the end and the last NUL; a part that has
- * begun must be whole.
+ * The client's capabilities say whether its authentication response has a length-encoded size, a
+ * one-byte size or a terminating NUL. Clients may omit trailing fields and the last NUL, but a
+ * field that has begun must be complete.
  *
- *   (HANDSHAKE-1) What counts is what both sides can: bits that we did not offer are dropped, known
- *       or not.
- *   (HANDSHAKE-2) Attributes are checked here, so that whoever reads them later needs no error
+ *   (HANDSHAKE-1) The negotiated capabilities are those that both sides have. Any bit that the
+ *       server did not offer is dropped.
+ *   (HANDSHAKE-2) Connection attributes are validated here, so that later readers need no error
  *       path.
  */
 #include "protocol/connection.h"
@@ -76,7 +76,7 @@ static struct slice read_response(const struct protocol *protocol, struct reader
     return reader_text(reader);
 }
 
-/* All pairs of a block, (HANDSHAKE-2). */
+/* Returns whether the bytes consist of complete pairs of a name and a value (HANDSHAKE-2). */
 static bool attributes_check(struct slice bytes) {
     struct reader reader = reader_of(bytes);
     while (reader_left(&reader) > 0) {
@@ -97,7 +97,8 @@ bool attributes_next(struct attributes *attributes, struct slice *name_out,
     return true;
 }
 
-/* Plugin and attributes: the end that both packets share. */
+/* Reads the plugin name and the attributes, with which both the login packet and COM_CHANGE_USER
+ * end. */
 static void read_tail(const struct protocol *protocol, struct reader *reader) {
     struct exchange *exchange = protocol->exchange;
     if (protocol_has(protocol, CAPABILITY_PLUGIN_AUTH)) exchange->plugin = reader_text(reader);

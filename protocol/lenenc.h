@@ -1,7 +1,8 @@
-/* protocol/lenenc.h: the protocol's own integers and strings, read and written within bounds.
+/* protocol/lenenc.h: the length-encoded integers and the strings of the MySQL protocol.
  *
- * A length-encoded integer is one byte below 251, or 252, 253, 254 and 2, 3, 8 bytes. 251 stands
- * for NULL in rows, 255 starts an ERR packet: neither is an integer.
+ * A value below 251 takes one byte. Otherwise the first byte is 252, 253 or 254, and 2, 3 or 8
+ * bytes follow. The byte 251 stands for NULL in a row, and 255 starts an ERR packet, so neither
+ * begins an integer.
  */
 #ifndef PROTOCOL_LENENC_H
 #define PROTOCOL_LENENC_H
@@ -30,7 +31,7 @@ static inline struct slice reader_lenenc_slice(struct reader *reader) {
     return reader_take(reader, (size_t)size);
 }
 
-/* Up to a NUL, which is passed over, or to the end. */
+/* Reads a string up to a NUL, which it skips, or up to the end of the input. */
 static inline struct slice reader_text(struct reader *reader) {
     size_t left = reader_left(reader);
     const uint8_t *nul = left == 0 ? NULL : memchr(reader->at, 0, left);
@@ -40,7 +41,7 @@ static inline struct slice reader_text(struct reader *reader) {
     return text;
 }
 
-/* Up to a NUL that must be there. */
+/* Reads a NUL-terminated string. The reader fails if there is no NUL. */
 static inline struct slice reader_text_nul(struct reader *reader) {
     size_t left = reader_left(reader);
     if (left == 0 || memchr(reader->at, 0, left) == NULL) {
@@ -54,7 +55,8 @@ static inline size_t lenenc_size(uint64_t value) {
     return value < LENENC_NULL ? 1 : value <= UINT16_MAX ? 3 : value < (1u << 24) ? 4 : 9;
 }
 
-/* Writes at `to`, which has LENENC_BYTES_MAX; the place behind it. */
+/* Writes the integer and returns the address after it. `to` must have room for LENENC_BYTES_MAX
+ * bytes. */
 static inline uint8_t *lenenc_write(uint8_t *to, uint64_t value) {
     if (value < LENENC_NULL) {
         to[0] = (uint8_t)value;

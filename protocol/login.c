@@ -1,4 +1,5 @@
-/* login.c: who is it?
+/* login.c: the state machine of authentication, for caching_sha2_password and
+ * mysql_native_password.
  *
  *                          credential                wrong or no cached digest
  * (login) --> ASKING --------------------> (response) -----------------------> FULL
@@ -13,12 +14,14 @@
  *                                                 |     +---------------------------+  |
  *                                                 +---------------- right -------------+
  *
- *   (LOGIN-1) An unknown user and a known one with a password see the same packets, and a worker
- *       computes the same digest for both (scramble_decoy). Only a right password tells them apart.
- *   (LOGIN-2) A password in clear is taken from a secure transport or from this machine only.
- *   (LOGIN-3) A response is valid for the nonce that went out last. COM_CHANGE_USER always
- *       switches, because clients answer it with whatever nonce they saw last.
- *   (LOGIN-4) The exchange is wiped when it ends, however it ends.
+ *   (LOGIN-1) An unknown user sees the same packets as a known user with a wrong password, and
+ *       costs the same hashing (scramble_decoy). An attacker therefore cannot find out which
+ *       accounts exist.
+ *   (LOGIN-2) A clear-text password is accepted only over a secure transport or from this machine.
+ *   (LOGIN-3) A response is valid only for the nonce that was sent last. COM_CHANGE_USER always
+ *       requests an authentication switch with a new nonce, because clients differ in which old
+ *       nonce they use.
+ *   (LOGIN-4) The exchange is wiped when it ends, on every path, because it holds the password.
  */
 #include "protocol/connection.h"
 
@@ -35,8 +38,8 @@ static const struct machine_state states[] = {
     [PROVED] = {"proved", 0},
 };
 
-/* Second byte behind 01 in caching_sha2_password's packets, and what a client asks for the key
- * with. */
+/* In caching_sha2_password, the server sends the first two codes after a byte 01. The client sends
+ * the third to request the server's public key. */
 enum { FAST_PATH_DONE = 3, FULL_PATH_WANTED = 4, KEY_WANTED = 2 };
 
 void login_open(struct protocol *protocol, enum login_cause cause) {
@@ -165,7 +168,7 @@ static void on_sha2_response(struct protocol *protocol, struct slice response) {
 }
 
 static void on_response(struct protocol *protocol, struct slice response) {
-    /* An empty password is sent as nothing at all or as its NUL. */
+    /* Clients send an empty password either as no bytes or as one NUL. */
     if (response.size == 1 && response.data[0] == 0) response = SLICE_EMPTY;
     protocol->exchange->password_used = response.size > 0;
     if (protocol->exchange->account_plugin == SCRAMBLE_NATIVE) {
@@ -188,7 +191,8 @@ static void credential_keep_rest(struct exchange *exchange, const struct credent
     exchange->denial = (uint16_t)credential->denial;
 }
 
-/* Keeps what the exchange needs of it; false: an account that nobody can prove. */
+/* Copies the account's credential into the exchange. Returns false if no login can succeed, because
+ * the plugin is unknown or the stored hash is too long. */
 static bool credential_keep(struct exchange *exchange, const struct credential *credential) {
     exchange->found = credential->found;
     exchange->account_plugin = SCRAMBLE_CACHING_SHA2;
@@ -236,9 +240,9 @@ void protocol_give_credential(struct protocol *protocol, const struct credential
     }
 }
 
-/* ---- The full path ---- */
+/* ---- Full authentication ---- */
 
-/* The password is in `secret`, with its NUL. */
+/* Requests the verification of the password in exchange->secret, which must end with a NUL. */
 static void login_verify(struct protocol *protocol) {
     struct exchange *exchange = protocol->exchange;
     size_t size = exchange->secret_size;
@@ -247,8 +251,9 @@ static void login_verify(struct protocol *protocol) {
         return;
     }
     exchange->secret_size = (uint16_t)(size - 1);
-    if (exchange->stored_size ==
-        0) { /* no password: the one that came is wrong, after the same work */
+    /* The account has no password, so the one that was sent is wrong. Verify it against the decoy,
+     * so that the refusal takes the usual time. */
+    if (exchange->stored_size == 0) {
         struct slice decoy = scramble_decoy();
         memcpy(exchange->stored, decoy.data, decoy.size);
         exchange->stored_size = (uint16_t)decoy.size;
@@ -265,8 +270,8 @@ static bool secret_keep(struct exchange *exchange, struct slice bytes) {
     return true;
 }
 
-/* Is the payload of the full path a password in clear? Encrypted ones do not end with a NUL that is
- * their first, but for one in hundreds. */
+/* Returns whether the payload is a clear-text password. On a loopback connection this is a guess:
+ * the password ends with its only NUL, whereas about one ciphertext in several hundred does. */
 static bool is_clear(const struct protocol *protocol, struct slice payload) {
     if (protocol->transport == TRANSPORT_SECURE) return true;
     if (protocol->transport == TRANSPORT_PLAIN) return false; /* LOGIN-2 */
@@ -282,7 +287,8 @@ static void on_full(struct protocol *protocol, struct slice payload) {
         login_deny(protocol);
     } else if (is_clear(protocol, payload)) {
         login_verify(protocol);
-    } else { /* by a client that has our key in a file */
+        /* The client has encrypted the password with a copy of the public key that it already had. */
+    } else {
         login_move(protocol, DECRYPTION);
         protocol->due = PROTOCOL_NEED_DECRYPTION;
     }

@@ -1,34 +1,33 @@
-/* packet.c: how does a stream of bytes become packets, and packets a stream?
+/* packet.c: the packet framing of the MySQL protocol.
  *
  * packet: | size: 3 bytes | sequence: 1 | size bytes |
  *
- * A payload of 16 MiB - 1 or more travels in pieces of exactly that size and ends with a shorter
- * piece, maybe an empty one.
+ * A payload of 16 MiB - 1 bytes or more is sent in pieces of exactly that size, followed by a
+ * shorter piece, which may be empty.
  *
- * In: bytes gather in one buffer. A packet that is there in one piece is handed out where it lies.
- * Of a packet in pieces the inner headers are taken out by moving the bytes behind them up, so that
- * it is handed out in one piece too:
+ * Received bytes collect in one buffer. The payload of a single piece is returned in place. For a
+ * packet of several pieces, the bytes after each inner header are moved over that header, so that
+ * the payload is contiguous too:
  *
  *      start          + joined                             end
  *   ...| payload so far | header | piece ...                 |
  *
- *   (PACKET-1) A held payload never moves: when the buffer must grow or be compacted meanwhile, the
- *       bytes that were not handed out go to a new buffer and the old one is kept until
- *       input_release.
- *   (PACKET-2) Size and number are judged when the header is there, before the payload is waited
- *       for.
- *   (PACKET-3) Memory follows the bytes that came, a quarter more than they need, never the size
- *       that a header claims.
+ *   (PACKET-1) A pinned payload never moves. If the buffer must grow or be compacted meanwhile, the
+ *       unconsumed bytes go to a new buffer, and the old one is kept until input_release.
+ *   (PACKET-2) The size and the sequence number are checked as soon as the header has arrived.
+ *   (PACKET-3) The buffer grows with the bytes that have arrived, and never by the size that a
+ *       header claims. A client therefore cannot reserve memory without sending data.
  *
- * Out: a packet is written behind room for its header, which packet_end fills in. A payload of 16
- * MiB and more is spread afterwards, from its end, by 4 bytes for each further header: rare, so it
- * may cost a move.
+ * An outgoing payload is written after a gap for its header, which packet_end fills in. A payload
+ * of 16 MiB or more is moved apart afterwards to insert the further headers. That case is rare, so
+ * the copy is acceptable.
  */
 #include "protocol/packet.h"
 
 #define INPUT_BYTES_MIN  ((size_t)1024)
 #define OUTPUT_BYTES_MIN ((size_t)2048)
-#define OUTPUT_BYTES_FEW ((size_t)32768) /* up to here it grows in fewer steps */
+/* Up to this size the buffer grows fourfold, and then twofold. */
+#define OUTPUT_BYTES_FEW ((size_t)32768)
 
 void input_open(struct input *input, struct chunk_source *source) {
     *input = (struct input){.source = source};
@@ -50,11 +49,13 @@ void input_close(struct input *input) {
     input_give_data(input);
 }
 
-/* To copy what has come of a long packet would keep everybody waiting. false: it has to be. */
+/* Tries to grow the buffer without copying it, because copying a long packet would block the other
+ * connections. Returns false if the caller has to copy. */
 static bool input_widen(struct input *input, size_t capacity) {
     struct chunk_source *source = input->source;
     if (input->is_held || input->data == NULL || source->widen == NULL) return false;
-    if (input->start > input_size(input)) return false; /* most of it is done with */
+    /* Most of the buffer is already consumed, so copying the rest is better. */
+    if (input->start > input_size(input)) return false;
     uint8_t *data = source->widen(source, input->data, input->capacity, input->start + capacity);
     if (data == NULL) return false;
     input->data = data;
@@ -62,8 +63,8 @@ static bool input_widen(struct input *input, size_t capacity) {
     return true;
 }
 
-/* A larger buffer with the bytes that were not handed out; the old one is kept if it is
- * held (PACKET-1). */
+/* Moves the unconsumed bytes to a larger buffer. The old buffer is kept if it contains a pinned
+ * payload (PACKET-1). */
 static void input_move(struct input *input, size_t needed) {
     size_t live = input_size(input);
     size_t capacity = MAX(INPUT_BYTES_MIN, needed + needed / INPUT_SPARE_SHARE); /* PACKET-3 */
@@ -116,7 +117,8 @@ void input_release(struct input *input) {
     if (input->capacity > BUFFER_IDLE_BYTES) input_give_data(input);
 }
 
-/* One piece is whole: its header goes, its bytes join those before it. */
+/* Removes the header of a complete piece, so that its payload directly follows that of the earlier
+ * pieces. */
 static void packet_join(struct input *input, size_t piece_size) {
     uint8_t *header = input->data + input->start + input->joined;
     if (input->joined == 0) {
@@ -190,7 +192,7 @@ void output_close(struct output *output) {
     output->packet_at = PACKET_NONE;
 }
 
-/* Drops what was sent from the front. */
+/* Moves the unsent bytes to the start of `data`, and adjusts the offsets. */
 static void output_rebase(struct output *output, uint8_t *data) {
     size_t live = output->size - output->sent;
     if (live > 0) memmove(data, output->data + output->sent, live);
@@ -247,7 +249,7 @@ static void header_write(uint8_t *header, size_t size, uint8_t sequence) {
     header[3] = sequence;
 }
 
-/* Piece i moves right by i headers; the last one first. */
+/* Piece i moves up by i headers. The last piece moves first, so that none is overwritten. */
 void packet_cut(struct output *output, uint8_t *sequence) {
     CHECK(output->packet_at != PACKET_NONE);
     size_t size = output->size - output->packet_at - PACKET_HEADER_BYTES;

@@ -1,5 +1,5 @@
-/* protocol/packet.h: the stream of bytes in, packets in and packets out. Internal to protocol/. */
-/* protocol/packet.h: the stream of bytes in, packets in and packets out. Internal to protocol/. */
+/* protocol/packet.h: the buffers that split a byte stream into MySQL packets, and assemble packets
+ * for sending. Only protocol/ uses this header. */
 #ifndef PROTOCOL_PACKET_H
 #define PROTOCOL_PACKET_H
 
@@ -9,80 +9,86 @@
 #include "protocol/lenenc.h"
 
 #define PACKET_HEADER_BYTES ((size_t)4)
-/* An idle connection keeps a buffer of at most this. */
+/* An idle connection frees a buffer that is larger than this. */
 #define BUFFER_IDLE_BYTES ((size_t)4096)
 
-/* A buffer that must grow takes this share more than it needs. */
+/* A buffer that grows takes a quarter more than it needs. */
 #define INPUT_SPARE_SHARE 4
 
-/* Received bytes. See packet.c. */
+/* The buffer of received bytes. packet.c shows its layout. */
 struct input {
     struct chunk_source *source;
     uint8_t *data;
     size_t capacity;
-    size_t start, end; /* not yet handed out */
-    size_t joined;     /* of these, payload whose headers were taken out already */
-    uint8_t *kept;     /* an earlier buffer, in which the held payload lies */
+    size_t start, end; /* The range of bytes that have not been consumed. */
+    /* The payload bytes at `start` whose packet headers have already been removed. */
+    size_t joined;
+    uint8_t *kept; /* An earlier buffer that still contains the pinned payload. */
     size_t kept_capacity;
-    uint8_t is_held;       /* somebody borrows a payload that was handed out */
-    bool drops_last_piece; /* With drop_bytes, the state of packet_drop. */
-    size_t drop_bytes;     /* of the current piece that have not come yet */
+    uint8_t is_held;       /* A consumed payload is pinned, because a command refers to it. */
+    bool drops_last_piece; /* packet_drop is discarding the last piece of a packet. */
+    size_t drop_bytes;     /* The bytes of the current piece that packet_drop has yet to discard. */
 };
 
 void input_open(struct input *input, struct chunk_source *source);
 void input_close(struct input *input);
 static inline size_t input_size(const struct input *input) { return input->end - input->start; }
-/* Room for `more` bytes behind the others; input_added says how many came. */
+/* Returns space for `more` bytes at the end of the buffer. The caller then reports with input_added
+ * how many it has written. */
 uint8_t *input_room(struct input *input, size_t more);
 void input_added(struct input *input, size_t size);
-/* From here to input_release the payload handed out last stays where it is. */
+/* Pins the payload that was consumed last, so that it does not move until input_release. */
 void input_hold(struct input *input);
 void input_release(struct input *input);
 
-/* Returns what has come of the next packet's first piece. Its header must be there. */
+/* Returns the received part of the next packet's payload. The packet's header must have arrived. */
 struct slice packet_beginning(const struct input *input);
-/* Discards the next packet as it comes, without keeping it. Returns END if more bytes are needed,
- * and OK when the whole packet is gone. */
+/* Discards the next packet as it arrives, without buffering it. Returns STATUS_END if more bytes
+ * are needed, and STATUS_OK when the whole packet is gone. */
 MUST_USE enum status packet_drop(struct input *input, uint8_t *sequence);
 
-/* Compressed packets carry a checked number of their own; within them clients number as they
- * like. */
+/* Says whether sequence numbers are checked. With compression they are not, because the compressed
+ * packets have their own, and clients differ in how they number the inner ones. */
 enum packet_order { PACKET_ORDER_CHECKED, PACKET_ORDER_ADOPTED };
 
-/* The next whole packet's payload, pieces of 16 MiB joined. END: more bytes are needed; TOO_LARGE:
- * above `bytes_max`, known as soon as the header is; WRONG_ORDER: a header's number is not
- * *sequence, which counts headers. */
+/* Consumes the next packet and returns its payload, with its pieces of 16 MiB joined. *sequence is
+ * the expected sequence number, and advances with each header. Returns
+ *     STATUS_END          more bytes are needed
+ *     STATUS_TOO_LARGE    the payload exceeds `bytes_max`; the header alone decides this
+ *     STATUS_WRONG_ORDER  a header has the wrong sequence number
+ */
 MUST_USE enum status packet_take(struct input *input, size_t bytes_max, enum packet_order order,
                                  uint8_t *sequence, struct slice *payload_out);
 
-/* Bytes to send. */
+/* The buffer of bytes to send. */
 struct output {
     struct chunk_source *source;
     uint8_t *data;
     size_t capacity;
-    size_t sent, size;  /* data[sent, size) waits */
-    size_t packet_at;   /* header of the packet being written, PACKET_NONE between packets */
-    size_t null_map_at; /* of the binary row being written */
+    size_t sent, size;  /* The range from `sent` to `size` has not been sent yet. */
+    size_t packet_at;   /* The offset of the unfinished packet's header, or PACKET_NONE. */
+    size_t null_map_at; /* The offset of the NULL bitmap of the unfinished binary row. */
     size_t column_index;
-    size_t value_at; /* bytes of that column's long value that are written */
+    size_t value_at; /* The bytes of that column's long value that have been written. */
 };
 #define PACKET_NONE SIZE_MAX
 
 void output_open(struct output *output, struct chunk_source *source);
 void output_close(struct output *output);
 void output_grow(struct output *output, size_t more);
-/* `size` more bytes have left. */
+/* Records that `size` more bytes have been sent. */
 void output_sent(struct output *output, size_t size);
-/* Gives back a large empty buffer. */
+/* Frees the buffer if it is empty and large. */
 void output_shrink(struct output *output);
-/* Whole packets that were not sent. */
+/* Returns the complete packets that have not been sent. */
 static inline struct slice output_whole(const struct output *output) {
     if (output->data == NULL) return SLICE_EMPTY;
     size_t end = output->packet_at == PACKET_NONE ? output->size : output->packet_at;
     return slice_of(output->data + output->sent, end - output->sent);
 }
 
-/* Room for `size` bytes; the caller adds what it wrote with output_wrote. */
+/* Returns space for `size` bytes. The caller then passes the end of what it has written to
+ * output_wrote. */
 static inline uint8_t *output_room(struct output *output, size_t size) {
     if (__builtin_expect(output->capacity - output->size < size, 0)) output_grow(output, size);
     return output->data + output->size;
@@ -91,12 +97,14 @@ static inline void output_wrote(struct output *output, const uint8_t *end) {
     output->size = (size_t)(end - output->data);
 }
 
-/* A packet: begin, the payload, end, which writes the headers and counts *sequence on. */
+/* To send a packet, call packet_begin, write the payload, and call packet_end. packet_end fills in
+ * the headers and advances *sequence. */
 void packet_begin(struct output *output);
 void packet_end(struct output *output, uint8_t *sequence);
-/* What of the payload fills packets may leave; the rest is still being written. */
+/* Completes the full pieces of 16 MiB of the unfinished packet, so that they can be sent while the
+ * rest is still being written. */
 void packet_cut(struct output *output, uint8_t *sequence);
-/* Takes an unfinished packet back. */
+/* Removes the unfinished packet from the output. */
 void packet_abandon(struct output *output);
 
 static inline void output_u8(struct output *output, uint8_t value) {

@@ -1,25 +1,26 @@
-/* parameter.c: which values came with a command?
+/* parameter.c: decoding of statement parameters and query attributes from the binary protocol.
  *
  * COM_STMT_EXECUTE: | [count] | null map (count + 7) / 8 | types follow 1 | [types] | values |
  *             types: of each | type 1 | flags 1, 0x80: unsigned | [name] |
  * COM_QUERY:        | null map | 1 | types with names | values |      the count came before
  *
- * The count is there when the client has query attributes and sets CURSOR_COUNT_AVAILABLE; it
- * counts the placeholders first and then the attributes, and then names come with the types. Types
- * are sent once, with the first execution or when they change; the statement's owner keeps them.
+ * The count is present if the client supports query attributes and sets CURSOR_COUNT_AVAILABLE. It
+ * covers the placeholders and then the attributes, and in that case each type has a name. A client
+ * sends the types only with the first execution or when they change, so the prepared statement
+ * remembers them.
  *
- *   (PARAMETER-1) Every size is foreign: all reads go through a struct reader, and counts are
- *       bounded before memory is taken for them.
- *   (PARAMETER-2) A date or time whose fields no packed value can hold is refused here; whether
- *       such a day exists is the binder's question.
+ *   (PARAMETER-1) No size in a packet is trusted. All reads go through a struct reader, and a count
+ *       is bounded before memory is allocated for it.
+ *   (PARAMETER-2) A date or time whose fields do not fit the packed representation is refused here.
+ *       The SQL layer checks later whether the day exists.
  */
 #include "protocol/connection.h"
 #include "row/text/collation.h"
 #include "row/type/temporal.h"
 
 #define UNSIGNED_BIT     0x8000
-#define TYPE_BOOL        244 /* travels as a TINY */
-#define TIME_DAYS_MAX    34  /* of 838 hours */
+#define TYPE_BOOL        244 /* It is encoded like a TINY. */
+#define TIME_DAYS_MAX    34  /* A TIME has at most 838 hours. */
 #define NULL_MAP_SIZE(n) (((size_t)(n) + 7) / 8)
 
 /* ---- One value ---- */
@@ -33,7 +34,7 @@ static bool type_is_known(uint8_t type) {
     }
 }
 
-/* An integer of `width` bytes. */
+/* Reads a little-endian integer of `width` bytes, and extends its sign unless it is unsigned. */
 static struct value read_integer(struct reader *reader, const struct parameter *parameter,
                                  unsigned width) {
     uint64_t bits = 0;
@@ -58,7 +59,8 @@ static struct value read_double(struct reader *reader) {
     return value_of_double(number);
 }
 
-/* Year, month, day; then the time of day; then microseconds: 0, 4, 7 or 11 bytes. */
+/* Reads a date or datetime of 0, 4, 7 or 11 bytes. The longer forms add the time of day, and then
+ * the microseconds. */
 static struct value read_date_time(struct reader *reader, enum value_kind kind) {
     struct date_time t = {0};
     size_t size = reader_u8(reader);
@@ -83,7 +85,8 @@ static struct value read_date_time(struct reader *reader, enum value_kind kind) 
     return value_of_temporal(kind, packed, t.microsecond != 0 ? FSP_MAX : 0);
 }
 
-/* Sign, days, the time of day; then microseconds: 0, 8 or 12 bytes. */
+/* Reads a time of 0, 8 or 12 bytes: the sign, days, hours, minutes and seconds, and then optional
+ * microseconds. */
 static struct value read_time(struct reader *reader) {
     size_t size = reader_u8(reader);
     uint32_t days = 0, us = 0;
@@ -112,7 +115,8 @@ static struct value read_string(struct reader *reader, uint16_t collation) {
     return reader->failed ? value_null() : value_of_string(text, collation);
 }
 
-/* Digits; what is no number stays a text, and the statement judges it. */
+/* Reads a DECIMAL, which is sent as a string. An invalid one stays a string, so that the statement
+ * reports the usual conversion error or warning. */
 static struct value read_decimal(struct reader *reader, uint16_t collation, struct arena *arena) {
     struct slice text = reader_lenenc_slice(reader);
     struct decimal decimal;
@@ -121,7 +125,7 @@ static struct value read_decimal(struct reader *reader, uint16_t collation, stru
     return value_of_decimal(&decimal, arena);
 }
 
-/* How values are read: what one execution has in common. */
+/* The context for decoding the values of one command. */
 struct parameter_reader {
     struct reader *reader;
     struct arena *arena;
@@ -164,7 +168,7 @@ static struct value read_value(struct parameter_reader *from, const struct param
     return read_integer(reader, parameter, 1);
 }
 
-/* Passes over one value; false for an unknown type. */
+/* Skips one value. Returns false if its type is unknown. */
 static bool skip_value(struct reader *reader, uint8_t type) {
     static const uint8_t sizes[] = {
         [MYSQL_TYPE_TINY] = 1,  [MYSQL_TYPE_SHORT] = 2,  [MYSQL_TYPE_LONG] = 4,
@@ -177,7 +181,8 @@ static bool skip_value(struct reader *reader, uint8_t type) {
         (void)reader_u8(reader);
     } else if (type < ARRAY_COUNT(sizes) && sizes[type] != 0) {
         (void)reader_take(reader, sizes[type]);
-    } else { /* dates and times too: their size is one byte below 251 */
+        /* Dates and times can be skipped like strings, because their size is one byte below 251. */
+    } else {
         (void)reader_lenenc_slice(reader);
     }
     return true;
@@ -249,14 +254,15 @@ enum status protocol_decode_attributes(const struct command_query *query, uint16
     return read_values(&from, nulls, list_out);
 }
 
-/* Does the packet say how many values it has? */
+/* Returns whether the packet states its number of values. */
 static bool execute_has_count(const struct protocol *protocol,
                               const struct client_command *command) {
     return protocol_has(protocol, CAPABILITY_QUERY_ATTRIBUTES) &&
            (command->execute.flags & CURSOR_COUNT_AVAILABLE) != 0;
 }
 
-/* The statement learns the types, or lends those it knows. */
+/* Reads the types and saves them in the binding if the packet has them. Otherwise it copies the
+ * types that an earlier execution has saved. */
 static enum status exchange_types(struct reader *reader, struct parameter_binding *binding,
                                   struct parameter_list *list, enum names names) {
     if (reader_u8(reader) == 1) {

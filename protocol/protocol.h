@@ -1,20 +1,21 @@
-/* protocol/protocol.h: the MySQL client protocol as a machine; all that the rest of the tree may
- * know of it.
+/* protocol/protocol.h: the server side of the MySQL client protocol, as a state machine without
+ * I/O. This is the public interface of protocol/.
  *
- * One struct protocol per connection. Its driver (server/front/connection.c) hands it the bytes
- * that came in and asks protocol_next until that says NOTHING; every other answer is an effect that
- * the driver carries out and then answers with the call named beside it. Replies gather in the
- * machine's output; the driver sends protocol_unsent and reports with protocol_sent. No socket,
- * clock, chance or thread is in here: TLS, RSA and the slow password hash are effects, nonces are
- * arguments.
+ * Each connection has one struct protocol. Its driver, server/front/connection.c, passes in the
+ * received bytes, and calls protocol_next until that returns PROTOCOL_NOTHING. Any other result is
+ * an effect, which the driver carries out and then answers with the function named at its kind.
+ * Replies collect in an output buffer. The driver sends protocol_unsent, and reports its progress
+ * with protocol_sent. TLS, RSA and the slow password hash are effects, and random nonces are
+ * arguments, so this code needs no socket, clock or thread.
  *
  *   protocol_receive(p, bytes);
  *   while (protocol_next(p, &effect), effect.kind != PROTOCOL_NOTHING) carry_out(&effect);
  *   send(protocol_unsent(p)); protocol_sent(p, sent);
  *
- * Memory comes from the chunk source given to protocol_open and goes back to it; an idle connection
- * keeps at most 8 KB besides the struct, a stranger gets 64 KB at most. Slices in effects are
- * borrowed, until the effect is answered (commands: until protocol_command_done).
+ * All memory comes from the chunk source given to protocol_open. An idle connection keeps at most 8
+ * KiB of buffers, and a client that has not logged in can use at most 64 KiB. The slices in an
+ * effect are valid until the effect is answered, and those of a command until
+ * protocol_command_done.
  */
 #ifndef PROTOCOL_PROTOCOL_H
 #define PROTOCOL_PROTOCOL_H
@@ -30,11 +31,11 @@
 
 struct protocol;
 
-/* ---- Constants of the wire ---- */
+/* ---- Protocol constants ---- */
 
 #define PROTOCOL_NONCE_BYTES ((size_t)20)
-#define PROTOCOL_FLUSH_BYTES                                                                       \
-    ((size_t)64 * 1024) /* more unsent than this: send before the next row */
+/* When more than this is unsent, the driver should send before it writes the next row. */
+#define PROTOCOL_FLUSH_BYTES        ((size_t)64 * 1024)
 #define PROTOCOL_PASSWORD_BYTES_MAX ((size_t)256)
 
 /* Capability bits of the handshake. */
@@ -85,7 +86,7 @@ enum server_status {
     SERVER_QUERY_WAS_SLOW = 0x0800,
     SERVER_PS_OUT_PARAMETERS = 0x1000,
     SERVER_IN_READ_ONLY_TRANSACTION = 0x2000,
-    SERVER_SESSION_STATE_CHANGED = 0x4000, /* set by reply_ok itself */
+    SERVER_SESSION_STATE_CHANGED = 0x4000, /* reply_ok sets this flag itself. */
 };
 
 /* Flags of a column definition. */
@@ -128,84 +129,97 @@ enum client_command_kind {
     COMMAND_SET_OPTION = 27,
     COMMAND_STMT_FETCH = 28,
     COMMAND_RESET_CONNECTION = 31,
-    COMMAND_DROPPED = 256, /* Not of the wire: a command that was discarded for lack of memory. */
+    /* Not a real command. It stands for one that was discarded for lack of memory. */
+    COMMAND_DROPPED = 256,
 };
 
-/* ---- Life of a connection ---- */
+/* ---- Opening and closing ---- */
 
 enum transport {
-    TRANSPORT_PLAIN, /* TCP: a password in clear is never taken from it */
-    /* TCP within this machine: libmariadb sends passwords in clear over it, others ask for our RSA
-     * key; both get in */
+    TRANSPORT_PLAIN, /* TCP without TLS. A clear-text password is never accepted over it. */
+    /* TCP within this machine. Over it libmariadb sends the password in clear text, whereas other
+     * clients request the RSA key. Both are accepted. */
     TRANSPORT_LOOPBACK,
-    TRANSPORT_SECURE, /* a unix socket, or TLS that somebody else ended */
+    TRANSPORT_SECURE, /* A Unix socket, or a TLS connection. */
 };
 
 struct protocol_options {
-    uint64_t connection_id; /* its low 32 bits travel */
-    uint32_t offered; /* capabilities beyond the fixed set: SSL, LOCAL_FILES, COMPRESS, ZSTD */
+    uint64_t connection_id; /* The greeting carries its low 32 bits. */
+    /* The optional capabilities to offer: SSL, LOCAL_FILES, COMPRESS, ZSTD and EXPIRED_PASSWORDS.
+     */
+    uint32_t offered;
     enum transport transport;
-    uint16_t collation_id;         /* of the greeting, 255: utf8mb4_0900_ai_ci */
-    uint32_t packet_bytes_max;     /* max_allowed_packet */
-    struct slice server_version;   /* borrowed while the connection lives */
-    struct slice client_host;      /* in messages: an address or "localhost"; borrowed likewise */
-    struct compressor *compressor; /* the thread's; needed when COMPRESS or ZSTD is offered */
-    uint8_t nonce_random[PROTOCOL_NONCE_BYTES]; /* unguessable bytes */
+    uint16_t collation_id; /* The collation in the greeting, such as 255 for utf8mb4_0900_ai_ci. */
+    uint32_t packet_bytes_max;   /* The value of max_allowed_packet. */
+    struct slice server_version; /* Borrowed for the lifetime of the connection. */
+    /* The address or "localhost", for error messages. It is borrowed too. */
+    struct slice client_host;
+    /* The thread's shared compressor. It is required if COMPRESS or ZSTD is offered. */
+    struct compressor *compressor;
+    uint8_t nonce_random[PROTOCOL_NONCE_BYTES]; /* Cryptographically random bytes. */
 };
 
-/* Takes its memory from `source` and writes the greeting into the output. */
+/* Creates a connection in memory from `source`, and writes the greeting into its output. */
 struct protocol *protocol_open(struct chunk_source *source, const struct protocol_options *options);
-/* Wipes secrets and gives everything back. Also right in the midst of anything. */
+/* Wipes the secrets and frees the connection. It may be called in any state. */
 void protocol_close(struct protocol *protocol);
-/* Instead of protocol_open when the server is full: the whole ERR packet (1040 and its like),
- * written into `memory` (512 bytes suffice). */
+/* Builds an ERR packet to send instead of a greeting, such as ER_CON_COUNT_ERROR (1040) when the
+ * server is full. The packet is written into `memory`, for which 512 bytes suffice. */
 struct slice protocol_refusal(enum mysql_error error, const char *message, void *memory,
                               size_t size);
 
-/* Copies the bytes. Never refuses: too much from a stranger makes protocol_next say CLOSE. */
+/* Copies received bytes into the input. If a client sends too much before it has logged in,
+ * protocol_next returns PROTOCOL_CLOSE. */
 void protocol_receive(struct protocol *protocol, struct slice bytes);
-/* False: bytes would only pile up, leave them in the socket until the running command is done. */
+/* Returns whether the driver should read from the socket. It returns false when enough input is
+ * already waiting for the running command to end. */
 bool protocol_wants_bytes(const struct protocol *protocol);
 
 /* ---- Effects ---- */
 
 enum protocol_effect_kind {
-    PROTOCOL_NOTHING,           /* more bytes, or an answer to an earlier effect, must come first */
-    PROTOCOL_START_TLS,         /* -> protocol_tls_started */
-    PROTOCOL_NEED_CREDENTIAL,   /* -> protocol_give_credential */
-    PROTOCOL_NEED_PUBLIC_KEY,   /* -> protocol_give_public_key */
-    PROTOCOL_NEED_DECRYPTION,   /* RSA-OAEP, for a worker -> protocol_give_decrypted */
-    PROTOCOL_NEED_VERIFICATION, /* scramble_verify_stored, for a worker -> protocol_give_verdict */
-    PROTOCOL_LOGIN,       /* who it is has been proved -> protocol_accept or protocol_refuse */
-    PROTOCOL_COMMAND,     /* replies, then -> protocol_command_done */
-    PROTOCOL_INFILE_DATA, /* a piece of the file asked for by reply_infile_request */
-    PROTOCOL_CLOSE,       /* send what is unsent, then close */
+    PROTOCOL_NOTHING,   /* The machine needs more input, or the answer to an earlier effect. */
+    PROTOCOL_START_TLS, /* Start the TLS handshake, and call protocol_tls_started. */
+    PROTOCOL_NEED_CREDENTIAL, /* Look the account up, and call protocol_give_credential. */
+    PROTOCOL_NEED_PUBLIC_KEY, /* Call protocol_give_public_key with the server's RSA key. */
+    /* Decrypt with RSA-OAEP on a worker thread, and call protocol_give_decrypted. */
+    PROTOCOL_NEED_DECRYPTION,
+    /* Run scramble_verify_stored on a worker thread, and call protocol_give_verdict. */
+    PROTOCOL_NEED_VERIFICATION,
+    PROTOCOL_LOGIN,   /* The client is authenticated. Call protocol_accept or protocol_refuse. */
+    PROTOCOL_COMMAND, /* Run the command, write its replies, and call protocol_command_done. */
+    PROTOCOL_INFILE_DATA, /* A part of the file that reply_infile_request asked for has arrived. */
+    PROTOCOL_CLOSE,       /* Send the unsent output, and close the socket. */
 };
 
-/* Name and value pairs as the client sent them; read them with attributes_next. */
+/* The connection attributes, which are pairs of a name and a value. Read them with attributes_next.
+ */
 struct attributes {
     struct slice bytes;
 };
-/* The next pair, or false at the end. The bytes were checked when they came in. */
+/* Reads the next pair, or returns false at the end. It cannot fail, because the bytes were
+ * validated on arrival. */
 bool attributes_next(struct attributes *attributes, struct slice *name_out,
                      struct slice *value_out);
 
 enum login_cause { LOGIN_CONNECT, LOGIN_CHANGE_USER };
 
-/* Who wants in. On CHANGE_USER the session starts anew. */
+/* A client's request to log in. After LOGIN_CHANGE_USER, the session starts anew. */
 struct login {
     enum login_cause cause;
-    struct slice user, database; /* database may be empty */
+    struct slice user, database; /* The database may be empty. */
     struct attributes attributes;
     uint16_t collation_id;
-    /* After a full exchange: put into the shared fast-path cache under (user, host). Empty
-     * otherwise. */
+    /* After a full authentication, the driver stores this in the fast-path cache for the account.
+     * Otherwise it is empty. */
     struct slice cache_digest;
 };
 
-/* What a worker needs for scramble_verify_stored; copy it, the connection may die meanwhile. */
+/* The arguments for scramble_verify_stored. The worker must get a copy, because the connection may
+ * close meanwhile. */
 struct verification {
-    struct slice password, stored, second; /* one of both is enough; second: empty, there is none */
+    /* The password may match either hash. `second` is that of a retained old password, or empty. */
+    struct slice password, stored, second;
 };
 
 struct command_query {
@@ -220,13 +234,13 @@ enum cursor_flag {
     CURSOR_READ_ONLY = 1,
     CURSOR_FOR_UPDATE = 2,
     CURSOR_SCROLLABLE = 4,
-    CURSOR_COUNT_AVAILABLE = 8, /* about the packet, not the cursor */
+    CURSOR_COUNT_AVAILABLE = 8, /* This bit says that the packet states its number of parameters. */
 };
 
 struct client_command {
     enum client_command_kind kind;
     union {
-        struct slice text; /* INIT_DB, STMT_PREPARE */
+        struct slice text; /* For INIT_DB and STMT_PREPARE. */
         struct command_query query;
         struct {
             struct slice table, wildcard;
@@ -234,36 +248,37 @@ struct client_command {
         struct {
             uint32_t statement_id;
             uint8_t flags;
-            struct slice bytes; /* for protocol_decode_execute */
+            struct slice bytes; /* The encoded parameters, for protocol_decode_execute. */
         } execute;
         struct {
             uint32_t statement_id;
             uint16_t parameter_index;
             struct slice bytes;
-        } long_data; /* has no reply, not even an error */
+        } long_data; /* This command gets no reply, not even an error. */
         struct {
-            bool is_long_data;     /* Then the client expects no reply. */
-            uint32_t statement_id; /* of long data */
+            bool is_long_data;     /* The client expects no reply to long data. */
+            uint32_t statement_id; /* It is valid only for long data. */
         } dropped;
         struct {
             uint32_t statement_id, row_count;
         } fetch;
-        uint32_t statement_id;  /* STMT_CLOSE (no reply), STMT_RESET */
-        uint32_t connection_id; /* PROCESS_KILL */
-        uint16_t option;        /* SET_OPTION: 0 multi statements on, 1 off */
-        uint8_t subcommand;     /* REFRESH, SHUTDOWN */
+        uint32_t statement_id;  /* For STMT_RESET, and for STMT_CLOSE, which gets no reply. */
+        uint32_t connection_id; /* For PROCESS_KILL. */
+        uint16_t option;        /* For SET_OPTION: 0 turns multi-statements on, and 1 off. */
+        uint8_t subcommand;     /* For REFRESH and SHUTDOWN. */
     };
 };
 
 struct protocol_effect {
     enum protocol_effect_kind kind;
     union {
-        struct slice tls_bytes; /* START_TLS: already received, the first that TLS must read */
-        struct login login;     /* NEED_CREDENTIAL, LOGIN */
-        struct slice encrypted; /* NEED_DECRYPTION */
-        struct verification verification; /* NEED_VERIFICATION */
-        struct client_command command;    /* COMMAND */
-        struct slice infile;              /* INFILE_DATA: empty ends the file */
+        /* For START_TLS: received bytes that already belong to the TLS handshake. */
+        struct slice tls_bytes;
+        struct login login;               /* For NEED_CREDENTIAL and LOGIN. */
+        struct slice encrypted;           /* For NEED_DECRYPTION. */
+        struct verification verification; /* For NEED_VERIFICATION. */
+        struct client_command command;    /* For COMMAND. */
+        struct slice infile;              /* For INFILE_DATA. An empty slice ends the file. */
     };
 };
 
@@ -271,81 +286,92 @@ void protocol_next(struct protocol *protocol, struct protocol_effect *effect_out
 
 /* ---- Answers to effects ---- */
 
-/* What is stored of an account. `found` 0: an unknown user walks the same exchange and is refused
- * at its end. */
+/* The stored authentication data of an account. If `found` is 0, the client still goes through the
+ * whole exchange and is refused at its end, so that it cannot tell whether the account exists. */
 struct credential {
     uint8_t found;
-    struct slice plugin; /* mysql_native_password or caching_sha2_password; another one: refused */
-    struct slice stored; /* authentication string, empty: no password */
-    struct slice second; /* of another password that is right, or empty */
-    struct slice cache_digest; /* 32 bytes of the fast-path cache, or empty */
-    enum mysql_error denial;   /* what a wrong password is told, with this text; ER_NONE: 1045 */
+    /* mysql_native_password or caching_sha2_password. Any other plugin is refused. */
+    struct slice plugin;
+    struct slice stored;       /* The password's hash, or empty if the account has no password. */
+    struct slice second;       /* The hash of a second valid password, or empty. */
+    struct slice cache_digest; /* The account's 32 bytes in the fast-path cache, or empty. */
+    /* The error for a wrong password, with denial_text as its message. ER_NONE selects
+     * ER_ACCESS_DENIED_ERROR (1045). */
+    enum mysql_error denial;
     struct slice denial_text;
-    uint8_t nonce_random[PROTOCOL_NONCE_BYTES]; /* fresh, for an auth switch */
+    /* New random bytes, for an authentication switch. */
+    uint8_t nonce_random[PROTOCOL_NONCE_BYTES];
 };
 
 void protocol_tls_started(struct protocol *protocol);
 void protocol_give_credential(struct protocol *protocol, const struct credential *credential);
-/* The PEM text; empty: there is none, the login fails. */
+/* Supplies the public key in PEM format. If it is empty, the login fails. */
 void protocol_give_public_key(struct protocol *protocol, struct slice pem);
-/* STATUS_OK and the decrypted bytes (wiped by the caller), anything else: the login fails. */
+/* Supplies the decrypted password, which the caller wipes afterwards. With any status but
+ * STATUS_OK, the login fails. */
 void protocol_give_decrypted(struct protocol *protocol, enum status status, struct slice bytes);
-/* STATUS_OK: the password is right. STATUS_DENIED or anything else: it is not. */
+/* Supplies the result of the verification. Only STATUS_OK means that the password is right. */
 void protocol_give_verdict(struct protocol *protocol, enum status status);
-/* The session exists: OK to the client; compression, if agreed, begins behind it. */
+/* protocol_accept completes a login with an OK packet. If compression was negotiated, it starts
+ * after that packet. */
 struct reply_ok;
 void protocol_accept(struct protocol *protocol, const struct reply_ok *ok);
-/* ERR to the client, then CLOSE. */
+/* Ends a login with an ERR packet, and closes the connection. */
 void protocol_refuse(struct protocol *protocol, enum mysql_error error, struct slice message);
-/* The last reply to the running command is written; its slices die. */
+/* Ends the running command after its last reply. The command's slices become invalid. */
 void protocol_command_done(struct protocol *protocol);
-/* Ends the connection in any state, after an ERR when `error` is not 0 (KILL, shutdown, time-out).
- */
+/* Closes the connection in any state, as for KILL, a shutdown or a timeout. It first sends an ERR
+ * packet, unless `error` is ER_NONE. */
 void protocol_end(struct protocol *protocol, enum mysql_error error, struct slice message);
 
-/* ---- What was agreed ---- */
+/* ---- Negotiated settings ---- */
 
 uint32_t protocol_capabilities(const struct protocol *protocol);
-/* The connection has ended, or ends, because the password was wrong. */
+/* Returns whether the connection is closing because authentication failed. */
 bool protocol_was_denied(const struct protocol *protocol);
-/* "TLS" and the like are the driver's; this is the compression's name for Compression_algorithm. */
+/* Returns the value of the status variable Compression_algorithm. */
 const char *protocol_compression_name(const struct protocol *protocol);
 void protocol_set_packet_bytes_max(struct protocol *protocol, uint32_t bytes);
-/* COM_SET_OPTION; executed by the driver with this call. */
+/* The driver carries out COM_SET_OPTION with protocol_set_multi_statements. */
 enum multi_statements { MULTI_STATEMENTS_OFF, MULTI_STATEMENTS_ON };
 void protocol_set_multi_statements(struct protocol *protocol, enum multi_statements choice);
 
 /* ---- Parameters ---- */
 
 struct parameter {
-    struct value value; /* VALUE_NULL where long data came: the caller has it */
-    struct slice name;  /* empty for a placeholder */
-    uint8_t type;       /* enum mysql_type as sent */
+    struct value value; /* VALUE_NULL if the value came as long data, which the caller holds. */
+    struct slice name;  /* The name of a query attribute, or empty for a placeholder. */
+    uint8_t type;       /* The enum mysql_type that the client sent. */
     uint8_t is_unsigned, is_long_data;
 };
 
 struct parameter_list {
-    struct parameter *items; /* placeholders first, then query attributes */
+    struct parameter *items; /* The placeholders come first, and then the query attributes. */
     uint32_t count;
 };
 
-/* What a prepared statement remembers from one COM_STMT_EXECUTE to the next; the statement's owner
- * keeps it. */
+/* The parameter state that a prepared statement keeps from one COM_STMT_EXECUTE to the next. The
+ * caller owns it. */
 struct parameter_binding {
-    uint32_t count;           /* of placeholders */
-    uint8_t has_types;        /* the client has sent types before */
-    uint16_t *types;          /* count of them: enum mysql_type | 0x8000 for unsigned */
-    const uint8_t *long_data; /* count of them, not 0 where long data came; may be NULL */
-    uint16_t collation;       /* of texts that come as values: collation_connection */
+    uint32_t count;    /* The number of placeholders. */
+    uint8_t has_types; /* The client has sent the types in an earlier execution. */
+    uint16_t *types;   /* For each placeholder, its enum mysql_type, plus 0x8000 if unsigned. */
+    /* For each placeholder, whether long data came for it. The pointer may be NULL. */
+    const uint8_t *long_data;
+    uint16_t collation; /* The collation of string values, which is collation_connection. */
 };
 
-/* Of a COMMAND_STMT_EXECUTE. STATUS_CORRUPT: malformed (1835); STATUS_INVALID: no types bound yet,
- * or an unknown type (1210). List and items live in `arena`, their bytes in the command. */
+/* Decodes the parameters of a COMMAND_STMT_EXECUTE. The list is allocated in `arena`, and its
+ * strings point into the command. Returns
+ *     STATUS_CORRUPT  the packet is malformed: ER_MALFORMED_PACKET (1835)
+ *     STATUS_INVALID  a type is unknown or was never sent: ER_WRONG_ARGUMENTS (1210)
+ */
 MUST_USE enum status protocol_decode_execute(const struct protocol *protocol,
                                              const struct client_command *command,
                                              struct parameter_binding *binding, struct arena *arena,
                                              struct parameter_list *list_out);
-/* Of a COMMAND_QUERY; STATUS_CORRUPT and STATUS_INVALID as above. Their texts have `collation`. */
+/* Decodes the query attributes of a COMMAND_QUERY. Their strings get `collation`. The statuses are
+ * those of protocol_decode_execute. */
 MUST_USE enum status protocol_decode_attributes(const struct command_query *query,
                                                 uint16_t collation, struct arena *arena,
                                                 struct parameter_list *list_out);
@@ -355,7 +381,7 @@ MUST_USE enum status protocol_decode_attributes(const struct command_query *quer
 enum session_change_kind {
     CHANGE_SYSTEM_VARIABLE = 0,
     CHANGE_SCHEMA = 1,
-    CHANGE_STATE = 2, /* value "1" */
+    CHANGE_STATE = 2, /* Its value is "1". */
     CHANGE_GTIDS = 3,
     CHANGE_TRANSACTION_CHARACTERISTICS = 4,
     CHANGE_TRANSACTION_STATE = 5,
@@ -363,50 +389,54 @@ enum session_change_kind {
 
 struct session_change {
     enum session_change_kind kind;
-    struct slice name; /* of a system variable */
+    struct slice name; /* The name, if the change concerns a system variable. */
     struct slice value;
 };
 
 struct reply_ok {
     uint64_t affected_rows, last_insert_id;
-    uint16_t status; /* enum server_status */
+    uint16_t status; /* Bits of enum server_status. */
     uint16_t warning_count;
-    struct slice info;                    /* "Rows matched: ..." */
-    const struct session_change *changes; /* sent to clients that asked for session tracking */
+    struct slice info; /* A message such as "Rows matched: ...". */
+    /* These are sent only to clients that support session tracking. */
+    const struct session_change *changes;
     size_t change_count;
 };
 
 void reply_ok(struct protocol *protocol, const struct reply_ok *ok);
-/* Takes back an unfinished row; whole rows before it stand. */
+/* Writes an ERR packet. It first removes an unfinished row from the output, but keeps complete
+ * rows. */
 void reply_error(struct protocol *protocol, enum mysql_error error, struct slice message);
-/* The same with a SQLSTATE of its own (SIGNAL). */
+/* Works like reply_error, but with the SQLSTATE that SIGNAL has given. */
 void reply_error_state(struct protocol *protocol, uint16_t number, const char *sqlstate,
                        struct slice message);
 
 /* A column definition. */
 struct reply_column {
     struct slice schema, table, table_original, name, name_original;
-    uint32_t length; /* bytes of the longest value's text */
+    uint32_t length; /* The size in bytes of the longest possible value in text form. */
     uint16_t collation_id;
-    uint16_t flags; /* enum definition_flag */
-    uint8_t type;   /* enum mysql_type */
+    uint16_t flags; /* Bits of enum definition_flag. */
+    uint8_t type;   /* An enum mysql_type. */
     uint8_t decimals;
 };
 
-/* A result set: begin, a reply_column each, end, rows, reply_rows_end. With SERVER_CURSOR_EXISTS in
- * `status` reply_columns_end ends the whole reply: rows come by COM_STMT_FETCH. */
+/* To write a result set, call reply_columns_begin, reply_column for each column, reply_columns_end,
+ * reply_row for each row, and reply_rows_end. If `status` has SERVER_CURSOR_EXISTS,
+ * reply_columns_end ends the reply, and the client fetches the rows with COM_STMT_FETCH. */
 void reply_columns_begin(struct protocol *protocol, uint32_t column_count);
 void reply_column(struct protocol *protocol, const struct reply_column *column);
 void reply_columns_end(struct protocol *protocol, uint16_t status, uint16_t warning_count);
 void reply_rows_end(struct protocol *protocol, uint16_t status, uint16_t warning_count);
-/* The same with what session tracking has to tell, where the client takes an OK there. */
+/* Works like reply_rows_end, and adds the session changes if the client accepts an OK packet after
+ * rows. */
 void reply_rows_end_tracked(struct protocol *protocol, const struct reply_ok *ok);
-/* COM_FIELD_LIST: one for each column, then reply_rows_end. */
+/* To answer COM_FIELD_LIST, call this for each column, and then reply_rows_end. */
 void reply_field(struct protocol *protocol, const struct reply_column *column,
                  struct slice default_value);
 
-/* COM_STMT_PREPARE: this, then parameters, reply_prepared_list_end if there were any, then the same
- * with columns. */
+/* The header of the reply to COM_STMT_PREPARE. The definitions of the parameters follow, and then
+ * those of the columns. Each list that is not empty ends with reply_prepared_list_end. */
 struct reply_prepared {
     uint32_t statement_id;
     uint16_t column_count, parameter_count, warning_count;
@@ -416,15 +446,16 @@ void reply_prepared_list_end(struct protocol *protocol, uint16_t status);
 
 enum row_format { ROW_TEXT, ROW_BINARY };
 
-/* One row. `types` are those of the columns: they give binary widths, members of ENUM and SET,
- * ZEROFILL. After a row the driver may flush. Nothing is allocated unless the output must grow.
- * BUSY: it is a long one, whose packets should leave before the same call goes on with it. */
+/* Writes one row. The column `types` determine binary widths, the names of ENUM and SET members,
+ * and ZEROFILL. It allocates memory only if the output must grow. It returns STATUS_BUSY for a row
+ * that exceeds one packet. The driver must then send the output, and call again with the same
+ * arguments. */
 MUST_USE enum status reply_row(struct protocol *protocol, enum row_format format,
                                const struct column_type *types, const struct value *values,
                                uint32_t count);
 
-/* The same value by value, for rows that go straight from their bytes into the output: begin, one
- * value a column, end. */
+/* These write a row one value at a time, for rows that go straight from their stored bytes into the
+ * output. Call a begin function, one value function for each column, and reply_row_end. */
 void reply_text_begin(struct protocol *protocol);
 void reply_text_null(struct protocol *protocol);
 void reply_text_slice(struct protocol *protocol, struct slice bytes);
@@ -434,40 +465,41 @@ void reply_binary_value(struct protocol *protocol, const struct column_type *typ
                         const struct value *value);
 void reply_row_end(struct protocol *protocol);
 
-/* LOCAL INFILE: asks for the file; INFILE_DATA effects follow, the empty one is the last; then
- * reply. Only for clients whose capabilities have LOCAL_FILES. */
+/* Requests a file for LOAD DATA LOCAL. PROTOCOL_INFILE_DATA effects follow, of which the last is
+ * empty. The command's reply is written after that. The client must have CAPABILITY_LOCAL_FILES. */
 void reply_infile_request(struct protocol *protocol, struct slice file_name);
 
 struct server_statistics {
     uint64_t uptime_seconds, questions, slow_queries, opens, flushes;
     uint32_t threads, open_tables;
 };
-/* COM_STATISTICS. */
+/* Writes the reply to COM_STATISTICS. */
 void reply_statistics(struct protocol *protocol, const struct server_statistics *statistics);
 
 /* ---- Output ---- */
 
-/* Whole packets that wait for the socket, compressed if that was agreed; valid until the next call.
- */
+/* Returns the complete packets that are ready for the socket, compressed if that was negotiated.
+ * The slice is valid until the next call on this connection. */
 struct slice protocol_unsent(struct protocol *protocol);
-/* Bytes written but not yet sent, before compression: above PROTOCOL_FLUSH_BYTES is the time to
- * send. */
+/* Returns the number of bytes in complete packets that have not been sent. The driver should send
+ * when it exceeds PROTOCOL_FLUSH_BYTES. */
 size_t protocol_unsent_size(const struct protocol *protocol);
 void protocol_sent(struct protocol *protocol, size_t size);
 
-/* ---- Passwords (scramble.c); pure, also for CREATE USER and for workers ---- */
+/* ---- Password hashes. These functions have no state, so any thread may call them. ---- */
 
 #define SCRAMBLE_STORED_BYTES_MAX ((size_t)80)
 #define SCRAMBLE_SALT_BYTES       ((size_t)20)
 
-/* caching_sha2_password: is `stored` ($A$005$, 20 bytes of salt, 43 of hash) made from `password`?
- * About 1 ms of CPU. STATUS_OK, STATUS_DENIED, or STATUS_CORRUPT when `stored` is not of that form.
- */
+/* Checks a password against a caching_sha2_password hash, which takes about 1 ms of CPU. `stored`
+ * consists of $A$005$, 20 bytes of salt and 43 characters. Returns STATUS_OK, STATUS_DENIED, or
+ * STATUS_CORRUPT if `stored` has another form. */
 MUST_USE enum status scramble_verify_stored(struct slice password, struct slice stored);
-/* The stored form for a new password; `salt_random`: SCRAMBLE_SALT_BYTES unguessable bytes. The
- * result is in `memory` (SCRAMBLE_STORED_BYTES_MAX); an empty password gives an empty one. */
+/* Returns the caching_sha2_password hash of a new password, or an empty slice for an empty
+ * password. `salt_random` has SCRAMBLE_SALT_BYTES random bytes. The result lies in `memory`, which
+ * needs SCRAMBLE_STORED_BYTES_MAX bytes. */
 struct slice scramble_make_stored(struct slice password, const uint8_t *salt_random, void *memory);
-/* The same for mysql_native_password: "*" and 40 hex digits. */
+/* Returns the mysql_native_password hash, which is "*" and 40 hexadecimal digits, in `memory`. */
 struct slice scramble_make_native(struct slice password, void *memory);
 
 #endif

@@ -1,4 +1,5 @@
-/* reply.c: how is a command answered, but for its rows?
+/* reply.c: encoding of OK, ERR and EOF packets and of result set metadata. reply_row.c encodes the
+ * rows.
  *
  * OK:   | 00 or FE | affected rows | last insert id | status 2 | warnings 2 | [info] |
  *       | [session changes] |
@@ -6,9 +7,9 @@
  * EOF:  | FE | warnings 2 | status 2 |
  * rows: | column count |, a column definition each, EOF, rows, EOF
  *
- * A client with DEPRECATE_EOF gets no EOF behind the column definitions and an OK that starts with
- * FE behind the rows. A cursor's reply ends behind the definitions, with whatever ends rows for
- * that client.
+ * A client with DEPRECATE_EOF gets no EOF after the column definitions, and after the rows it gets
+ * an OK packet that starts with FE. The reply that opens a cursor ends after the definitions, with
+ * the packet that would otherwise follow the rows.
  */
 #include "protocol/connection.h"
 
@@ -20,10 +21,11 @@ static void packet_finish(struct protocol *protocol) {
 
 /* ---- OK ---- */
 
-/* One change: | kind | size of the rest | the rest |; its size, which is asked before it is
- * written. */
+/* Returns the payload size of a session change, which is encoded as | kind | payload size | payload
+ * |. */
 static size_t change_size(const struct session_change *change) {
-    if (change->kind == CHANGE_STATE) return change->value.size; /* a byte without a size */
+    /* This kind has one byte, without a length prefix. */
+    if (change->kind == CHANGE_STATE) return change->value.size;
     size_t size = lenenc_size(change->value.size) + change->value.size;
     if (change->kind == CHANGE_SYSTEM_VARIABLE) {
         size += lenenc_size(change->name.size) + change->name.size;
@@ -40,7 +42,8 @@ static void change_write(struct output *output, const struct session_change *cha
         return;
     }
     if (change->kind == CHANGE_SYSTEM_VARIABLE) output_lenenc_slice(output, change->name);
-    if (change->kind == CHANGE_GTIDS) output_u8(output, 0); /* encoding: text */
+    /* The encoding 0 means that the GTIDs are a string. */
+    if (change->kind == CHANGE_GTIDS) output_u8(output, 0);
     output_lenenc_slice(output, change->value);
 }
 
@@ -92,7 +95,8 @@ void reply_error_state(struct protocol *protocol, uint16_t number, const char *s
     CHECK(strlen(sqlstate) == 5);
     packet_abandon(&protocol->output);
     packet_begin(&protocol->output);
-    /* Who has not said yet that it knows SQLSTATEs gets none. */
+    /* Send a SQLSTATE only after the client has announced protocol 4.1, because older clients
+     * cannot parse it. */
     bool has_state = protocol_has(protocol, CAPABILITY_PROTOCOL_41);
     error_write(&protocol->output, number, has_state ? sqlstate : NULL, message);
     packet_finish(protocol);
@@ -154,7 +158,7 @@ static void column_write(struct output *output, const struct reply_column *colum
     output_lenenc_slice(output, column->table_original);
     output_lenenc_slice(output, column->name);
     output_lenenc_slice(output, column->name_original);
-    output_u8(output, 12); /* bytes of what follows */
+    output_u8(output, 12); /* The size of the fixed-length fields that follow. */
     output_u16(output, column->collation_id);
     output_u32(output, column->length);
     output_u8(output, column->type);
@@ -205,7 +209,7 @@ void reply_prepared_list_end(struct protocol *protocol, uint16_t status) {
     if (!protocol_has(protocol, CAPABILITY_DEPRECATE_EOF)) eof_write(protocol, status, 0);
 }
 
-/* ---- The rest ---- */
+/* ---- Other replies ---- */
 
 void reply_statistics(struct protocol *protocol, const struct server_statistics *statistics) {
     char text[320];

@@ -1,18 +1,17 @@
-/* reply_row.c: how do values become rows?
+/* reply_row.c: encoding of result rows in the text and the binary protocol.
  *
- * text:   each value | size | its text |, NULL is the byte FB
- * binary: | 00 | null map (columns + 9) / 8, its bit 2 is the first column | values but NULLs |
+ *     text:   | length | value as a string | for each column; NULL is the single byte FB
+ *     binary: | 00 | NULL bitmap, (columns + 9) / 8 bytes, from bit 2 | values that are not NULL |
  *
- * Rows are most of what a server sends, so a value costs one check for room and one write: numbers
- * are printed where they stay, behind one byte for their size, which every number but the longest
- * DOUBLE needs.
+ * Rows are most of what a server sends, so each value costs only one check for space and one write.
+ * An integer is formatted directly in the output, after one byte that is reserved for its length.
  *
- *   (REPLY-ROW-1) A column's type says how a value travels in binary, not the value's kind: the
- *       client reads by the column definition. Integers of another kind are converted; a date or
- *       time must be one.
- *   (REPLY-ROW-2) A row may be longer than memory: a text of 60 MB can stand in it a thousand
- *       times. It leaves in packets of 16 MiB as they are full, the map of NULLs with the first.
- *       So does a single value that is longer than one.
+ *   (REPLY-ROW-1) The column's type decides the binary encoding, and not the kind of the value,
+ *       because the client decodes by the column definition. A number of another kind is converted.
+ *       A date or time column must get a value of its own kind.
+ *   (REPLY-ROW-2) A row may be larger than memory, because a SELECT can repeat a value of 60 MB a
+ *       thousand times. A long row or value is therefore sent in packets of 16 MiB as they fill up.
+ *       The NULL bitmap is completed before the first of them leaves.
  */
 #include "protocol/connection.h"
 #include "row/json/json_tags.h"
@@ -55,7 +54,8 @@ void reply_text_int(struct protocol *protocol, int64_t integer) {
     text_int(&protocol->output, integer);
 }
 
-/* The text of a value that is printed: at most VALUE_TEXT_BYTES_MAX bytes. */
+/* Writes a value that must be formatted as a string, which has at most VALUE_TEXT_BYTES_MAX bytes.
+ */
 static void text_printed(struct output *output, const struct value *value) {
     uint8_t *to = output_room(output, LENENC_BYTES_MAX + VALUE_TEXT_BYTES_MAX);
     struct slice text = value_text(value, to + LENENC_BYTES_MAX);
@@ -65,7 +65,7 @@ static void text_printed(struct output *output, const struct value *value) {
     output_wrote(output, to + text.size);
 }
 
-/* Zeros in front, up to the column's display width. */
+/* Writes a number with leading zeros up to the column's display width, for ZEROFILL. */
 static void text_zerofill(struct output *output, const struct column_type *type,
                           const struct value *value) {
     uint8_t memory[VALUE_TEXT_BYTES_MAX], padded[UINT8_MAX];
@@ -80,7 +80,7 @@ static void text_zerofill(struct output *output, const struct column_type *type,
     output_lenenc_slice(output, slice_of(padded, width));
 }
 
-/* The member's name; 0 is the error member, whose name is empty. */
+/* Writes the name of an ENUM member. Index 0 is MySQL's error value, whose name is empty. */
 static void text_enum(struct output *output, const struct column_type *type, uint64_t index) {
     struct slice name = SLICE_EMPTY;
     if (index > 0 && index <= type->member_count) name = type->members[index - 1];
@@ -103,7 +103,8 @@ static void text_set(struct output *output, const struct column_type *type, uint
     output_wrote(output, to);
 }
 
-/* What travels as a text in both formats. */
+/* Writes a value as a length-encoded string. The binary protocol also uses this for strings,
+ * DECIMAL and some other types. */
 static void text_value(struct output *output, const struct column_type *type,
                        const struct value *value) {
     if (__builtin_expect((type->flags & COLUMN_ZEROFILL) != 0, 0) && !value_is_null(value)) {
@@ -151,7 +152,7 @@ static void binary_integer(struct output *output, const struct value *value, siz
     uint64_t bits = value->u;
     if (value->kind != VALUE_INT && value->kind != VALUE_UINT && value->kind != VALUE_YEAR) {
         int64_t integer;
-        /* (REPLY-ROW-1) the nearest one stands */
+        /* A value that is out of range becomes the nearest integer (REPLY-ROW-1). */
         enum status status = value_to_int(value, &integer);
         (void)status;
         bits = (uint64_t)integer;
@@ -182,7 +183,8 @@ static void binary_double(struct output *output, const struct value *value) {
     output_u64(output, bits);
 }
 
-/* As short as the parts that are not zero allow: 0, 4, 7 or 11 bytes behind the size. */
+/* Writes the shortest form that holds the nonzero fields: a length byte, and then 0, 4, 7 or 11
+ * bytes. */
 static void binary_date_time(struct output *output, const struct value *value) {
     CHECK(value->kind == VALUE_DATE || value->kind == VALUE_DATETIME); /* REPLY-ROW-1 */
     struct date_time t = temporal_unpack(value->i);
@@ -257,7 +259,8 @@ static void binary_present(struct output *output, const struct column_type *type
 
 static void binary_null(struct output *output, size_t column) {
     size_t bit = column + 2;
-    if (output->null_map_at != PACKET_NONE) /* else it has left */
+    /* If the bitmap has been sent already, row_cut has set this bit before. */
+    if (output->null_map_at != PACKET_NONE)
         output->data[output->null_map_at + bit / 8] |= (uint8_t)(1 << (bit % 8));
 }
 
@@ -277,7 +280,8 @@ void reply_binary_value(struct protocol *protocol, const struct column_type *typ
 
 /* ---- Whole rows ---- */
 
-/* (REPLY-ROW-2) The row goes on with this column. */
+/* Interrupts a long row before column `at`, so that its full packets can be sent. It completes the
+ * NULL bitmap first (REPLY-ROW-2). */
 static enum status row_cut(struct protocol *protocol, const struct value *values, uint32_t at,
                            uint32_t count) {
     struct output *output = &protocol->output;
@@ -307,7 +311,8 @@ static bool is_long(const struct column_type *type, const struct value *value) {
            (column_kind_is_string(type->kind) || type->kind == COLUMN_JSON);
 }
 
-/* The same in both formats: as much as fills the packet. false: there is more. */
+/* Writes as much of a long value as fits into the current packet, in either format. Returns false
+ * if more remains. */
 static bool long_value(struct output *output, const struct value *value) {
     struct slice text = value_slice(value);
     if (value->kind == VALUE_JSON) text = json_tags_split(text).text;

@@ -1,4 +1,5 @@
-/* scramble.c: how is a password proved without being sent, or stored?
+/* scramble.c: the password hashes and challenge-response checks of MySQL's two authentication
+ * plugins.
  *
  * mysql_native_password  stored: "*" hex(SHA1(SHA1(password)))
  *                        proof:  SHA1(password) ^ SHA1(nonce, SHA1(SHA1(password)))
@@ -7,12 +8,13 @@
  *                        cached: SHA256(SHA256(password)), never on disk
  *                        proof:  SHA256(password) ^ SHA256(SHA256(SHA256(password)), nonce)
  *
- * Both proofs are checked alike: unmask with what we know, digest once more, compare. The stored
- * form of the second cannot check a proof: without a cached digest the password itself must come,
- * in a TLS stream or encrypted with our RSA key after an XOR with the nonce.
+ * Both responses are checked in the same way. The server removes the XOR mask, which it can
+ * compute, hashes the result once more, and compares it with the hash that it has. The stored hash
+ * of caching_sha2_password cannot check a response. Without a cached digest, the client must
+ * therefore send the password itself, over TLS or encrypted with the server's RSA key.
  *
- *   (SCRAMBLE-1) Secrets are compared in a time that depends on sizes alone (digest_equal).
- *   (SCRAMBLE-2) What was computed from a password is wiped before the stack is left.
+ *   (SCRAMBLE-1) Secrets are compared with digest_equal, whose time depends only on their sizes.
+ *   (SCRAMBLE-2) Values that are derived from a password are wiped before the function returns.
  */
 #include "protocol/scramble.h"
 
@@ -128,16 +130,18 @@ void scramble_unmask(uint8_t *bytes, size_t size, const uint8_t *nonce) {
     for (size_t i = 0; i < size; i++) bytes[i] ^= nonce[i % PROTOCOL_NONCE_BYTES];
 }
 
-/* SHA-crypt with SHA-256: password and salt are digested again and again, in an order that each
- * round's number decides, so that nothing can be computed ahead. */
+/* The state of SHA-crypt (Drepper, "Unix crypt using SHA-256 and SHA-512", 2007). It hashes the
+ * password and the salt 5,000 times, in an order that depends on the round, to make guessing slow.
+ */
 struct crypt {
     struct slice password, salt;
-    uint8_t mixed[CRYPT_BYTES];                          /* the running digest */
-    uint8_t password_bytes[PROTOCOL_PASSWORD_BYTES_MAX]; /* as long as the password */
+    uint8_t mixed[CRYPT_BYTES]; /* The digest of the previous round. */
+    /* A derived sequence of the password's length. */
+    uint8_t password_bytes[PROTOCOL_PASSWORD_BYTES_MAX];
     uint8_t salt_bytes[SCRAMBLE_SALT_BYTES];
 };
 
-/* `size` bytes of the digest, repeated. */
+/* Fills `to` with `size` bytes by repeating the digest. */
 static void repeat(const uint8_t *digest, uint8_t *to, size_t size) {
     for (size_t i = 0; i < size; i++) to[i] = digest[i % CRYPT_BYTES];
 }
@@ -185,7 +189,8 @@ static void crypt_round(struct crypt *crypt, unsigned round) {
     digest_sha256(parts, count, crypt->mixed);
 }
 
-/* Three bytes become four characters, in SHA-crypt's own order of bytes and alphabet. */
+/* Encodes the digest in SHA-crypt's variant of base 64, which has its own byte order and alphabet.
+ */
 static void crypt_write(const uint8_t *digest, uint8_t *to) {
     static const char alphabet[] =
         "./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";

@@ -1,7 +1,5 @@
-/* protocol/scramble.h: proofs of passwords; pure. Internal to protocol/, what others need is in
- * protocol.h. */
-/* protocol/scramble.h: proofs of passwords; pure. Internal to protocol/, what others need is in
- * protocol.h. */
+/* protocol/scramble.h: the challenge-response checks of passwords. Only protocol/ uses this header.
+ * protocol.h has the functions that create and verify stored hashes. */
 #ifndef PROTOCOL_SCRAMBLE_H
 #define PROTOCOL_SCRAMBLE_H
 
@@ -9,25 +7,31 @@
 #include "base/codec/digest.h"
 #include "protocol/protocol.h"
 
-#define SCRAMBLE_CACHE_BYTES    ((size_t)DIGEST_SHA256_BYTES)
-#define SCRAMBLE_NATIVE_BYTES   ((size_t)DIGEST_SHA1_BYTES)
-#define SCRAMBLE_RESPONSE_BYTES ((size_t)DIGEST_SHA256_BYTES) /* of caching_sha2_password */
+#define SCRAMBLE_CACHE_BYTES  ((size_t)DIGEST_SHA256_BYTES)
+#define SCRAMBLE_NATIVE_BYTES ((size_t)DIGEST_SHA1_BYTES)
+/* The size of a caching_sha2_password response. */
+#define SCRAMBLE_RESPONSE_BYTES ((size_t)DIGEST_SHA256_BYTES)
 
 enum scramble_plugin { SCRAMBLE_NATIVE, SCRAMBLE_CACHING_SHA2, SCRAMBLE_UNKNOWN };
 
 struct slice scramble_plugin_name(enum scramble_plugin plugin);
 enum scramble_plugin scramble_plugin_of(struct slice name);
 
-/* Nonces and salts travel in texts: 7 bits, neither NUL nor '$'. */
+/* Turns random bytes into a nonce or salt. These are embedded in strings, so each byte gets 7 bits
+ * and is neither NUL nor '$'. */
 void scramble_nonce(const uint8_t *random, uint8_t *nonce_out);
-/* `stored`: "*" and 40 hex digits; false for anything else. */
+/* Returns whether a mysql_native_password response is right. `stored` must be "*" and 40
+ * hexadecimal digits, or the result is false. */
 bool scramble_check_native(struct slice response, const uint8_t *nonce, struct slice stored);
-/* `digest`: SCRAMBLE_CACHE_BYTES of the fast-path cache. */
+/* Returns whether a caching_sha2_password response matches `digest`, the account's entry in the
+ * fast-path cache. */
 bool scramble_check_cached(struct slice response, const uint8_t *nonce, const uint8_t *digest);
 void scramble_cache_digest(struct slice password, uint8_t *digest_out);
-/* Undoes the mask that a password wears below RSA. */
+/* Reverses the XOR with the nonce that a client applies to its password before the RSA encryption.
+ */
 void scramble_unmask(uint8_t *bytes, size_t size, const uint8_t *nonce);
-/* Well-formed, made from no password: what an unknown user is checked against. */
+/* Returns a well-formed hash that matches no password. An unknown user's password is checked
+ * against it, so that the login takes the usual time. */
 struct slice scramble_decoy(void);
 
 #endif

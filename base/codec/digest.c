@@ -1,9 +1,8 @@
-/* digest.c: libcrypto's digests.
+/* digest.c: wrappers around libcrypto's hash functions.
  *
- * We use its low-level functions, whose contexts live on our stack: the newer interface (EVP)
- * allocates and looks up the algorithm by name for each call, several times the cost of a short
- * digest. libcrypto calls them deprecated but keeps them; should they go, this file is the only
- * place to change.
+ * This file uses the low-level functions, whose contexts live on the stack. The newer EVP interface
+ * allocates memory and looks the algorithm up on each call, which costs several times as much as a
+ * short digest. libcrypto deprecates the low-level functions but still provides them.
  */
 #define OPENSSL_SUPPRESS_DEPRECATED
 #include "base/codec/digest.h"
@@ -16,7 +15,7 @@
 
 #define PIECE_BYTES ((size_t)262144)
 
-/* The same three calls for each algorithm. */
+/* Defines the plain and the yielding function of one algorithm. */
 #define DIGEST_DEFINE(function, CONTEXT, INIT, UPDATE, FINAL)                                      \
     void function(const struct slice *parts, size_t part_count, uint8_t *out) {                    \
         CONTEXT context;                                                                           \
@@ -47,7 +46,8 @@ static_assert(DIGEST_SHA1_BYTES == SHA_DIGEST_LENGTH, "sizes are libcrypto's");
 static_assert(DIGEST_SHA256_BYTES == SHA256_DIGEST_LENGTH, "sizes are libcrypto's");
 static_assert(DIGEST_SHA512_BYTES == SHA512_DIGEST_LENGTH, "sizes are libcrypto's");
 
-/* HMAC(key, m) = H(key ^ outer, H(key ^ inner, m)), the key filled up to a block with zeros. */
+/* HMAC(key, m) = H(key ^ outer, H(key ^ inner, m)), where the key is padded with zeros to one
+ * block. */
 void digest_hmac_sha256(struct slice key, struct slice bytes, uint8_t *out) {
     uint8_t block[SHA256_CBLOCK] = {0}, inner[DIGEST_SHA256_BYTES];
     if (key.size > sizeof(block))

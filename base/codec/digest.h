@@ -1,6 +1,7 @@
-/* base/codec/digest.h: cryptographic digests, by libcrypto, without an allocation.
+/* base/codec/digest.h: cryptographic hash functions from libcrypto. They allocate no memory.
  *
- * A digest is of several slices, one after the other, because protocols digest concatenations.
+ * Each function hashes the concatenation of several slices, because authentication protocols hash
+ * such concatenations.
  */
 #ifndef BASE_DIGEST_H
 #define BASE_DIGEST_H
@@ -17,7 +18,7 @@ enum {
     DIGEST_SHA512_BYTES = 64,
 };
 
-/* `out` has the digest's number of bytes and may lie in a part. */
+/* These write the digest to `out`, which may overlap one of the parts. */
 void digest_md5(const struct slice *parts, size_t part_count, uint8_t *out);
 void digest_sha1(const struct slice *parts, size_t part_count, uint8_t *out);
 void digest_sha224(const struct slice *parts, size_t part_count, uint8_t *out);
@@ -25,7 +26,8 @@ void digest_sha256(const struct slice *parts, size_t part_count, uint8_t *out);
 void digest_sha384(const struct slice *parts, size_t part_count, uint8_t *out);
 void digest_sha512(const struct slice *parts, size_t part_count, uint8_t *out);
 
-/* A long text's, on a fiber that gives way; NULL: never. Who is cancelled gets it all the same. */
+/* These hash a long string and yield in between, unless the waiter is NULL. A cancellation does not
+ * stop them. */
 struct waiter;
 void digest_md5_yielding(struct slice bytes, struct waiter *waiter, uint8_t *out);
 void digest_sha1_yielding(struct slice bytes, struct waiter *waiter, uint8_t *out);
@@ -36,7 +38,8 @@ void digest_sha512_yielding(struct slice bytes, struct waiter *waiter, uint8_t *
 /* HMAC-SHA-256 (RFC 2104). */
 void digest_hmac_sha256(struct slice key, struct slice bytes, uint8_t *out);
 
-/* Equality in a time that depends on the sizes alone, for secrets. */
+/* Compares two secrets in a time that depends only on their sizes, so that timing reveals nothing.
+ */
 bool digest_equal(struct slice a, struct slice b);
 
 #endif
