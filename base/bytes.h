@@ -89,7 +89,7 @@ static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "loads and stores assum
 
 /* Returns the first 8 bytes as a number that sorts as memcmp does (an abbreviated key). A shorter
  * slice is padded with zeros. */
-static inline uint64_t slice_head(struct slice slice) {
+static inline uint64_t slice_abbreviate(struct slice slice) {
     const uint8_t *at = slice.data;
     size_t size = slice.size;
     if (size >= 8) return load_be64(at);

@@ -48,14 +48,16 @@ static void deadline_set(struct deadline_heap *heap, uint32_t place, struct dead
 }
 
 /* Stores the deadline at `place` and sifts it up, until its parent is not later (DEADLINE-1). */
-static void deadline_rise(struct deadline_heap *heap, uint32_t place, struct deadline *deadline) {
+static void deadline_sift_up(struct deadline_heap *heap, uint32_t place,
+                             struct deadline *deadline) {
     for (; place > 1 && is_before(deadline, heap->entries[place / 2]); place /= 2)
         deadline_set(heap, place, heap->entries[place / 2]);
     deadline_set(heap, place, deadline);
 }
 
 /* Stores the deadline at `place` and sifts it down, until no child is earlier (DEADLINE-1). */
-static void deadline_sink(struct deadline_heap *heap, uint32_t place, struct deadline *deadline) {
+static void deadline_sift_down(struct deadline_heap *heap, uint32_t place,
+                               struct deadline *deadline) {
     for (uint32_t child; (child = 2 * place) <= heap->count; place = child) {
         if (child < heap->count && is_before(heap->entries[child + 1], heap->entries[child]))
             child++;
@@ -67,11 +69,11 @@ static void deadline_sink(struct deadline_heap *heap, uint32_t place, struct dea
 
 /* Stores the deadline at `place` and sifts it up or down, as the heap order requires (DEADLINE-1).
  */
-static void deadline_settle(struct deadline_heap *heap, uint32_t place, struct deadline *deadline) {
+static void deadline_sift(struct deadline_heap *heap, uint32_t place, struct deadline *deadline) {
     if (place > 1 && is_before(deadline, heap->entries[place / 2]))
-        deadline_rise(heap, place, deadline);
+        deadline_sift_up(heap, place, deadline);
     else
-        deadline_sink(heap, place, deadline);
+        deadline_sift_down(heap, place, deadline);
 }
 
 void deadline_arm(struct deadline_heap *heap, struct deadline *deadline, uint64_t at_us) {
@@ -79,12 +81,12 @@ void deadline_arm(struct deadline_heap *heap, struct deadline *deadline, uint64_
     deadline->order = heap->order_next++;
     if (deadline_is_armed(deadline)) {
         CHECK(heap->entries[deadline->place] == deadline); /* DEADLINE-2 */
-        deadline_settle(heap, deadline->place, deadline);
+        deadline_sift(heap, deadline->place, deadline);
         return;
     }
     if (heap->count + 1 >= heap->capacity) deadline_grow(heap);
     heap->count++;
-    deadline_rise(heap, heap->count, deadline);
+    deadline_sift_up(heap, heap->count, deadline);
 }
 
 void deadline_disarm(struct deadline_heap *heap, struct deadline *deadline) {
@@ -93,7 +95,7 @@ void deadline_disarm(struct deadline_heap *heap, struct deadline *deadline) {
     CHECK(place <= heap->count && heap->entries[place] == deadline); /* DEADLINE-2 */
     deadline->place = 0;
     struct deadline *last = heap->entries[heap->count--];
-    if (last != deadline) deadline_settle(heap, place, last);
+    if (last != deadline) deadline_sift(heap, place, last);
 }
 
 struct deadline *deadline_pop(struct deadline_heap *heap, uint64_t now_us) {

@@ -60,8 +60,8 @@ void fiber_open(struct fiber *fiber, void *stack, size_t stack_size,
 }
 
 /* Switches from the running side to the other one. Returns when the other side switches back. */
-static inline __attribute__((always_inline)) void fiber_cross(struct fiber_side *from,
-                                                              struct fiber_side *to) {
+static inline __attribute__((always_inline)) void fiber_switch_sides(struct fiber_side *from,
+                                                                     struct fiber_side *to) {
     sanitize_stack_start(&from->fake_stack, to->stack_low, to->stack_size);
     sanitize_fiber_switch(to->thread_handle);
     fiber_switch(&from->stack_pointer, to->stack_pointer); /* FIBER-1 */
@@ -70,7 +70,7 @@ static inline __attribute__((always_inline)) void fiber_cross(struct fiber_side 
 bool fiber_resume(struct fiber *fiber) {
     machine_move(&fiber->machine, RUNNING); /* FIBER-2 */
     fiber->resumer.thread_handle = sanitize_fiber_current();
-    fiber_cross(&fiber->resumer, &fiber->own);
+    fiber_switch_sides(&fiber->resumer, &fiber->own);
     sanitize_stack_finish(fiber->resumer.fake_stack, NULL, NULL);
     if (fiber->machine.state == SUSPENDED) return true;
     CHECK(fiber->machine.state == DONE);
@@ -89,7 +89,7 @@ static void fiber_arrive(struct fiber *self) {
 void fiber_suspend(struct fiber *self) {
     CHECK(fiber_stack_left(self) > 0);
     machine_move(&self->machine, SUSPENDED);
-    fiber_cross(&self->own, &self->resumer);
+    fiber_switch_sides(&self->own, &self->resumer);
     fiber_arrive(self);
 }
 

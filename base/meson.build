@@ -10,7 +10,7 @@ base_sources = files(
     'fiber.c',
     'fiber_switch.S',
     'hash_index.c',
-    'head_sort.c',
+    'abbreviated_sort.c',
     'yielding_copy.c',
     'machine.c',
     'map.c',

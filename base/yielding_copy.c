@@ -7,7 +7,7 @@
 #include "base/wait.h"
 
 /* A grown buffer gets 1/64 extra, so that short appends after a long one do not move it again. */
-#define SPARE_SHARE 64
+#define SPARE_DIVISOR 64
 
 void yielding_copy(struct waiter *waiter, uint8_t *to, struct slice from) {
     for (size_t at = 0; at < from.size; at += YIELDING_COPY_CHUNK_BYTES) {
@@ -30,7 +30,7 @@ void yielding_reserve(struct waiter *waiter, struct buffer *buffer, size_t more)
     }
     size_t needed = buffer->size + more;
     struct buffer moved = buffer_of(buffer->arena);
-    buffer_reserve(&moved, MAX(needed + needed / SPARE_SHARE, 2 * buffer->capacity));
+    buffer_reserve(&moved, MAX(needed + needed / SPARE_DIVISOR, 2 * buffer->capacity));
     yielding_copy(waiter, moved.data, buffer_slice(buffer));
     moved.size = buffer->size;
     *buffer = moved;

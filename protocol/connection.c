@@ -49,7 +49,7 @@ static const struct machine_state states[] = {
     [CLOSED] = {"closed", 0},
 };
 
-static_assert(2 * (LOGIN_BUFFER_BYTES_MAX + LOGIN_BUFFER_BYTES_MAX / INPUT_SPARE_SHARE) +
+static_assert(2 * (LOGIN_BUFFER_BYTES_MAX + LOGIN_BUFFER_BYTES_MAX / INPUT_SPARE_DIVISOR) +
                       sizeof(struct exchange) + sizeof(struct protocol) + 8 * KIB <=
                   PRELOGIN_BYTES_MAX,
               "PROTOCOL-CONNECTION-3, with 8 KB of output");
@@ -109,7 +109,7 @@ void protocol_end(struct protocol *protocol, enum mysql_error error, struct slic
 
 /* ---- Input ---- */
 
-static bool is_stranger(const struct protocol *protocol) {
+static bool is_unauthenticated(const struct protocol *protocol) {
     uint8_t state = protocol->machine.state;
     return state == GREETING || state == TLS ||
            (state == LOGIN && protocol->exchange->login.cause == LOGIN_CONNECT);
@@ -119,7 +119,7 @@ void protocol_receive(struct protocol *protocol, struct slice bytes) {
     if (protocol->machine.state == CLOSED || bytes.size == 0) return;
     bool uses_compression = protocol->compression != COMPRESSION_NONE;
     struct input *input = uses_compression ? &protocol->compressed : &protocol->input;
-    if (is_stranger(protocol) && input_size(input) + bytes.size > LOGIN_BUFFER_BYTES_MAX) {
+    if (is_unauthenticated(protocol) && input_size(input) + bytes.size > LOGIN_BUFFER_BYTES_MAX) {
         connection_fail(protocol, ER_NET_PACKET_TOO_LARGE, SLICE_EMPTY); /* PROTOCOL-CONNECTION-3 */
         return;
     }
@@ -169,7 +169,7 @@ static enum status connection_packet(struct protocol *protocol, struct slice *pa
     bool uses_compression = protocol->compression != COMPRESSION_NONE;
     enum packet_order order = uses_compression ? PACKET_ORDER_ADOPTED : PACKET_ORDER_CHECKED;
     size_t bytes_max =
-        is_stranger(protocol) ? LOGIN_PACKET_BYTES_MAX : (size_t)protocol->packet_bytes_max;
+        is_unauthenticated(protocol) ? LOGIN_PACKET_BYTES_MAX : (size_t)protocol->packet_bytes_max;
     enum status status;
     do {
         status = packet_take(&protocol->input, bytes_max, order, &protocol->sequence, payload_out);
@@ -209,7 +209,7 @@ static void on_greeting_packet(struct protocol *protocol, struct slice payload) 
                         SLICE_EMPTY);
         return;
     }
-    input_hold(&protocol->input); /* PROTOCOL-CONNECTION-2 */
+    input_pin(&protocol->input); /* PROTOCOL-CONNECTION-2 */
     machine_move(&protocol->machine, LOGIN);
     login_begin(protocol);
 }
@@ -230,7 +230,7 @@ static void on_change_user(struct protocol *protocol, struct slice payload) {
         connection_fail(protocol, ER_MALFORMED_PACKET, SLICE_EMPTY);
         return;
     }
-    input_hold(&protocol->input); /* PROTOCOL-CONNECTION-2 */
+    input_pin(&protocol->input); /* PROTOCOL-CONNECTION-2 */
     machine_move(&protocol->machine, LOGIN);
     login_begin(protocol);
 }
@@ -249,7 +249,7 @@ static void on_command_packet(struct protocol *protocol, struct slice payload) {
     } else if (protocol->command.kind == COMMAND_CHANGE_USER) {
         on_change_user(protocol, slice_part(payload, 1, payload.size - 1));
     } else {
-        input_hold(&protocol->input); /* PROTOCOL-CONNECTION-2 */
+        input_pin(&protocol->input); /* PROTOCOL-CONNECTION-2 */
         machine_move(&protocol->machine, EXECUTING);
         protocol->due = PROTOCOL_COMMAND;
     }
@@ -360,7 +360,7 @@ static void compression_begin(struct protocol *protocol) {
 void protocol_accept(struct protocol *protocol, const struct reply_ok *ok) {
     if (protocol->machine.state == CLOSED) return;
     CHECK(protocol->machine.state == LOGIN);
-    CHECK(login_is_proved(protocol));
+    CHECK(login_is_authenticated(protocol));
     reply_ok(protocol, ok);
     login_close(protocol);
     machine_move(&protocol->machine, READY);

@@ -93,7 +93,7 @@ void login_close(struct protocol *protocol);
 void login_begin(struct protocol *protocol);
 bool login_wants_packet(const struct protocol *protocol);
 void login_packet(struct protocol *protocol, struct slice payload);
-bool login_is_proved(const struct protocol *protocol);
+bool login_is_authenticated(const struct protocol *protocol);
 
 /* Decodes a packet into protocol->command. Returns STATUS_CORRUPT if it is malformed, and
  * STATUS_UNSUPPORTED if the command is unknown. */

@@ -65,7 +65,7 @@ void login_begin(struct protocol *protocol) {
     protocol->due = PROTOCOL_NEED_CREDENTIAL;
 }
 
-bool login_is_proved(const struct protocol *protocol) {
+bool login_is_authenticated(const struct protocol *protocol) {
     return protocol->exchange->machine.state == PROVED;
 }
 
@@ -98,7 +98,7 @@ static void login_deny(struct protocol *protocol) {
     connection_fail(protocol, error, text);
 }
 
-static void login_prove(struct protocol *protocol) {
+static void login_succeed(struct protocol *protocol) {
     struct exchange *exchange = protocol->exchange;
     CHECK(exchange->found);
     login_move(protocol, PROVED);
@@ -138,7 +138,7 @@ static void on_native_response(struct protocol *protocol, struct slice response)
                         : scramble_check_native(response, exchange->nonce, stored) ||
                               scramble_check_native(response, exchange->nonce, second);
     if (is_right && exchange->found) {
-        login_prove(protocol);
+        login_succeed(protocol);
     } else {
         login_deny(protocol);
     }
@@ -149,7 +149,7 @@ static void on_sha2_response(struct protocol *protocol, struct slice response) {
     if (response.size != SCRAMBLE_RESPONSE_BYTES) {
         bool is_empty = response.size == 0 && exchange->stored_size == 0 && exchange->found;
         if (is_empty) {
-            login_prove(protocol);
+            login_succeed(protocol);
         } else {
             login_deny(protocol);
         }
@@ -160,7 +160,7 @@ static void on_sha2_response(struct protocol *protocol, struct slice response) {
                     scramble_check_cached(response, exchange->nonce, exchange->cache_digest);
     if (is_right) {
         send_more_byte(protocol, FAST_PATH_DONE);
-        login_prove(protocol);
+        login_succeed(protocol);
     } else {
         send_more_byte(protocol, FULL_PATH_WANTED);
         login_move(protocol, FULL);
@@ -287,7 +287,8 @@ static void on_full(struct protocol *protocol, struct slice payload) {
         login_deny(protocol);
     } else if (is_clear(protocol, payload)) {
         login_verify(protocol);
-        /* The client has encrypted the password with a copy of the public key that it already had. */
+        /* The client has encrypted the password with a copy of the public key that it already had.
+         */
     } else {
         login_move(protocol, DECRYPTION);
         protocol->due = PROTOCOL_NEED_DECRYPTION;
@@ -337,7 +338,7 @@ void protocol_give_verdict(struct protocol *protocol, enum status status) {
     scramble_cache_digest(slice_of(exchange->secret, exchange->secret_size),
                           exchange->cache_digest);
     exchange->login.cache_digest = slice_of(exchange->cache_digest, SCRAMBLE_CACHE_BYTES);
-    login_prove(protocol);
+    login_succeed(protocol);
 }
 
 /* ---- Packets ---- */

@@ -53,7 +53,7 @@ void input_close(struct input *input) {
  * connections. Returns false if the caller has to copy. */
 static bool input_widen(struct input *input, size_t capacity) {
     struct chunk_source *source = input->source;
-    if (input->is_held || input->data == NULL || source->widen == NULL) return false;
+    if (input->is_pinned || input->data == NULL || source->widen == NULL) return false;
     /* Most of the buffer is already consumed, so copying the rest is better. */
     if (input->start > input_size(input)) return false;
     uint8_t *data = source->widen(source, input->data, input->capacity, input->start + capacity);
@@ -67,11 +67,11 @@ static bool input_widen(struct input *input, size_t capacity) {
  * payload (PACKET-1). */
 static void input_move(struct input *input, size_t needed) {
     size_t live = input_size(input);
-    size_t capacity = MAX(INPUT_BYTES_MIN, needed + needed / INPUT_SPARE_SHARE); /* PACKET-3 */
+    size_t capacity = MAX(INPUT_BYTES_MIN, needed + needed / INPUT_SPARE_DIVISOR); /* PACKET-3 */
     if (input_widen(input, capacity)) return;
     uint8_t *data = input->source->take(input->source, capacity);
     if (live > 0) memcpy(data, input->data + input->start, live);
-    if (input->is_held && input->kept == NULL && input->data != NULL) {
+    if (input->is_pinned && input->kept == NULL && input->data != NULL) {
         input->kept = input->data;
         input->kept_capacity = input->capacity;
     } else if (input->data != NULL) {
@@ -86,7 +86,7 @@ static void input_move(struct input *input, size_t needed) {
 uint8_t *input_room(struct input *input, size_t more) {
     if (input->capacity - input->end >= more) return input->data + input->end;
     size_t needed = input_size(input) + more;
-    bool is_fixed = input->is_held && input->kept == NULL; /* PACKET-1 */
+    bool is_fixed = input->is_pinned && input->kept == NULL; /* PACKET-1 */
     bool is_cheap = input_size(input) <= PACKET_PIECE_BYTES_MAX;
     if (!is_fixed && is_cheap && needed <= input->capacity) {
         memmove(input->data, input->data + input->start, input_size(input));
@@ -104,13 +104,13 @@ void input_added(struct input *input, size_t size) {
     input->end += size;
 }
 
-void input_hold(struct input *input) {
-    CHECK(!input->is_held);
-    input->is_held = 1;
+void input_pin(struct input *input) {
+    CHECK(!input->is_pinned);
+    input->is_pinned = 1;
 }
 
 void input_release(struct input *input) {
-    input->is_held = 0;
+    input->is_pinned = 0;
     input_give_kept(input);
     if (input->start != input->end) return;
     input->start = input->end = 0;

@@ -13,7 +13,7 @@
 #define BUFFER_IDLE_BYTES ((size_t)4096)
 
 /* A buffer that grows takes a quarter more than it needs. */
-#define INPUT_SPARE_SHARE 4
+#define INPUT_SPARE_DIVISOR 4
 
 /* The buffer of received bytes. packet.c shows its layout. */
 struct input {
@@ -25,7 +25,7 @@ struct input {
     size_t joined;
     uint8_t *kept; /* An earlier buffer that still contains the pinned payload. */
     size_t kept_capacity;
-    uint8_t is_held;       /* A consumed payload is pinned, because a command refers to it. */
+    uint8_t is_pinned;     /* A consumed payload is pinned, because a command refers to it. */
     bool drops_last_piece; /* packet_drop is discarding the last piece of a packet. */
     size_t drop_bytes;     /* The bytes of the current piece that packet_drop has yet to discard. */
 };
@@ -38,7 +38,7 @@ static inline size_t input_size(const struct input *input) { return input->end -
 uint8_t *input_room(struct input *input, size_t more);
 void input_added(struct input *input, size_t size);
 /* Pins the payload that was consumed last, so that it does not move until input_release. */
-void input_hold(struct input *input);
+void input_pin(struct input *input);
 void input_release(struct input *input);
 
 /* Returns the received part of the next packet's payload. The packet's header must have arrived. */

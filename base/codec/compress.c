@@ -78,8 +78,8 @@ size_t compress_bound(enum compress_method method, size_t size) {
 }
 
 /* Points the stream at the job's input and output. zlib's sizes have only 32 bits. */
-static void zlib_aim(struct compressor *compressor, z_stream *stream,
-                     const struct compress_job *job) {
+static void zlib_set_buffers(struct compressor *compressor, z_stream *stream,
+                             const struct compress_job *job) {
     CHECK(job->in.size <= UINT32_MAX);
     stream->next_in = (Bytef *)(uintptr_t)job->in.data;
     stream->avail_in = (uInt)job->in.size;
@@ -98,7 +98,7 @@ static enum status zlib_pack(struct compressor *compressor, const struct compres
     }
     int reset = deflateReset(stream);
     CHECK(reset == Z_OK);
-    zlib_aim(compressor, stream, job);
+    zlib_set_buffers(compressor, stream, job);
     if (deflateParams(stream, level, Z_DEFAULT_STRATEGY) != Z_OK) return STATUS_TOO_LARGE;
     if (deflate(stream, Z_FINISH) != Z_STREAM_END) return STATUS_TOO_LARGE;
     *size_out = stream->total_out;
@@ -115,7 +115,7 @@ static enum status zlib_unpack(struct compressor *compressor, const struct compr
     }
     int reset = inflateReset(stream);
     CHECK(reset == Z_OK);
-    zlib_aim(compressor, stream, job);
+    zlib_set_buffers(compressor, stream, job);
     int ended = inflate(stream, Z_FINISH);
     if (ended == Z_BUF_ERROR && stream->avail_out == 0) return STATUS_TOO_LARGE;
     if (ended != Z_STREAM_END || stream->avail_in > 0) return STATUS_CORRUPT;

@@ -208,7 +208,7 @@ void statistics_on_answer(struct cluster *cluster, struct rpc *rpc) {
 
 /* Eight bytes of a key from a place on, as a number; zeros stand behind its end. */
 static uint64_t number_at(struct slice key, size_t at) {
-    return at < key.size ? slice_head(slice_part(key, at, key.size)) : 0;
+    return at < key.size ? slice_abbreviate(slice_part(key, at, key.size)) : 0;
 }
 
 /* 0 to 1: where `key` lies between two others, when what follows their common bytes is read as a

@@ -61,7 +61,7 @@ static void part_take_prefixes(struct scan_part *part, struct scan_row *row) {
     struct reader reader = reader_of(row->bytes);
     if (part->has_keys) {
         part->row_key = reader_take(&reader, reader_u16(&reader));
-        part->row_key_head = slice_head(part->row_key);
+        part->row_key_head = slice_abbreviate(part->row_key);
     }
     if ((part->scan->lock_flags & READ_WITH_LOCK_HASH) != 0)
         row->lock_hash = part->head.lock_hash = reader_u64(&reader);

@@ -369,7 +369,8 @@ bool collation_equal(uint16_t id, struct slice a, struct slice b) {
 uint64_t collation_abbreviated_key(uint16_t id, struct slice text,
                                    struct work_budget *work_budget) {
     const struct collation *collation = collation_known(id);
-    if (collation->order == COLLATION_ORDER_BYTES && !collation->pad_space) return slice_head(text);
+    if (collation->order == COLLATION_ORDER_BYTES && !collation->pad_space)
+        return slice_abbreviate(text);
     if (is_plain_ducet(collation) && text.size >= 8 && are_plain_ascii(text.data)) {
         const uint16_t *weights = collation->ducet->ascii;
         return (uint64_t)weights[text.data[0]] << 48 | (uint64_t)weights[text.data[1]] << 32 |

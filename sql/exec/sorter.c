@@ -16,7 +16,7 @@
  *       character that differs decides nearly always.
  *   (SORTER-4) When few rows are wanted, twice as many are kept; then the worse half is forgotten,
  *       and rows that are behind the last one kept are not taken at all.
- *   (SORTER-5) Each row has the head of its first key beside it (base/head_sort.h): most
+ *   (SORTER-5) Each row has the head of its first key beside it (base/abbreviated_sort.h): most
  *       comparisons are of two numbers.
  *   (SORTER-6) SORTER_FIRST: of equal rows the first comes out first (SORTER-1), and the others are
  *       dropped, when a piece is sorted and when runs from files are merged. Once there are more
@@ -25,8 +25,8 @@
  */
 #include "sql/exec/sorter.h"
 
+#include "base/abbreviated_sort.h"
 #include "base/grow.h"
-#include "base/head_sort.h"
 #include "base/work_budget.h"
 #include "row/text/collation.h"
 
@@ -60,7 +60,7 @@ struct sorter {
     struct execution *execution;
     struct sorter_spec spec;
     struct arena *arena, *other, *read_arena; /* rows; see forget_worse; blocks of readers */
-    struct headed *rows, *spare;              /* things: struct packed_row */
+    struct abbreviated_item *rows, *spare;    /* things: struct packed_row */
     enum head_use head_use;
     struct value_table seen; /* (SORTER-6) in the arena of the rows, and dies with them */
     uint16_t *collations;    /* of the keys in it */
@@ -143,7 +143,7 @@ static int rows_compare(const struct sorter *sorter, const struct packed_row *a,
     return order != 0 ? order : (a->tag > b->tag) - (a->tag < b->tag); /* SORTER-1 */
 }
 
-/* Shape fixed by struct head_order. */
+/* Shape fixed by struct full_key_order. */
 static int things_compare(const void *a, const void *b, void *sorter) {
     return keys_compare(sorter, ((const struct packed_row *)a)->values,
                         ((const struct packed_row *)b)->values);
@@ -203,10 +203,10 @@ static bool seen_is_in_use(struct sorter *sorter) {
 }
 
 /* Of sorted rows; returns how many are left. */
-static uint64_t repeats_drop(struct sorter *sorter, struct headed *rows, uint64_t count) {
+static uint64_t repeats_drop(struct sorter *sorter, struct abbreviated_item *rows, uint64_t count) {
     uint64_t kept = MIN(count, (uint64_t)1);
     for (uint64_t i = 1; i < count; i++) {
-        const struct headed *last = &rows[kept - 1];
+        const struct abbreviated_item *last = &rows[kept - 1];
         if (last->head != rows[i].head || things_compare(last->thing, rows[i].thing, sorter) != 0)
             rows[kept++] = rows[i];
     }
@@ -225,9 +225,9 @@ static struct run *run_add(struct sorter *sorter, struct run_list *list) {
 
 /* The rows that are in no run yet. Of equal ones the earlier stands first already (SORTER-1). */
 static void rest_sort(struct sorter *sorter) {
-    struct headed *rest = sorter->rows + sorter->piece_start;
+    struct abbreviated_item *rest = sorter->rows + sorter->piece_start;
     uint64_t count = sorter->count - sorter->piece_start;
-    head_sort(rest, sorter->spare, count, &(struct head_order){things_compare, sorter});
+    abbreviated_sort(rest, sorter->spare, count, &(struct full_key_order){things_compare, sorter});
     if (sorter->spec.repeats == SORTER_FIRST)
         sorter->count = sorter->piece_start + repeats_drop(sorter, rest, count);
 }
@@ -397,7 +397,7 @@ static bool is_too_late(const struct sorter *sorter, const struct value *values)
 static void rows_grow(struct sorter *sorter) {
     uint64_t capacity = MAX((uint64_t)ROWS_FIRST, sorter->capacity * 2);
     uint64_t spare_count = MIN(capacity, (uint64_t)REST_ROWS_MAX);
-    struct headed *rows = arena_alloc(sorter->execution->arena, capacity * sizeof *rows);
+    struct abbreviated_item *rows = arena_alloc(sorter->execution->arena, capacity * sizeof *rows);
     if (spare_count > sorter->capacity)
         sorter->spare = arena_alloc(sorter->execution->arena, spare_count * sizeof *rows);
     if (sorter->count > 0) memcpy(rows, sorter->rows, sorter->count * sizeof *rows);
@@ -433,7 +433,7 @@ enum status sorter_add(struct sorter *sorter, const struct value *values) {
     uint64_t head = head_make(sorter, &values[0]);
     struct packed_row *row =
         row_pack(sorter->execution, sorter->arena, values, sorter->spec.value_count, tag);
-    sorter->rows[sorter->count++] = (struct headed){head, row};
+    sorter->rows[sorter->count++] = (struct abbreviated_item){head, row};
     if (is_hashed) value_table_add_placed(&sorter->seen, hash, row->values);
     return rows_settle(sorter);
 }

@@ -8,7 +8,7 @@
  *   (ACCESS-POSITIONS-2) Bounds are converted to the column's type. If the conversion changes the
  *       value, the direction of the change decides whether the bound is open or closed (ACCESS-2).
  */
-#include "base/head_sort.h"
+#include "base/abbreviated_sort.h"
 #include "row/type/convert.h"
 #include "row/type/temporal.h"
 #include "sql/expr/full_text.h"
@@ -304,7 +304,7 @@ static enum status make_part(struct maker *maker, uint32_t part, uint32_t place)
 
 /* ---- sorting and packing ---- */
 
-/* Shape fixed by struct head_order. */
+/* Shape fixed by struct full_key_order. */
 static int position_order(const void *a, const void *b, void *of) {
     (void)of;
     const struct access_position *left = a, *right = b;
@@ -312,19 +312,20 @@ static int position_order(const void *a, const void *b, void *of) {
 }
 
 /* Returns the positions in key order. The `thing` of each returned item points to a position. */
-static const struct headed *positions_sorted(const struct maker *maker) {
+static const struct abbreviated_item *positions_sorted(const struct maker *maker) {
     const size_t count = maker->count;
-    struct headed *items = arena_alloc(maker->arena, 2 * count * sizeof *items);
+    struct abbreviated_item *items = arena_alloc(maker->arena, 2 * count * sizeof *items);
     for (size_t i = 0; i < count; i++)
-        items[i] = (struct headed){slice_head(maker->positions[i].lower), &maker->positions[i]};
-    head_sort(items, items + count, count, &(struct head_order){position_order, NULL});
+        items[i] = (struct abbreviated_item){slice_abbreviate(maker->positions[i].lower),
+                                             &maker->positions[i]};
+    abbreviated_sort(items, items + count, count, &(struct full_key_order){position_order, NULL});
     return items;
 }
 
 /* Sorts the positions, drops duplicate keys and merges ranges that touch or overlap (ACCESS-3). */
 static void positions_join(struct maker *maker) {
     if (maker->count < 2) return;
-    const struct headed *sorted = positions_sorted(maker);
+    const struct abbreviated_item *sorted = positions_sorted(maker);
     maker->capacity = maker->count;
     maker->positions = arena_alloc(maker->arena, maker->count * sizeof *maker->positions);
     maker->positions[0] = *(const struct access_position *)sorted[0].thing;

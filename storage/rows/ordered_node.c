@@ -22,7 +22,7 @@
 
 uint64_t ordered_head_of(struct slice key, uint8_t filler) {
     uint64_t fillers = filler * UINT64_C(0x0101010101010101);
-    return slice_head(key) | (key.size >= ORDERED_HEAD_BYTES ? 0 : fillers >> 8 * key.size);
+    return slice_abbreviate(key) | (key.size >= ORDERED_HEAD_BYTES ? 0 : fillers >> 8 * key.size);
 }
 
 uint32_t ordered_tail_bytes(size_t key_size) {

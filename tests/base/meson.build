@@ -11,7 +11,7 @@ base_tests = [
     'fiber',
     'hash',
     'hash_index',
-    'head_sort',
+    'abbreviated_sort',
     'yielding_copy',
     'limits',
     'list',

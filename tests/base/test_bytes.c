@@ -85,6 +85,6 @@ Test(bytes, a_head_is_the_first_eight_bytes_with_zeros_behind_the_end) {
     for (size_t size = 0; size <= sizeof bytes; size++) {
         uint8_t filled[sizeof bytes] = {0};
         memcpy(filled, bytes, size);
-        cr_assert_eq(slice_head(slice_of(bytes, size)), load_be64(filled), "%zu", size);
+        cr_assert_eq(slice_abbreviate(slice_of(bytes, size)), load_be64(filled), "%zu", size);
     }
 }

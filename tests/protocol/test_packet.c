@@ -95,7 +95,7 @@ Test(packet, a_held_payload_stays_while_the_buffer_grows_again_and_again) {
     memcpy(input_room(&input, 9), "\5\0\0\0hello", 9);
     input_added(&input, 9);
     cr_assert_eq(packet_take(&input, 100, PACKET_ORDER_CHECKED, &sequence, &payload), STATUS_OK);
-    input_hold(&input);
+    input_pin(&input);
     for (size_t size = 1; size < 100000; size = size * 2 + 1) {
         memset(input_room(&input, size), 'x', size);
         input_added(&input, size);

@@ -1,4 +1,4 @@
-#include "base/head_sort.h"
+#include "base/abbreviated_sort.h"
 
 #include <criterion/criterion.h>
 
@@ -19,13 +19,13 @@ static int thing_order(const void *a, const void *b, void *of) {
 /* Heads have all but the last `cut_bits` of the keys. Returns how many things were compared. */
 static uint64_t sort_and_check(const uint32_t *keys, uint32_t count, uint32_t cut_bits) {
     static struct thing things[COUNT_MAX];
-    static struct headed items[COUNT_MAX], spare[COUNT_MAX];
+    static struct abbreviated_item items[COUNT_MAX], spare[COUNT_MAX];
     uint64_t compared = 0;
     for (uint32_t i = 0; i < count; i++) {
         things[i] = (struct thing){keys[i], i};
-        items[i] = (struct headed){(uint64_t)keys[i] >> cut_bits << 32, &things[i]};
+        items[i] = (struct abbreviated_item){(uint64_t)keys[i] >> cut_bits << 32, &things[i]};
     }
-    head_sort(items, spare, count, &(struct head_order){thing_order, &compared});
+    abbreviated_sort(items, spare, count, &(struct full_key_order){thing_order, &compared});
     for (uint32_t i = 1; i < count; i++) {
         const struct thing *before = items[i - 1].thing, *own = items[i].thing;
         cr_assert(before->key < own->key ||
@@ -34,7 +34,7 @@ static uint64_t sort_and_check(const uint32_t *keys, uint32_t count, uint32_t cu
     return compared;
 }
 
-Test(head_sort, things_are_in_order_and_equal_ones_stay_as_they_came) {
+Test(abbreviated_sort, things_are_in_order_and_equal_ones_stay_as_they_came) {
     static const uint32_t counts[] = {0, 1, 2, 3, 5, 8, 64, 100, COUNT_MAX};
     uint32_t keys[COUNT_MAX];
     struct random random;
@@ -47,7 +47,7 @@ Test(head_sort, things_are_in_order_and_equal_ones_stay_as_they_came) {
     }
 }
 
-Test(head_sort, things_with_different_heads_are_not_compared) {
+Test(abbreviated_sort, things_with_different_heads_are_not_compared) {
     uint32_t keys[COUNT_MAX];
     for (uint32_t i = 0; i < COUNT_MAX; i++) keys[i] = i * 2654435761u;
     cr_assert_eq(sort_and_check(keys, COUNT_MAX, 0), 0);

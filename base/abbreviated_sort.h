@@ -1,20 +1,20 @@
-/* base/head_sort.h: a stable sort on abbreviated keys.
+/* base/abbreviated_sort.h: a stable sort on abbreviated keys.
  *
  * An abbreviated key is the beginning of an item's key, stored as one number beside the pointer to
  * the item (Nyberg et al., "AlphaSort", 1994). A smaller number means a smaller key. Only items
  * with equal numbers need a comparison of their full keys, which saves most cache misses.
  */
-#ifndef BASE_HEAD_SORT_H
-#define BASE_HEAD_SORT_H
+#ifndef BASE_ABBREVIATED_SORT_H
+#define BASE_ABBREVIATED_SORT_H
 
 #include "base/check.h"
 
-struct headed {
+struct abbreviated_item {
     uint64_t head;
     void *thing;
 };
 
-struct head_order {
+struct full_key_order {
     /* Compares the full keys of two items. */
     int (*compare)(const void *a, const void *b, void *of);
     void *of;
@@ -22,7 +22,7 @@ struct head_order {
 
 /* Sorts the items, and keeps equal ones in their order. `spare` is scratch space for `count` items.
  */
-void head_sort(struct headed *items, struct headed *spare, size_t count,
-               const struct head_order *order);
+void abbreviated_sort(struct abbreviated_item *items, struct abbreviated_item *spare, size_t count,
+                      const struct full_key_order *order);
 
 #endif

@@ -1,23 +1,25 @@
-/* head_sort.c: merge sort on abbreviated keys, in two passes.
+/* abbreviated_sort.c: merge sort on abbreviated keys, in two passes.
  *
  * The first pass compares only the abbreviated keys. It picks each item by arithmetic instead of a
  * branch, because random keys defeat branch prediction, and a misprediction costs more than the
  * rest of the step. The second pass sorts each run of equal abbreviated keys by the full keys.
  */
-#include "base/head_sort.h"
+#include "base/abbreviated_sort.h"
 
 #include <string.h>
 
-struct stretch {
-    const struct headed *at, *end;
+struct sorted_run {
+    const struct abbreviated_item *at, *end;
 };
 
-static void append_rest(struct stretch left, struct stretch right, struct headed *to) {
+static void append_rest(struct sorted_run left, struct sorted_run right,
+                        struct abbreviated_item *to) {
     while (left.at < left.end) *to++ = *left.at++;
     while (right.at < right.end) *to++ = *right.at++;
 }
 
-static void merge_by_heads(struct stretch left, struct stretch right, struct headed *to) {
+static void merge_by_abbreviations(struct sorted_run left, struct sorted_run right,
+                                   struct abbreviated_item *to) {
     while (left.at < left.end && right.at < right.end) {
         size_t is_right = right.at->head < left.at->head;
         *to++ = left.at[(right.at - left.at) & -(ptrdiff_t)is_right];
@@ -27,8 +29,8 @@ static void merge_by_heads(struct stretch left, struct stretch right, struct hea
     append_rest(left, right, to);
 }
 
-static void merge_by_things(struct stretch left, struct stretch right, struct headed *to,
-                            const struct head_order *order) {
+static void merge_by_full_keys(struct sorted_run left, struct sorted_run right,
+                               struct abbreviated_item *to, const struct full_key_order *order) {
     while (left.at < left.end && right.at < right.end) {
         bool is_right = order->compare(right.at->thing, left.at->thing, order->of) < 0;
         *to++ = is_right ? *right.at++ : *left.at++;
@@ -37,34 +39,34 @@ static void merge_by_things(struct stretch left, struct stretch right, struct he
 }
 
 /* Sorts by the full keys, or by the abbreviated keys if `order` is NULL. */
-static void merge_sort(struct headed *items, struct headed *spare, size_t count,
-                       const struct head_order *order) {
-    struct headed *from = items, *to = spare;
+static void merge_sort(struct abbreviated_item *items, struct abbreviated_item *spare, size_t count,
+                       const struct full_key_order *order) {
+    struct abbreviated_item *from = items, *to = spare;
     for (size_t run = 1; run < count; run *= 2) {
         for (size_t start = 0; start < count; start += 2 * run) {
-            const struct stretch left = {from + start, from + MIN(start + run, count)};
-            const struct stretch right = {left.end, from + MIN(start + 2 * run, count)};
+            const struct sorted_run left = {from + start, from + MIN(start + run, count)};
+            const struct sorted_run right = {left.end, from + MIN(start + 2 * run, count)};
             if (order == NULL)
-                merge_by_heads(left, right, to + start);
+                merge_by_abbreviations(left, right, to + start);
             else
-                merge_by_things(left, right, to + start, order);
+                merge_by_full_keys(left, right, to + start, order);
         }
-        struct headed *merged = to;
+        struct abbreviated_item *merged = to;
         to = from;
         from = merged;
     }
     if (from != items) memcpy(items, from, count * sizeof *items);
 }
 
-static bool heads_rise(const struct headed *items, size_t count) {
+static bool abbreviations_ascend(const struct abbreviated_item *items, size_t count) {
     for (size_t i = 1; i < count; i++)
         if (items[i].head < items[i - 1].head) return false;
     return true;
 }
 
-void head_sort(struct headed *items, struct headed *spare, size_t count,
-               const struct head_order *order) {
-    if (!heads_rise(items, count)) merge_sort(items, spare, count, NULL);
+void abbreviated_sort(struct abbreviated_item *items, struct abbreviated_item *spare, size_t count,
+                      const struct full_key_order *order) {
+    if (!abbreviations_ascend(items, count)) merge_sort(items, spare, count, NULL);
     for (size_t start = 0, end; start < count; start = end) {
         for (end = start + 1; end < count && items[end].head == items[start].head;) end++;
         if (end - start > 1) merge_sort(items + start, spare, end - start, order);
