@@ -287,7 +287,7 @@ static void on_full(struct protocol *protocol, struct slice payload) {
         login_deny(protocol);
     } else if (is_clear(protocol, payload)) {
         login_verify(protocol);
-        /* The client has encrypted the password with a copy of the public key that it already had.
+        /* The client already had the public key, and has encrypted the password with it.
          */
     } else {
         login_move(protocol, DECRYPTION);
