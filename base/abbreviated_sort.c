@@ -32,7 +32,7 @@ static void merge_by_abbreviations(struct sorted_run left, struct sorted_run rig
 static void merge_by_full_keys(struct sorted_run left, struct sorted_run right,
                                struct abbreviated_item *to, const struct full_key_order *order) {
     while (left.at < left.end && right.at < right.end) {
-        bool is_right = order->compare(right.at->thing, left.at->thing, order->of) < 0;
+        bool is_right = order->compare(right.at->item, left.at->item, order->of) < 0;
         *to++ = is_right ? *right.at++ : *left.at++;
     }
     append_rest(left, right, to);

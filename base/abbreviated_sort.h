@@ -11,7 +11,7 @@
 
 struct abbreviated_item {
     uint64_t head;
-    void *thing;
+    void *item;
 };
 
 struct full_key_order {

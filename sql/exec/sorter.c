@@ -196,7 +196,7 @@ static bool seen_is_in_use(struct sorter *sorter) {
     if (sorter->count < UNHASHED_ROWS_MAX && sorter->arena->used_bytes < UNHASHED_BYTES_MAX)
         return false;
     for (uint64_t i = 0; i < sorter->count; i++) {
-        struct value *values = ((struct packed_row *)sorter->rows[i].thing)->values;
+        struct value *values = ((struct packed_row *)sorter->rows[i].item)->values;
         value_table_add_placed(&sorter->seen, value_table_hash(&sorter->seen, values), values);
     }
     return true;
@@ -207,7 +207,7 @@ static uint64_t repeats_drop(struct sorter *sorter, struct abbreviated_item *row
     uint64_t kept = MIN(count, (uint64_t)1);
     for (uint64_t i = 1; i < count; i++) {
         const struct abbreviated_item *last = &rows[kept - 1];
-        if (last->head != rows[i].head || things_compare(last->thing, rows[i].thing, sorter) != 0)
+        if (last->head != rows[i].head || things_compare(last->item, rows[i].item, sorter) != 0)
             rows[kept++] = rows[i];
     }
     return kept;
@@ -245,7 +245,7 @@ static void piece_sort(struct sorter *sorter) {
 static enum status run_step(struct sorter *sorter, struct run *run) {
     run->next = NULL;
     if (run->spill == NULL) {
-        if (run->at < run->end) run->next = sorter->rows[run->at++].thing;
+        if (run->at < run->end) run->next = sorter->rows[run->at++].item;
         return STATUS_OK;
     }
     enum status status = spill_read(sorter->execution, &run->reader, &run->next);
@@ -374,14 +374,14 @@ static void forget_worse(struct sorter *sorter) {
     rest_sort(sorter);
     sorter->count = MIN(sorter->count, sorter->spec.keep);
     for (uint64_t i = 0; i < sorter->count; i++) {
-        sorter->rows[i].thing =
-            row_pack_copy(sorter->execution, sorter->other, sorter->rows[i].thing);
+        sorter->rows[i].item =
+            row_pack_copy(sorter->execution, sorter->other, sorter->rows[i].item);
     }
     arena_reset(sorter->arena);
     struct arena *emptied = sorter->arena;
     sorter->arena = sorter->other;
     sorter->other = emptied;
-    sorter->last_kept = sorter->count > 0 ? sorter->rows[sorter->count - 1].thing : NULL;
+    sorter->last_kept = sorter->count > 0 ? sorter->rows[sorter->count - 1].item : NULL;
     seen_forget(sorter);
 }
 

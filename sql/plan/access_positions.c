@@ -311,7 +311,7 @@ static int position_order(const void *a, const void *b, void *of) {
     return slice_compare(left->lower, right->lower);
 }
 
-/* Returns the positions in key order. The `thing` of each returned item points to a position. */
+/* Returns the positions in key order. The `item` of each returned item points to a position. */
 static const struct abbreviated_item *positions_sorted(const struct maker *maker) {
     const size_t count = maker->count;
     struct abbreviated_item *items = arena_alloc(maker->arena, 2 * count * sizeof *items);
@@ -328,12 +328,12 @@ static void positions_join(struct maker *maker) {
     const struct abbreviated_item *sorted = positions_sorted(maker);
     maker->capacity = maker->count;
     maker->positions = arena_alloc(maker->arena, maker->count * sizeof *maker->positions);
-    maker->positions[0] = *(const struct access_position *)sorted[0].thing;
+    maker->positions[0] = *(const struct access_position *)sorted[0].item;
     bool is_points = maker->kind == ACCESS_POINT;
     uint32_t kept = 0;
     for (uint32_t i = 1; i < maker->count; i++) {
         struct access_position *last = &maker->positions[kept];
-        const struct access_position *next = sorted[i].thing;
+        const struct access_position *next = sorted[i].item;
         bool is_inside = is_points
                              ? slice_equal(last->lower, next->lower)
                              : last->has_no_upper || slice_compare(next->lower, last->upper) <= 0;

@@ -6,28 +6,28 @@
 
 enum { COUNT_MAX = 1001 };
 
-struct thing {
+struct item {
     uint32_t key, place;
 };
 
 static int thing_order(const void *a, const void *b, void *of) {
-    const struct thing *left = a, *right = b;
+    const struct item *left = a, *right = b;
     ++*(uint64_t *)of;
     return (left->key > right->key) - (left->key < right->key);
 }
 
 /* Heads have all but the last `cut_bits` of the keys. Returns how many things were compared. */
 static uint64_t sort_and_check(const uint32_t *keys, uint32_t count, uint32_t cut_bits) {
-    static struct thing things[COUNT_MAX];
+    static struct item things[COUNT_MAX];
     static struct abbreviated_item items[COUNT_MAX], spare[COUNT_MAX];
     uint64_t compared = 0;
     for (uint32_t i = 0; i < count; i++) {
-        things[i] = (struct thing){keys[i], i};
+        things[i] = (struct item){keys[i], i};
         items[i] = (struct abbreviated_item){(uint64_t)keys[i] >> cut_bits << 32, &things[i]};
     }
     abbreviated_sort(items, spare, count, &(struct full_key_order){thing_order, &compared});
     for (uint32_t i = 1; i < count; i++) {
-        const struct thing *before = items[i - 1].thing, *own = items[i].thing;
+        const struct item *before = items[i - 1].item, *own = items[i].item;
         cr_assert(before->key < own->key ||
                   (before->key == own->key && before->place < own->place));
     }
