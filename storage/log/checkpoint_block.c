@@ -1,7 +1,6 @@
 /* checkpoint_block.c: encoding, compression and verification of the blocks of a checkpoint file.
  *
- *     header: | u32 magic | u32 crc32c of all following bytes of the block | u64 checkpoint number
- *         |
+ *     header: | u32 magic | u32 crc32c of the rest of the block | u64 checkpoint number |
  *             | u32 index | u32 raw bytes | u32 stored bytes | u8 codec | u8 is last | 2 zeros |
  *
  * The checksum covers the checkpoint number and the block index. Recovery therefore detects a

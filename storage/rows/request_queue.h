@@ -35,9 +35,10 @@ struct request {
     struct arena request_arena;
     struct message *message; /* a copy in request_arena */
     enum request_wait wait;
-    uint64_t id;              /* unique and ascending; used as the cookie of lock requests */
-    uint32_t writer_slot;     /* the writer slot of its transaction, or WRITER_NONE */
-    bool is_last_try;         /* locks that were about to be released did not come free in time */
+    uint64_t id;          /* unique and ascending; used as the cookie of lock requests */
+    uint32_t writer_slot; /* the writer slot of its transaction, or WRITER_NONE */
+    /* its short wait for a lock or for memory timed out; it must not wait again */
+    bool is_last_try;
     uint64_t since_us;        /* when it first waited for memory */
     struct deadline patience; /* limits a wait in state REQUEST_OUTCOME */
     /* The writer slot of the transaction whose earlier request this one waited for (PARTICIPANT-2),

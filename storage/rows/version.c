@@ -250,7 +250,8 @@ void writer_decide_commit(struct writers *writers, uint32_t slot, uint64_t times
                           uint64_t position) {
     struct writer_slot *writer = writer_at(writers, slot);
     CHECK(writer->state == WRITER_ACTIVE || writer->state == WRITER_PREPARED);
-    CHECK(timestamp >= writer->timestamp && timestamp <= TIMESTAMP_MAX); /* T3: the maximum */
+    /* a commit is never below its proposal (T3) */
+    CHECK(timestamp >= writer->timestamp && timestamp <= TIMESTAMP_MAX);
     writer->timestamp = timestamp;
     writer->position = position;
     writer->state = WRITER_COMMITTED;
@@ -263,7 +264,7 @@ void writer_decide_abort(struct writers *writers, uint32_t slot) {
     writer->state = WRITER_ABORTED;
 }
 
-/* ---- what a writer has written ---- */
+/* ---- write sets ---- */
 
 static struct writer_chunk *chunk_at(const struct writers *writers, uint32_t chunk) {
     CHECK(chunk != MEMORY_NONE);
@@ -309,7 +310,8 @@ void writer_weigh(struct writers *writers, uint32_t slot, uint64_t bytes) {
     writers->memory->undecided_bytes += bytes;
 }
 
-/* One write less: its share of what all took. */
+/* Accounts for one write leaving the write set. Entries do not record their size, so it subtracts
+ * the average. */
 static void writer_lighten(struct writers *writers, struct writer_slot *writer) {
     CHECK(writer->write_count > 0);
     uint64_t share = writer->bytes / writer->write_count--;

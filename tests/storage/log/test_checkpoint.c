@@ -1,5 +1,5 @@
-/* test_checkpoint.c: items and blocks as bytes; when a checkpoint begins, counts, and what it
- * removes. */
+/* test_checkpoint.c: tests the encoding of checkpoint items and blocks, and when checkpoints are
+ * started, synced and removed. */
 #include <criterion/criterion.h>
 
 #include "storage/log/checkpoint_private.h"
@@ -110,7 +110,8 @@ Test(checkpoint, it_is_due_when_the_log_has_grown) {
     world_close(world);
 }
 
-/* CHECKPOINT-5 */
+/* A completed block write must not produce another block, because only deadlines do (CHECKPOINT-5).
+ */
 Test(checkpoint, what_is_written_makes_no_more_of_it_in_the_same_turn) {
     struct world *world = world_open(5, 1 * MIB);
     world->block_bytes = 64;
@@ -141,7 +142,7 @@ static uint64_t unsynced_bytes(const struct world *world) {
     return sectors * FAKE_SECTOR_BYTES;
 }
 
-/* CHECKPOINT-4 */
+/* A checkpoint is synced as it is written, so its unsynced bytes stay small (CHECKPOINT-4). */
 Test(checkpoint, little_of_it_is_ever_written_and_not_synced) {
     struct world *world = world_open(4, 1 * MIB);
     world->block_bytes = 64;

@@ -1,5 +1,5 @@
-/* Facts about the newest records of a log: whoever reads them, in whatever order, finds those that
- * are there. */
+/* test_log_tail.c: tests that the in-memory log tail returns the right records in any read order,
+ * and after truncation. */
 #include <criterion/criterion.h>
 
 #include "base/random.h"
@@ -19,7 +19,8 @@ static void open_tail(void) {
 static void close_tail(void) { log_tail_reset(&tail, 0); }
 TestSuite(log_tail, .init = open_tail, .fini = close_tail, .timeout = 60);
 
-/* A record whose size and content follow from its position. */
+/* Returns the size of the test record at `position`. Size and content derive from the position, so
+ * any record can be verified. */
 static size_t size_of(uint64_t position) { return RECORD_HEADER_BYTES + position * 37 % 90; }
 
 static void append_to(uint64_t last) {

@@ -1,4 +1,5 @@
-/* test_record.c: records as bytes, and what is refused. */
+/* test_record.c: tests that log records survive encoding and decoding, and that damaged ones are
+ * refused. */
 #include <criterion/criterion.h>
 
 #include "base/random.h"

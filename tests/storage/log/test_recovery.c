@@ -1,5 +1,5 @@
-/* test_recovery.c: every record that was reported synced is there, no gap, nothing invented; damage
- * is never passed over. */
+/* test_recovery.c: crash tests of the redo log and checkpoints. Recovery must restore every synced
+ * record, leave no gap, invent nothing, and never skip damage. */
 #include <criterion/criterion.h>
 
 #include "storage/log/redo_private.h"
@@ -19,7 +19,8 @@ static void run_turns(struct world *world, uint64_t seed, uint64_t turns) {
     cr_assert_str_empty(world->failure, "seed %lu: %s", (unsigned long)seed, world->failure);
 }
 
-/* TESSERA_SEEDS asks for a longer run. */
+/* Returns how many seeds to run. The environment variable TESSERA_SEEDS overrides the usual number.
+ */
 static uint64_t seed_count(uint64_t usual) {
     const char *asked = getenv("TESSERA_SEEDS");
     return asked == NULL ? usual : strtoull(asked, NULL, 10);
@@ -97,7 +98,8 @@ Test(recovery, the_planted_fault_of_a_skipped_sync_is_found) {
     cr_assert_gt(found, 10);
 }
 
-/* All that was appended, for tests that stop the world before they damage the disk. */
+/* Returns whether recovery restored every shard up to its position in `appended`. Tests that sync
+ * everything before they damage the disk expect this. */
 static bool is_complete(struct world *world, const uint64_t *appended) {
     for (uint32_t i = 0; i < WORLD_SHARDS; i++) {
         if (redo_appended_position(world->redo, WORLD_SHARD(i)) != appended[i]) return false;
@@ -152,7 +154,7 @@ Test(recovery, a_rotten_checkpoint_gives_way_to_the_one_before) {
         uint64_t appended[WORLD_SHARDS];
         struct world *world = settled(seed + 5000, appended);
         world_checkpoint(world);
-        for (int i = 0; i < 60; i++) { /* some segments, which the older checkpoint needs */
+        for (int i = 0; i < 60; i++) { /* fill several segments that the older checkpoint needs */
             world_append(world, 0, 2000);
             world_flush(world);
             while (world_disk_step(world)) {}
@@ -202,8 +204,8 @@ Test(recovery, a_truncated_log_file_in_the_middle_is_damage) {
     world_close(world);
 }
 
-/* A batch that was never synced is lost, the ones behind it are kept; the first batch of the next
- * life fits exactly in the gap. */
+/* A crash loses an unsynced batch but keeps the batches after it. The first batch after the restart
+ * fits exactly into the gap, and recovery must still ignore the stale ones (REDO-BATCH-1). */
 Test(recovery, what_an_earlier_life_left_behind_the_end_stays_dead) {
     struct world *world = world_open(5, SEGMENT);
     world->disk->in_order = true;

@@ -1,4 +1,5 @@
-/* test_redo.c: the log while it lives; what it promises across crashes is in test_recovery.c. */
+/* test_redo.c: tests the running redo log: batching, syncing, trimming and readers. test_recovery.c
+ * tests crashes. */
 #include <criterion/criterion.h>
 
 #include "storage/log/redo_private.h"
@@ -43,7 +44,7 @@ Test(redo, replicated_is_kept_when_written_and_synced_within_ten_milliseconds) {
     world_close(world);
 }
 
-/* REDO-6 */
+/* Batches are written beside a background sync until that sync is overdue (REDO-6). */
 Test(redo, batches_go_on_beside_a_sync_until_it_is_late) {
     struct world *world = fresh(2);
     redo_set_durability(world->redo, WORLD_SHARD(1), DURABILITY_REPLICATED);
@@ -64,8 +65,8 @@ Test(redo, batches_go_on_beside_a_sync_until_it_is_late) {
     world_close(world);
 }
 
-/* REDO-5, and the simulator's wide world, seed 6331: all replicas lost power, and one shard did not
- * know a table any more that the dictionary named. */
+/* A SCHEMA record counts as stored only once it is synced (REDO-5). Otherwise, after all replicas
+ * lose power, a shard could lack a table that the dictionary names. */
 Test(redo, a_change_of_a_table_is_kept_when_it_is_synced) {
     struct world *world = fresh(2);
     redo_set_durability(world->redo, WORLD_SHARD(1), DURABILITY_REPLICATED);
@@ -198,8 +199,8 @@ Test(redo, a_position_that_was_trimmed_cannot_be_read_back) {
     world_close(world);
 }
 
-/* Appends, cuts, copies, checkpoints and readers without a crash: positions and readers are
- * right. */
+/* Runs random appends, truncations, shard copies and checkpoints without a crash, and checks the
+ * positions and the records that readers return. */
 Test(redo, readers_find_every_record_in_order) {
     uint64_t reads = 0;
     for (uint64_t seed = 1; seed <= 30; seed++) {
@@ -215,7 +216,7 @@ Test(redo, readers_find_every_record_in_order) {
     cr_assert_gt(reads, 2000);
 }
 
-/* 60 records of 2,000 bytes, applied, and a checkpoint. */
+/* Appends and applies 60 records of 2,000 bytes, and then takes a checkpoint. */
 static void round_of_records(struct world *world) {
     for (int i = 0; i < 60; i++) {
         world_append(world, 0, 2000);
@@ -240,7 +241,7 @@ static enum status read_piece(struct world *world, uint32_t reader, struct redo_
     return piece->status;
 }
 
-/* REDO-READER-3 */
+/* An open reader prevents trimming until it lags by more than held_bytes (REDO-READER-3). */
 Test(redo, an_open_reader_holds_the_log_behind_it_until_that_is_too_much) {
     struct world *world = fresh(10);
     struct redo_piece piece;

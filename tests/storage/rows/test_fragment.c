@@ -1,6 +1,5 @@
-/* test_fragment.c: fragments (fragment*.c, version.c) against a model that keeps every version for
- * ever in an array and finds what a reader sees by looking at all of them.
- */
+/* test_fragment.c: compares fragments (fragment*.c, version.c) with a reference model. The model
+ * keeps every version of every row, and decides visibility by examining all of them. */
 #include <criterion/criterion.h>
 
 #include "storage/rows/fragment_private.h"
@@ -27,24 +26,25 @@ struct model_version {
 struct model_row {
     struct model_version *versions; /* oldest first */
     uint32_t version_count;
-    struct image pending[64]; /* of the writer that holds it, by write */
+    struct image pending[64]; /* the lock holder's uncommitted writes, in order */
     uint32_t statements[64];
     uint32_t pending_count;
-    int32_t holder; /* index into txns, -1 */
+    int32_t holder; /* index in txns of the lock holder, or -1 */
 };
 struct model_txn {
     bool is_open, is_prepared;
     uint32_t slot, statement;
-    uint64_t timestamp; /* prepared */
+    uint64_t timestamp; /* the proposed timestamp, if prepared */
 };
 struct model {
     struct test_table table;
     struct random random;
     struct model_row rows[ID_COUNT];
     struct model_txn txns[TXN_COUNT];
-    uint64_t live[SNAPSHOT_COUNT]; /* rising */
+    uint64_t live[SNAPSHOT_COUNT]; /* live snapshots, in ascending order */
     uint32_t live_count;
-    uint64_t clock, snapshot_max, decided_max, position; /* C, M, L */
+    /* snapshot counter, max read and max commit timestamp, log position */
+    uint64_t clock, snapshot_max, decided_max, position;
     uint64_t txn_number, full_count, wait_count, scan_count, commit_count, collect_count;
 };
 
@@ -70,7 +70,7 @@ static struct image random_image(struct random *random) {
     return image;
 }
 
-/* ---- what the model says ---- */
+/* ---- the reference model ---- */
 
 static const struct image *model_newest(const struct model_row *row) {
     static const struct image absent;
@@ -151,7 +151,7 @@ static void do_prepare(struct model *model, struct model_txn *txn) {
     txn->is_prepared = true;
 }
 
-/* The log record lists each written row once, with its newest image. */
+/* Checks that fragment_written_next lists each written row once, with its newest contents. */
 static void check_written(struct model *model, uint32_t txn_index) {
     struct fragment_written_cursor cursor = {0};
     struct fragment_written written;
@@ -185,7 +185,7 @@ static void do_finish(struct model *model, uint32_t txn_index, enum ending endin
     if (!txn->is_prepared)
         timestamp = MAX(model->snapshot_max + 1, model->decided_max);
     else if (random_chance(&model->random, 0.3))
-        timestamp = MAX(timestamp, model->clock); /* others' part */
+        timestamp = MAX(timestamp, model->clock); /* another shard proposed a higher timestamp */
     if (ending == ENDING_COMMIT) {
         model->position++;
         model->commit_count++;
@@ -242,10 +242,12 @@ static void do_apply(struct model *model) {
                                  .position = model->position + 1};
     if (image.exists) put.row = test_row(&model->table, id, image.k, note_of(&image));
     enum status status = fragment_apply(model->table.fragment, &put);
-    if (status == STATUS_OK) status = fragment_apply(model->table.fragment, &put); /* D4 */
+    /* applying it twice changes nothing (D4) */
+    if (status == STATUS_OK) status = fragment_apply(model->table.fragment, &put);
     put.is_delete = true;
     put.position = model->position;
-    if (status == STATUS_OK) status = fragment_apply(model->table.fragment, &put); /* older */
+    /* an older delete is ignored */
+    if (status == STATUS_OK) status = fragment_apply(model->table.fragment, &put);
     arena_reset(&model->table.scratch);
     if (status == STATUS_FULL) return;
     cr_assert_eq(status, STATUS_OK);
@@ -319,7 +321,7 @@ static void do_read(struct model *model) {
 
 struct expected_row {
     uint32_t id;
-    struct slice key; /* entry key, in the arena of the scan */
+    struct slice key; /* the entry key, in the scan's arena */
 };
 
 static int compare_expected(const void *a, const void *b) {
@@ -327,7 +329,7 @@ static int compare_expected(const void *a, const void *b) {
     return slice_compare(x->key, y->key);
 }
 
-/* All rows that a snapshot sees, in the order of an index. */
+/* Stores the rows that a snapshot sees in `rows`, in index order, and returns their number. */
 static uint32_t expected_rows(struct model *model, uint32_t index, uint64_t snapshot,
                               struct arena *arena, struct expected_row *rows) {
     uint32_t count = 0;
@@ -343,7 +345,7 @@ static uint32_t expected_rows(struct model *model, uint32_t index, uint64_t snap
     return count;
 }
 
-/* A range between two of the keys, or open. */
+/* Chooses random bounds for the scan among the expected keys. Either end may stay unbounded. */
 static void random_range_of(struct model *model, struct fragment_scan *scan,
                             const struct expected_row *rows, uint32_t count) {
     scan->range_flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE;
@@ -373,7 +375,8 @@ static bool range_holds(const struct fragment_scan *scan, struct slice key) {
 
 static void do_step(struct model *model);
 
-/* Scans in small batches, with other work between them, and gets what the snapshot sees. */
+/* Scans in small batches with other work in between, and checks that the result is what the
+ * snapshot sees. */
 static void do_scan(struct model *model) {
     if (model->live_count == 0) return;
     uint64_t snapshot = model->live[random_below(&model->random, model->live_count)];
@@ -433,7 +436,7 @@ static void do_scan(struct model *model) {
     arena_close(&arena);
 }
 
-/* ---- the run ---- */
+/* ---- the random workload ---- */
 
 static void do_step(struct model *model) {
     double dice = random_unit(&model->random);
@@ -470,7 +473,8 @@ static void finish_all(struct model *model) {
         if (model->txns[i].is_open) do_finish(model, i, random_ending(model));
 }
 
-/* Without snapshots, one version of each row stays, and nothing of rows that are gone. */
+/* Collects garbage without live snapshots. Checks that each row keeps one version and that deleted
+ * rows are gone. */
 static void check_collected(struct model *model) {
     struct fragment_horizon horizon = {model->clock, NULL, 0};
     while (!fragment_collect(model->table.fragments, &horizon, 10)) {}
@@ -552,7 +556,8 @@ Test(fragment, indexes_come_and_go_while_work_goes_on) {
         cr_assert_eq(fragment_set_schema(table->fragment, table->schema), STATUS_OK);
         for (uint32_t step = 0; step < 500; step++) {
             do_step(model);
-            bool is_empty = fragments_empty(table->fragments, 1); /* beside the work */
+            /* free the dropped index while the workload runs */
+            bool is_empty = fragments_empty(table->fragments, 1);
             if (step == 0) cr_assert(!is_empty);
         }
         while (!fragments_empty(table->fragments, 1)) {}
@@ -560,7 +565,7 @@ Test(fragment, indexes_come_and_go_while_work_goes_on) {
     }
 }
 
-/* A live snapshot sees versions from before the index, which differ only in what it indexes. */
+/* A live snapshot sees versions that predate the index and differ only in the indexed column. */
 Test(fragment, a_backfilled_index_tells_old_versions_apart) {
     struct test_table table;
     test_table_open(&table, 4 << 20, 2);
@@ -602,8 +607,8 @@ Test(fragment, a_backfilled_index_tells_old_versions_apart) {
     test_table_close(&table);
 }
 
-/* Whatever a write lacks first (the row's cell, a node, a group of the hash index), nothing of it
- * stays. */
+/* A write can fail on the row itself, on a tree node or on a hash group. In each case it must leave
+ * nothing allocated. */
 Test(fragment, a_full_memory_is_filled_emptied_and_filled_again) {
     static const uint32_t sizes[] = {0, 5, 40, 300, 2500};
     uint8_t note[2500];
@@ -641,10 +646,10 @@ Test(fragment, a_full_memory_is_filled_emptied_and_filled_again) {
     }
 }
 
-/* A row whose first version is too long for its cell: behind that is another cell, which may become
- * a version's. */
+/* A row that is too large for inline space is directly followed by another allocation. A version
+ * there must not be mistaken for the row's inline version. */
 Test(fragment, a_version_in_the_next_cell_is_not_the_rows_own) {
-    static const uint8_t key_bytes[8]; /* the row's cell is as large as a deletion's */
+    static const uint8_t key_bytes[8]; /* makes the row's allocation the same size as a tombstone */
     struct test_table table;
     uint32_t row, versions[100], behind = 0;
     test_table_open(&table, 4 << 20, 1);

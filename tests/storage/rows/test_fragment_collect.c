@@ -1,5 +1,5 @@
-/* test_fragment_collect.c: the tests of storage/rows/fragment_collect.c beyond those of
- * test_fragment.c's model. */
+/* test_fragment_collect.c: directed tests of version garbage collection. test_fragment.c covers it
+ * with random workloads. */
 #include <criterion/criterion.h>
 
 #include "tests/storage/test_table.h"
@@ -42,7 +42,7 @@ Test(fragment_collect, an_update_loop_keeps_memory_flat) {
     test_table_open(&table, 4 << 20, 2);
     for (uint64_t i = 1; i <= 100; i++) put(&table, i, (uint32_t)i, 0);
     uint64_t used = 0;
-    uint64_t live = 100; /* one long reader */
+    uint64_t live = 100; /* one long-running reader's snapshot */
     for (uint64_t i = 101; i <= 5000; i++) {
         put(&table, i, (uint32_t)(i % 100), (int32_t)i);
         struct fragment_horizon horizon = {i, &live, 1};
@@ -77,7 +77,7 @@ Test(fragment_collect, deleted_rows_go_with_their_entries) {
     for (uint64_t i = 51; i <= 100; i++) put(&table, i, (uint32_t)i - 50, TEST_NO_K);
     uint64_t live = 60;
     cr_assert_eq(versions_after(&table, 100, &live, 1), 40);
-    uint32_t again = test_writer(&table, 500); /* a pending version on a deletion that waits */
+    uint32_t again = test_writer(&table, 500); /* puts a pending version on a queued tombstone */
     cr_assert_eq(
         test_write(&table, (struct test_write){again, 1, WRITE_INSERT, 30, 7, SLICE_EMPTY}),
         STATUS_OK);

@@ -1,4 +1,5 @@
-/* test_fragment_commit.c: the cost of rows that one transaction has changed very often. */
+/* test_fragment_commit.c: tests that commit, rollback and scans stay cheap for rows that one
+ * transaction has changed very often. */
 #include <criterion/criterion.h>
 
 #include "storage/rows/fragment_private.h"
@@ -70,7 +71,8 @@ Test(fragment_commit, keys_that_return_late_are_searched_in_bounded_steps) {
     commit_in_steps(change_often(1, CHANGES / 2));
 }
 
-/* One change of the writer has the key of a commit that is applied later, as in recovery. */
+/* Applies a committed version below the pending ones, as recovery does. One pending version has the
+ * same index key, and rolling it back must keep the entry. */
 Test(fragment_commit, an_undo_keeps_the_entry_of_a_version_that_was_applied_below) {
     uint32_t writer = change_often(1, CHANGES);
     struct fragment_image image = {.key = test_key(&table, 0),

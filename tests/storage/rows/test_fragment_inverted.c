@@ -1,8 +1,9 @@
-/* test_fragment_inverted.c: a table whose rows have lists of keys, beside a model.
+/* test_fragment_inverted.c: compares an inverted index with a reference model.
  *
- * t of test_table.h, but `note` is a list of words of one letter, and its index an inverted one. A
- * row's words are a set of bits; random transactions write, undo, commit, collect, and after each
- * all entries are looked at (inspect.h) and each word's rows compared.
+ * The table is that of test_table.h, but `note` holds a list of one-letter words and has an
+ * inverted index. The model stores a row's words as a bit set. Random transactions write, roll
+ * back, commit and collect garbage. After each, the test verifies all index entries (inspect.h) and
+ * compares the rows of every word.
  */
 #include <criterion/criterion.h>
 
@@ -25,7 +26,7 @@ static void open_inverted(struct test_table *table, size_t bytes) {
     test_fragment_open(table, definition);
 }
 
-/* Bit i is the word 'a' + i. */
+/* Builds a key list from a bit set, in which bit i stands for the word 'a' + i. */
 static struct slice list_of(struct test_table *table, uint32_t words) {
     struct buffer list = buffer_of(&table->scratch);
     for (uint32_t i = 0; i < WORDS; i++) {
@@ -46,7 +47,7 @@ static enum status write_words(struct test_table *table, uint32_t writer, uint32
                                                  .note = list_of(table, words)});
 }
 
-/* The rows that have the word, as bits. */
+/* Scans the index for a word, and returns the rows that have it as a bit set. */
 static uint32_t rows_of(struct test_table *table, uint32_t word) {
     struct fragment_row room[ROWS];
     uint8_t prefix[3] = {1, (uint8_t)('a' + word), 0};
@@ -163,7 +164,8 @@ Test(fragment_inverted, a_row_comes_under_its_last_key_alone) {
     test_table_close(&table);
 }
 
-/* A full memory takes nothing of a row: what some of its keys had got is given back. */
+/* If memory runs out after some of a row's keys were indexed, those entries must be removed again.
+ */
 Test(fragment_inverted, a_row_that_does_not_fit_leaves_no_entry) {
     struct test_table table;
     uint32_t full = 0;
@@ -183,7 +185,7 @@ Test(fragment_inverted, a_row_that_does_not_fit_leaves_no_entry) {
     test_table_close(&table);
 }
 
-/* Whatever the bytes are, what is added is what is removed again. */
+/* Even for malformed key lists, removing a row must remove exactly the entries that it added. */
 Test(fragment_inverted, lists_that_are_none_do_no_harm) {
     struct test_table table;
     struct random random;

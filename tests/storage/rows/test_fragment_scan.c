@@ -1,5 +1,5 @@
-/* test_fragment_scan.c: the tests of storage/rows/fragment_scan.c beyond those of test_fragment.c's
- * model. */
+/* test_fragment_scan.c: directed tests of index scans. test_fragment.c covers them with random
+ * workloads. */
 #include <criterion/criterion.h>
 
 #include "tests/storage/test_table.h"
@@ -23,7 +23,7 @@ static void put(struct test_table *table, uint64_t position, uint32_t id, int32_
     test_commit(table, writer, position, position);
 }
 
-/* Bytes of an index key prefix: k is so. */
+/* Returns the key prefix of the index entries with this value of k. */
 static struct slice k_prefix(struct test_table *table, int32_t k) {
     struct value value = value_of_int(k);
     struct buffer out = buffer_of(&table->scratch);
@@ -53,7 +53,7 @@ Test(fragment_scan, a_prefix_range_has_all_rows_of_the_value) {
     test_table_close(&table);
 }
 
-/* Even values from 0 to 398 have three rows each, over many leaves. */
+/* Each even value from 0 to 398 has three rows, so the ranges span many leaves. */
 Test(fragment_scan, ranges_that_are_sought_together_have_their_rows) {
     struct test_table table;
     struct fragment_row room[ROOM];
@@ -127,13 +127,14 @@ Test(fragment_scan, a_locking_scan_gets_rows_that_another_is_changing) {
                                        .range_flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE,
                                        .view = version_view_newest()};
     cr_assert_eq(scan(&table, &candidates, &batch, room), SCAN_END);
-    static const uint32_t ids[] = {1, 2, 2, 4, 3}; /* 2 under its old and its new k */
+    static const uint32_t ids[] = {1, 2, 2, 4, 3}; /* row 2 appears under its old and its new k */
     cr_assert_eq(batch.row_count, ARRAY_COUNT(ids));
     for (uint32_t i = 0; i < ARRAY_COUNT(ids); i++)
         cr_assert_eq(load_be32(room[i].key.data), ids[i]);
     test_commit(&table, other, 5, 5);
     uint32_t kept = 0;
-    for (uint32_t i = 0; i < ARRAY_COUNT(ids); i++) { /* as the shard does with the lock */
+    /* recheck each row, as the shard does after locking it */
+    for (uint32_t i = 0; i < ARRAY_COUNT(ids); i++) {
         struct fragment_key key = fragment_key_of(room[i].key);
         struct version_view view = version_view_newest();
         struct version_read read;

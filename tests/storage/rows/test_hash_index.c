@@ -1,4 +1,5 @@
-/* test_hash_index.c: the tests of storage/rows/hash_index.c. */
+/* test_hash_index.c: tests lookups and growth of the primary key's hash index, also with collisions
+ * and little memory. */
 #include <criterion/criterion.h>
 
 #include "base/hash.h"

@@ -1,4 +1,4 @@
-/* test_lock.c: the tests of storage/rows/lock.c, lock_queue.c and wait_graph.c. */
+/* test_lock.c: tests row locks, their wait queues, and local deadlock detection. */
 #include <criterion/criterion.h>
 
 #include "storage/rows/lock.h"
@@ -54,7 +54,7 @@ static void release(struct locks *locks, uint32_t owner) {
     cr_assert(lock_release_all(locks->table, owner, UINT32_MAX));
 }
 
-/* The next grant's owner, -1 when there is none. */
+/* Returns the owner of the next queued grant, or -1 if there is none. */
 static int granted(struct locks *locks) {
     struct lock_ended ended;
     if (!lock_grant_next(locks->table, &ended)) return -1;
@@ -148,8 +148,8 @@ Test(lock, a_cancelled_wait_lets_those_behind_go_on) {
     locks_close(&locks);
 }
 
-/* Simulator seed 7875: requests that came during a take-over run one after the other, before
- * anybody takes grants. */
+/* Requests that arrived during a failover run one after another before the shard fetches any
+ * grants. A request can thus be cancelled after it was granted. */
 Test(lock, a_request_that_is_cancelled_after_its_grant_leaves_none_behind) {
     struct locks locks;
     locks_open(&locks);
@@ -201,7 +201,7 @@ Test(lock, a_cycle_over_a_queued_request_is_found) {
     cr_assert_eq(acquire(&locks, 2, 2, LOCK_EXCLUSIVE), LOCK_GRANTED);
     cr_assert_eq(acquire(&locks, 1, 1, LOCK_EXCLUSIVE), LOCK_QUEUED);
     cr_assert_eq(acquire(&locks, 0, 2, LOCK_SHARED), LOCK_QUEUED);
-    /* 2 would wait behind 1, which waits for 0, which waits for 2 */
+    /* Owner 2 queues after 1, which waits for 0, which waits for 2. */
     cr_assert_eq(victim_after(&locks, 2, 1, LOCK_SHARED), 2);
     locks_close(&locks);
 }
@@ -228,7 +228,7 @@ Test(lock, a_queue_is_reported_with_its_holders_once_and_an_upgrade_apart) {
     locks_close(&locks);
 }
 
-/* One crowd shares row 1 and waits for row 2, which another crowd shares. */
+/* One large group of owners shares row 1 and waits for row 2, which another large group shares. */
 Test(lock, a_search_through_crowds_is_linear_and_finds_no_false_deadlock) {
     struct locks locks;
     locks_open(&locks);
@@ -243,13 +243,13 @@ Test(lock, a_search_through_crowds_is_linear_and_finds_no_false_deadlock) {
     locks_close(&locks);
 }
 
-/* ---- random work against rules that a naive look at all requests can check ---- */
+/* ---- random operations, checked against a brute-force model ---- */
 
 enum { KEY_COUNT = 6 };
 
 struct model {
     enum lock_mode held[OWNER_COUNT][KEY_COUNT];
-    int waits_for[OWNER_COUNT]; /* key, -1 */
+    int waits_for[OWNER_COUNT]; /* the awaited key, or -1 */
     enum lock_mode wanted[OWNER_COUNT];
     uint64_t since[OWNER_COUNT];
 };
@@ -263,7 +263,7 @@ static bool model_conflicts(const struct model *model, uint32_t owner, int key,
     return false;
 }
 
-/* Whether `from` waits, over any chain of holders and queues, for `target`. */
+/* Returns whether `from` waits for `target`, directly or through other waiting holders. */
 static bool model_reaches(const struct model *model, uint32_t from, uint32_t target,
                           uint32_t depth) {
     int key = model->waits_for[from];
@@ -285,7 +285,7 @@ static void model_take_grants(struct model *model, struct locks *locks) {
     }
 }
 
-/* Nobody waits who could go on: the first in each queue is in conflict. */
+/* Checks that the table holds the model's locks and that no request waits needlessly. */
 static void model_check(const struct model *model, struct locks *locks) {
     for (int key = 0; key < KEY_COUNT; key++) {
         bool has_blocked = false, has_waiter = false;
@@ -386,7 +386,8 @@ Test(lock, an_owner_can_say_what_it_holds_and_did_not_write) {
                      LOCK_GRANTED);
     cr_assert_eq(acquire(&locks, 1, 4, LOCK_SHARED), LOCK_GRANTED);
     lock_note_written(locks.table, (struct lock_name){7, 3ull << 32}, 0);
-    lock_note_written(locks.table, (struct lock_name){7, 4ull << 32}, 0); /* not its own */
+    /* owner 0 does not hold this lock */
+    lock_note_written(locks.table, (struct lock_name){7, 4ull << 32}, 0);
     uint32_t cursor = 0;
     struct lock_held held;
     for (uint64_t key = 3; key >= 1; key--) {
@@ -402,7 +403,8 @@ Test(lock, an_owner_can_say_what_it_holds_and_did_not_write) {
     locks_close(&locks);
 }
 
-/* A transaction of a million rows holds a million locks that nobody else wants. */
+/* An uncontended lock must take only 32 bytes, because a large transaction holds millions of them.
+ */
 Test(lock, one_without_a_second_request_is_one_cell) {
     struct locks locks;
     locks_open(&locks);
@@ -415,7 +417,8 @@ Test(lock, one_without_a_second_request_is_one_cell) {
     locks_close(&locks);
 }
 
-/* LOCK-7: a long record is made in many steps. */
+/* A large prepare record is built over many steps, so the iteration over an owner's locks must
+ * survive requests by others (LOCK-7). */
 Test(lock, an_owner_is_asked_what_it_holds_while_others_come) {
     struct locks locks;
     locks_open(&locks);
@@ -455,7 +458,7 @@ Test(lock, waits_still_end_after_the_table_has_grown) {
     locks_close(&locks);
 }
 
-/* ---- locks that are released before the end ---- */
+/* ---- locks that are released before the transaction ends ---- */
 
 static enum lock_mode held(const struct locks *locks, uint32_t owner, uint64_t key) {
     return lock_held(locks->table, (struct lock_name){7, key << 32}, owner);
@@ -526,7 +529,8 @@ Test(lock, a_retraction_keeps_to_its_budget_while_others_ask_for_its_locks) {
     uint32_t calls = 1, budget = BUDGET;
     for (; !lock_retract(locks.table, 0, 1, &budget); calls++, budget = BUDGET) {
         cr_assert_eq(budget, 0);
-        uint64_t next_key = KEYS - 1 - calls * BUDGET; /* LOCK-7 */
+        /* the lock at which the retraction continues (LOCK-7) */
+        uint64_t next_key = KEYS - 1 - calls * BUDGET;
         cr_assert_eq(acquire(&locks, calls, next_key, LOCK_SHARED), LOCK_QUEUED);
     }
     cr_assert_eq(calls * BUDGET - budget, KEYS);

@@ -1,4 +1,4 @@
-/* test_memory.c: the tests of storage/rows/memory.c. */
+/* test_memory.c: tests the row allocator's size classes, alignment, reserve and reuse of holes. */
 #include <criterion/criterion.h>
 
 #include "tests/storage/test_region.h"
@@ -122,7 +122,7 @@ Test(memory, random_takes_and_gives_keep_every_byte) {
     region_close(&region);
 }
 
-/* Takes cells until none is left; their number. */
+/* Allocates until memory is full or `most` allocations are made, and returns their number. */
 static uint32_t fill(struct memory *memory, size_t size, uint32_t *handles, uint32_t most) {
     uint32_t count = 0;
     while (count < most && memory_take(memory, size, MEMORY_GROW, &handles[count]) == STATUS_OK)
@@ -130,7 +130,7 @@ static uint32_t fill(struct memory *memory, size_t size, uint32_t *handles, uint
     return count;
 }
 
-/* Of a table that was filled up every fourth row goes: others may come, with their index. */
+/* After every fourth row of a full memory is freed, new rows and their index nodes must fit. */
 Test(memory, holes_serve_what_is_smaller_and_let_indexes_grow) { /* ROWS-MEMORY-7 */
     static uint32_t rows[70000], nodes[1000];
     static const size_t row_bytes[] = {2000, 100};

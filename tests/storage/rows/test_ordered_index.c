@@ -1,5 +1,5 @@
-/* test_ordered_index.c: the tests of storage/rows/ordered_index.c and ordered_node.c, against a
- * sorted array. */
+/* test_ordered_index.c: compares the B+ tree (ordered_index.c, ordered_node.c) with a sorted array.
+ */
 #include <criterion/criterion.h>
 
 #include "storage/rows/ordered_index.h"
@@ -19,7 +19,7 @@ static struct slice model_key(const struct model *model, uint32_t at) {
     return slice_of(model->entries[at].key, model->entries[at].size);
 }
 
-/* The first entry >= key. */
+/* Returns the index of the model's first entry that is not below `key`. */
 static uint32_t model_search(const struct model *model, struct slice key) {
     uint32_t low = 0, high = model->count;
     while (low < high) {
@@ -51,7 +51,8 @@ static void model_remove(struct model *model, uint32_t at) {
             (model->count - at) * sizeof(struct model_entry));
 }
 
-/* Keys of few letters and shared prefixes, of lengths around all the limits. */
+/* Returns a random key with long shared prefixes, and a length near one of the node format's
+ * limits. */
 static struct slice random_key(struct random *random, uint8_t *bytes) {
     static const uint16_t sizes[] = {0, 1, 2, 7, 8, 9, 12, 20, 95, 96, 97, 98, 150, 390};
     size_t size = sizes[random_below(random, ARRAY_COUNT(sizes))];
@@ -192,7 +193,8 @@ Test(ordered_index, keys_beyond_the_limit_are_refused) {
     region_close(&region);
 }
 
-/* A request may ask for anything; what is longer than a key lies between two keys. */
+/* A request may contain a search key that is longer than any stored key. It must still sort
+ * correctly. */
 Test(ordered_index, a_point_may_be_longer_than_any_key) {
     struct region region;
     struct ordered_index index;
@@ -200,7 +202,7 @@ Test(ordered_index, a_point_may_be_longer_than_any_key) {
     ordered_index_open(&index, &region.memory);
     static uint8_t key[ORDERED_KEY_BYTES_MAX + 1000];
     memset(key, 'a', sizeof key);
-    for (uint32_t i = 1; i <= 300; i++) /* "a", "aa", ..: all of them are prefixes of the point */
+    for (uint32_t i = 1; i <= 300; i++) /* "a", "aa", ... are all prefixes of the search key */
         cr_assert_eq(ordered_index_insert(&index, slice_of(key, i), i, MEMORY_GROW), STATUS_OK);
     uint8_t last = 'b';
     cr_assert_eq(ordered_index_insert(&index, slice_of(&last, 1), 301, MEMORY_GROW), STATUS_OK);
@@ -226,7 +228,7 @@ Test(ordered_index, entries_are_found_by_their_share) {
     ordered_index_open(&index, &region.memory);
     struct ordered_cursor cursor;
     cr_assert(!ordered_seek_part(&index, 0, 1, &cursor));
-    for (uint32_t i = 0; i < 50000; i++) { /* in any order: nodes are full and half full */
+    for (uint32_t i = 0; i < 50000; i++) { /* random order leaves the nodes unevenly filled */
         uint8_t key[4];
         store_be32(key, (uint32_t)random_below(&random, 1000000));
         enum status status =

@@ -1,4 +1,5 @@
-/* test_outcome.c: outcomes stay until nobody can ask for them any more (X5). */
+/* test_outcome.c: tests that transaction outcomes are kept until no participant can ask for them
+ * (X5). */
 #include "storage/rows/outcome.h"
 
 #include "tests/storage/test_region.h"
@@ -77,7 +78,7 @@ Test(outcome, an_ended_entry_gives_way_and_dies_with_the_term) {
     put(&outcomes, 1, OUTCOME_KIND_ENDED, 0);
     put(&outcomes, 2, OUTCOME_KIND_ENDED, 0);
     put(&outcomes, 1, OUTCOME_KIND_ABORTED, 0);
-    put(&outcomes, 1, OUTCOME_KIND_ENDED, 0); /* a tombstone stays one */
+    put(&outcomes, 1, OUTCOME_KIND_ENDED, 0); /* must not replace the abort marker */
     cr_assert_eq(find(&outcomes, 1)->kind, OUTCOME_KIND_ABORTED);
     outcome_forget_ended(&outcomes);
     cr_assert_null(find(&outcomes, 2));

@@ -1,4 +1,4 @@
-/* test_range_lock.c: the tests of storage/rows/range_lock.c and range_tree.c. */
+/* test_range_lock.c: tests key-range locks and their interval tree. */
 #include <criterion/criterion.h>
 
 #include "storage/rows/range_lock.h"
@@ -36,7 +36,7 @@ static enum status lock_in(struct ranges *ranges, uint32_t owner, uint32_t index
     return range_lock(ranges->table, &request);
 }
 
-/* From `lower` on, up to `upper`, both included. */
+/* Locks the range from `lower` to `upper`, including both. */
 static void lock_text(struct ranges *ranges, uint32_t owner, const char *lower, const char *upper) {
     struct range_end begin = {text(lower), ORDERED_BEFORE}, end = {text(upper), ORDERED_AFTER};
     cr_assert_eq(lock_in(ranges, owner, 0, begin, end), STATUS_OK);
@@ -85,7 +85,7 @@ Test(range_lock, ranges_overlap_and_who_writes_waits_for_one_after_the_other) {
     ranges_open(&ranges, 8 << 20);
     struct lock_ended ended;
     for (uint32_t owner = 0; owner < 3; owner++)
-        lock_text(&ranges, owner, "a", "z"); /* RANGE-LOCK-1 */
+        lock_text(&ranges, owner, "a", "z"); /* ranges do not conflict (RANGE-LOCK-1) */
     for (uint32_t holder = 0; holder < 2; holder++) {
         struct range_entry entry = {{TABLE, 0}, text("m"), 2, false};
         struct lock_request wait = {.owner = 2, .mode = LOCK_SHARED, .deadline_us = 100};
@@ -167,7 +167,7 @@ Test(range_lock, without_memory_nothing_is_left_of_it) {
     ranges_close(&ranges);
 }
 
-/* ---- beside a model ---- */
+/* ---- comparison with a brute-force model ---- */
 
 enum { MODEL_MAX = 400 };
 
@@ -249,7 +249,7 @@ Test(range_lock, agrees_with_a_model_that_looks_at_all) {
     ranges_close(&ranges);
 }
 
-/* ---- ranges that cover their rows (RANGE-LOCK-6) ---- */
+/* ---- ranges that also lock their rows (RANGE-LOCK-6) ---- */
 
 static const struct range_place primary = {TABLE, 0};
 
@@ -262,7 +262,7 @@ static void cover(struct ranges *ranges, uint32_t owner, struct slice lower, str
     cr_assert_eq(range_lock(ranges->table, &request), STATUS_OK);
 }
 
-/* Whether `owner` has to wait before it locks the existing row exclusively. */
+/* Returns whether `owner` has to wait before it locks the existing row exclusively. */
 static bool covered(const struct ranges *ranges, uint32_t owner, struct slice key) {
     const struct range_entry entry = {primary, key, owner, .is_existing = true};
     struct lock_name gate;
@@ -303,7 +303,8 @@ Test(range_lock, a_plain_range_neither_contains_nor_replaces_a_covering_one) {
     ranges_close(&ranges);
 }
 
-/* RANGE-LOCK-3. The joined range is a new one, or an old one that contains all the others. */
+/* A merged range must still lock the rows that its parts locked (RANGE-LOCK-3). The test covers
+ * both a newly built range and an old one that contains all the others. */
 Test(range_lock, joined_ranges_still_cover_their_rows) {
     for (uint32_t first_end = 1; first_end <= 100000; first_end *= 100000) {
         struct ranges ranges;
@@ -318,7 +319,7 @@ Test(range_lock, joined_ranges_still_cover_their_rows) {
         }
         cr_assert_eq(lock_count_of(ranges.table, 0), 2, "one range and the gate");
         cr_assert(covered(&ranges, 1, row));
-        lock_text(&ranges, 1, "a", "b"); /* keeps the index's set */
+        lock_text(&ranges, 1, "a", "b"); /* keeps the index's range set alive */
         release(&ranges, 0);
         cr_assert_not(range_covers_rows_in(ranges.table, primary));
         ranges_close(&ranges);

@@ -1,11 +1,13 @@
-/* Facts about storage/rows/schema.c. */
+/* test_schema.c: tests a shard's table catalog: index visibility, memory per table, and the limit
+ * on tables. */
 #include <criterion/criterion.h>
 
 #include "storage/rows/schema.h"
 #include "tests/storage/test_table.h"
 #include "wire/meta.h"
 
-/* Simulator seeds 106, 110: DROP INDEX beside readers. */
+/* During DROP INDEX, only requests that were planned before it may still read the index
+ * (ROWS-SCHEMA-3). */
 Test(schema, an_index_on_its_way_out_is_read_by_what_was_planned_before_alone) {
     struct region region;
     struct chunk_source chunks = region_chunks();
@@ -27,7 +29,7 @@ Test(schema, an_index_on_its_way_out_is_read_by_what_was_planned_before_alone) {
     region_close(&region);
 }
 
-/* Schemas alone, in a memory of their own. */
+/* A table catalog with its own row memory, without a shard around it. */
 struct catalog {
     struct region region;
     struct chunk_source chunks;
@@ -101,7 +103,8 @@ Test(schema, a_hundred_thousand_tables_at_rest_cost_a_kilobyte_each) {
     catalog_close(&catalog);
 }
 
-/* Simulator, wide world, seed 60: TRUNCATE was refused with 1114. */
+/* TRUNCATE creates a replacement table, which must not fail with ER_RECORD_FILE_FULL (1114) in a
+ * full shard. */
 Test(schema, a_table_that_takes_the_place_of_another_is_never_refused_for_room) {
     struct catalog catalog;
     catalog_open(&catalog, (size_t)4 << 20, 64);
@@ -124,7 +127,7 @@ Test(schema, a_shard_that_is_full_of_tables_says_so_and_goes_on) {
     while (catalog_apply(&catalog, SCHEMA_CREATE, id, id) == STATUS_OK) id++;
     cr_assert_eq(catalog_apply(&catalog, SCHEMA_CREATE, id, id), STATUS_FULL);
     cr_assert_eq(id, 61);
-    /* what was logged by another is taken all the same */
+    /* A change that is already in the log is applied even though the shard is full. */
     struct record_schema record = catalog_change(&catalog, SCHEMA_CREATE, id, id);
     cr_assert_eq(schema_apply(&catalog.schema, &record), STATUS_OK);
     cr_assert_eq(catalog_apply(&catalog, SCHEMA_DROP, 5, 100), STATUS_OK);

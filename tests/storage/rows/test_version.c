@@ -1,4 +1,4 @@
-/* test_version.c: the tests of storage/rows/version.c. */
+/* test_version.c: tests the version header, the MVCC visibility rules, and the table of writers. */
 #include <criterion/criterion.h>
 
 #include "tests/storage/test_table.h"
