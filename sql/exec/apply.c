@@ -1,38 +1,40 @@
-/* exec/apply.c: subqueries in expressions: what is the slot's value for the row at hand?
+/* exec/apply.c: the APPLY operator, which runs subqueries and stores their results in slots.
  *
- * A subquery that reads nothing of the row is run once; of IN, ANY and ALL its rows are kept
- * (sql/exec/in_subquery.c). One that does is run again when a slot that it reads has changed since
- * the last row.
+ * An uncorrelated subquery runs once. For IN, ANY and ALL its rows are kept
+ * (sql/exec/in_subquery.c). A correlated subquery runs again when one of the outer values that it
+ * reads has changed since the previous row.
  *
- *   (APPLY-1) While a subquery runs, temporaries go to an arena of its own, so that they may be
- *       forgotten although the outer row's must stay.
+ *   (APPLY-1) While a subquery runs, temporary values go to an arena of its own. They can then be
+ *       freed row by row, while those of the outer row stay.
+ *   (APPLY-2) A cached result is written to its slots again for each row. An operator above, such
+ *       as a sort, may have overwritten them with values whose memory has since been freed.
  *
- *   (APPLY-2) A result that still holds is put into its slots again: who keeps rows above this
- *       operator, a sort, has left there what died with its memory.
+ * The results are:
  *
- *   scalar, row   the one row's values; none: NULL; two: error 1242
- *   EXISTS        is there a row?
- *   IN, ANY       some row's comparison true: 1; else some unknown: NULL; else 0
- *   ALL           some row's comparison false: 0; else some unknown: NULL; else 1 */
+ *     scalar, row   the only row's values; NULL if none; ER_SUBQUERY_NO_1_ROW (1242) if several
+ *     EXISTS        1 if there is a row, else 0
+ *     IN, ANY       1 if some comparison is true, else NULL if some is unknown, else 0
+ *     ALL           0 if some comparison is false, else NULL if some is unknown, else 1
+ */
 #include "row/text/collation.h"
 #include "sql/exec/gather.h"
 #include "sql/exec/in_subquery.h"
 
 struct applied {
     struct stage *root;
-    struct value *outer;        /* values of the outer slots that the result stands for */
-    struct value *result;       /* APPLY-2 */
-    struct arena *arena;        /* of those values and the result */
-    struct member_set *members; /* or NULL */
+    struct value *outer;        /* the outer values for which `result` was computed */
+    struct value *result;       /* the cached result (APPLY-2) */
+    struct arena *arena;        /* holds the bytes of `outer` and `result` */
+    struct member_set *members; /* the rows of an uncorrelated IN, ANY or ALL, or NULL */
     bool is_known;
 };
 
 struct apply_stage {
     struct stage stage;
     struct applied *items;
-    struct aside temporaries;  /* APPLY-1 */
-    struct gatherer *gatherer; /* or NULL */
-    bool has_begun;            /* those that run first have run */
+    struct aside temporaries;  /* the subqueries' temporary values (APPLY-1) */
+    struct gatherer *gatherer; /* batches the subqueries' lookups, or NULL */
+    bool has_begun;            /* the subqueries that run before the input have run */
 };
 
 /* ---- one run ---- */
@@ -46,7 +48,8 @@ static void result_fill(struct execution *execution, const struct bound_subquery
     for (uint32_t i = 0; i < width_of(subquery); i++) execution->slots[subquery->slot + i] = value;
 }
 
-/* Of more than one row, where one is asked for, IGNORE makes NULL. */
+/* Reports that a scalar subquery returned several rows. Under IGNORE that is a warning, and the
+ * result is NULL. */
 static enum status tell_rows(struct execution *execution, const struct bound_subquery *subquery) {
     struct diagnostics *diagnostics = execution->eval->diagnostics;
     if ((execution->eval->mode & EVAL_IGNORE) == 0)
@@ -56,7 +59,7 @@ static enum status tell_rows(struct execution *execution, const struct bound_sub
     return STATUS_OK;
 }
 
-/* The values are copied into the arena. */
+/* Runs a scalar or row subquery, and copies the result's values into `arena`. */
 static enum status run_scalar(struct execution *execution, const struct bound_subquery *subquery,
                               struct stage *root, struct arena *arena) {
     enum status status = stage_step(root, execution);
@@ -130,13 +133,15 @@ enum status exec_subquery(struct execution *execution, const struct bound_subque
 
 /* ---- the operator ---- */
 
-/* Are the subquery's rows kept? */
+/* Returns whether the subquery is an uncorrelated IN, ANY or ALL, whose rows are computed once and
+ * kept. */
 static bool is_kept(const struct bound_subquery *subquery) {
     return subquery->operands != NULL && !subquery->is_correlated;
 }
 
-/* A result is kept while the values that it was computed from stay the same. Operands of IN and kin
- * may read anything, so theirs is not kept. */
+/* Returns whether the previous run is still valid, because the outer values that it read are
+ * unchanged. A correlated IN, ANY or ALL always runs again, because its left operand may read any
+ * slot. */
 static bool is_current(const struct applied *applied, const struct bound_subquery *subquery,
                        const struct value *slots) {
     if (applied->members != NULL) return true;
@@ -151,7 +156,7 @@ static bool is_current(const struct applied *applied, const struct bound_subquer
     return true;
 }
 
-/* APPLY-1 */
+/* Switches to an empty arena for the subquery's temporary values (APPLY-1). */
 static void subquery_begin(struct apply_stage *self, struct execution *execution) {
     exec_aside_clear(execution, &self->temporaries);
     exec_aside_enter(execution, &self->temporaries);
@@ -194,7 +199,7 @@ static enum status apply_one(struct apply_stage *self, struct execution *executi
     if (plan->uses_variables || !is_current(applied, subquery, execution->slots)) {
         status = apply_run(self, execution, plan, applied);
     } else {
-        for (uint32_t i = 0; i < width_of(subquery); i++) /* APPLY-2 */
+        for (uint32_t i = 0; i < width_of(subquery); i++) /* restore the cached result */
             execution->slots[subquery->slot + i] = applied->result[i];
     }
     if (status != STATUS_OK || applied->members == NULL) return status;
@@ -256,7 +261,7 @@ static void apply_rewind(struct stage *stage, struct execution *execution) {
         bool reads_outer = stage->node->apply.items[i].subquery->outer_slot_count > 0;
         if (reads_outer) self->items[i].is_known = false;
     }
-    self->has_begun = false; /* APPLY-2 */
+    self->has_begun = false; /* the results must be written to their slots again (APPLY-2) */
     if (self->gatherer != NULL) gatherer_rewind(self->gatherer);
     stage->input->rewind(stage->input, execution);
 }

@@ -1,26 +1,30 @@
-/* sql/exec/block_join.c: how are two inputs joined neither of which fits into memory?
+/* sql/exec/block_join.c: block nested loop join with hashed blocks, for inputs that exceed memory.
  *
- * The inner rows are in a file. Outer rows fill a block in memory, in a hash table by their keys
- * when there are keys; then all inner rows pass by, each finds its outer rows in the block; then
- * the next block.
+ * The inner rows are in a spill file. Outer rows are read into a block in memory, which is a hash
+ * table if the join has keys. The whole file is then read, and each inner row probes the block.
+ * This repeats for each block of outer rows.
  *
- *   outer --> block (memory) <-- each inner row <-- file
- *               \ at the end of the file: LEFT: outer rows that found nothing, inner slots NULL
+ *     outer --> block (memory) <-- each inner row <-- file
  *
- *   (BLOCK-JOIN-1) A block has at least one row, so it ends however little memory there is.
- *   (BLOCK-JOIN-2) Outer rows with NULL keys are in the table, too: an inner row has one only for
- *       <=>, so no other finds them.
- *   (BLOCK-JOIN-3) Values of both sides live outside of the rows' temporaries, so these may be
- *       forgotten between matches.
- *   (BLOCK-JOIN-4) The outer input finds its slots as it left them, however many blocks its rows
- *       fill. */
+ * At the end of the file, a left join or anti-join returns the block's rows that found no match.
+ * Unlike a Grace hash join, this reads the inner rows once per block. In exchange, skewed keys and
+ * joins without an equality need no special handling.
+ *
+ *   (BLOCK-JOIN-1) A block has at least one row, so the join ends however little memory there is.
+ *   (BLOCK-JOIN-2) Outer rows with NULL keys are in the block too. An inner row has a NULL key only
+ *       under <=>, so under = they never match.
+ *   (BLOCK-JOIN-3) The values of both sides live in the join's own arenas, so the arena of
+ *       temporary values may be reset between matches.
+ *   (BLOCK-JOIN-4) Before the outer input is stepped again, its slots are restored to the values
+ *       that it left there.
+ */
 #include "sql/exec/block_join.h"
 
 enum block_step {
-    BLOCK_FILL,    /* outer rows into the block */
-    BLOCK_INNER,   /* the next inner row */
-    BLOCK_MATCHES, /* its outer rows */
-    BLOCK_ALONE,   /* outer rows without match */
+    BLOCK_FILL,    /* read outer rows into the block */
+    BLOCK_INNER,   /* read the next inner row from the file */
+    BLOCK_MATCHES, /* return the matches of that inner row */
+    BLOCK_ALONE,   /* return the outer rows that found no match */
     BLOCK_END,
 };
 
@@ -30,11 +34,13 @@ struct block_join {
     struct arena *write_arena, *read_arena, *block_arena;
     struct spill *spill; /* inner rows */
     struct spill_reader reader;
-    struct slot_image left;   /* BLOCK-JOIN-4 */
-    struct value_table outer; /* HASH: keys, then slots; LOOP: slots. The note: has it matched? */
-    uint32_t key_count;       /* LOOP: 0 */
-    struct value *values;     /* of the row at hand */
-    uint32_t match, alone;    /* next ones to try */
+    struct slot_image left; /* the outer input's slots (BLOCK-JOIN-4) */
+    /* The block. Each row holds the keys and then the slots, and its note says whether it has
+     * matched. */
+    struct value_table outer;
+    uint32_t key_count;    /* 0 for a nested loop join */
+    struct value *values;  /* scratch space for the current row */
+    uint32_t match, alone; /* the next rows of the block in BLOCK_MATCHES and BLOCK_ALONE */
     bool is_outer_over;
 };
 
@@ -86,7 +92,7 @@ enum status block_join_begin(struct block_join *join, struct execution *executio
 
 static enum status block_add(struct block_join *join, struct execution *execution) {
     const struct plan_node *input = join->node->input;
-    bool is_whole; /* BLOCK-JOIN-2 */
+    bool is_whole; /* unused: rows with NULL keys are kept too (BLOCK-JOIN-2) */
     enum status status = exec_join_keys(execution, join->node, join->node->join->outer_keys,
                                         join->values, &is_whole);
     if (status != STATUS_OK) return status;
@@ -109,7 +115,8 @@ static bool *has_matched(const struct block_join *join, uint32_t outer) {
     return value_table_note(&join->outer, outer);
 }
 
-/* BLOCK-JOIN-1 */
+/* Reads outer rows into a new block until memory is full, but at least one (BLOCK-JOIN-1). Then
+ * starts to read the file from its beginning. */
 static enum status block_fill(struct block_join *join, struct execution *execution,
                               struct stage *outer) {
     arena_reset(join->block_arena);
@@ -161,7 +168,8 @@ static enum status inner_take(struct block_join *join, struct execution *executi
     return STATUS_OK;
 }
 
-/* END: the inner row at hand has no further match. */
+/* Loads the next outer row that matches the current inner row. Returns STATUS_END if there is none.
+ */
 static enum status match_next(struct block_join *join, struct execution *execution) {
     const struct plan_join *plan = join->node->join;
     while (join->match != ROW_NONE && join->match < join->outer.count) {
@@ -180,12 +188,13 @@ static enum status match_next(struct block_join *join, struct execution *executi
         if (plan->kind != JOIN_ANTI) return STATUS_OK;
     }
     join->step = BLOCK_INNER;
-    exec_forget(execution); /* BLOCK-JOIN-3 */
+    exec_forget(execution); /* safe between matches (BLOCK-JOIN-3) */
     enum status status = exec_yield(execution);
     return status == STATUS_OK ? STATUS_END : status;
 }
 
-/* END: the block is done. */
+/* Loads the block's next unmatched row, with NULL in the inner slots. Returns STATUS_END when the
+ * block is finished. */
 static enum status alone_next(struct block_join *join, struct execution *execution) {
     while (exec_join_gives_alone(join->node->join) && join->alone < join->outer.count) {
         uint32_t outer = join->alone++;

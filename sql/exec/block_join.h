@@ -1,5 +1,4 @@
-/* sql/exec/block_join.h: a join whose inner side does not fit into memory.
- */
+/* sql/exec/block_join.h: the fallback of a hash or loop join whose inner side exceeds memory. */
 #ifndef SQL_EXEC_BLOCK_JOIN_H
 #define SQL_EXEC_BLOCK_JOIN_H
 
@@ -8,21 +7,23 @@
 struct block_join;
 MUST_USE enum status block_join_open(struct execution *execution, const struct plan_node *node,
                                      struct block_join **out);
-/* The inner row in the slots goes to the file; of HASH only those without NULL keys. */
+/* Writes the inner row in the slots to the spill file. A hash join does not pass rows whose keys
+ * cannot match. */
 MUST_USE enum status block_join_keep(struct block_join *join, struct execution *execution);
-/* All inner rows are there. */
+/* Finishes the spill file after the last inner row. */
 MUST_USE enum status block_join_begin(struct block_join *join, struct execution *execution);
-/* The next joined row is in the slots. */
+/* Loads the next joined row into the slots. Returns STATUS_END after the last one. */
 MUST_USE enum status block_join_next(struct block_join *join, struct execution *execution,
                                      struct stage *outer);
-/* The same inner rows for other outer ones. */
+/* Prepares to join the same inner rows with a new series of outer rows. */
 void block_join_rewind(struct block_join *join);
 void block_join_close(struct block_join *join, struct execution *execution);
 
-/* A table by the keys of a HASH join; of a LOOP it has none. */
+/* Opens a hash table on the keys of a hash join. For a nested loop join the table has no keys. */
 void exec_join_table_open(struct value_table *table, struct arena *arena,
                           const struct plan_node *node, size_t note_bytes);
-/* Evaluates the keys of one side, of a LOOP none; false: one is a NULL that equals nothing. */
+/* Evaluates the join keys of one side into `keys`. Sets *is_whole_out to false if a key is NULL and
+ * is compared with =, so that the row cannot match. */
 MUST_USE enum status exec_join_keys(struct execution *execution, const struct plan_node *node,
                                     struct expr **exprs, struct value *keys, bool *is_whole_out);
 

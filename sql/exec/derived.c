@@ -1,46 +1,48 @@
-/* exec/derived.c: tables that are made while the statement runs: derived tables, CTEs, virtual
- * tables.
+/* exec/derived.c: operators for derived tables, common table expressions and virtual tables.
  *
- *   DERIVED    the query's rows, kept; given row by row into the table's slots
- *   RECURSE    a recursive CTE: the seed's rows, then again and again the step over the rows of the
- *              round before, until a round gives none or LIMIT is reached; UNION (DISTINCT) drops
- *              rows that were met before
- *   WORK       inside of the step: the rows of the round before
- *   AGAIN      a CTE that is named once more: the rows that the first reference's DERIVED keeps
- *   VIRTUAL    rows that the session makes, kept
+ *     DERIVED    materializes a query's rows and returns them in the table's slots
+ *     WORK       in the step of a recursive CTE, returns the rows of the previous iteration
+ *     AGAIN      a further reference to a CTE, which reads the rows of its DERIVED node
+ *     VIRTUAL    rows that the session generates, such as those of information_schema
  *
- *   (EXEC-DERIVED-1) Rows are made at the first step and once more only if something outside that
- *       they read may have changed (rewind of a correlated query).
- *   (EXEC-DERIVED-3) A virtual table's conditions are tried as soon as the columns are known that
- *       they read, before the row is made: with 50,000 tables, a question about one makes one row.
- *   (EXEC-DERIVED-2) Rows that do not fit into memory are in a file, behind those that do. Not
- *       those of a recursive CTE, whose rounds read in the middle of them.
+ * For a recursive CTE, DERIVED runs the seed and then repeats the step over the rows of the
+ * previous iteration, until an iteration adds no row or the LIMIT is reached (semi-naive
+ * evaluation). UNION DISTINCT drops the rows that were seen before.
+ *
+ *   (EXEC-DERIVED-1) The rows are computed at the first step. They are computed again after a
+ *       rewind only if the query is correlated.
+ *   (EXEC-DERIVED-2) Rows that do not fit into memory go to a spill file and are returned after the
+ *       others. A recursive CTE never spills, because its iterations start reading in the middle of
+ *       its rows.
+ *   (EXEC-DERIVED-3) A virtual table's conditions are evaluated as soon as the columns that they
+ *       read are known, before the rest of the row is built. So a query about one of 50,000 tables
+ *       builds one row.
  */
 #include "sql/exec/spill.h"
 
-/* How far a reference has read. */
+/* The read position of one reference to a materialized table. */
 struct derived_cursor {
     uint64_t at;
     struct spill_reader reader;
-    struct arena *arena; /* of the reader */
+    struct arena *arena; /* holds the reader's buffer */
 };
 
 struct derived_stage {
     struct stage stage;
-    struct stage *root, *step; /* of the query; of RECURSE's step */
+    struct stage *root, *step; /* the operators of the query, and of a recursive CTE's step */
     struct arena *arena, *file_arena;
-    struct spill *spill;   /* (EXEC-DERIVED-2) or NULL */
-    struct row_store rows; /* columns of the query, by place */
+    struct spill *spill;   /* the rows that exceed memory, or NULL (EXEC-DERIVED-2) */
+    struct row_store rows; /* the rows in memory, with the query's columns in order */
     struct value_table seen;
     struct value *items;
-    uint32_t *places;              /* 0, 1, ..: the store keeps `items` */
-    uint64_t round_from, round_to; /* rows of the round before, for WORK */
-    uint64_t rows_max, first;      /* RECURSE: LIMIT and OFFSET together, and OFFSET */
+    uint32_t *places;              /* 0, 1, 2, .., so that `rows` copies all of `items` */
+    uint64_t round_from, round_to; /* the rows of the previous iteration, which WORK reads */
+    uint64_t rows_max, first;      /* a recursive CTE's LIMIT plus OFFSET, and its OFFSET */
     struct derived_cursor cursor;
     bool is_made;
 };
 
-/* ---- giving ---- */
+/* ---- returning rows ---- */
 
 static void give_row(const struct bound_table *table, struct execution *execution,
                      const struct value *values) {
@@ -49,7 +51,7 @@ static void give_row(const struct bound_table *table, struct execution *executio
     }
 }
 
-/* ---- making ---- */
+/* ---- materializing ---- */
 
 static bool row_is_new(struct derived_stage *self) {
     if (!self->stage.node->is_distinct) return true;
@@ -59,7 +61,7 @@ static bool row_is_new(struct derived_stage *self) {
     return true;
 }
 
-/* EXEC-DERIVED-2 */
+/* Appends the current row to the spill file, which it creates if necessary (EXEC-DERIVED-2). */
 static enum status row_to_file(struct derived_stage *self, struct execution *execution) {
     if (self->spill == NULL) {
         if (self->file_arena == NULL) self->file_arena = exec_arena_open(execution);
@@ -80,7 +82,7 @@ static enum status keep_row(struct derived_stage *self, struct execution *execut
     return STATUS_OK;
 }
 
-/* All rows of a query are kept. */
+/* Runs a query and stores its rows, up to self->rows_max. */
 static enum status keep_rows(struct derived_stage *self, struct execution *execution,
                              struct stage *root, const struct plan_query *query) {
     enum status status = STATUS_END;
@@ -150,7 +152,7 @@ static enum status derived_make(struct derived_stage *self, struct execution *ex
     return status;
 }
 
-/* The next row of the file, behind those in memory. */
+/* Returns the next row of the spill file, whose rows follow those in memory. */
 static enum status file_next(const struct derived_stage *rows, struct derived_cursor *cursor,
                              struct execution *execution, const struct bound_table *table) {
     if (cursor->at == rows->rows.count) {
@@ -165,7 +167,7 @@ static enum status file_next(const struct derived_stage *rows, struct derived_cu
     return status;
 }
 
-/* Into the slots of that table. */
+/* Loads the cursor's next row into the slots of `table`. */
 static enum status row_next(const struct derived_stage *rows, struct derived_cursor *cursor,
                             struct execution *execution, const struct bound_table *table) {
     if (cursor->at >= rows->rows.count) {
@@ -182,7 +184,7 @@ static enum status derived_next(struct stage *stage, struct execution *execution
     return row_next(self, &self->cursor, execution, stage->node->table);
 }
 
-/* EXEC-DERIVED-1 */
+/* Starts again at the first row. Only a correlated query is computed again (EXEC-DERIVED-1). */
 static void derived_rewind(struct stage *stage, struct execution *execution) {
     (void)execution;
     struct derived_stage *self = (struct derived_stage *)stage;
@@ -202,7 +204,7 @@ struct stage *exec_derived_open(struct execution *execution, const struct plan_n
     return &self->stage;
 }
 
-/* ---- a CTE that is named once more ---- */
+/* ---- further references to a CTE ---- */
 
 struct again_stage {
     struct stage stage;
@@ -210,13 +212,14 @@ struct again_stage {
     bool is_started;
 };
 
-/* The first reference may stand where nobody has been yet. */
+/* The CTE's first reference may be in a part of the plan that has not run yet, so this opens and
+ * materializes it if necessary. */
 static enum status again_next(struct stage *stage, struct execution *execution) {
     struct again_stage *self = (struct again_stage *)stage;
     struct stage **owner = &execution->stages[stage->node->owner->number], *opened;
     enum status status = STATUS_OK;
     if (*owner == NULL) status = stage_open(execution, stage->node->owner, &opened);
-    struct derived_stage *rows = (struct derived_stage *)*owner; /* without its gate */
+    struct derived_stage *rows = (struct derived_stage *)*owner; /* bypasses its one-time filter */
     if (status == STATUS_OK && !rows->is_made) status = derived_make(rows, execution);
     if (status != STATUS_OK) return status;
     if (!self->is_started) self->cursor.at = rows->first;
@@ -237,7 +240,7 @@ struct stage *exec_again_open(struct execution *execution, const struct plan_nod
     return &self->stage;
 }
 
-/* ---- the rows of the round before ---- */
+/* ---- the rows of the previous iteration ---- */
 
 struct work_stage {
     struct stage stage;
@@ -277,8 +280,8 @@ struct stage *exec_work_open(struct execution *execution, const struct plan_node
 
 struct virtual_stage {
     struct stage stage;
-    struct row_store rows; /* of the referenced columns */
-    struct value *row;     /* of a table that is read once */
+    struct row_store rows; /* the columns that the statement reads */
+    struct value *row;     /* the current row of a streaming table */
     uint64_t at;
     bool is_made;
 };
@@ -295,12 +298,13 @@ static enum status virtual_emit(void *to, const struct value *values) {
     for (uint32_t i = 0; i < table->column_count; i++) {
         if (table->columns[i] != NULL) execution->slots[table->columns[i]->slot] = values[i];
     }
-    /* Nobody runs in between: the values may be another session's. */
+    /* Copy without yielding, because the values may point into another session's memory. */
     row_store_add(&target->stage->rows, execution->slots, NULL);
     return exec_yield(execution);
 }
 
-/* Nothing but constants and the table's columns in `known`. */
+/* Returns whether the expression reads only constants and those columns of the table whose bits are
+ * set in `known`. */
 static bool is_about(const struct expr *expr, const struct bound_table *table, uint64_t known) {
     bool is_leaf = expr->kind == EXPR_SLOT || expr->kind == EXPR_VALUES;
     bool is_active = expr->kind == EXPR_ROUTINE || expr->kind == EXPR_VARIABLE ||
@@ -313,7 +317,8 @@ static bool is_about(const struct expr *expr, const struct bound_table *table, u
     return true;
 }
 
-/* (EXEC-DERIVED-3) The filter above asks again, so errors and warnings are its affair. */
+/* Returns false if a condition on the columns known so far rejects the row (EXEC-DERIVED-3). Errors
+ * and warnings are discarded here, because the filter above evaluates the conditions again. */
 static bool virtual_wants(void *to, const struct value *values, uint64_t known) {
     const struct virtual_target *target = to;
     const struct plan_node *node = target->stage->stage.node;
@@ -357,7 +362,7 @@ static enum status virtual_next(struct stage *stage, struct execution *execution
     return STATUS_OK;
 }
 
-/* Rows that are read once go on as they come. */
+/* Returns the next row of a virtual table that can be read only once. Its rows are not stored. */
 static enum status stream_next(struct stage *stage, struct execution *execution) {
     const struct bound_table *bound = stage->node->table;
     const struct virtual_table *table = bound->virtual_table;

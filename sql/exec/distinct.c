@@ -1,27 +1,29 @@
-/* exec/distinct.c: DISTINCT: the first of equal rows; equality is that of the columns' collations.
+/* exec/distinct.c: hash-based DISTINCT, which returns the first of each set of equal rows.
  *
- * Rows are passed on as they come. When those that were seen fill the memory, others go to files,
- * and what of them is new is told when the input is at its end (sql/exec/hash_spill.c).
+ * Values are compared in their columns' collations. A new row is returned at once and remembered in
+ * a hash table. When that table fills the memory, rows that are not in it go to spill files, which
+ * are processed after the input ends (sql/exec/hash_spill.c).
  *
- *   row:  | its number in the input | items | hidden items, which only order |
+ *     spilled row:  | its number in the input | items | hidden items, which only ORDER BY reads |
  *
- *   (EXEC-DISTINCT-1) Files are by hash. Where ORDER BY counts on the order of the input, their new
- *       rows are sorted by their numbers; all that were passed on came before them (HASH-SPILL-3).
+ *   (EXEC-DISTINCT-1) The files are split by hash, which loses the order of the input. If ORDER BY
+ *       relies on that order, their new rows are sorted by their numbers. All rows that were
+ *       already returned came before them (HASH-SPILL-3).
  */
 #include "sql/exec/sorter.h"
 
 struct distinct_stage {
     struct stage stage;
     struct waiter *waiter;
-    struct arena *arena; /* of what was seen */
+    struct arena *arena; /* holds `seen` */
     struct value_table seen;
     struct partitions parts;
-    struct sorter *sorter; /* EXEC-DISTINCT-1; NULL: there was no need yet */
-    struct value *row;     /* at hand */
-    uint32_t slot_count;   /* a row's values behind its number */
+    struct sorter *sorter; /* restores the input order (EXEC-DISTINCT-1); NULL until needed */
+    struct value *row;     /* the current row, starting with its number */
+    uint32_t slot_count;   /* the number of values after the row's number */
     uint16_t *collations;
     uint64_t taken_count;
-    bool is_sorted; /* what is left comes from the sorter */
+    bool is_sorted; /* the remaining rows come from the sorter */
 };
 
 static void row_to_slots(const struct distinct_stage *self, struct execution *execution,
@@ -30,7 +32,7 @@ static void row_to_slots(const struct distinct_stage *self, struct execution *ex
     for (uint32_t i = 0; i < self->slot_count; i++) execution->slots[items[i].slot] = row[1 + i];
 }
 
-/* The next row of the input, or of the file that is read. */
+/* Reads the next row of the input, or of the current spill file. */
 static enum status row_take(struct distinct_stage *self, struct execution *execution) {
     struct packed_row *packed = NULL;
     enum status status = self->parts.reading == NULL
@@ -87,7 +89,7 @@ static enum status next_new(struct distinct_stage *self, struct execution *execu
     }
 }
 
-/* EXEC-DISTINCT-1: the row at hand, and all new ones behind it. */
+/* Sorts the current row and all remaining new rows back into input order (EXEC-DISTINCT-1). */
 static enum status sort_rest(struct distinct_stage *self, struct execution *execution) {
     static const struct sort_key by_number = {0};
     const struct sorter_spec spec = {&by_number, 1, 1 + self->slot_count, UINT64_MAX, SORTER_ALL};

@@ -1,14 +1,15 @@
-/* sql/exec/distinct_spill.c: what if the different values of COUNT(DISTINCT ..) do not fit into
- * memory?
+/* sql/exec/distinct_spill.c: spills the values of DISTINCT aggregates that exceed memory.
  *
- * An aggregate remembers its values while the grouping has room. From then on those that it does
- * not know go to files by their hash (sql/exec/hash_spill.c). When the input is at its end, each
- * file is read by itself, and the first of equal values is added.
+ * An aggregate remembers its distinct values while the GROUP operator has memory left. After that,
+ * the values that it has not seen go to files by their hash (sql/exec/hash_spill.c). When the input
+ * ends, each file is read by itself, and the first of each set of equal values is added to its
+ * aggregate.
  *
- *   a row of a file:  | aggregate | group | args .. |
+ *     spilled row:  | aggregate | group | arguments .. |
  *
- *   (DISTINCT-SPILL-1) No aggregate remembers a value once one has gone to a file, so none is both
- *       in a file and in its aggregate. */
+ *   (DISTINCT-SPILL-1) Once a value has been spilled, no aggregate remembers any more values. So no
+ *       value is both in a file and in its aggregate, where it would count twice.
+ */
 #include "sql/exec/distinct_spill.h"
 
 #include "row/text/collation.h"
@@ -19,9 +20,10 @@ struct different {
     const struct plan_group *plan;
     const struct value_table *groups;
     struct partitions parts;
-    struct arena *arena;      /* of what `seen` has */
-    struct value_table *seen; /* in the file at hand, by aggregate; keys: group and args */
-    struct value *values;     /* of the row at hand */
+    struct arena *arena; /* holds the contents of `seen` */
+    /* For each aggregate, the values seen in the current file, keyed by group and arguments. */
+    struct value_table *seen;
+    struct value *values; /* scratch space for the current row */
 };
 
 static void seen_open(struct different *different, struct execution *execution, uint32_t place) {
@@ -63,7 +65,8 @@ enum status different_add(struct different *different, struct execution *executi
                           uint32_t aggregate) {
     const struct bound_aggregate *bound = &different->plan->aggregates[aggregate];
     struct aggregate_state *state = state_of(different, group, aggregate);
-    if (partitions_has_room(&different->parts, execution, state->arena)) /* DISTINCT-SPILL-1 */
+    /* nothing is spilled yet */
+    if (partitions_has_room(&different->parts, execution, state->arena))
         return aggregate_add(bound, state, execution->eval);
     struct value *values = different->values;
     enum status status = aggregate_eval_unseen(bound, state, execution->eval, values + AT_ARGS);

@@ -1,5 +1,4 @@
-/* sql/exec/distinct_spill.h: values of COUNT(DISTINCT ..), SUM and AVG for which a grouping has no
- * room. */
+/* sql/exec/distinct_spill.h: spilling for COUNT, SUM and AVG with DISTINCT. */
 #ifndef SQL_EXEC_DISTINCT_SPILL_H
 #define SQL_EXEC_DISTINCT_SPILL_H
 
@@ -7,17 +6,18 @@
 
 struct different;
 
-/* NULL: no aggregate is of that kind. `groups` has the aggregates' states as its notes; it and the
- * result live as long as the execution. */
+/* Returns NULL if the plan has no such aggregate. The notes of `groups` hold the aggregates'
+ * states. That table and the result must live as long as the execution. */
 struct different *different_open(struct execution *execution, const struct plan_group *plan,
                                  const struct value_table *groups);
-/* aggregate_add of the row in the slots, for an aggregate of a group that
- * aggregate_can_defer_distinct. */
+/* Works like aggregate_add for the row in the slots, but may write the value to a spill file. The
+ * aggregate must satisfy aggregate_can_defer_distinct. */
 MUST_USE enum status different_add(struct different *different, struct execution *execution,
                                    uint32_t group, uint32_t aggregate);
-/* All rows have been added: the aggregates get what had to wait. Then it is as after opening. */
+/* Adds the spilled values to their aggregates, after the last input row. The object can then be
+ * used again. */
 MUST_USE enum status different_finish(struct different *different, struct execution *execution);
-/* Forgets what waits. */
+/* Discards the spilled values. */
 void different_reset(struct different *different, struct execution *execution);
 
 #endif

@@ -1,9 +1,11 @@
-/* exec.c: how is a plan run, and what reaches the client?
+/* exec.c: opens a plan's operators, pulls rows from the root, and sends them to the client.
  *
  *   stage_step(root) .. row in the slots --> items --> result_sink.row .. END
  *
- * Operators are opened top down, one state per plan node. The kinds are in a table, each in a file
- * of its own. Invariants SQL-EXEC-1 to SQL-EXEC-3 are in exec.h.
+ * The executor follows the iterator model (Graefe, "Volcano: An Extensible and Parallel Query
+ * Evaluation System", TKDE 1994). Each plan node gets one "stage", which is its state in this
+ * execution. Stages are opened top down through the table `makers`. The invariants SQL-EXEC-1 to
+ * SQL-EXEC-3 are in exec.h.
  */
 #include "sql/exec/spill.h"
 
@@ -12,9 +14,9 @@
 #include "sql/exec/measure.h"
 #include "sql/function/function.h"
 
-#define TURN_OPERATORS_MAX (1u << 18) /* of expressions, for all rows of a turn */
+#define TURN_OPERATORS_MAX (1u << 18) /* most expression nodes evaluated between two yields */
 #define YIELD_US           1000
-#define HELD_BYTES_MAX     (1u << 20) /* of rows that wait until no restart can come */
+#define HELD_BYTES_MAX     (1u << 20) /* of rows held back while the statement may restart */
 
 /* ---- operators ---- */
 
@@ -39,7 +41,7 @@ static enum status operator_open(struct execution *execution, const struct plan_
     if (node->kind >= ARRAY_COUNT(makers) || makers[node->kind] == NULL) {
         return diagnostics_unsupported(execution->eval->diagnostics, "this kind of query");
     }
-    /* Another reference to the CTE may have needed its rows already. */
+    /* Another reference to the CTE may have opened it already. */
     *out = execution->stages[node->number];
     if (node->kind == PLAN_DERIVED && *out != NULL) return STATUS_OK;
     struct stage *stage = makers[node->kind](execution, node);
@@ -48,7 +50,7 @@ static enum status operator_open(struct execution *execution, const struct plan_
     execution->stages[node->number] = stage;
     enum status status = STATUS_OK;
     if (node->input != NULL) status = stage_open(execution, node->input, &stage->input);
-    /* The inner side of a look-up join is read by the join itself. */
+    /* A lookup join reads its inner scan itself, so that scan has no stage. */
     bool opens_inner = node->inner != NULL && node->kind != PLAN_LOOKUP;
     if (status == STATUS_OK && opens_inner) {
         status = stage_open(execution, node->inner, &stage->inner);
@@ -73,14 +75,14 @@ void exec_track_source(struct stage *stage) {
 
 enum status stage_open(struct execution *execution, const struct plan_node *node,
                        struct stage **out) {
-    if (stack_is_below(execution->stack_floor)) /* STACK-1 */
+    if (stack_is_below(execution->stack_floor)) /* recursion must check the stack (STACK-1) */
         return stack_report_overrun(execution->eval->diagnostics);
     enum status status = operator_open(execution, node, out);
     if (status == STATUS_OK && node->gate.count > 0) *out = exec_gate_open(execution, *out);
     return status;
 }
 
-/* Whether one row of the node's input can become several of its own. */
+/* Returns whether one row of the node's input can produce several output rows. */
 static bool may_multiply_rows(const struct plan_node *node) {
     if (node->inner == NULL || exec_join_asks(node->join)) return false;
     const struct access_path *path = node->kind == PLAN_LOOKUP ? node->inner->scan->path : NULL;
@@ -94,7 +96,7 @@ void exec_demand(struct stage *stage, uint64_t row_count) {
     }
 }
 
-/* SQL-EXEC-3 */
+/* Closes every stage that was opened, and with it every scan (SQL-EXEC-3). */
 static void stages_close(struct execution *execution) {
     for (uint32_t i = 0; i < execution->context->plan->node_count; i++) {
         struct stage *stage = execution->stages[i];
@@ -102,7 +104,7 @@ static void stages_close(struct execution *execution) {
     }
 }
 
-/* ---- help for operators ---- */
+/* ---- helpers for operators ---- */
 
 static bool is_over_budget(const struct execution *execution);
 
@@ -110,7 +112,8 @@ static enum status tell_budget(struct execution *execution) {
     return diagnostics_over_budget(execution->eval->diagnostics);
 }
 
-/* A scan says FULL of a row that is too long for the budget. */
+/* A scan returns STATUS_FULL for a row that exceeds the memory budget, so that status needs a check
+ * of the budget. */
 enum status exec_refused(struct execution *execution, enum status status) {
     bool is_budget =
         status == STATUS_FULL && execution->context != NULL && is_over_budget(execution);
@@ -120,8 +123,8 @@ enum status exec_refused(struct execution *execution, enum status status) {
     return diagnostics_status(execution->eval->diagnostics, status);
 }
 
-/* A turn has fewer rows if the expressions are large. It starts as if the others were done, so
- * that exec_yield compares with a constant. */
+/* Returns the starting value of since_yield. A plan with large expressions starts above 0, so that
+ * it yields after fewer rows while exec_yield still compares with a constant. */
 static uint32_t turn_start(const struct plan *plan) {
     uint64_t operator_count = plan->bound->operator_count;
     if (operator_count <= TURN_OPERATORS_MAX / EXEC_YIELD_ROWS) return 0;
@@ -133,8 +136,8 @@ enum status exec_yield_slow(struct execution *execution) {
     execution->since_yield = turn_start(execution->context->plan);
     if (is_over_budget(execution)) return tell_budget(execution);
     if (waiter->cancel != CANCEL_NOT) return exec_refused(execution, STATUS_CANCELLED);
-    /* The clock moves only when the fiber is resumed, so this yields once for each slice of
-     * rows. */
+    /* The waiter's clock advances only when the fiber is resumed, so this yields by row count and
+     * not by time. */
     if (waiter_wait(waiter, WAIT_YIELD) == WAIT_CANCELLED) {
         return exec_refused(execution, STATUS_CANCELLED);
     }
@@ -147,14 +150,16 @@ enum status exec_conditions(struct execution *execution, struct expr **condition
     struct arena *arena = execution->eval->arena;
     *passes_out = true;
     if (count == 0 && !arena_over_budget(arena)) return STATUS_OK;
-    const struct arena_mark mark = arena_mark(arena); /* of a condition only its truth is kept */
+    /* only the truth value outlives a condition */
+    const struct arena_mark mark = arena_mark(arena);
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < count && *passes_out && status == STATUS_OK; i++) {
         int truth = 0;
         status = expr_truth(conditions[i], execution->eval, &truth);
         *passes_out = truth > 0;
     }
-    bool is_over = arena_over_budget(arena); /* what had no room was NULL: that decides nothing */
+    /* A value that exceeded the budget was evaluated as NULL, so the result cannot be trusted. */
+    bool is_over = arena_over_budget(arena);
     arena_release(arena, &mark);
     return status == STATUS_OK && is_over ? tell_budget(execution) : status;
 }
@@ -184,8 +189,9 @@ struct exec_arena {
     struct exec_arena *next;
 };
 
-/* All arenas of the execution have one budget together. One that is over it for itself may have
- * been asked for a single piece that it did not give (function_fits_packet). */
+/* Returns whether the execution has exceeded its memory budget, which all its arenas share. A
+ * single arena can also be marked as over budget because it refused one large allocation
+ * (function_fits_packet). */
 static bool is_over_budget(const struct execution *execution) {
     struct exec_context *context = execution->context;
     const struct exec_arena *own = context->arenas;
@@ -214,7 +220,8 @@ void exec_forget_slow(struct execution *execution) {
         arena_release(arena, &execution->holds->floor);
     else
         arena_reset(arena);
-    /* A row that made something large took as long as many others: see exec_yield. */
+    /* A row that allocated much memory also took much time, so it counts as several rows for
+     * exec_yield. */
     execution->since_yield += (uint32_t)((before - arena->used_bytes) / (8 * ARENA_CHUNK_BYTES));
     execution->forgotten_at = arena->at;
     execution->forgotten_bytes = arena->used_bytes;
@@ -223,7 +230,9 @@ void exec_forget_slow(struct execution *execution) {
 void exec_aside_clear(struct execution *execution, struct aside *aside) {
     if (aside->arena == NULL) aside->arena = exec_arena_open(execution);
     arena_reset(aside->arena);
-    aside->holds.floor = arena_mark(aside->arena); /* who was left early lets go when it rewinds */
+    /* A join that was stopped early still counts as a holder until it is rewound, so the floor must
+     * be valid for the empty arena. */
+    aside->holds.floor = arena_mark(aside->arena);
 }
 
 void exec_aside_enter(struct execution *execution, struct aside *aside) {
@@ -285,11 +294,11 @@ static enum status send_row(struct execution *execution, const struct plan_query
     }
     struct result_sink *sink = execution->context->sink;
     enum status status = sink->row(sink, values, query->item_count);
-    if (status == STATUS_FULL) return tell_budget(execution); /* it is to keep them */
+    if (status == STATUS_FULL) return tell_budget(execution); /* a sink that stores rows is full */
     return status == STATUS_OK ? STATUS_OK : exec_refused(execution, status);
 }
 
-/* sql_select_limit, of queries without a LIMIT of their own. */
+/* Returns sql_select_limit, which applies only to queries without a LIMIT of their own. */
 static uint64_t row_limit(const struct execution *execution, const struct plan_query *query) {
     return query->bound->limit != NULL ? UINT64_MAX : execution->context->row_limit;
 }
@@ -318,8 +327,8 @@ static void send_columns(struct execution *execution, struct exec_result *result
     result->has_rows = 1;
 }
 
-/* Collects rows, from the one in the slots on, for as long as the statement may still restart
- * (X16). Returns END after the last row, and OK if more may follow. */
+/* Collects rows, starting with the one in the slots, for as long as the statement may still restart
+ * (X16). Returns STATUS_END after the last row, and STATUS_OK if more may follow. */
 static enum status hold_rows(struct execution *execution, struct stage *root,
                              struct row_store *held) {
     const struct exec_context *context = execution->context;
@@ -336,7 +345,8 @@ static enum status hold_rows(struct execution *execution, struct stage *root,
     }
 }
 
-/* Sends the rows of an optimistic statement, whose first row is in the slots. */
+/* Sends the rows of a statement that may still restart. They are held back until a restart is ruled
+ * out. The first row is in the slots. */
 static enum status send_held(struct execution *execution, struct stage *root,
                              struct exec_result *result) {
     const struct plan_query *query = execution->context->plan->query;
@@ -357,7 +367,7 @@ static enum status send_held(struct execution *execution, struct stage *root,
     return held_status == STATUS_OK ? send_rows(execution, root, query, result) : STATUS_OK;
 }
 
-/* Sends the columns, and the rows from the one in the slots on. */
+/* Sends the column definitions and then all rows, starting with the one in the slots. */
 static enum status send_result(struct execution *execution, struct stage *root,
                                struct exec_result *result) {
     const struct plan_query *query = execution->context->plan->query;
@@ -372,7 +382,8 @@ static enum status send_result(struct execution *execution, struct stage *root,
     return status == STATUS_OK ? send_rows(execution, root, query, result) : status;
 }
 
-/* The first row is computed before the columns are sent, so that most errors come alone. */
+/* Runs the query and sends its result. The first row is computed before the column definitions are
+ * sent, so that most errors reach the client without a partial result set. */
 static enum status send_query(struct execution *execution, struct exec_result *result) {
     const struct plan_query *query = execution->context->plan->query;
     struct stage *root;

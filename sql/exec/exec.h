@@ -1,10 +1,10 @@
-/* sql/exec/exec.h: running a plan: one execution on its session's fiber, rows into the sink.
+/* sql/exec/exec.h: the executor, which runs a plan on its session's fiber and sends the rows.
  *
- *   (SQL-EXEC-1) An operator's next gives ROW (the slots have it), END, or an error that is in the
- *       diagnostics.
- *   (SQL-EXEC-2) After each batch (STEP of rows) an operator looks at the clock of the last resume
- *       and yields after 1 ms; it looks at the arena's budget; both in exec_yield.
- *   (SQL-EXEC-3) Whatever ends an execution, exec_end closes every scan.
+ *   (SQL-EXEC-1) An operator's `next` returns STATUS_OK with a row in the slots, STATUS_END, or an
+ *       error that it has reported in the diagnostics.
+ *   (SQL-EXEC-2) Every loop over rows calls exec_yield. After at most EXEC_YIELD_ROWS rows, that
+ *       checks the memory budget and KILL, and lets other fibers run.
+ *   (SQL-EXEC-3) However an execution ends, execution_close closes every scan.
  */
 #ifndef SQL_EXEC_EXEC_H
 #define SQL_EXEC_EXEC_H
@@ -15,22 +15,22 @@
 
 struct exec_copy;
 
-/* A row that a statement changes, for the triggers of its table. */
+/* A row that a statement changes, as it is passed to the table's triggers. */
 struct trigger_row {
     const struct table *table;
     enum ast_trigger_time time;
     enum ast_trigger_event event;
-    const struct value *old; /* by column; NULL: INSERT */
-    struct value *new;       /* NULL: DELETE; BEFORE may change it, in `arena` */
+    const struct value *old; /* the old values by column; NULL for INSERT */
+    struct value *new;       /* NULL for DELETE; a BEFORE trigger may change it, using `arena` */
     struct arena *arena;
 };
 
-/* What SHOW STATUS tells of all executions: Select_scan, Sort_rows, .. */
+/* The server-wide counters behind SHOW STATUS, such as Select_scan and Sort_rows. */
 struct exec_counts {
     uint64_t scans, ranges, full_joins, range_joins;
     uint64_t sort_scans, sort_ranges, sort_rows, sort_merges;
     uint64_t kept_tables, tables_on_disk, files;
-    uint64_t keys_read, whole_reads; /* keys and ranges, and whole indexes, that scans ask for */
+    uint64_t keys_read, whole_reads; /* keys and ranges requested, and full index scans */
     uint64_t rows_inserted, rows_updated, rows_deleted;
 };
 
@@ -47,55 +47,58 @@ struct id_memo {
 struct exec_context {
     const struct plan *plan;
     struct txn *txn;
-    struct exec_copy *copy; /* an INSERT .. SELECT of ALTER TABLE writes through it; else NULL */
+    struct exec_copy *copy; /* the writer of an ALTER TABLE that copies rows; otherwise NULL */
     struct cluster *cluster;
-    const struct schema *schema; /* that the plan was made with */
+    const struct schema *schema; /* the schema version that the plan was made for */
     struct waiter *waiter;
-    /* Runs the triggers; NULL: no table that is changed has any. */
+    /* Runs the triggers for one row. NULL if no changed table has triggers. */
     enum status (*fire)(void *session, const struct trigger_row *row);
-    struct arena *arena; /* the execution's; dies after the reply */
+    struct arena *arena; /* the execution's memory, which is freed after the reply */
     struct result_sink *sink;
-    struct eval_context *eval; /* slots are set by exec; the rest by the session */
-    uint32_t capabilities;     /* FOUND_ROWS */
-    uint16_t result_status;    /* flags for the end of the result, from the session */
-    uint8_t is_autocommit;     /* a single request may commit with itself */
+    struct eval_context *eval; /* the executor sets its slots, and the session sets the rest */
+    uint32_t capabilities;     /* the client's capability flags, for FOUND_ROWS */
+    uint16_t result_status;    /* the session's status flags for the end of the result set */
+    uint8_t is_autocommit;     /* a statement of one request may commit in that request */
     uint8_t may_restart;      /* the sink must see no row while the statement is optimistic (X16) */
-    uint8_t statement_extent; /* the statement is all of its transaction */
+    uint8_t statement_extent; /* the statement is the whole transaction */
     uint64_t row_limit;       /* sql_select_limit */
     uint64_t cte_rounds_max;  /* cte_max_recursion_depth */
     uint64_t safe_updates;    /* sql_safe_updates */
     uint8_t checks_foreign_keys; /* foreign_key_checks */
-    /* Has the account some privilege on the table? What errors say of others depends on it. */
+    /* Returns whether the account has any privilege on the table. Error messages reveal details of
+     * other tables only if it has. */
     bool (*may_see)(void *session, const struct table_definition *table);
     uint64_t auto_increment_increment, auto_increment_offset;
     uint8_t no_auto_value_on_zero;
-    uint64_t insert_id;              /* SET insert_id: first value to use; 0: none */
-    struct id_memo *id_memo;         /* NULL: the statement will not restart, and has not */
-    struct spill_files *spill_files; /* NULL: statements over their memory fail */
-    uint64_t keep_bytes;             /* what one operator keeps in memory before it writes files */
-    struct exec_arena *arenas;       /* the execution's own; see exec_abandon */
-    uint64_t held_bytes;             /* in all of them, at the last pause */
+    uint64_t insert_id;      /* the first AUTO_INCREMENT value, from SET insert_id; 0 if unset */
+    struct id_memo *id_memo; /* NULL if the statement cannot restart and has not restarted */
+    struct spill_files *spill_files; /* if NULL, a statement that exceeds its memory fails */
+    uint64_t keep_bytes;             /* the memory that one operator may use before it spills */
+    struct exec_arena *arenas;       /* the arenas that the execution opened, for exec_abandon */
+    uint64_t held_bytes;             /* the size of all its arenas at the last budget check */
     struct spill *spills;
-    struct exec_counts *counts; /* of the server; NULL: nobody counts */
-    struct measure *measures;   /* EXPLAIN ANALYZE (measure.h); else NULL */
-    uint64_t (*clock_ns)(void); /* for them; NULL: the waiter's time */
+    struct exec_counts *counts; /* the server's counters, or NULL */
+    struct measure *measures;   /* one per node for EXPLAIN ANALYZE (measure.h); otherwise NULL */
+    uint64_t (*clock_ns)(void); /* the clock for `measures`; NULL uses the waiter's time */
 };
 
-/* What the session makes of it: OK packet, FOUND_ROWS, ROW_COUNT, LAST_INSERT_ID. */
+/* The outcome of a statement. The session uses it for the OK packet, FOUND_ROWS(), ROW_COUNT() and
+ * LAST_INSERT_ID(). */
 struct exec_result {
     uint64_t affected_rows, found_rows;
     uint64_t last_insert_id; /* for the OK packet */
-    uint64_t generated_id;   /* first generated one, 0: none: LAST_INSERT_ID() */
-    uint8_t has_rows;        /* columns and rows went to the sink; the session sends end */
+    uint64_t generated_id;   /* the first generated id, for LAST_INSERT_ID(); 0 if none */
+    uint8_t has_rows;        /* a result set was started, which the session must end */
     uint64_t rows_sent;
     struct slice info; /* "Records: 3  Duplicates: 0  Warnings: 0" */
 };
-/* A query: columns and rows go to the sink, not the end. Errors are in the diagnostics. Changes are
- * run by sql/dml/dml.h. */
+/* Runs a query and sends its columns and rows to context->sink. The caller ends the result set.
+ * Errors are reported in the diagnostics. INSERT, UPDATE and DELETE are run by sql/dml/dml.h. */
 MUST_USE enum status exec_query(struct exec_context *context, struct exec_result *result_out);
-/* Gives back what an execution held when its fiber was forgotten in its middle. */
+/* Frees an execution's arenas and spill files. It also works if the execution's fiber was discarded
+ * in the middle of the statement. */
 void exec_abandon(struct exec_context *context);
-/* Result columns without executing: for prepared statements. */
+/* Returns the result columns of a plan without running it, as a prepared statement needs. */
 void exec_describe(const struct plan *plan, struct arena *arena,
                    const struct result_column **columns_out, uint32_t *count_out);
 

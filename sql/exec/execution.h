@@ -1,5 +1,4 @@
-/* sql/exec/execution.h: what the operators share: their state, rows that are kept, pauses.
- */
+/* sql/exec/execution.h: the operator interface, and the state and helpers that operators share. */
 #ifndef SQL_EXEC_EXECUTION_H
 #define SQL_EXEC_EXECUTION_H
 
@@ -8,68 +7,75 @@
 #include "sql/expr/aggregate.h"
 #include "sql/expr/value_table.h"
 
-/* An operator of a plan in one execution. */
+/* The state of one operator in one execution. */
 struct stage;
 
-/* Rows that stay in the slots while others pass, as the outer one of a join does, and may have
- * values in an arena of temporaries. See exec_forget. */
+/* Protects the temporary values of rows that stay in the slots while other rows pass, such as the
+ * outer row of a join. While `count` is not 0, exec_forget frees the arena only down to `floor`. */
 struct holds {
     uint32_t count;
-    struct arena_mark floor; /* where the arena stood at the newest */
+    struct arena_mark floor; /* the arena's position at the most recent exec_hold */
 };
 
-/* One run of one plan, or of one subquery's plan inside it. */
+/* The state of one run of a plan, including its subqueries. */
 struct execution {
     struct exec_context *context;
     struct eval_context *eval;
     struct arena *arena;
-    struct arena *eval_arena; /* that the context came with */
+    struct arena *eval_arena; /* the original eval->arena, which is restored at the end */
     struct value *slots;
-    struct stage **stages; /* by plan_node.number; NULL: not opened */
-    /* By plan_node.number: rows that a scan finds here instead of asking (exec/gather.c). NULL:
-     * none does. */
+    struct stage **stages; /* indexed by plan_node.number; NULL until opened */
+    /* Indexed by plan_node.number: prefetched rows that a scan returns instead of sending a request
+     * (exec/gather.c). NULL if the plan has no such scan. */
     const struct scan_batch **gathered;
     uint64_t paused_us;     /* when the fiber was last resumed */
-    struct holds *holds;    /* of eval->arena */
-    struct holds own_holds; /* of the one that the execution began with */
+    struct holds *holds;    /* the holds on the current eval->arena */
+    struct holds own_holds; /* the holds on the execution's first arena of temporary values */
     uintptr_t stack_floor;
-    uint32_t since_yield; /* rows since exec_yield looked */
-    uint64_t found_rows;  /* of SQL_CALC_FOUND_ROWS; UINT64_MAX: not counted */
-    /* Where the arena of temporaries stood when it was reset last: most rows leave none. */
+    uint32_t since_yield; /* rows since the last yield */
+    uint64_t found_rows;  /* the result of SQL_CALC_FOUND_ROWS; UINT64_MAX if not counted */
+    /* The position of the arena of temporary values after its last reset. Most rows allocate
+     * nothing, and exec_forget then returns at once. */
     const uint8_t *forgotten_at;
     size_t forgotten_bytes;
 };
 
-/* OK: a row is in the slots; END; or an error. */
+/* Returns STATUS_OK with the next row in the slots, STATUS_END after the last row, or an error. */
 typedef enum status stage_next(struct stage *stage, struct execution *execution);
 
 /* The locked row that a stage's current row was made of. A filter that rejects the row passes this
  * to scan_reject, so that READ COMMITTED releases the lock. Only stages that turn each row of one
  * scan into at most one row have a source, since the lock must stay if any such row is accepted. */
 struct scan_source {
-    struct scan *scan; /* NULL: the row was not locked for this stage alone */
+    struct scan *scan; /* NULL if the row was not locked for this stage alone */
     struct scan_row row;
 };
 
 struct stage {
     const struct plan_node *node;
     stage_next *next;
-    /* Starts anew: outer slots have changed. */
+    /* Restarts the operator at its first row, because the outer values that it reads may have
+     * changed. */
     void (*rewind)(struct stage *stage, struct execution *execution);
-    void (*close)(struct stage *stage, struct execution *execution); /* NULL: nothing to close */
+    /* NULL if there is nothing to close */
+    void (*close)(struct stage *stage, struct execution *execution);
     struct stage *input, *inner;
-    const struct scan_source *source; /* NULL: a rejection of its row releases no lock */
-    uint32_t demand; /* exec_demand; 0: its consumer takes all rows, or no row is locked */
+    const struct scan_source *source; /* NULL if rejecting its row releases no lock */
+    /* Rows that the consumer still needs (exec_demand). It is 0 if the consumer takes all rows or
+     * no row is locked. */
+    uint32_t demand;
 };
 
-/* Before the first operator and after the last; what was opened is closed, whatever the status. */
+/* Begin and end an execution. Call execution_close even if execution_open or an operator has
+ * failed. */
 MUST_USE enum status execution_open(struct execution *execution, struct exec_context *context);
 void execution_close(struct execution *execution);
-/* Opens the node and its inputs; state in execution->arena. Errors are in the diagnostics. */
+/* Opens the stages of the node and its inputs, in execution->arena. Errors are reported in the
+ * diagnostics. */
 MUST_USE enum status stage_open(struct execution *execution, const struct plan_node *node,
                                 struct stage **out);
 MUST_USE static inline enum status stage_step(struct stage *stage, struct execution *execution) {
-    if (stack_is_below(execution->stack_floor)) /* STACK-1 */
+    if (stack_is_below(execution->stack_floor)) /* recursion must check the stack (STACK-1) */
         return stack_report_overrun(execution->eval->diagnostics);
     return stage->next(stage, execution);
 }
@@ -90,7 +96,7 @@ void exec_track_source(struct stage *stage);
 void exec_scan_track_source(struct stage *stage);
 void exec_apply_track_source(struct stage *stage);
 
-/* One maker per kind; they fill next, rewind, close. */
+/* One constructor for each kind of node. Each sets the stage's `next`, `rewind` and `close`. */
 struct stage *exec_scan_open(struct execution *execution, const struct plan_node *node);
 struct stage *exec_loose_scan_open(struct execution *execution, const struct plan_node *node);
 struct stage *exec_once_open(struct execution *execution, const struct plan_node *node);
@@ -98,7 +104,7 @@ struct stage *exec_virtual_open(struct execution *execution, const struct plan_n
 struct stage *exec_derived_open(struct execution *execution, const struct plan_node *node);
 struct stage *exec_again_open(struct execution *execution, const struct plan_node *node);
 struct stage *exec_work_open(struct execution *execution, const struct plan_node *node);
-/* In front of an operator whose node has a gate. */
+/* Wraps the stage of a node that has a one-time filter (plan_node.gate). */
 struct stage *exec_gate_open(struct execution *execution, struct stage *behind);
 struct stage *exec_values_open(struct execution *execution, const struct plan_node *node);
 struct stage *exec_lookup_open(struct execution *execution, const struct plan_node *node);
@@ -116,82 +122,92 @@ struct stage *exec_limit_open(struct execution *execution, const struct plan_nod
 struct stage *exec_set_open(struct execution *execution, const struct plan_node *node);
 struct stage *exec_window_open(struct execution *execution, const struct plan_node *node);
 
-/* After every row of work: yields, looks at the budget and at KILL now and then (SQL-EXEC-2). */
+/* Operators call exec_yield once per row of work. Every EXEC_YIELD_ROWS calls it checks the memory
+ * budget and KILL, and lets other fibers run (SQL-EXEC-2). */
 #define EXEC_YIELD_ROWS 64
 MUST_USE enum status exec_yield_slow(struct execution *execution);
 MUST_USE static inline enum status exec_yield(struct execution *execution) {
     if (++execution->since_yield < EXEC_YIELD_ROWS) return STATUS_OK;
     return exec_yield_slow(execution);
 }
-/* A status from cluster/ into the diagnostics; returns it. */
+/* Reports a failure status, such as one from cluster/, as an error in the diagnostics. Returns the
+ * status to pass up. */
 MUST_USE enum status exec_refused(struct execution *execution, enum status status);
-/* Sets ER_DATA_OUT_OF_RANGE (1690) with the arithmetic that was pushed to shards, if any. */
+/* Reports ER_DATA_OUT_OF_RANGE (1690), naming the arithmetic that was pushed to the shards, if any.
+ */
 void exec_report_pushed_overflow(struct execution *execution);
-/* Was something computed that strict mode refuses (sql/expr/cast.c)? Asked before rows are
- * written. */
+/* Returns whether an expression has raised an error that strict mode defers (sql/expr/cast.c).
+ * Callers check this before they write rows. */
 static inline bool exec_refuses(const struct execution *execution) {
     return execution->eval->diagnostics->error.number != 0;
 }
-/* All conditions true? */
+/* Sets *passes_out to whether all conditions are true for the row in the slots. */
 MUST_USE enum status exec_conditions(struct execution *execution, struct expr **conditions,
                                      uint32_t count, bool *passes_out);
-/* The subqueries of an APPLY without input, for the row that is in the slots. */
+/* Runs the subqueries of an APPLY node that has no input, for the row in the slots. */
 MUST_USE enum status exec_apply(struct execution *execution, const struct plan_node *node);
-/* Do the pair's rows, which are in the slots, match? HASH: their keys are equal. */
+/* Evaluates a join's conditions for the pair of rows in the slots. For a hash join, the caller has
+ * already found the keys equal. */
 MUST_USE enum status exec_join_passes(struct execution *execution, const struct plan_node *node,
                                       bool *passes_out);
-/* A LIMIT or OFFSET: a non-negative integer; NULL expr gives `absent`. */
+/* Evaluates a LIMIT or OFFSET, which must be a non-negative integer. If `expr` is NULL, the result
+ * is `absent`. */
 MUST_USE enum status exec_count(struct execution *execution, const struct expr *expr,
                                 uint64_t absent, uint64_t *count_out);
 
-/* The values of a pushed change's parameters, encoded. UNSUPPORTED: no message holds them. */
+/* Evaluates and encodes the parameters of an UPDATE or DELETE that runs in the shards. Returns
+ * STATUS_UNSUPPORTED if they are too large for a message. */
 MUST_USE enum status exec_parameters(struct execution *execution, struct expr **exprs,
                                      uint32_t count, struct slice *out);
-/* What one run of a plan's scan has of its own. */
+/* The options that can differ between the runs of one planned scan. */
 struct scan_run {
-    const struct access_positions *positions; /* at least one */
+    const struct access_positions *positions; /* the keys or ranges to read; at least one */
     enum scan_order order;
-    struct arena *arena;  /* of what it needs until it is closed */
+    struct arena *arena;  /* must live until the scan is closed */
     bool reads_ahead;     /* see exec_may_read_ahead */
     bool locks_on_demand; /* see exec_demand */
     bool rejects_rows;    /* a later condition may reject its rows, and calls scan_reject */
-    bool takes_previews;  /* the caller knows scan_batch.ends_with_preview */
+    bool takes_previews;  /* the caller handles scan_batch.ends_with_preview */
 };
-/* The partitions that a scan or change asks: those that the conditions leave (`plan`, or NULL) of
- * those that the statement names. NULL: all, or there are none. (partition_choice.c) */
+/* Finds the partitions that a scan or change must read: those that pruning leaves (`plan`, which
+ * may be NULL) among those that the statement names. Sets *out to NULL if the table is not
+ * partitioned or all are read (partition_choice.c). */
 MUST_USE enum status exec_partitions(struct execution *execution, const struct bound_table *table,
                                      const struct plan_partitions *plan, struct arena *arena,
                                      const struct partition_set **out);
-/* Will all rows of the node be read, while the table's are neither locked nor changed? */
+/* Returns whether rows may be prefetched, because all rows of the node will be read and the table
+ * is neither locked nor changed. */
 bool exec_may_read_ahead(const struct execution *execution, const struct plan_node *node,
                          const struct bound_table *table);
 MUST_USE enum status exec_scan_start(struct execution *execution, const struct plan_scan *plan,
                                      const struct scan_run *run, struct scan **scan_out);
-/* Where to read for a path that skips (exec/skip.c). */
+/* Finds the key ranges of a skip scan, by enumerating the values of the index's first part
+ * (exec/skip.c). */
 MUST_USE enum status exec_skip_find(struct execution *execution, const struct plan_scan *plan,
                                     struct arena *arena, struct access_list *out);
-/* Finds the first entry of the path's index in the ranges, and fills `points` with the values of
- * its first `count` parts. Returns END if the ranges are empty. */
+/* exec_index_seek finds the first entry of the path's index in the ranges, and fills `points` with
+ * the values of its first `count` parts. It returns STATUS_END if the ranges hold no entry. */
 struct index_seek {
     const struct access_path *path;
     const struct access_list *ranges;
-    struct arena *arena; /* of the request and the points */
+    struct arena *arena; /* holds the request and the points */
 };
 MUST_USE enum status exec_index_seek(struct execution *execution, const struct index_seek *seek,
                                      uint32_t count, struct access_interval *points);
-/* A row of the scan's output layout into the slots. */
+/* Unpacks a row that a scan returned into the slots. */
 void exec_load_row(struct execution *execution, const struct plan_scan *plan, struct slice row);
 
 void exec_forget_slow(struct execution *execution);
-/* Temporaries of a row that has been dealt with are not needed any more: called by whoever takes
- * rows from an operator, at each row. Those of a row that is held stay. */
+/* Frees the temporary values of the current row. The consumer of an operator's rows calls it after
+ * each row. The values of a row under exec_hold stay. */
 static inline void exec_forget(struct execution *execution) {
     struct arena *arena = execution->eval->arena;
     bool is_unused =
         arena->at == execution->forgotten_at && arena->used_bytes == execution->forgotten_bytes;
     if (!is_unused && arena != execution->arena) exec_forget_slow(execution);
 }
-/* The row in the slots stays until exec_let_go. *held_io is the holder's; NULL: it holds none. */
+/* Protects the temporary values of the row in the slots until exec_let_go. *held_io belongs to the
+ * caller, and is NULL while the caller holds no row. */
 static inline void exec_hold(struct execution *execution, struct holds **held_io) {
     if (*held_io != NULL) return;
     *held_io = execution->holds;
@@ -203,67 +219,69 @@ static inline void exec_let_go(struct holds **held_io) {
     *held_io = NULL;
 }
 
-/* Temporaries of their own, for what runs many rows while one of the statement stays. Zeroed memory
- * is one. */
+/* A separate arena of temporary values, for a subquery or lateral table that processes many rows
+ * while one outer row stays. A zeroed struct is valid. */
 struct aside {
     struct arena *arena, *outer_arena;
     struct holds holds, *outer_holds;
 };
-/* Forgets all that it has; before its first use, too. */
+/* Frees the arena's contents. It must also be called before the first exec_aside_enter. */
 void exec_aside_clear(struct execution *execution, struct aside *aside);
 void exec_aside_enter(struct execution *execution, struct aside *aside);
 void exec_aside_leave(struct execution *execution, const struct aside *aside);
 
-/* An arena that dies with the execution and may be reset before: for what is kept for a batch of
- * rows. */
+/* Opens an arena that is freed with the execution. An operator uses it for stored rows, and may
+ * reset it earlier. */
 struct arena *exec_arena_open(struct execution *execution);
-/* NULL in all slots of the node: an outer join found nothing. */
+/* Sets all slots of the node to NULL, for an outer row without a match. */
 void exec_null_slots(struct execution *execution, const struct plan_node *node);
 
-/* Runs a subquery, whose outer slots are filled, and fills the slots of its result. */
+/* Runs a subquery for the outer values in the slots, and stores its result in its own slots. */
 MUST_USE enum status exec_subquery(struct execution *execution,
                                    const struct bound_subquery *subquery, struct stage *root);
 
-/* ---- rows that are kept ---- */
+/* ---- stored rows ---- */
 
-/* Copies of some slots, one row after the other. */
+/* An array of rows in memory. Each row is a copy of the same list of slots. */
 struct row_store {
     struct arena *arena;
     const uint32_t *slots;
     uint32_t slot_count;
-    struct value *values; /* count * slot_count */
+    struct value *values; /* count * slot_count values */
     uint64_t count, capacity;
 };
 void row_store_open(struct row_store *store, struct arena *arena, const uint32_t *slots,
                     uint32_t slot_count);
-/* Copies the slots, their bytes too. */
+/* Appends a deep copy of the slots as a new row. */
 void row_store_add(struct row_store *store, const struct value *slots, struct waiter *waiter);
 void row_store_load(const struct row_store *store, uint64_t row, struct value *slots);
 
-/* The slots of an operator's input as the input left them. Whoever loads kept rows of its input
- * into the slots puts them back before the next step: the input may be in the middle of a row,
- * whose other half it will not load again. */
+/* A saved copy of the slots of an operator's input. An operator that loads stored rows into these
+ * slots must restore them before it steps the input again. The input may be a join, which loads
+ * only its inner half for the next row. */
 struct slot_image {
     const uint32_t *slots;
     uint32_t slot_count;
     bool is_taken;
-    struct value *values; /* shallow: what they point to is the input's */
+    struct value *values; /* a shallow copy, whose bytes still belong to the input */
 };
 void slot_image_open(struct slot_image *image, struct arena *arena, const struct plan_node *input);
 void slot_image_take(struct slot_image *image, const struct value *slots);
-/* Nothing is done when none was taken. */
+/* Writes the saved values back to the slots. Does nothing if none have been saved. */
 void slot_image_restore(const struct slot_image *image, struct value *slots);
 
-/* One match of an outer row is enough. */
+/* Returns whether the join is a semi-join or anti-join, for which the first match of an outer row
+ * is enough. */
 static inline bool exec_join_asks(const struct plan_join *join) {
     return join->kind == JOIN_SEMI || join->kind == JOIN_ANTI;
 }
-/* An outer row without match comes, too. */
+/* Returns whether the join returns the outer rows that have no match, as a left join and an
+ * anti-join do. */
 static inline bool exec_join_gives_alone(const struct plan_join *join) {
     return join->kind == JOIN_LEFT || join->kind == JOIN_ANTI;
 }
 
-/* For SHOW STATUS. */
+/* Adds a scan's keys and ranges to the counters of SHOW STATUS. */
 void exec_count_read(struct execution *execution, const struct access_path *path,
                      uint32_t position_count);
 

@@ -1,36 +1,35 @@
-/* exec/gather.c: what do the subqueries of many rows read, asked for at once?
+/* exec/gather.c: batches the lookups of correlated subqueries over many outer rows.
  *
  *   SELECT id, (SELECT name FROM customer c WHERE c.id = o.customer) FROM orders o
  *
- * A subquery about the row at hand runs for each row, but the rows that it finds by the row's own
- * key need not come one request after the other. APPLY takes a batch of its input, asks for the
- * keys of all, and then runs the subquery for one row after the other: its scan finds its rows
- * there (execution->gathered). What the subquery does with them is the same.
+ * A correlated subquery runs once per outer row, which would cost one round trip each. So APPLY
+ * reads a batch of its input and fetches the keys of all its rows in one request. It then runs the
+ * subquery for each row as usual, and the subquery's scan finds its rows in execution->gathered.
  *
- *   (GATHER-1) Which scans: plan_scan.is_gathered, whose positions are single points made of the
- *       input's slots and of what is known before, and to whose requests nothing was pushed that
- *       counts, orders or limits rows.
- *   - When a batch finds more than is kept, each run asks for itself, and the next batch is
- *     smaller.
+ *   (GATHER-1) This applies to scans with plan_scan.is_gathered. Such a scan reads one key that
+ *       depends only on the input's slots and on values known earlier. It has no pushed-down
+ *       aggregate, sort or limit.
+ *   - If a batch finds more than FOUND_BYTES_MAX, each run sends its own request, and the next
+ *     batch is smaller.
  */
 #include "sql/exec/gather.h"
 
 #include "sql/exec/lookup_batch.h"
 
-#define FOUND_BYTES_MAX (2u << 20) /* for a batch, by each scan */
+#define FOUND_BYTES_MAX (2u << 20) /* most bytes that one scan prefetches for a batch */
 
 struct gathered {
     struct lookup_result found;
-    struct scan_batch rows; /* of the outer row at hand */
+    struct scan_batch rows; /* the prefetched rows for the current outer row */
 };
 
 struct gatherer {
-    const struct plan_node *node; /* the APPLY */
+    const struct plan_node *node; /* the APPLY node */
     struct outer_batch outer_batch;
     uint32_t at; /* next row of the batch */
     uint32_t scan_count;
     struct gathered *scans;
-    struct scan_source source; /* of the row at hand */
+    struct scan_source source; /* the source of the current outer row */
     bool has_batch;
 };
 
@@ -66,7 +65,8 @@ static void reverse(struct lookup_result *found, uint32_t ordinal_count) {
     }
 }
 
-/* What the batch asks of the scan: all of it, or *found is not whole. */
+/* Fetches the rows that one scan will read for the whole batch. If they are too many,
+ * found->is_whole is false. */
 static enum status scan_gather(struct gatherer *gatherer, struct execution *execution,
                                const struct plan_scan *scan, struct lookup_result *found) {
     const struct outer_batch *outer_batch = &gatherer->outer_batch;
@@ -110,7 +110,8 @@ static enum status batch_begin(struct gatherer *gatherer, struct execution *exec
     return STATUS_OK;
 }
 
-/* As large as it can be and find no more than is kept. */
+/* Returns the size of the next batch: double this one, or a quarter of it if a scan found too many
+ * rows. */
 static uint32_t next_size(const struct gatherer *gatherer) {
     uint32_t size = gatherer->outer_batch.size;
     for (uint32_t i = 0; i < gatherer->scan_count; i++)

@@ -1,18 +1,19 @@
-/* sql/exec/gather.h: rows that subqueries will read, a batch of outer rows at a time.
- */
+/* sql/exec/gather.h: prefetches the rows of correlated subqueries for a batch of outer rows. */
 #ifndef SQL_EXEC_GATHER_H
 #define SQL_EXEC_GATHER_H
 
 #include "sql/exec/execution.h"
 
 struct gatherer;
-/* Of an APPLY; NULL: its subqueries ask for themselves. */
+/* Opens the prefetcher of an APPLY node. Returns NULL if none of its subqueries has a scan that can
+ * be batched. */
 struct gatherer *gatherer_open(struct execution *execution, const struct plan_node *node);
-/* The input's next row into the slots, and what the subqueries will read for it into
- * execution->gathered. END. */
+/* Loads the input's next row into the slots, and publishes the rows that the subqueries will read
+ * for it in execution->gathered. Returns STATUS_END after the last row. */
 MUST_USE enum status gatherer_next(struct gatherer *gatherer, struct execution *execution,
                                    struct stage *input);
-/* Returns a place in which gatherer_next leaves the source of its row. The input must have one. */
+/* Returns the address at which gatherer_next stores the scan_source of each row. The input must
+ * track its source. */
 const struct scan_source *gatherer_track_source(struct gatherer *gatherer);
 void gatherer_rewind(struct gatherer *gatherer);
 

@@ -1,15 +1,16 @@
-/* exec/group.c: GROUP BY and aggregates.
+/* exec/group.c: GROUP BY and aggregates, by hash aggregation.
  *
- * All input is read; each row is added to the aggregates of its group, found by hash of the key
- * values. Then the groups come out in the order in which they were met, keys and results in their
- * slots. When groups fill the memory, rows of other groups go to files and are read again when the
- * groups before have come out (sql/exec/hash_spill.c).
- *   (EXEC-GROUP-1) Without keys there is one group, also when no row came.
- *   - Keys are equal by their collations; NULL is a key like others.
- *   (EXEC-GROUP-2) WITH ROLLUP: for each prefix of the keys a group with the other keys NULL; rows
- *       are added to all levels as they come, and the groups come out sorted, each prefix's own
- *       group behind the groups that it sums up. They must all be in memory for that: the
- *       statement's budget is their limit.
+ * The operator reads all its input and adds each row to the aggregates of its group, which it finds
+ * in a hash table. It then returns the groups in the order in which they first appeared. When the
+ * groups fill the memory, the rows of further groups go to spill files, which are aggregated after
+ * the groups in memory have been returned (sql/exec/hash_spill.c).
+ *
+ *   (EXEC-GROUP-1) Without GROUP BY there is exactly one group, even if the input is empty.
+ *   - Keys are compared in their collations, and NULLs form a group like any other value.
+ *   (EXEC-GROUP-2) WITH ROLLUP adds a group for each prefix of the keys, with the other keys NULL.
+ *       Each row is added to its group at every level. The groups are returned sorted, each
+ *       subtotal after the groups that it sums up. They cannot be spilled, so the statement's
+ *       memory budget limits them.
  */
 #include "base/yielding_sort.h"
 #include "row/text/collation.h"
@@ -18,26 +19,31 @@
 struct group_stage {
     struct stage stage;
     struct waiter *waiter;
-    struct arena *arena; /* of the groups that are in memory */
+    struct arena *arena; /* holds the groups that are in memory */
     struct partitions parts;
-    struct different *different; /* NULL: no aggregate may wait */
-    /* Keys; of a rollup also the level: how many keys are in force. Notes: aggregate_states. */
+    /* spills the values of DISTINCT aggregates; NULL if there are none */
+    struct different *different;
+    /* The hash table of groups. For a rollup, the last key is the level, which is the number of
+     * keys that are not rolled up. Each row's note holds the group's aggregate states. */
     struct value_table groups;
-    uint32_t *order; /* of a rollup's groups; NULL: as they came */
+    uint32_t *order; /* the sorted order of a rollup's groups; otherwise NULL */
     uint32_t at;
-    struct value *keys; /* of the row at hand */
+    struct value *keys; /* the keys of the current row */
     uint16_t *collations;
-    uint32_t recent[VALUE_FINGERPRINTS]; /* groups that are tried before keys are hashed */
+    /* A cache of recently used groups, indexed by a cheap fingerprint. A hit avoids hashing the
+     * keys in their collations. */
+    uint32_t recent[VALUE_FINGERPRINTS];
     bool is_read;
 };
 
-/* May another group be made? */
+/* Returns whether another group may be created in memory. */
 static bool has_room(const struct group_stage *self, const struct execution *execution) {
     return self->groups.count == 0 || self->stage.node->group->has_rollup ||
            partitions_has_room(&self->parts, execution, self->arena);
 }
 
-/* By self->keys. ROW_NONE: the group is not there and memory is full. */
+/* Finds or creates the group for self->keys. Returns ROW_NONE if the group is new and memory is
+ * full. */
 static uint32_t group_find(struct group_stage *self, struct execution *execution, uint64_t hash) {
     const struct plan_group *plan = self->stage.node->group;
     uint32_t group = value_table_find(&self->groups, hash, self->keys);
@@ -50,7 +56,7 @@ static uint32_t group_find(struct group_stage *self, struct execution *execution
     return group;
 }
 
-/* The input row has a partial result of each aggregate. */
+/* Merges one partial aggregate, which a shard has computed, into the group's state. */
 static void group_merge(struct aggregate_state *states, const struct plan_group *plan,
                         struct execution *execution, uint32_t place) {
     const struct plan_partial *partial = &plan->partials[place];
@@ -76,13 +82,14 @@ static enum status group_add(struct group_stage *self, struct execution *executi
     return status;
 }
 
-/* The next row of the input, or of the file that is read. */
+/* Reads the next row of the input, or of the current spill file. */
 static enum status row_take(struct group_stage *self, struct execution *execution) {
     if (self->parts.reading == NULL) return stage_step(self->stage.input, execution);
     return partitions_read_slots(&self->parts, execution, self->stage.node->input);
 }
 
-/* `group` may be any number: `recent` outlives the groups. */
+/* Returns whether the group's keys are bytewise identical to self->keys. `group` may be out of
+ * range, because `recent` is not cleared with the groups. */
 static bool has_keys(const struct group_stage *self, uint32_t group) {
     const struct value_table *groups = &self->groups;
     return group < groups->count &&
@@ -96,7 +103,7 @@ static enum status group_add_row(struct group_stage *self, struct execution *exe
         if (status != STATUS_OK) return status;
     }
     uint32_t lowest = plan->has_rollup ? 0 : plan->key_count;
-    for (uint32_t level = plan->key_count + 1; level-- > lowest;) { /* EXEC-GROUP-2 */
+    for (uint32_t level = plan->key_count + 1; level-- > lowest;) { /* each rollup level */
         if (level < plan->key_count) self->keys[level] = value_null();
         self->keys[plan->key_count] = value_of_int(level);
         uint32_t *group = &self->recent[values_fingerprint(self->keys, self->groups.key_count)];
@@ -112,7 +119,8 @@ static enum status group_add_row(struct group_stage *self, struct execution *exe
     return STATUS_OK;
 }
 
-/* By keys; where a key is rolled up, after all its values. */
+/* Orders the groups of a rollup by their keys. A rolled-up key sorts after all values of that key.
+ */
 static int rollup_order(const void *a, const void *b, void *context) {
     const struct group_stage *self = context;
     const struct plan_group *plan = self->stage.node->group;
@@ -130,7 +138,7 @@ static int rollup_order(const void *a, const void *b, void *context) {
     return 0;
 }
 
-/* EXEC-GROUP-2 */
+/* Sorts the groups of a rollup into self->order (EXEC-GROUP-2). */
 static enum status rollup_sort(struct group_stage *self, struct execution *execution) {
     uint32_t count = self->groups.count;
     struct yielding_sort sort = {.items = arena_array(self->arena, const void *, count + 1),
@@ -157,7 +165,7 @@ static enum status group_read(struct group_stage *self, struct execution *execut
         if (status != STATUS_OK) return status;
     }
     if (status != STATUS_END) return status;
-    if (self->groups.count == 0 && plan->key_count == 0) { /* EXEC-GROUP-1 */
+    if (self->groups.count == 0 && plan->key_count == 0) { /* no rows, one group */
         uint32_t group = group_find(self, execution, 0);
         CHECK(group != ROW_NONE);
     }
@@ -179,7 +187,8 @@ static void groups_forget(struct group_stage *self) {
     self->is_read = false;
 }
 
-/* The groups in memory have come out: those that had to wait. */
+/* Aggregates the next spill file, after the groups in memory have been returned. Returns STATUS_END
+ * if no file is left. */
 static enum status next_part(struct group_stage *self, struct execution *execution) {
     enum status status = partitions_next(&self->parts, execution);
     if (status != STATUS_OK) return status;
@@ -231,7 +240,7 @@ struct stage *exec_group_open(struct execution *execution, const struct plan_nod
     for (uint32_t i = 0; i < node->group->key_count; i++) {
         self->collations[i] = node->group->keys[i]->type.collation;
     }
-    self->collations[node->group->key_count] = COLLATION_BINARY; /* of the level */
+    self->collations[node->group->key_count] = COLLATION_BINARY; /* for the rollup level */
     self->different = different_open(execution, node->group, &self->groups);
     self->stage.node = node;
     groups_forget(self);

@@ -1,29 +1,35 @@
-/* sql/exec/hash_spill.c: what if the distinct keys of a grouping do not fit into memory?
+/* sql/exec/hash_spill.c: recursive hash partitioning for GROUP BY, DISTINCT and set operations.
  *
- * Keys that were met while there was room stay; rows with other keys go to one of 16 files by their
- * key's hash, whatever the order in which they come. A file holds all rows of its keys. When the
- * input is at its end, each file is an input like the first one, a level deeper: other bits of the
- * hash split it again.
+ * Keys that arrived while there was memory stay in the operator's hash table. A row with any other
+ * key goes to one of 16 files, chosen by four bits of its hash, so all rows of a key are in the
+ * same file. When the input ends, each file becomes an input in turn, and the next four bits split
+ * it again if necessary.
  *
- *   input --> known keys: in memory
- *         \-> others: file 0 .. 15, by hash bits of level 0
- *                     --> each later: known keys, or files by bits of level 1 ..
+ *     input --> known keys: in memory
+ *           \-> others: file 0 .. 15, by the hash bits of level 0
+ *                       --> later, for each file: known keys, or files by the bits of level 1 ..
  *
- *   (HASH-SPILL-1) Only one level is written at a time: blocks of writers are needed until their
- *       input is at its end.
- *   (HASH-SPILL-2) The deepest parts are begun first, so at most 16 files a level are open.
- *   (HASH-SPILL-3) Once a row has gone to a file there is no room for the rest of its input, though
- *       other operators may give memory back: a key would be both here and there.
+ * This is the partitioning of the Grace hash join (Kitsuregawa, Tanaka and Moto-oka, "Application
+ * of Hash to Data Base Machine and Its Architecture", New Generation Computing 1983), with a part
+ * kept in memory as in hybrid hashing (DeWitt et al., "Implementation Techniques for Main Memory
+ * Database Systems", SIGMOD 1984).
+ *
+ *   (HASH-SPILL-1) Only one set of 16 files is written at a time, so their write buffers can be
+ *       freed when the current input ends.
+ *   (HASH-SPILL-2) The deepest files are processed first, so at most 16 files per level are open.
+ *   (HASH-SPILL-3) Once a row has been spilled, no new key of the same input enters memory, even if
+ *       other operators free some. Otherwise a key could be both in memory and in a file.
  */
 #include "sql/exec/spill.h"
 
 bool partitions_has_room(const struct partitions *parts, const struct execution *execution,
                          const struct arena *arena) {
-    if (parts->added_count > 0) return false; /* HASH-SPILL-3 */
+    if (parts->added_count > 0) return false; /* once spilling, keep spilling (HASH-SPILL-3) */
     return parts->level == PARTITION_LEVEL_MAX || !exec_is_full(execution, arena);
 }
 
-/* Hashes of values may differ in few bits: they are spread first. */
+/* Returns the file for a hash at this level. The hash is mixed first, because the hashes of values
+ * may differ in only a few bits. */
 static uint32_t part_of(uint64_t hash, uint32_t level) {
     uint64_t spread = (hash ^ hash >> 29) * UINT64_C(0x9e3779b97f4a7c15);
     return (uint32_t)(spread >> (60 - 4 * level)) & (PARTITION_COUNT - 1);
@@ -66,7 +72,8 @@ enum status partitions_read_slots(struct partitions *parts, struct execution *ex
     return status;
 }
 
-/* HASH-SPILL-2 */
+/* Pushes a finished file on the stack of waiting files, so that the deepest one is read next
+ * (HASH-SPILL-2). */
 static void part_wait(struct partitions *parts, struct execution *execution, struct spill *spill) {
     struct partition *part = parts->free;
     if (part != NULL)
@@ -89,7 +96,7 @@ enum status partitions_next(struct partitions *parts, struct execution *executio
     if (parts->reading != NULL) spill_close(execution, parts->reading);
     parts->reading = NULL;
     parts->added_count = 0;
-    arena_reset(parts->write_arena); /* HASH-SPILL-1 */
+    arena_reset(parts->write_arena); /* all write buffers are flushed (HASH-SPILL-1) */
     arena_reset(parts->read_arena);
     struct partition *part = parts->waiting;
     if (part == NULL) return STATUS_END;

@@ -1,34 +1,35 @@
-/* sql/exec/in_subquery.c: is this value one of those that the subquery gave?
+/* sql/exec/in_subquery.c: evaluates IN, ANY and ALL against a subquery that runs only once.
  *
- * The subquery runs once. Rows without NULL are in a hash table by the values that are compared,
- * the others in a second one, each once:
+ * The subquery's distinct rows are kept in two hash tables, one for the rows without NULL and one
+ * for the rest. IN is true if the first table has a row that equals the operands. Otherwise it is
+ * NULL if some row differs from the operands only where one side is NULL, and else false. For ANY
+ * and ALL, only the least value, the greatest value and one NULL are kept and compared.
  *
- *   IN:  operands without NULL:  a row of the table whose comparison is true: 1
- *                                else some row with NULL unknown:             NULL
- *        operands with NULL:     0 only when each row differs in another column, or there is none
- *   ANY, ALL with another comparison: the least, the greatest and a NULL are compared
- *
- *   (IN-SUBQUERY-1) What a table finds is compared again: hashing only leaves out what cannot be
- *       equal.
- *   (IN-SUBQUERY-2) Beside a NULL, IN is not true: the first unknown comparison decides. Rows to
- *       try are found by a column in which neither side has one; only without that, all are tried.
- *   (IN-SUBQUERY-3) ANY and ALL are of one column (the binder refuses others), and what is so of
- *       its two ends is so of all between. */
+ *   (IN-SUBQUERY-1) A row found by hash is checked with the real comparison. Hashing only excludes
+ *       rows that cannot be equal.
+ *   (IN-SUBQUERY-2) Once no equal row exists, the first unknown comparison makes IN return NULL.
+ *       Candidate rows are found through a column in which neither side has a NULL. All rows are
+ *       compared only if there is no such column.
+ *   (IN-SUBQUERY-3) ANY and ALL have one column, because the binder refuses more. So the
+ *       comparisons with the least and the greatest value decide for all values between them.
+ */
 #include "sql/exec/in_subquery.h"
 
-/* All rows by one of their columns (IN-SUBQUERY-2). */
+/* A hash index of all the subquery's rows on one column, built on first use (IN-SUBQUERY-2). */
 struct column_index {
-    struct value_table rows; /* where they stand in the other tables, from that column on */
+    struct value_table rows; /* each entry points at that column of a row in the set's tables */
     bool has_null, is_made;
 };
 
 struct member_set {
     const struct bound_subquery *subquery;
     struct arena *arena;
-    struct value_table whole, with_null; /* the values that are compared, then the slots */
-    struct column_index *indexes;        /* by column */
+    /* The rows without and with a NULL. Each row holds the values to compare, and then the original
+     * slots. */
+    struct value_table whole, with_null;
+    struct column_index *indexes; /* one for each column */
     uint32_t *slots;
-    struct value *values; /* of the row at hand */
+    struct value *values; /* scratch space for the current row */
 };
 
 enum status exec_row_truth(struct execution *execution, const struct bound_subquery *subquery,
@@ -43,7 +44,7 @@ enum status exec_row_truth(struct execution *execution, const struct bound_subqu
     return STATUS_OK;
 }
 
-/* Values of one side; *has_null_out: one of them is NULL. */
+/* Evaluates one side of the comparison into set->values, and reports whether a value is NULL. */
 static enum status side_eval(struct member_set *set, struct execution *execution,
                              struct expr **side, bool *has_null_out) {
     *has_null_out = false;
@@ -55,7 +56,7 @@ static enum status side_eval(struct member_set *set, struct execution *execution
     return STATUS_OK;
 }
 
-/* ---- making ---- */
+/* ---- building the set ---- */
 
 static struct member_set *set_open(struct execution *execution,
                                    const struct bound_subquery *subquery) {
@@ -82,9 +83,9 @@ static struct member_set *set_open(struct execution *execution,
     return set;
 }
 
-/* IN-SUBQUERY-3 */
+/* The least or the greatest value so far, for ANY and ALL (IN-SUBQUERY-3). */
 struct end {
-    struct value values[2]; /* as a row of the tables; NULL: there was none yet */
+    struct value values[2]; /* laid out like a row of the tables; NULL before the first value */
     struct arena *arena;
 };
 struct ends {
@@ -111,7 +112,8 @@ static void table_add_once(struct value_table *table, const struct value *row) {
         value_table_add(table, hash, row, 2 * table->key_count);
 }
 
-/* `ends`: NULL when all rows are wanted. */
+/* Adds the subquery's row in the slots to the set. If `ends` is not NULL, only the least and
+ * greatest non-NULL values are kept. */
 static enum status set_add(struct member_set *set, struct execution *execution, struct ends *ends) {
     bool has_null;
     enum status status = side_eval(set, execution, set->subquery->inner_columns, &has_null);
@@ -145,7 +147,7 @@ enum status member_set_make(struct execution *execution, const struct bound_subq
                             struct stage *root, struct member_set **out) {
     struct member_set *set = *out = set_open(execution, subquery);
     if (subquery->kind == SUBQUERY_IN) return set_read(set, execution, root, NULL);
-    CHECK(subquery->column_count == 1); /* IN-SUBQUERY-3 */
+    CHECK(subquery->column_count == 1); /* the binder ensures this (IN-SUBQUERY-3) */
     struct ends ends = {.least.arena = exec_arena_open(execution),
                         .greatest.arena = exec_arena_open(execution)};
     enum status status = set_read(set, execution, root, &ends);
@@ -155,15 +157,15 @@ enum status member_set_make(struct execution *execution, const struct bound_subq
     return status;
 }
 
-/* ---- asking ---- */
+/* ---- probing the set ---- */
 
-/* Does the truth so far stand, whatever other rows say? */
+/* Returns whether the result so far is final, so that no further row can change it. */
 static bool is_decided(const struct member_set *set, int truth) {
-    if (set->subquery->kind == SUBQUERY_IN) return truth != 0; /* IN-SUBQUERY-2 */
+    if (set->subquery->kind == SUBQUERY_IN) return truth != 0; /* true and unknown are both final */
     return truth == (set->subquery->kind == SUBQUERY_ANY);
 }
 
-/* What one row adds to the truth so far. */
+/* Compares the operands with one stored row, and updates the result so far. */
 static enum status row_compare(const struct member_set *set, struct execution *execution,
                                const struct value *row, int *truth_io) {
     uint32_t count = set->subquery->column_count;
@@ -185,7 +187,8 @@ static enum status compare_each(const struct member_set *set, struct execution *
     return status;
 }
 
-/* (IN-SUBQUERY-1) The table's keys are the columns from `first` on. */
+/* Compares the operands with each row that a hash table finds for them (IN-SUBQUERY-1). The table's
+ * keys are the columns from `first` on. */
 static enum status compare_found(const struct member_set *set, struct execution *execution,
                                  const struct value_table *table, uint32_t first, int *truth_io) {
     const struct value *keys = set->values + first;
@@ -224,7 +227,8 @@ static enum status index_make(struct member_set *set, struct execution *executio
     return status;
 }
 
-/* (IN-SUBQUERY-2) Where no row is equal: is one perhaps? `whole`: rows without NULL that may be. */
+/* Looks for a row whose comparison is unknown, when no row is equal (IN-SUBQUERY-2). `whole` is the
+ * table of rows without NULL if an operand is NULL, and otherwise NULL. */
 static enum status compare_unknown(struct member_set *set, struct execution *execution,
                                    const struct value_table *whole, int *truth_io) {
     for (uint32_t i = 0; i < set->subquery->column_count; i++) {

@@ -1,34 +1,34 @@
-/* exec/join.c: joins whose inner side is kept: HASH by equal columns, LOOP over all.
+/* exec/join.c: in-memory hash join and nested loop join.
  *
- *   first step: inner rows --> table, by their keys
- *   then:       outer row --> its matches, one a step --> the rest of the conditions --> row
+ *     first step: inner rows --> table, hashed by their keys if there are any
+ *     then:       outer row --> its matches, one per step --> remaining conditions --> row
  *
- *   (EXEC-JOIN-1) The inner side is read before the first outer row, so nothing of this join is in
- *       the slots while it runs.
- *   - While an outer row has matches left its values must stay: exec_forget is held off.
- *   (EXEC-JOIN-2) LEFT and ANTI: an outer row without match comes once, inner slots NULL. SEMI and
- *       ANTI: the first match decides about the row.
- *   (EXEC-JOIN-3) Inner rows that do not fit into memory go to a file, all of them, and
- *       sql/exec/block_join.c joins.
- *   (EXEC-JOIN-4) Those of an automatic index are read once for all runs of its subquery.
+ *   (EXEC-JOIN-1) The whole inner side is read before the first outer row, so no row of this join
+ *       is in the slots while the inner side runs.
+ *   - While an outer row has matches left, exec_hold protects its temporary values.
+ *   (EXEC-JOIN-2) A left join or anti-join returns an outer row without a match once, with NULL in
+ *       the inner slots. A semi-join or anti-join stops at an outer row's first match.
+ *   (EXEC-JOIN-3) If the inner rows do not fit into memory, all of them go to a spill file, and
+ *       sql/exec/block_join.c performs the join.
+ *   (EXEC-JOIN-4) The inner rows of an automatic index are read once for all runs of its subquery.
  */
 #include "row/program/bloom_filter.h"
 #include "row/text/collation.h"
 #include "sql/exec/block_join.h"
 
-/* Of so few inner rows the matches come in the order in which they were read, as people expect of
- * a small result; else the last one comes first. */
+/* Up to this many inner rows, the matches of an outer row are returned in the order in which they
+ * were read, as users expect of a small result. With more rows the last match comes first. */
 #define ORDERED_ROWS_MAX 65536
 
 struct kept_join_stage {
     struct stage stage;
-    struct arena *arena;      /* of the inner rows */
-    struct value_table rows;  /* HASH: their keys, and behind them the slots; LOOP: the slots */
-    uint32_t key_count;       /* LOOP: 0 */
-    struct block_join *block; /* EXEC-JOIN-3; or NULL */
-    struct value *values;     /* of the row at hand */
-    uint32_t match;           /* next one to try */
-    struct holds *outer;      /* NULL: no outer row is at hand */
+    struct arena *arena;      /* holds the inner rows */
+    struct value_table rows;  /* the inner rows, each with its keys and then its slots */
+    uint32_t key_count;       /* 0 for a nested loop join */
+    struct block_join *block; /* set once the inner rows have been spilled (EXEC-JOIN-3) */
+    struct value *values;     /* scratch space for the current row */
+    uint32_t match;           /* the next inner row to test */
+    struct holds *outer;      /* the hold on the current outer row; NULL if there is none */
     bool is_read, has_matched;
 };
 
@@ -73,7 +73,8 @@ static void inner_forget(struct kept_join_stage *self, struct execution *executi
     value_table_set_waiter(&self->rows, execution->context->waiter);
 }
 
-/* EXEC-JOIN-3 */
+/* Moves all inner rows from memory to a spill file, and switches to the block join (EXEC-JOIN-3).
+ */
 static enum status inner_to_file(struct kept_join_stage *self, struct execution *execution) {
     enum status status = block_join_open(execution, self->stage.node, &self->block);
     for (uint32_t row = 0; row < self->rows.count && status == STATUS_OK; row++) {
@@ -86,7 +87,7 @@ static enum status inner_to_file(struct kept_join_stage *self, struct execution 
     return status;
 }
 
-/* The inner row in the slots. */
+/* Stores the inner row that is in the slots, unless a NULL key prevents it from matching. */
 static enum status keep_inner(struct kept_join_stage *self, struct execution *execution) {
     const struct plan_node *node = self->stage.node;
     const struct plan_node *inner = node->inner;
@@ -104,7 +105,8 @@ static enum status keep_inner(struct kept_join_stage *self, struct execution *ex
     return is_full ? inner_to_file(self, execution) : STATUS_OK;
 }
 
-/* (sql/plan/bloom_filter.c) Which numbers the key has; an empty one when there are too many. */
+/* Builds the Bloom filter of one join key (sql/plan/bloom_filter.c). If there are too many rows, it
+ * returns an empty string, which filters nothing. */
 static struct value bloom_filter_make(const struct kept_join_stage *self, uint32_t key) {
     const struct value_table *rows = &self->rows;
     struct slice bloom_filter = SLICE_EMPTY;
@@ -125,7 +127,7 @@ static void bloom_filters_leave(const struct kept_join_stage *self, struct execu
             execution->slots[join->bloom_filter_slots[i]] = bloom_filter_make(self, i);
 }
 
-/* EXEC-JOIN-1 */
+/* Reads and stores the whole inner side, and then publishes the Bloom filters (EXEC-JOIN-1). */
 static enum status read_inner(struct kept_join_stage *self, struct execution *execution) {
     enum status status;
     while ((status = stage_step(self->stage.inner, execution)) == STATUS_OK) {
@@ -172,7 +174,7 @@ void exec_null_slots(struct execution *execution, const struct plan_node *node) 
     }
 }
 
-/* The outer row's next match. END: there is none left. */
+/* Loads the current outer row's next match. Returns STATUS_END if there is none. */
 static enum status next_match(struct kept_join_stage *self, struct execution *execution) {
     const struct plan_join *join = self->stage.node->join;
     while (self->match != ROW_NONE && self->match < self->rows.count) {
@@ -205,7 +207,7 @@ static enum status kept_join_next(struct stage *stage, struct execution *executi
         enum status status = next_match(self, execution);
         if (status != STATUS_END) return status;
         exec_let_go(&self->outer);
-        if (!self->has_matched && exec_join_gives_alone(stage->node->join)) { /* EXEC-JOIN-2 */
+        if (!self->has_matched && exec_join_gives_alone(stage->node->join)) {
             exec_null_slots(execution, stage->node->inner);
             return STATUS_OK;
         }
@@ -219,7 +221,7 @@ static void kept_join_rewind(struct stage *stage, struct execution *execution) {
     struct kept_join_stage *self = (struct kept_join_stage *)stage;
     exec_let_go(&self->outer);
     stage->input->rewind(stage->input, execution);
-    if (plan_is_automatic_index(stage->node) && self->is_read) { /* EXEC-JOIN-4 */
+    if (plan_is_automatic_index(stage->node) && self->is_read) { /* keep the inner rows */
         if (self->block != NULL) block_join_rewind(self->block);
         return;
     }

@@ -1,7 +1,7 @@
-/* exec/json_table.c: JSON_TABLE in FROM: the rows of a document, one a step.
+/* exec/json_table.c: the operator for JSON_TABLE, which returns the rows of a JSON document.
  *
- * The document is evaluated when the first row is asked for, after a rewind again: it may read
- * columns of the rows that it is joined with (sql/exec/lateral_join.c).
+ * The document is evaluated when the first row is requested, and again after each rewind, because
+ * it may read columns of the outer row (sql/exec/lateral_join.c).
  */
 #include "sql/exec/execution.h"
 #include "sql/expr/json/args.h"
@@ -9,7 +9,7 @@
 
 struct json_table_stage {
     struct stage stage;
-    struct arena *arena; /* of the document */
+    struct arena *arena; /* holds the document */
     struct json document;
     struct json_table_cursor cursor;
     bool is_started;

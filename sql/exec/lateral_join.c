@@ -1,18 +1,20 @@
-/* sql/exec/lateral_join.c: the join whose inner side is made anew for each outer row: JSON_TABLE of
- * a column, LATERAL.
+/* sql/exec/lateral_join.c: the nested loop join that runs its inner side again for each outer row.
  *
- *   outer row in the slots --> rewind the inner side --> its rows, one a step --> conditions
+ * It serves LATERAL tables, a JSON_TABLE over a column, and dependent joins.
  *
- *   - The outer row stays in the slots while the inner side runs, which reads it there;
- *     exec_forget is held off meanwhile, but for the inner side's own temporaries.
- *   - LEFT: an outer row without match comes once, inner slots NULL. No question (EXISTS) is joined
- *     this way. */
+ *     outer row in the slots --> rewind the inner side --> its rows, one per step --> conditions
+ *
+ *   - The outer row stays in the slots, where the inner side reads it. exec_hold protects its
+ *     temporary values, and the inner side has an arena of its own.
+ *   - A left join returns an outer row without a match once, with NULL in the inner slots. The
+ *     planner never uses this operator for a semi-join or anti-join.
+ */
 #include "sql/exec/execution.h"
 
 struct each_stage {
     struct stage stage;
-    struct aside temporaries; /* of the inner side, so that its rows may be forgotten */
-    struct holds *outer;      /* NULL: no outer row is at hand */
+    struct aside temporaries; /* the inner side's temporary values, which are freed separately */
+    struct holds *outer;      /* the hold on the current outer row; NULL if there is none */
     bool has_matched;
 };
 
@@ -34,7 +36,7 @@ static enum status inner_step(struct each_stage *self, struct execution *executi
     return status;
 }
 
-/* The inner side's next row that the conditions take. */
+/* Loads the inner side's next row that satisfies the join conditions. */
 static enum status next_match(struct each_stage *self, struct execution *execution) {
     enum status status;
     while ((status = inner_step(self, execution)) == STATUS_OK) {

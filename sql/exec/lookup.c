@@ -1,61 +1,66 @@
-/* exec/lookup.c: a join whose inner rows are looked up by keys that the outer rows give, many outer
- * rows to a request (sql/exec/lookup_batch.h).
+/* exec/lookup.c: batched index nested loop join, like MySQL's Batched Key Access.
  *
- *   outer rows --> positions --> scan
- *                                 |
- *   row <-- conditions <-- outer rows that asked for the position <-- inner row +
+ * The join reads a batch of outer rows and looks up all their keys in one scan, which saves a round
+ * trip per row (sql/exec/lookup_batch.h).
  *
- *   (LOOKUP-2) LEFT and ANTI: rows of the batch without match come at its end, inner slots NULL.
- *   (LOOKUP-4) Rows come in the order of the outer ones, each with its matches by their keys, as
- *       from a nested-loop join. If the matches of a batch are too many to keep, each outer row is
- *       looked up by itself. A join that need not keep the order does so only for its first rows;
- *       later ones come as the inner rows do, which copies nothing.
- *   (LOOKUP-5) Where all rows will be read and none is locked or changed, the next batch is asked
- *       for before this one is joined: the shards work meanwhile.
- *   (LOOKUP-6) READ COMMITTED releases an inner row that is joined with no outer row of the batch.
+ *     outer rows --> keys --> scan --> inner row + the outer rows with its key --> conditions
+ *
+ *   (LOOKUP-2) When rows are returned in inner order, a left join or anti-join returns the batch's
+ *       unmatched outer rows at its end, with NULL in the inner slots.
+ *   (LOOKUP-4) Rows are returned in the order of the outer rows, each with its matches in key
+ *       order, as from a nested loop join. If a batch has too many matches to store, each outer row
+ *       is looked up by itself. A join that need not keep the order does this only for its first
+ *       rows. Later rows are returned as the inner rows arrive, which avoids copying them.
+ *   (LOOKUP-5) If all rows will be read and none is locked or changed, the next batch is requested
+ *       before the current one is joined, so that the shards work in the meantime.
+ *   (LOOKUP-6) Under READ COMMITTED, the lock on an inner row is released if it matches no outer
+ *       row of the batch.
  */
 #include "row/text/collation.h"
 #include "sql/exec/lookup_batch.h"
 
-#define ORDERED_OUTERS_MAX   1024         /* LOOKUP-4 */
-#define ORDERED_BYTES_MAX    (256u << 10) /* of inner rows that are put in order */
-#define KEPT_ORDER_BYTES_MAX (4u << 20)   /* the same if the join must keep the order */
+#define ORDERED_OUTERS_MAX 1024 /* outer rows that keep their order in any case (LOOKUP-4) */
+/* most bytes of inner rows that are stored to be reordered */
+#define ORDERED_BYTES_MAX    (256u << 10)
+#define KEPT_ORDER_BYTES_MAX (4u << 20) /* the same limit for a join that must keep the order */
 
-/* The inner rows of a batch, found from its outer ones (LOOKUP-4). */
+/* The state of joining a batch in the order of its outer rows (LOOKUP-4). */
 struct ordered {
     struct lookup_result found;
-    uint32_t outer;          /* at hand */
-    struct scan_batch inner; /* that it is joined with */
-    uint32_t at;             /* the next of them */
-    struct scan *whole_scan; /* LOOKUP-6: has found all inner rows; or NULL */
-    bool *is_joined;         /* LOOKUP-6: by place in found.rows */
-    bool is_one_by_one;      /* `inner` comes from a scan for that outer row alone */
+    uint32_t outer;          /* the current outer row */
+    struct scan_batch inner; /* the inner rows of the current outer row */
+    uint32_t at;             /* the next row of `inner` */
+    struct scan *whole_scan; /* the finished scan, kept to release locks (LOOKUP-6), or NULL */
+    bool *is_joined;         /* for each of found.rows, whether it has matched (LOOKUP-6) */
+    bool is_one_by_one;      /* each outer row gets a scan of its own */
 };
 
-/* Outer rows, and the scan for their inner ones. */
+/* A batch of outer rows, and the scan that fetches their inner rows. */
 struct batch {
     struct outer_batch outer_batch;
     struct lookup_keys lookup_keys;
-    struct scan *scan; /* NULL: none is open */
-    bool is_ordered;   /* LOOKUP-4 */
+    struct scan *scan; /* NULL if no scan is open */
+    bool is_ordered;   /* its rows should be returned in outer order (LOOKUP-4) */
 };
 
 struct lookup_stage {
     struct stage stage;
-    struct batch batch, ahead; /* LOOKUP-5 */
-    struct arena *spare_arena; /* the one that `batch` does not use; or NULL */
-    bool *has_matched;         /* by outer row */
+    struct batch batch, ahead; /* the current batch and the prefetched one (LOOKUP-5) */
+    struct arena *spare_arena; /* the arena that `batch` is not using, or NULL */
+    bool *has_matched;         /* one flag per outer row of the batch */
     struct scan_batch inner;
     uint32_t inner_at;
     uint32_t pair_at,
-        pair_end; /* places in asked.wanted that the inner row is still to be joined with */
-    uint32_t unmatched_at;   /* LOOKUP-2 */
-    uint64_t outer_count;    /* of all batches */
-    struct ordered *ordered; /* LOOKUP-4; NULL: as inner rows come */
+        /* The entries of lookup_keys.requests with which the current inner row has yet to be
+         * joined. */
+        pair_end;
+    uint32_t unmatched_at;   /* the next outer row to check for having no match (LOOKUP-2) */
+    uint64_t outer_count;    /* outer rows in all batches so far */
+    struct ordered *ordered; /* NULL if rows are returned as the inner rows arrive */
     bool has_batch, has_ahead;
-    bool releases_rows;              /* LOOKUP-6 */
-    const struct scan_row *unjoined; /* the inner row at hand, until an outer row is joined */
-    struct holds *held;              /* the inner row, while it has pairs left */
+    bool releases_rows;              /* release the locks of unmatched inner rows (LOOKUP-6) */
+    const struct scan_row *unjoined; /* the current inner row, until an outer row matches it */
+    struct holds *held;              /* protects the inner row while it has outer rows left */
 };
 
 /* ---- a batch of outer rows ---- */
@@ -65,7 +70,7 @@ static void close_scan(struct batch *batch) {
     batch->scan = NULL;
 }
 
-/* Opens a scan for the outer row at hand, unless its key can match nothing. */
+/* Opens a scan for the current outer row alone, unless its key cannot match any row. */
 static enum status ask_one(struct lookup_stage *self, struct execution *execution) {
     const struct plan_scan *plan = self->stage.node->inner->scan;
     struct arena *arena = self->batch.outer_batch.arena;
@@ -80,7 +85,8 @@ static enum status ask_one(struct lookup_stage *self, struct execution *executio
     return status;
 }
 
-/* LOOKUP-6. After an error or a LIMIT, rows that no outer row has tried are released too. */
+/* Releases the locks of the batch's inner rows that matched no outer row (LOOKUP-6). After an error
+ * or a LIMIT, that includes rows that were never tested. */
 static void release_unjoined(struct lookup_stage *self) {
     struct ordered *ordered = self->ordered;
     if (ordered == NULL || ordered->whole_scan == NULL) return;
@@ -103,7 +109,9 @@ static enum status begin_outer(struct lookup_stage *self, struct execution *exec
     return STATUS_OK;
 }
 
-/* (LOOKUP-4) If the inner rows are too many and need no order, the scan stays open. */
+/* Stores the batch's inner rows so that they can be joined in outer order (LOOKUP-4). If they are
+ * too many and the order is optional, the scan stays open and the batch is joined in inner order.
+ */
 static enum status order_batch(struct lookup_stage *self, struct execution *execution) {
     struct outer_batch *outer_batch = &self->batch.outer_batch;
     struct ordered *ordered = arena_new(outer_batch->arena, struct ordered);
@@ -122,7 +130,8 @@ static enum status order_batch(struct lookup_stage *self, struct execution *exec
     return begin_outer(self, execution, 0);
 }
 
-/* END: no outer row is left. */
+/* Reads the next batch of outer rows and starts the scan for their keys. Returns STATUS_END if no
+ * outer row is left. */
 static enum status ask_batch(struct lookup_stage *self, struct execution *execution,
                              struct batch *batch) {
     const struct plan_scan *plan = self->stage.node->inner->scan;
@@ -149,7 +158,8 @@ static enum status ask_batch(struct lookup_stage *self, struct execution *execut
     return status;
 }
 
-/* (LOOKUP-5) Not behind a batch that its bytes have ended: that would double the memory. */
+/* Returns whether the next batch may be prefetched (LOOKUP-5). It is not after a batch that was cut
+ * short by its size in bytes, because that would double the memory. */
 static bool may_ask_ahead(const struct lookup_stage *self, const struct execution *execution) {
     const struct plan_node *node = self->stage.node;
     return self->batch.outer_batch.rows.count == self->batch.outer_batch.size_max &&
@@ -188,7 +198,8 @@ static enum status start_batch(struct lookup_stage *self, struct execution *exec
     self->has_batch = true;
     self->inner = (struct scan_batch){0};
     self->inner_at = self->pair_at = self->pair_end = self->unmatched_at = 0;
-    /* The matches of one outer row need no sorting, and must not be locked ahead (X16). */
+    /* The matches of a single outer row need no reordering. When the transaction locks row by row,
+     * they must also not be locked ahead of time (X16). */
     bool is_batched =
         access_is_batched(self->stage.node->inner->scan->path) &&
         (batch->outer_batch.rows.count > 1 || !txn_is_row_by_row(execution->context->txn));
@@ -198,7 +209,7 @@ static enum status start_batch(struct lookup_stage *self, struct execution *exec
 
 /* ---- pairs ---- */
 
-/* The next inner row into the slots. END: the batch has no more. */
+/* Loads the batch's next inner row into the slots. Returns STATUS_END if there is none. */
 static enum status next_inner(struct lookup_stage *self, struct execution *execution) {
     const struct plan_scan *plan = self->stage.node->inner->scan;
     while (self->batch.scan != NULL) {
@@ -247,14 +258,14 @@ static enum status next_pair(struct lookup_stage *self, struct execution *execut
             return STATUS_OK;
         }
         exec_let_go(&self->held);
-        if (self->unjoined != NULL) scan_reject(self->batch.scan, self->unjoined); /* LOOKUP-6 */
+        if (self->unjoined != NULL) scan_reject(self->batch.scan, self->unjoined);
         self->unjoined = NULL;
         enum status status = next_inner(self, execution);
         if (status != STATUS_OK) return status;
     }
 }
 
-/* LOOKUP-2 */
+/* Loads the batch's next outer row without a match, with NULL in the inner slots (LOOKUP-2). */
 static enum status next_unmatched(struct lookup_stage *self, struct execution *execution) {
     if (!exec_join_gives_alone(self->stage.node->join)) return STATUS_END;
     while (self->unmatched_at < self->batch.outer_batch.rows.count &&
@@ -267,7 +278,7 @@ static enum status next_unmatched(struct lookup_stage *self, struct execution *e
     return STATUS_OK;
 }
 
-/* The inner row into the slots, and whether it and the outer row there are joined. */
+/* Loads an inner row into the slots, and tests whether it matches the outer row that is there. */
 static enum status try_pair(struct lookup_stage *self, struct execution *execution,
                             struct slice inner, bool *passes_out) {
     const struct plan_scan *plan = self->stage.node->inner->scan;
@@ -277,7 +288,8 @@ static enum status try_pair(struct lookup_stage *self, struct execution *executi
     return exec_join_passes(execution, self->stage.node, passes_out);
 }
 
-/* Makes sure that an inner row of the outer one at hand is there. END: it has no more. */
+/* Makes sure that ordered->inner has another row for the current outer row. Returns STATUS_END if
+ * there is none. */
 static enum status fetch_of_outer(struct lookup_stage *self, struct execution *execution) {
     struct ordered *ordered = self->ordered;
     if (ordered->at < ordered->inner.count) return STATUS_OK;
@@ -287,7 +299,7 @@ static enum status fetch_of_outer(struct lookup_stage *self, struct execution *e
     return status == STATUS_OK || status == STATUS_END ? status : exec_refused(execution, status);
 }
 
-/* The next row of the outer one at hand. END: it has no more. */
+/* Loads the next match of the current outer row. Returns STATUS_END if there is none. */
 static enum status next_of_outer(struct lookup_stage *self, struct execution *execution) {
     struct ordered *ordered = self->ordered;
     const struct plan_join *join = self->stage.node->join;
@@ -372,7 +384,8 @@ struct stage *exec_lookup_open(struct execution *execution, const struct plan_no
     outer_batch_open(&self->batch.outer_batch, execution, node);
     self->batch.outer_batch.found_bytes_max =
         node->join->keeps_order ? KEPT_ORDER_BYTES_MAX : ORDERED_BYTES_MAX;
-    /* LOOKUP-BATCH-2 */
+    /* The ranges of two outer rows could overlap, so such a path is read for one row at a time
+     * (LOOKUP-BATCH-2). */
     if (!access_is_batched(node->inner->scan->path)) self->batch.outer_batch.size = 1;
     return &self->stage;
 }

@@ -1,13 +1,13 @@
-/* sql/exec/lookup_batch.c: which rows does an index have for each of many outer rows?
+/* sql/exec/lookup_batch.c: batching of outer rows, and matching of the rows found to their keys.
  *
- *   (LOOKUP-BATCH-1) The input finds its slots as it left them: its next row may share half of them
- *       with its last one.
- *   - Where a LIMIT may end it, batches grow from OUTER_BATCH_FIRST to OUTER_BATCH_MAX rows: little
- *   is read
- *     in vain.
- *   (LOOKUP-BATCH-2) Only a path of single points is asked by several rows at once: its positions
- *       are equal or apart. Others are asked for one outer row at a time, since ranges of two rows
- *       may overlap. */
+ *   (LOOKUP-BATCH-1) Before the input is stepped again, its slots are restored. The input may be a
+ *       join that changes only some of them for its next row.
+ *   - If a LIMIT may stop the reader, batches grow from OUTER_BATCH_FIRST to OUTER_BATCH_MAX rows,
+ *     so that few rows are read in vain.
+ *   (LOOKUP-BATCH-2) Several outer rows share a request only if the path is a single key, because
+ *       two keys are either equal or disjoint. Other paths are read for one outer row at a time,
+ *       since the ranges of two rows may overlap.
+ */
 #include "sql/exec/lookup_batch.h"
 
 #include <stdlib.h>
@@ -16,8 +16,8 @@
 #include "base/yielding_copy.h"
 
 #define RADIX_SORTED_MIN      64
-#define EXACT_BATCHES         64          /* see outer_batch_size */
-#define OUTER_BATCH_BYTES_MAX (16u << 20) /* of outer rows that wait for their answers */
+#define EXACT_BATCHES         64 /* batches that lock no more rows than the consumer demands */
+#define OUTER_BATCH_BYTES_MAX (16u << 20) /* most bytes of outer rows in one batch */
 
 /* ---- outer rows ---- */
 
@@ -32,7 +32,8 @@ void outer_batch_open(struct outer_batch *outer_batch, struct execution *executi
     slot_image_open(&outer_batch->left, execution->arena, node->input);
 }
 
-/* Rows that are locked are not read ahead of the demand, unless many batches have not met it. */
+/* Returns the size of the next batch. A locking read takes only as many rows as its consumer
+ * demands. After EXACT_BATCHES such batches the size grows, to bound the number of round trips. */
 static uint32_t outer_batch_size(struct outer_batch *outer_batch, const struct execution *execution,
                                  const struct stage *input) {
     if (txn_is_row_by_row(execution->context->txn)) return 1;
@@ -76,7 +77,7 @@ void outer_batch_rewind(struct outer_batch *outer_batch) {
     outer_batch->is_input_done = outer_batch->left.is_taken = false;
 }
 
-/* ---- what they ask for ---- */
+/* ---- the keys to look up ---- */
 
 static uint64_t prefix_of(struct slice key) {
     uint64_t prefix = 0;
@@ -98,13 +99,13 @@ static bool lookup_keys_are_sorted(const struct lookup_key *requests, uint32_t c
     return true;
 }
 
-/* Often the outer rows come by the same keys. */
+/* Sorts the keys by comparison, unless they are already sorted, as they often are. */
 static void lookup_keys_sort_compared(struct lookup_key *requests, uint32_t count) {
     if (!lookup_keys_are_sorted(requests, count))
         qsort(requests, count, sizeof *requests, wanted_order);
 }
 
-/* One pass of a radix sort: stable, by the prefix's byte at `shift`. */
+/* Runs one stable pass of a radix sort, on the byte of the prefix at `shift`. */
 static void lookup_keys_spread(const struct lookup_key *from, uint32_t count, uint32_t shift,
                                struct lookup_key *to) {
     uint32_t places[256 + 1] = {0};
@@ -113,8 +114,8 @@ static void lookup_keys_spread(const struct lookup_key *from, uint32_t count, ui
     for (uint32_t i = 0; i < count; i++) to[places[from[i].prefix >> shift & 0xff]++] = from[i];
 }
 
-/* Many are sorted by the bytes in which prefixes differ, two or three of most keys; then only those
- * of one prefix are compared. */
+/* Sorts the batch's keys. A large batch gets an LSD radix sort on the bytes in which the prefixes
+ * differ, usually two or three. Only keys with equal prefixes are then compared. */
 static void lookup_keys_sort(struct lookup_keys *lookup_keys, struct arena *arena) {
     const uint32_t count = lookup_keys->request_count;
     if (count < RADIX_SORTED_MIN) {
@@ -139,7 +140,7 @@ static void lookup_keys_sort(struct lookup_keys *lookup_keys, struct arena *aren
     }
 }
 
-/* Positions of all outer rows, in `requests`. */
+/* Computes the keys of all outer rows into lookup_keys->requests, and sorts them. */
 static enum status collect_lookup_keys(struct lookup_keys *lookup_keys,
                                        const struct outer_batch *outer_batch,
                                        struct execution *execution,
@@ -154,7 +155,7 @@ static enum status collect_lookup_keys(struct lookup_keys *lookup_keys,
             uint64_t room = is_batched ? outer_batch->rows.count : list.count;
             lookup_keys->requests = arena_array(outer_batch->arena, struct lookup_key, room + 1);
         }
-        CHECK(is_batched ? list.count <= 1 : outer_batch->rows.count == 1); /* LOOKUP-BATCH-2 */
+        CHECK(is_batched ? list.count <= 1 : outer_batch->rows.count == 1);
         for (uint32_t i = 0; i < list.count; i++) {
             const struct access_position *position = &list.items[i];
             lookup_keys->requests[lookup_keys->request_count++] =
@@ -166,7 +167,8 @@ static enum status collect_lookup_keys(struct lookup_keys *lookup_keys,
     return STATUS_OK;
 }
 
-/* Equal positions are asked for once; firsts[ordinal] leads back to those who want it. */
+/* Builds the list of distinct keys. firsts[ordinal] leads from a key back to the outer rows that
+ * need it. */
 static void unique_positions(struct lookup_keys *lookup_keys, struct arena *arena) {
     struct access_list *list = &lookup_keys->positions;
     list->items = arena_array(arena, struct access_position, lookup_keys->request_count + 1);
@@ -190,7 +192,7 @@ enum status lookup_keys_find(struct lookup_keys *lookup_keys, const struct outer
     return status;
 }
 
-/* ---- what was found ---- */
+/* ---- the rows found ---- */
 
 static enum status take_rows(struct waiter *waiter, struct scan *scan, struct arena *arena,
                              size_t bytes_max, struct scan_batch *taken_out) {
@@ -213,14 +215,15 @@ static enum status take_rows(struct waiter *waiter, struct scan *scan, struct ar
     return status;
 }
 
-/* Rows of one ordinal stay in the order in which they came. */
+/* Sorts the rows by ordinal with a counting sort. Rows of one ordinal keep their order. */
 static void sort_by_ordinal(struct lookup_result *lookup_result, struct arena *arena,
                             uint32_t ordinal_count) {
     const struct scan_batch *taken = &lookup_result->taken;
     lookup_result->rows = arena_array(arena, struct scan_row, taken->count + 1);
     lookup_result->firsts =
         arena_alloc_zeroed(arena, (ordinal_count + 2) * sizeof *lookup_result->firsts);
-    uint32_t *places = lookup_result->firsts + 1; /* ends as the firsts of those behind */
+    /* Placing the rows advances places[i] to the end of ordinal i, which is firsts[i + 1]. */
+    uint32_t *places = lookup_result->firsts + 1;
     for (uint32_t i = 0; i < taken->count; i++) places[taken->rows[i].ordinal + 1]++;
     for (uint32_t i = 0; i < ordinal_count; i++) places[i + 1] += places[i];
     for (uint32_t i = 0; i < taken->count; i++)

@@ -1,8 +1,10 @@
-/* sql/exec/lookup_batch.h: outer rows that ask an index together: a request for many of them.
+/* sql/exec/lookup_batch.h: looks up the keys of many outer rows in one scan.
  *
- *   outer rows --> store --> positions of each --> sorted, equal ones once --> one scan
+ *     outer rows --> stored batch --> key of each --> sorted, without duplicates --> one scan
  *
- * Of the look-up join (exec/lookup.c), and of subqueries that run for each row (exec/gather.c).
+ * The lookup join (exec/lookup.c) and correlated subqueries (exec/gather.c) share this code. An
+ * "ordinal" is the number of a distinct key in the request. Each row that the scan returns carries
+ * the ordinal of the key that found it.
  */
 #ifndef SQL_EXEC_LOOKUP_BATCH_H
 #define SQL_EXEC_LOOKUP_BATCH_H
@@ -11,63 +13,64 @@
 
 /* ---- outer rows ---- */
 
-#define OUTER_BATCH_FIRST 16 /* rows of the first batch where a LIMIT may want no more */
+#define OUTER_BATCH_FIRST 16 /* the size of the first batch if a LIMIT may stop the reader */
 #define OUTER_BATCH_MAX   512
 
 struct outer_batch {
-    struct arena *arena; /* of the batch, and of whatever is found for it */
+    struct arena *arena; /* holds the batch and the rows that are found for it */
     struct waiter *waiter;
     struct row_store rows;
-    struct slot_image left; /* LOOKUP-BATCH-1 */
-    uint32_t size;          /* of the next batch */
+    struct slot_image left; /* the input's slots after its last row (LOOKUP-BATCH-1) */
+    uint32_t size;          /* the number of rows in the next batch */
     uint32_t size_max;
-    uint32_t demanded_count;     /* batches so far that a demand has limited (exec_demand) */
-    size_t found_bytes_max;      /* of the rows that lookup_result_take copies for one */
-    struct scan_source *sources; /* by row, if keeps_sources */
+    uint32_t demanded_count;     /* batches that exec_demand has limited so far */
+    size_t found_bytes_max;      /* most bytes that lookup_result_take copies for one batch */
+    struct scan_source *sources; /* the source of each row, if keeps_sources is set */
     bool keeps_sources;
     bool is_input_done;
 };
-/* Of the node's input. */
+/* Prepares to read batches from the input of `node`. */
 void outer_batch_open(struct outer_batch *outer_batch, struct execution *execution,
                       const struct plan_node *node);
-/* The next batch; END: no row is left. */
+/* Replaces the batch with the input's next rows. Returns STATUS_END if no row is left. */
 MUST_USE enum status outer_batch_read(struct outer_batch *outer_batch, struct execution *execution,
                                       struct stage *input);
 void outer_batch_rewind(struct outer_batch *outer_batch);
 
-/* ---- what they ask for ---- */
+/* ---- the keys to look up ---- */
 
-/* What one outer row asks for; sorted by key. */
+/* One key or range that an outer row looks up. */
 struct lookup_key {
     struct access_position position;
-    uint64_t prefix; /* of its key, as a number that rises with it: most comparisons need no more */
-    uint32_t outer;  /* row of the store */
+    uint64_t prefix; /* the key's first 8 bytes as a number, which decides most comparisons */
+    uint32_t outer;  /* the number of the outer row in the batch */
 };
 struct lookup_keys {
     struct lookup_key *requests;
     uint32_t request_count;
-    uint32_t *firsts;             /* by ordinal: place in wanted; one more at the end */
-    struct access_list positions; /* different ones, by ordinal */
+    uint32_t *firsts; /* for each ordinal, its first entry in `requests`, plus an end marker */
+    struct access_list positions; /* the distinct keys in order, indexed by ordinal */
 };
 MUST_USE enum status lookup_keys_find(struct lookup_keys *lookup_keys,
                                       const struct outer_batch *outer_batch,
                                       struct execution *execution, const struct access_path *path);
 
-/* ---- what was found, by who asked ---- */
+/* ---- the rows found for each outer row ---- */
 
 struct lookup_result {
-    struct scan_batch taken; /* as they came */
-    bool is_whole;           /* the scan is at its end; else it goes on behind those */
-    /* When it is whole: */
-    struct scan_row *rows; /* by ordinal */
-    uint32_t *firsts;      /* by ordinal: place in rows; one more at the end */
-    uint32_t *ordinals;    /* by outer row; ROW_NONE: it asked for nothing */
+    struct scan_batch taken; /* the rows in the order in which they arrived */
+    bool is_whole;           /* the scan has ended; otherwise it has more rows after `taken` */
+    /* The remaining fields are set only if is_whole is true. */
+    struct scan_row *rows; /* the rows sorted by ordinal */
+    uint32_t *firsts;      /* for each ordinal, its first entry in `rows`, plus an end marker */
+    uint32_t *ordinals;    /* the ordinal of each outer row; ROW_NONE if it has no key */
 };
-/* Copies of the scan's rows, until they are too many. */
+/* Copies the scan's rows until it ends or they exceed outer_batch->found_bytes_max. If it ends,
+ * also groups them by outer row. */
 MUST_USE enum status lookup_result_take(struct lookup_result *lookup_result,
                                         const struct lookup_keys *lookup_keys,
                                         const struct outer_batch *outer_batch, struct scan *scan);
-/* The rows that were found for an outer one. */
+/* Returns the rows that were found for one outer row. The result must be complete (is_whole). */
 struct scan_batch lookup_result_rows(const struct lookup_result *lookup_result, uint32_t outer);
 
 #endif

@@ -16,7 +16,7 @@
 #include "row/format/key.h"
 #include "sql/exec/execution.h"
 
-#define ROUND_SEEKS_FIRST 8 /* a LIMIT may need no more */
+#define ROUND_SEEKS_FIRST 8 /* the first round is short if a LIMIT may stop the scan */
 #define ROUND_SEEKS_MAX   128
 #define ROUND_RANGES_MAX  1024 /* a round ends with the prefix that exceeds this */
 #define SEEK_RANGES_MAX   16
@@ -35,12 +35,12 @@ struct loose_stage {
     struct stage stage;
     enum loose_state state;
     struct arena *run_arena, *round_arena;
-    struct access_list rest;   /* the ranges of the path that lie after the last prefix */
-    struct buffer rest_lower;  /* holds the lower bound of the first of them */
-    struct access_list ranges; /* of this round's prefixes */
+    struct access_list rest;   /* the ranges of the path that lie after the last prefix found */
+    struct buffer rest_lower;  /* holds the lower bound of the first range in `rest` */
+    struct access_list ranges; /* the ranges of this round's prefixes */
     uint32_t range_capacity;
     uint64_t seek_count;
-    struct scan *scan; /* or NULL */
+    struct scan *scan; /* NULL if no scan is open */
     struct scan_batch batch;
     uint32_t at;
 };
@@ -52,7 +52,7 @@ static void rest_drop(struct loose_stage *self, uint32_t count) {
     self->rest.count -= count;
 }
 
-/* Removes all keys up to the last one that begins with the points. */
+/* Removes from self->rest all keys up to the last one that begins with the prefix in `points`. */
 static enum status rest_skip(struct loose_stage *self, const struct access_interval *points) {
     const struct plan_scan *plan = self->stage.node->scan;
     const uint32_t count = plan->loose->prefix_count;
@@ -76,7 +76,8 @@ static enum status rest_skip(struct loose_stage *self, const struct access_inter
     return STATUS_OK;
 }
 
-/* The ranges are appended one by one, because access_find would join adjacent ones. */
+/* Appends the ranges of a path to this round's. They are not merged with adjacent ones, because the
+ * scan returns one row per range. */
 static enum status ranges_append(struct loose_stage *self, struct execution *execution,
                                  const struct access_path *path) {
     struct access_list list, *ranges = &self->ranges;
@@ -89,8 +90,8 @@ static enum status ranges_append(struct loose_stage *self, struct execution *exe
     return status;
 }
 
-/* MIN ignores NULLs, but a group that has nothing else must be returned. So the NULLs and the other
- * values of the part after the path's last are a range each. */
+/* Appends two ranges for the aggregated column, one for NULL and one for all other values. MIN
+ * ignores NULLs, but a group that has only NULLs must still be returned. */
 static enum status ranges_append_split(struct loose_stage *self, struct execution *execution,
                                        struct access_path *path) {
     const struct index_definition *index = &path->table->definition->indexes[path->index];
@@ -138,7 +139,7 @@ static enum status seek_prefix(struct loose_stage *self, struct execution *execu
     }
     if (status != STATUS_OK) return status;
     if (rest_skip(self, points) == STATUS_OK) return ranges_add_prefix(self, execution, points);
-    self->seek_count = UINT64_MAX; /* no key can be made of the values, so they cannot be skipped */
+    self->seek_count = UINT64_MAX; /* the prefix cannot be encoded, so read the rest in full */
     return STATUS_OK;
 }
 
@@ -189,7 +190,8 @@ static enum status run_begin(struct loose_stage *self, struct execution *executi
     return access_find(self->stage.node->scan->path, execution->eval, self->run_arena, &self->rest);
 }
 
-/* Moves on when no scan is open. */
+/* Moves to the next state after a scan has ended. Returns STATUS_END when the whole index has been
+ * covered. */
 static enum status advance(struct loose_stage *self, struct execution *execution) {
     switch (self->state) {
     case LOOSE_NEW: return run_begin(self, execution);

@@ -1,20 +1,22 @@
-/* exec/match.c: the searches of a statement's MATCHes, before it reads its first row.
+/* exec/match.c: prepares the MATCH .. AGAINST searches before a statement reads its first row.
  *
- *   text --parse--> terms --count the rows of each--> weights
- *        WITH QUERY EXPANSION: the most relevant rows' words --> more terms, counted, too
+ *     search string --parse--> terms --count the rows of each--> weights
+ *          WITH QUERY EXPANSION: the words of the most relevant rows --> more terms, also counted
  *
- * How many rows have a word is asked of the index: a COUNT over the word's entries, some at a time.
- * Where only the truth of one word matters nothing is asked. How many rows there are is the sum of
- * what the shards say now, which counts others' uncommitted rows (InnoDB's is an estimate, too).
+ * A term's document frequency is a COUNT over its index entries, and several such counts run at
+ * once. A search for one word whose relevance is not used needs no count. The total number of rows
+ * comes from the shards' current statistics, which include uncommitted rows. InnoDB uses an
+ * estimate too.
  */
 #include "sql/exec/match.h"
 
 #include "row/text/collation.h"
 #include "sql/expr/full_text.h"
 
-#define COUNTS_AT_ONCE      16
-#define EXPANSION_ROWS_MAX  20   /* ft_query_expansion_limit */
-#define EXPANSION_WORDS_MAX 4096 /* that these add; each is a request to every shard */
+#define COUNTS_AT_ONCE     16
+#define EXPANSION_ROWS_MAX 20 /* ft_query_expansion_limit */
+/* most words that expansion adds; each costs a request to every shard */
+#define EXPANSION_WORDS_MAX 4096
 
 struct searching {
     struct execution *execution;
@@ -29,7 +31,7 @@ static const struct table *table_of(const struct searching *searching) {
     return searching->match->table->base;
 }
 
-/* ---- how many rows ---- */
+/* ---- document frequencies ---- */
 
 static enum status make_count_program(struct searching *searching) {
     struct program_builder builder;
@@ -82,7 +84,7 @@ static enum status read_count(struct searching *searching, struct scan *scan, ui
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-/* Terms from..to; their requests are under way together. */
+/* Counts the rows of the terms from `from` up to `to`. Their requests run concurrently. */
 static enum status count_some(struct searching *searching, uint32_t from, uint32_t to) {
     struct scan *scans[COUNTS_AT_ONCE];
     uint32_t opened = 0;
@@ -121,7 +123,7 @@ static enum status weigh(struct searching *searching) {
 
 /* ---- WITH QUERY EXPANSION ---- */
 
-/* The most relevant rows so far, the best first. */
+/* The most relevant rows so far, best first. `lists` holds the words of each. */
 struct best_rows {
     struct slice lists[EXPANSION_ROWS_MAX];
     double ranks[EXPANSION_ROWS_MAX];
@@ -196,7 +198,7 @@ static enum status expand(struct searching *searching) {
     return status == STATUS_OK ? weigh(searching) : status;
 }
 
-/* ---- all ---- */
+/* ---- all searches of a statement ---- */
 
 static enum status parse(struct searching *searching, const struct value *text) {
     const struct table_definition *definition = table_of(searching)->definition;
@@ -208,7 +210,7 @@ static enum status parse(struct searching *searching, const struct value *text) 
             value_is_null(text) ? SLICE_EMPTY : arena_copy(searching->arena, value_slice(text))};
     bool is_index =
         full_text_rules_of(definition->columns[index->parts[0].column].default_text, &input.rules);
-    CHECK(is_index); /* ddl/full_text.c made it */
+    CHECK(is_index); /* ddl/full_text.c wrote this definition */
     return match_parse(searching->execution->eval, searching->arena, &input, &searching->query);
 }
 
@@ -225,7 +227,7 @@ static enum status open_search(struct searching *searching, const struct value *
     return status == STATUS_OK && match->expands ? expand(searching) : status;
 }
 
-/* The same search of an earlier MATCH that asks for as much; NULL: there is none. */
+/* Returns the prepared search of an earlier, identical MATCH if it can be reused, or else NULL. */
 static struct match_query *find_same(const struct bound_statement *bound, uint32_t place,
                                      const struct value *texts,
                                      struct match_query *const *queries) {

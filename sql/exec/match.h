@@ -1,10 +1,11 @@
-/* sql/exec/match.h: a statement's full-text searches. */
+/* sql/exec/match.h: prepares a statement's full-text searches. */
 #ifndef SQL_EXEC_MATCH_H
 #define SQL_EXEC_MATCH_H
 
 #include "sql/exec/execution.h"
 
-/* For a statement that has some: parses and weighs all; eval->matches has them from then on. */
+/* Parses the search string of each MATCH and computes the weights of its terms. Stores the results
+ * in eval->matches. */
 MUST_USE enum status exec_matches_open(struct execution *execution);
 
 #endif

@@ -1,6 +1,6 @@
-/* measure.c: what did each operator do, and for how long?
+/* measure.c: measures the rows, time and requests of each operator for EXPLAIN ANALYZE.
  *
- * A measured stage has this file's next and rewind in place of its own, which they call. So an
+ * A measured stage's `next` and `rewind` are replaced by wrappers that call the originals. So an
  * execution that is not measured pays nothing.
  */
 #include "sql/exec/measure.h"

@@ -1,23 +1,22 @@
-/* sql/exec/measure.h: what each operator did in one execution, for EXPLAIN ANALYZE.
- */
+/* sql/exec/measure.h: per-operator measurements for EXPLAIN ANALYZE. */
 #ifndef SQL_EXEC_MEASURE_H
 #define SQL_EXEC_MEASURE_H
 
 #include "sql/exec/execution.h"
 
-/* Times and requests are with those of the operator's inputs. */
+/* The measurements of one operator. Times, requests and bytes include those of its inputs. */
 struct measure {
-    stage_next *next; /* the operator's own */
+    stage_next *next; /* the operator's original functions */
     void (*rewind)(struct stage *stage, struct execution *execution);
     uint64_t rows, loops, requests, bytes;
-    uint64_t first_ns, all_ns; /* sums over the loops */
-    uint8_t is_begun, has_row; /* this loop */
-    uint8_t is_within;         /* it has no stage: the join above reads it */
+    uint64_t first_ns, all_ns; /* time until the first row and total time, summed over all loops */
+    uint8_t is_begun, has_row; /* the state of the current loop */
+    uint8_t is_within;         /* the inner scan of a lookup join, which has no stage to measure */
 };
 
-/* One a node. */
+/* Allocates one zeroed measure for each node of the plan. */
 struct measure *measures_new(const struct exec_context *context);
-/* The stage is measured from now on. */
+/* Wraps the stage's functions so that its rows, time and requests are measured. */
 void measure_stage(const struct execution *execution, struct stage *stage);
 
 #endif

@@ -1,17 +1,19 @@
-/* exec/partition_choice.c: the partitions that one execution reads.
+/* exec/partition_choice.c: partition pruning at execution time.
  *
- * Conditions are ranges of keys of the columns that choose a partition. Where they are about a
- * date, and partitions about its year or day (plan/partition.c), a range of dates becomes one of
- * numbers:
+ * The planner turns the conditions into key ranges over the partitioning columns
+ * (plan/partition.c). If the table is partitioned by a function of a date, such as its year, a
+ * range of dates is converted into a range of that function:
  *
  *   2024-03-05 <= d < 2025-01-01   -->   2024 <= YEAR(d) <= 2024
  *
- *   (PARTITION-CHOICE-1) A range ends before a key that may be no date: one more than January 31 is
- *       "February 0". So days are counted from the first of the month.
- *   (PARTITION-CHOICE-2) Dates like 2024-00-00 have no day number: TO_DAYS() is NULL, and the
- *       partition that has NULL is read as well.
+ *   (PARTITION-CHOICE-1) The exclusive upper key of a range may not be a valid date, because the
+ *       key after January 31 is "February 0". So day numbers are counted from the first of the
+ *       month.
+ *   (PARTITION-CHOICE-2) TO_DAYS() is NULL for a date like 2024-00-00, which can lie inside a
+ *       range. So the partition that holds NULL is read as well.
  *
- * Partitions and subpartitions are chosen apart: the same subpartitions are read of each partition.
+ * Partitions and subpartitions are pruned independently, so the same subpartitions are read in each
+ * partition.
  */
 #include "row/type/convert.h"
 #include "row/type/temporal.h"
@@ -23,11 +25,11 @@
 
 struct moment {
     uint32_t year, month, day;
-    int64_t second; /* of the day; of a TIMESTAMP, which has no date here, since 1970 */
-    bool is_whole;  /* the second has just begun */
+    int64_t second; /* second of the day; for a TIMESTAMP, seconds since 1970 */
+    bool is_whole;  /* the fraction of the second is zero */
 };
 
-/* The number whose key, or the beginning of one, the bytes are. */
+/* Decodes a key as a big-endian number of `width` bytes. A shorter key is padded with zeros. */
 static uint64_t number_of_key(const struct column_type *type, struct slice key, uint32_t width) {
     uint64_t number = 0;
     if (column_type_is_nullable(type) && key.size > 0) key = slice_part(key, 1, key.size);
@@ -53,7 +55,7 @@ static struct moment moment_of_key(const struct column_type *type, struct slice 
                            t.microsecond == 0};
 }
 
-/* (PARTITION-CHOICE-1) Of February 0: that of January 31. */
+/* Returns the day number of a date. February 0 gets that of January 31 (PARTITION-CHOICE-1). */
 static int64_t day_of(const struct moment *moment) {
     uint32_t month = MAX(moment->month, 1u);
     return temporal_day_number(moment->year, month, 1) + (int64_t)moment->day - 1;
@@ -66,20 +68,21 @@ static int64_t lowest(enum plan_monotone monotone, const struct moment *moment) 
     return monotone == MONOTONE_DAYS ? day : day * SECONDS_A_DAY + moment->second;
 }
 
-/* The greatest number of a date before this one. */
+/* Returns the largest value that the partitioning function has for a time before `moment`. */
 static int64_t highest(enum plan_monotone monotone, const struct moment *moment) {
     if (monotone == MONOTONE_EPOCH) return moment->second - moment->is_whole;
     bool begins_day = moment->second == 0 && moment->is_whole;
     bool begins_year = begins_day && moment->month <= 1 && moment->day <= 1;
     if (monotone == MONOTONE_YEAR) return (int64_t)moment->year - begins_year;
-    int64_t day = day_of(moment) + (moment->day == 0); /* the first that is not before it */
+    int64_t day = day_of(moment) + (moment->day == 0); /* the first real day at or after it */
     if (monotone == MONOTONE_DAYS) return day - (begins_day || moment->day == 0);
     return day * SECONDS_A_DAY + moment->second - moment->is_whole;
 }
 
-/* ---- marking ---- */
+/* ---- marking the partitions to read ---- */
 
-/* What is to be marked, for one scan. */
+/* The state of pruning one level of partitioning. `marks` has a flag for each partition that must
+ * be read. */
 struct choice {
     const struct partition_rule *rule;
     const struct plan_pruning *plan;
@@ -103,7 +106,8 @@ static void mark_range(const struct choice *choice, struct slice lower, const st
     partition_mark(choice->rule, lower, upper, choice->marks);
 }
 
-/* A range of the date's keys as one of the number's. */
+/* Converts a range of date keys into a range of the partitioning function, and marks the partitions
+ * that it touches. */
 static void mark_dates(const struct choice *choice, const struct access_position *position,
                        enum access_kind kind) {
     const struct access_path *path = choice->plan->path;
@@ -125,7 +129,7 @@ static void mark_dates(const struct choice *choice, const struct access_position
         is_known = key_of_number(choice, value_of_int(highest(choice->plan->monotone, &to)), &last);
         if (is_known) upper = key_successor(last, choice->arena);
     }
-    if (!is_known) lower = upper = SLICE_EMPTY; /* all */
+    if (!is_known) lower = upper = SLICE_EMPTY; /* mark all partitions */
     if (upper.size == 0 || slice_compare(lower, upper) < 0) mark_range(choice, lower, &upper);
 }
 
@@ -141,7 +145,7 @@ static void mark_positions(const struct choice *choice, const struct access_list
             mark_range(choice, position->lower, list->kind == ACCESS_POINT ? NULL : &upper);
     }
     bool counts_days = monotone == MONOTONE_DAYS || monotone == MONOTONE_SECONDS;
-    bool has_null = counts_days && list->count > 0; /* PARTITION-CHOICE-2 */
+    bool has_null = counts_days && list->count > 0; /* invalid dates (PARTITION-CHOICE-2) */
     if (has_null && key_of_number(choice, value_null(), &null_key))
         mark_range(choice, null_key, NULL);
 }
@@ -153,7 +157,7 @@ static void keep_named(const struct partition_set *named, uint32_t count, struct
     for (uint32_t i = 0; i < count; i++) marks[i] &= is_named[i];
 }
 
-/* What one rule leaves. */
+/* Marks the partitions of one level that the conditions can match. */
 static enum status mark_level(struct execution *execution, struct choice *choice) {
     struct access_list list;
     uint32_t count = choice->rule->partitioning->count;
@@ -165,7 +169,7 @@ static enum status mark_level(struct execution *execution, struct choice *choice
     return status;
 }
 
-/* A partition's mark becomes those of its subpartitions. */
+/* Replaces the mark of each chosen partition by the marks of its subpartitions. */
 static enum status mark_subpartitions(struct execution *execution, const struct choice *choice,
                                       const struct plan_pruning *plan) {
     struct choice sub = {.rule = choice->rule->sub, .plan = plan, .arena = choice->arena};

@@ -1,5 +1,4 @@
-/* exec/rows.c: rows that operators keep: copies of some slots, one row after the other.
- */
+/* exec/rows.c: in-memory storage for the rows that operators keep, and saved copies of slots. */
 #include "sql/exec/execution.h"
 
 #define ROWS_FIRST 16
@@ -9,7 +8,7 @@ void row_store_open(struct row_store *store, struct arena *arena, const uint32_t
     *store = (struct row_store){.arena = arena, .slots = slots, .slot_count = slot_count};
 }
 
-/* One row of room is for the values as they come. */
+/* Doubles the store's capacity. One extra row at the end is scratch space for row_store_add. */
 static void row_store_grow(struct row_store *store) {
     uint64_t capacity = MAX((uint64_t)ROWS_FIRST, store->capacity * 2);
     struct value *values =

@@ -1,10 +1,10 @@
-/* exec/scan.c: rows of a base table into the slots.
+/* exec/scan.c: the scan operator, which reads the rows of a base table into the slots.
  *
  *   positions (access_positions) --> scan_open --> scan_next: batch
  *             --> output columns --> slots --> filter
  *
- * The program of the scan has filtered and projected where the rows are; what it could not compute
- * is tried here. A scan without positions that could match sends nothing.
+ * The shards have already applied the scan's pushed-down filter and projection. This operator
+ * evaluates the remaining conditions. If no key can match, it sends no request.
  */
 #include "sql/exec/execution.h"
 
@@ -15,14 +15,15 @@ struct scan_stage {
     struct stage stage;
     struct scan *scan;
     struct scan_batch batch;
-    struct arena *arena; /* of what one run needs; the execution's for the first one */
+    struct arena *arena; /* holds the data of one run; the first run uses the execution's arena */
     uint32_t at;         /* next row of the batch */
-    uint64_t given;      /* rows of a trial */
+    uint64_t given;      /* rows returned in this run, for a scan with a growing row limit */
     struct scan_source source;
     bool is_open, is_done;
 };
 
-/* The program's parameters, one after the other. UNSUPPORTED: they are above `bytes_max`. */
+/* Evaluates and encodes the parameters of the scan's program. Returns STATUS_UNSUPPORTED if they
+ * exceed `bytes_max`. */
 static enum status parameters_append(struct execution *execution, struct expr **exprs,
                                      uint32_t count, size_t bytes_max, struct buffer *encoded) {
     for (uint32_t i = 0; i < count; i++) {
@@ -46,7 +47,7 @@ enum status exec_parameters(struct execution *execution, struct expr **exprs, ui
     return status;
 }
 
-/* (plan_scan.is_top) How many rows of each request are wanted, behind the other parameters. */
+/* Appends LIMIT plus OFFSET as the last parameter of a top-N scan (plan_scan.is_top). */
 static enum status top_parameter(struct execution *execution, const struct plan_scan *scan,
                                  struct buffer *encoded) {
     uint64_t limit, offset;
@@ -58,13 +59,15 @@ static enum status top_parameter(struct execution *execution, const struct plan_
     return STATUS_OK;
 }
 
-/* (plan_scan.trial) 0: all rows. */
+/* Returns the row limit that the sort above has set for this run (plan_scan.trial), or 0 for no
+ * limit. */
 static uint32_t trial_count(const struct execution *execution, const struct plan_scan *scan) {
     const struct value *count = scan->trial != NULL ? &execution->slots[scan->trial->slot] : NULL;
     return count == NULL || value_is_null(count) ? 0 : (uint32_t)count->u;
 }
 
-/* LIMIT + OFFSET, when both are pushed; 0: none. */
+/* Computes the row limit that is sent to the shards, usually LIMIT plus OFFSET. 0 means no limit.
+ */
 static enum status pushed_limit(struct execution *execution, const struct plan_scan *scan,
                                 uint32_t *limit_out) {
     uint64_t limit, offset;
@@ -97,8 +100,8 @@ bool exec_may_read_ahead(const struct execution *execution, const struct plan_no
            !plan->bound->has_routine && !txn_reads_lock(execution->context->txn);
 }
 
-/* Whether InnoDB would read the scan's table semi-consistently: it is in the FROM of an UPDATE
- * whose rows need no sorting. */
+/* Returns whether InnoDB would read the scan's table semi-consistently, because it is in the FROM
+ * of an UPDATE whose rows need no sorting. */
 static bool is_updated(const struct execution *execution, const struct plan_scan *scan) {
     const struct plan_modify *modify = execution->context->plan->modify;
     if (modify == NULL || modify->bound->is_delete) return false;
@@ -147,7 +150,8 @@ enum status exec_scan_start(struct execution *execution, const struct plan_scan 
     return status == STATUS_OK ? STATUS_OK : exec_refused(execution, status);
 }
 
-/* What was asked for already, for many rows around (exec/gather.c). */
+/* Takes the scan's rows from a prefetched batch, if exec/gather.c has one. Returns false if the
+ * scan must send its own request. */
 static bool scan_is_gathered(struct scan_stage *self, const struct execution *execution) {
     const struct scan_batch *gathered =
         execution->gathered != NULL ? execution->gathered[self->stage.node->number] : NULL;
@@ -157,8 +161,8 @@ static bool scan_is_gathered(struct scan_stage *self, const struct execution *ex
     return true;
 }
 
-/* MySQL merges the partitions of an index that an UPDATE or DELETE searches. A query reads them one
- * after the other. */
+/* Returns the order in which to read. MySQL merges the partitions of an index that an UPDATE or
+ * DELETE searches, but a query reads them one after the other. */
 static enum scan_order scan_order_of(const struct execution *execution,
                                      const struct plan_scan *plan) {
     bool merges = plan->order == SCAN_USUAL_ORDER && plan->bound->base->partitions != NULL &&

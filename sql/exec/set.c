@@ -1,34 +1,36 @@
-/* exec/set.c: UNION, EXCEPT, INTERSECT.
+/* exec/set.c: the set operations UNION, EXCEPT and INTERSECT.
  *
- * UNION ALL alone passes the arms' rows on, one arm after the other. Anything else counts how often
- * each row is there, arm by arm (a and b: counts before and in the arm):
+ * A pure UNION ALL returns the rows of one arm after the other. Any other combination counts each
+ * distinct row in a hash table, arm by arm. If a row has the count a before an arm and occurs b
+ * times in it, its new count is:
  *
  *                ALL            DISTINCT
  *   UNION        a + b          1
  *   EXCEPT       max(a - b, 0)  a > 0 and b = 0
  *   INTERSECT    min(a, b)      a > 0 and b > 0
  *
- *   (EXEC-SET-1) When the counted rows fill the memory, others go to files with their arm's number
- *       (sql/exec/hash_spill.c). A file has them in the order of the arms, and is counted as these
- *       are. */
+ *   (EXEC-SET-1) When the counted rows fill the memory, other rows go to spill files together with
+ *       their arm's number (sql/exec/hash_spill.c). A file has its rows in the order of the arms,
+ *       so it can be counted in the same way.
+ */
 #include "sql/exec/spill.h"
 
-struct row_counts { /* the note of a row */
+struct row_counts { /* stored with each row of the hash table */
     uint64_t count, in_arm;
 };
 
 struct set_stage {
     struct stage stage;
-    struct stage **arms; /* opened when their turn comes */
+    struct stage **arms; /* each is opened when it is first read */
     uint32_t arm_at;
     bool is_counted, is_made;
     struct value *items;
     uint16_t *collations;
     struct value_table rows;
     struct partitions parts;
-    uint32_t counted_arms; /* that are in the rows' `count` */
+    uint32_t counted_arms; /* the arms that are already included in each row's `count` */
     uint32_t row_at;
-    uint64_t given; /* of the row at row_at */
+    uint64_t given; /* copies returned so far of the row at row_at */
 };
 
 static enum status arm_step(struct set_stage *self, struct execution *execution, uint32_t arm) {
@@ -44,7 +46,8 @@ static enum status arm_step(struct set_stage *self, struct execution *execution,
     return status;
 }
 
-/* One arm after the other. */
+/* Reads the next row of the current arm into `items`, and moves on to the next arm when one ends.
+ */
 static enum status arms_step(struct set_stage *self, struct execution *execution) {
     for (; self->arm_at < self->stage.node->set.arm_count; self->arm_at++) {
         enum status status = arm_step(self, execution, self->arm_at);
@@ -73,8 +76,9 @@ static enum status count_row(struct set_stage *self, struct execution *execution
     uint32_t count = self->stage.node->set.item_count;
     uint64_t hash = value_table_hash(&self->rows, self->items);
     uint32_t row = value_table_find(&self->rows, hash, self->items);
+    /* spill the row (EXEC-SET-1) */
     if (row == ROW_NONE && self->rows.count > 0 &&
-        !partitions_has_room(&self->parts, execution, self->rows.arena)) { /* EXEC-SET-1 */
+        !partitions_has_room(&self->parts, execution, self->rows.arena)) {
         self->items[count] = value_of_uint(arm);
         return partitions_add(
             &self->parts, execution,
@@ -97,15 +101,15 @@ static uint64_t combine(const struct plan_set_arm *arm, uint64_t before, uint64_
     UNREACHABLE();
 }
 
-/* Two UNIONs of the same kind in a row are one, so the counts need not be combined between them.
- * Otherwise a union of n arms would pass over its rows n times. */
+/* Returns whether this arm and the next are UNIONs of the same kind, so that the counts need not be
+ * combined between them. Otherwise a union of n arms would pass over its rows n times. */
 static bool is_like_next(const struct plan_node *node, uint32_t place) {
     const struct plan_set_arm *arm = &node->set.arms[place];
     return place + 1 < node->set.arm_count && arm->op == ARM_UNION && arm[1].op == ARM_UNION &&
            arm->is_all == arm[1].is_all;
 }
 
-/* The arms before this one have no more rows. */
+/* Combines the counts of all arms before `arm`, which have no more rows, into each row's total. */
 static enum status arms_end(struct set_stage *self, struct execution *execution, uint32_t arm) {
     for (; self->counted_arms < arm; self->counted_arms++) {
         const struct plan_set_arm *ended = &self->stage.node->set.arms[self->counted_arms];
@@ -120,7 +124,7 @@ static enum status arms_end(struct set_stage *self, struct execution *execution,
     return STATUS_OK;
 }
 
-/* The next row of the arms, or of the file that is read, into `items`. */
+/* Reads the next row of the arms, or of the current spill file, into `items`. */
 static enum status row_take(struct set_stage *self, struct execution *execution,
                             uint32_t *arm_out) {
     uint32_t count = self->stage.node->set.item_count;
@@ -153,7 +157,7 @@ static enum status count_rows(struct set_stage *self, struct execution *executio
     return arms_end(self, execution, self->stage.node->set.arm_count);
 }
 
-/* END: all that was counted has been given. */
+/* Returns each counted row as many times as its count says, and then STATUS_END. */
 static enum status counted_take(struct set_stage *self, struct execution *execution) {
     while (self->row_at < self->rows.count && self->given == counts_of(self, self->row_at)->count) {
         self->row_at++;

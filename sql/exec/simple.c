@@ -1,4 +1,6 @@
-/* exec/simple.c: operators that keep no rows: gates, ONCE, NEVER, VALUES, FILTER, PROJECT, LIMIT.
+/* exec/simple.c: the operators that store no rows.
+ *
+ * These are ONCE, NEVER, VALUES, FILTER, PROJECT, LIMIT and the one-time filter.
  */
 #include "sql/exec/execution.h"
 
@@ -31,7 +33,7 @@ struct stage *exec_once_open(struct execution *execution, const struct plan_node
     return &self->stage;
 }
 
-/* ---- gates: conditions that are tried before the first row (plan_node.gate) ---- */
+/* ---- one-time filters, evaluated before the first row (plan_node.gate) ---- */
 
 struct gate_stage {
     struct stage stage;
@@ -154,7 +156,8 @@ struct limit_stage {
     bool is_started;
 };
 
-/* The next row of the input, of which `wanted` more are needed. */
+/* Reads the input's next row. A locking read is first told that only `wanted` more rows are needed.
+ */
 static enum status limit_step(struct limit_stage *self, struct execution *execution,
                               uint64_t wanted) {
     if (self->stage.demand != 0) wanted = MIN(wanted, (uint64_t)self->stage.demand);
@@ -181,7 +184,7 @@ static enum status limit_start(struct limit_stage *self, struct execution *execu
     return status;
 }
 
-/* SQL_CALC_FOUND_ROWS: the rest is read and counted. */
+/* Reads and counts the rows after the LIMIT, for SQL_CALC_FOUND_ROWS. */
 static enum status limit_count_all(struct limit_stage *self, struct execution *execution) {
     enum status status;
     while ((status = stage_step(self->stage.input, execution)) == STATUS_OK) {

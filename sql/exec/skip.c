@@ -1,14 +1,15 @@
-/* exec/skip.c: which values has the first part of an index?
+/* exec/skip.c: skip scan: enumerates the distinct values of an index's first part.
  *
- *   first entry: (AT, ..)   first behind AT: (CH, ..)   first behind CH: (DE, ..)   none behind DE
+ *     first entry: (AT, ..)   first after AT: (CH, ..)   first after CH: (DE, ..)   none after DE
  *
- * With them the conditions on the parts behind are ranges of whole keys (plan/skip.c), which one
- * scan reads.
+ * Each value costs one request. Together with the conditions on the later parts (plan/skip.c), the
+ * values give a list of key ranges, which one scan then reads.
  *
- *   (EXEC-SKIP-1) Above VALUES_MAX values the rest of the index is one range, and the conditions,
- *       which are tried in any case, decide.
- *   (EXEC-SKIP-2) All is read at one snapshot. Where plain reads take locks there is none, and a
- *       value may come in between: then all of the index is read.
+ *   (EXEC-SKIP-1) After VALUES_MAX values, the rest of the index is read as one range. That is
+ *       correct, because the scan evaluates all conditions in any case.
+ *   (EXEC-SKIP-2) All requests must read the same snapshot. When plain reads take locks
+ *       (SERIALIZABLE), a value could be inserted between two requests, so the whole index is read
+ *       instead.
  */
 #include "sql/exec/execution.h"
 #include "sql/expr/node.h"
@@ -19,11 +20,11 @@ struct skipping {
     struct execution *execution;
     const struct plan_scan *plan;
     struct arena *arena;
-    struct access_interval *intervals; /* a point each */
+    struct access_interval *intervals; /* the values found so far, each as a point */
     uint32_t count;
 };
 
-/* The index behind all entries with the newest value. */
+/* Returns a path over the part of the index that follows the last value found. */
 static struct access_path path_behind(const struct skipping *skipping,
                                       struct access_interval *interval, struct access_part *part) {
     struct access_path path = {.kind = ACCESS_FULL,
@@ -83,7 +84,7 @@ enum status exec_index_seek(struct execution *execution, const struct index_seek
     return status == STATUS_END ? STATUS_END : exec_refused(execution, status);
 }
 
-/* END: there is none behind those that are known. */
+/* Finds the next value of the first index part. Returns STATUS_END if there is none. */
 static enum status value_find(struct skipping *skipping) {
     struct access_list list;
     enum status status = range_behind(skipping, &list);
@@ -94,7 +95,7 @@ static enum status value_find(struct skipping *skipping) {
     return status;
 }
 
-/* The path with the values that were found. */
+/* Computes the ranges of the planned path, with the values found as its first part. */
 static enum status ranges_of_values(const struct skipping *skipping, struct access_list *out) {
     struct access_path path = *skipping->plan->path;
     struct access_part *parts = arena_array(skipping->arena, struct access_part, path.part_count);
@@ -105,7 +106,7 @@ static enum status ranges_of_values(const struct skipping *skipping, struct acce
     return access_find(&path, skipping->execution->eval, skipping->arena, out);
 }
 
-/* EXEC-SKIP-1 */
+/* Appends one range for the rest of the index, after the last value found (EXEC-SKIP-1). */
 static enum status add_rest(const struct skipping *skipping, struct access_list *list) {
     struct access_list rest;
     enum status status = range_behind(skipping, &rest);

@@ -1,32 +1,33 @@
-/* exec/sort.c: ORDER BY: rows in order.
+/* exec/sort.c: the SORT operator, for ORDER BY.
  *
- * SORT gives all its input to a sorter (exec/sorter.c), each row as the values of the order
- * expressions and then the slots that the node defines. With a limit the sorter keeps the limit +
- * offset first rows only. DISTINCT of columns that are all ordered by is done by the sorter.
+ * SORT passes each input row to a sorter (exec/sorter.c), as its sort keys followed by the node's
+ * slots. With a limit, the sorter keeps only the first LIMIT plus OFFSET rows. The sorter also
+ * performs a DISTINCT whose columns are exactly the sort keys.
  *
- *   (SORT-1) Where the input is a join that begins with a scan in this order, what the scan's first
- *       rows give is before all the rest. So it gives a few on trial, and eight times as many while
- *       that is too little: the trials that fail cost a seventh of the last.
- *   (SORT-2) Where rows are grouped on their way, or the scan has the order of only the first keys,
- *       the trial may end in the middle of the rows that are equal in those keys. So the rows with
+ *   (SORT-1) If the input is a join that begins with a scan in the sort's order, the scan's first
+ *       rows produce the first rows of the result. So the sort limits that scan to a few rows, and
+ *       runs the input again with eight times as many while too few rows come out. Each run is a
+ *       "trial". The failed trials together cost a seventh of the last one.
+ *   (SORT-2) If the rows are grouped below the sort, or the scan is ordered by only the first keys,
+ *       a trial may end in the middle of the rows that are equal in those keys. So the rows with
  *       the last value of those keys do not count (plan/rewrite/first_groups.c).
  */
 #include "sql/exec/sorter.h"
 
-#define TRIAL_ROWS_MORE 16 /* than are wanted, at first */
+#define TRIAL_ROWS_MORE 16 /* rows that the first trial reads beyond the LIMIT */
 #define TRIAL_GROWTH    8
 
 struct sort_stage {
     struct stage stage;
     struct sorter *sorter;
-    struct value *values; /* keys, then slots */
-    struct value *last;   /* (SORT-2) the first keys of the row that sorts last so far */
+    struct value *values; /* the current row: its sort keys, then its slots */
+    struct value *last;   /* the leading keys of the row that sorts last so far (SORT-2) */
     struct arena *last_arena;
-    uint64_t last_count; /* rows that have those keys */
+    uint64_t last_count; /* the number of rows whose leading keys equal `last` */
     bool is_read;
 };
 
-/* (SORT-2) Counts the row in self->values. */
+/* Updates `last` and `last_count` for the row in self->values (SORT-2). */
 static void last_keys_note(struct sort_stage *self, struct execution *execution) {
     const struct plan_node *node = self->stage.node;
     const uint32_t count = node->sort.trial_key_count;
@@ -60,7 +61,7 @@ static enum status sort_add(struct sort_stage *self, struct execution *execution
     return sorter_add(self->sorter, self->values);
 }
 
-/* How many rows are wanted. */
+/* Evaluates LIMIT plus OFFSET. The result is UINT64_MAX if there is no limit. */
 static enum status rows_wanted(const struct plan_node *node, struct execution *execution,
                                uint64_t *keep_out) {
     uint64_t limit, offset;
@@ -89,7 +90,8 @@ static void sorter_begin(struct sort_stage *self, struct execution *execution, u
     self->sorter = sorter_open(execution, &spec);
 }
 
-/* As MySQL does: by how the tables are read. */
+/* Updates the status counters. As in MySQL, a sort counts as Sort_range or Sort_scan according to
+ * how the tables are read. */
 static void sort_count(struct execution *execution, uint64_t rows) {
     struct exec_counts *counts = execution->context->counts;
     const struct plan_reads *reads = &execution->context->plan->reads;
@@ -114,7 +116,8 @@ static enum status sort_add_all(struct sort_stage *self, struct execution *execu
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-/* SORT-1 */
+/* Runs the input with a growing limit on its first scan, until `keep` final rows have come out or
+ * the scan has ended (SORT-1). */
 static enum status sort_add_on_trial(struct sort_stage *self, struct execution *execution,
                                      uint64_t keep, uint64_t *count_out) {
     struct value *asked = &execution->slots[self->stage.node->sort.trial->slot];

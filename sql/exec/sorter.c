@@ -1,27 +1,27 @@
-/* exec/sorter.c: how are more rows sorted than memory holds, without holding up everybody else?
+/* exec/sorter.c: external merge sort, with top-N and duplicate removal.
  *
- * Rows are packed as they come. Every PIECE_ROWS rows are sorted, which makes a run; a heap of runs
- * gives the rows in order. When memory is full, the runs are merged into one that is written to a
- * file, and memory is empty again:
+ * See Knuth, "The Art of Computer Programming", volume 3, section 5.4. Each piece of PIECE_ROWS
+ * rows is sorted into a run, and a heap merges the runs. When memory is full, the runs in memory
+ * are merged into one run in a spill file:
  *
  *   rows --> piece, piece, piece, ..          (memory)  --+
  *              \ full: merged \                            +--> heap of runs --> rows in order
  *               file run, file run, ..                   --+
  *                 \ too many: merged into one file run
  *
- *   (SORTER-1) The sort is stable: the tag of a row is its number in the input.
- *   (SORTER-2) Nothing takes longer than sorting one piece, in which texts are paid for as they are
- *       compared: merging pauses at each row.
- *   (SORTER-3) No sort keys are made of texts. They are twice as long as these, and the first
- *       character that differs decides nearly always.
- *   (SORTER-4) When few rows are wanted, twice as many are kept; then the worse half is forgotten,
- *       and rows that are behind the last one kept are not taken at all.
- *   (SORTER-5) Each row has the head of its first key beside it (base/abbreviated_sort.h): most
- *       comparisons are of two numbers.
- *   (SORTER-6) SORTER_FIRST: of equal rows the first comes out first (SORTER-1), and the others are
- *       dropped, when a piece is sorted and when runs from files are merged. Once there are more
- *       than a few in memory, a table finds them by the hash of their keys, and what repeats one is
- *       not taken at all. So no piece repeats another.
+ *   (SORTER-1) The sort is stable. Each row's tag is its number in the input, and breaks ties.
+ *   (SORTER-2) The sorter never blocks other fibers for longer than it takes to sort one piece.
+ *       Comparisons of strings count towards the work budget, and merging can yield at each row.
+ *   (SORTER-3) Strings are compared directly and not through collation sort keys. A sort key is
+ *       twice as long as its string, and the first character that differs nearly always decides.
+ *   (SORTER-4) For a small limit (top-N), rows are collected up to about twice the limit. They are
+ *       then sorted and cut to the limit, and later rows that sort after the last kept one are
+ *       rejected at once.
+ *   (SORTER-5) Each row is stored with an abbreviated key, a 64-bit prefix of its first sort key
+ *       (base/head_sort.h). So most comparisons are between two integers.
+ *   (SORTER-6) With SORTER_FIRST, duplicates are dropped when a piece is sorted and when file runs
+ *       are merged. Once memory holds more than a few rows, a hash table rejects duplicates as they
+ *       are added, so that no two pieces share a key.
  */
 #include "sql/exec/sorter.h"
 
@@ -31,23 +31,24 @@
 #include "row/text/collation.h"
 
 #define PIECE_ROWS         4096
-#define FILE_RUNS_MAX      64 /* readers have a block each: 4 MiB */
+#define FILE_RUNS_MAX      64 /* each needs a 64 KiB read buffer, so 4 MiB in all */
 #define KEEP_FEW_MAX       8192
 #define KEEP_MORE          1024
-#define REST_ROWS_MAX      (2 * KEEP_FEW_MAX + KEEP_MORE) /* that are sorted at once */
+#define REST_ROWS_MAX      (2 * KEEP_FEW_MAX + KEEP_MORE) /* most rows that are sorted at once */
 #define ROWS_FIRST         128
-#define UNHASHED_ROWS_MAX  256 /* SORTER-6 */
+#define UNHASHED_ROWS_MAX  256 /* rows added before duplicates are found by hash (SORTER-6) */
 #define UNHASHED_BYTES_MAX (256 * KIB)
 static_assert(UNHASHED_ROWS_MAX < PIECE_ROWS, "rows that may repeat are in one piece");
 
-/* (SORTER-5) Kinds of first keys whose heads rise together. */
+/* The kind of value from which the abbreviated keys are made (SORTER-5). Only abbreviated keys of
+ * the same kind can be compared. */
 enum head_use { HEAD_OPEN, HEAD_TEXTS, HEAD_INTEGERS, HEAD_NONE };
 
-/* Sorted rows. */
+/* A sorted run of rows, in memory or in a file. */
 struct run {
-    struct packed_row *next; /* NULL: none is left */
-    uint64_t at, end;        /* in memory: places in sorter.rows */
-    struct spill *spill;     /* or the file */
+    struct packed_row *next; /* the run's smallest remaining row, or NULL at its end */
+    uint64_t at, end;        /* for a run in memory, its remaining range in sorter.rows */
+    struct spill *spill;     /* the run's file, or NULL for a run in memory */
     struct spill_reader reader;
 };
 
@@ -59,19 +60,21 @@ struct run_list {
 struct sorter {
     struct execution *execution;
     struct sorter_spec spec;
-    struct arena *arena, *other, *read_arena; /* rows; see forget_worse; blocks of readers */
-    struct abbreviated_item *rows, *spare;    /* things: struct packed_row */
+    /* `arena` holds the rows, `other` is the spare for forget_worse, and `read_arena` holds the
+     * buffers of the file readers. */
+    struct arena *arena, *other, *read_arena;
+    struct abbreviated_item *rows, *spare; /* each item points to a struct packed_row */
     enum head_use head_use;
-    struct value_table seen; /* (SORTER-6) in the arena of the rows, and dies with them */
-    uint16_t *collations;    /* of the keys in it */
+    struct value_table seen; /* the keys of the rows in memory (SORTER-6); lives in `arena` */
+    uint16_t *collations;    /* the collation of each sort key */
     struct arena *given_arena;
     uint64_t count, capacity, piece_start; /* rows[piece_start ..) are not sorted yet */
     uint64_t added, given;
-    struct packed_row *last_kept; /* SORTER-4 */
+    struct packed_row *last_kept; /* in a top-N sort, the last row that was kept (SORTER-4) */
     struct run_list memory_runs, file_runs;
     struct run **heap;
     uint32_t heap_count;
-    bool keeps_few; /* SORTER-4 */
+    bool keeps_few; /* the sort works as a top-N sort (SORTER-4) */
     bool is_finished;
 };
 
@@ -116,7 +119,8 @@ void sorter_reset(struct sorter *sorter, uint64_t keep) {
 
 /* ---- comparing ---- */
 
-/* SORTER-2 */
+/* Compares one key of two rows. Comparing strings counts towards the work budget and may yield
+ * (SORTER-2). */
 static int key_compare(const struct sorter *sorter, uint32_t key, const struct value *a,
                        const struct value *b) {
     struct waiter *waiter = sorter->execution->context->waiter;
@@ -140,7 +144,7 @@ static int keys_compare(const struct sorter *sorter, const struct value *a, cons
 static int rows_compare(const struct sorter *sorter, const struct packed_row *a,
                         const struct packed_row *b) {
     int order = keys_compare(sorter, a->values, b->values);
-    return order != 0 ? order : (a->tag > b->tag) - (a->tag < b->tag); /* SORTER-1 */
+    return order != 0 ? order : (a->tag > b->tag) - (a->tag < b->tag); /* keep it stable */
 }
 
 /* Shape fixed by struct full_key_order. */
@@ -149,7 +153,7 @@ static int things_compare(const void *a, const void *b, void *sorter) {
                         ((const struct packed_row *)b)->values);
 }
 
-/* ---- heads (SORTER-5) ---- */
+/* ---- abbreviated keys (SORTER-5) ---- */
 
 static uint64_t head_of_text(const struct sorter *sorter, const struct value *key) {
     struct work_budget work_budget = {.waiter = sorter->execution->context->waiter};
@@ -157,7 +161,8 @@ static uint64_t head_of_text(const struct sorter *sorter, const struct value *ke
                                      key->size < COLLATION_BYTES_SHORT ? NULL : &work_budget);
 }
 
-/* Signed and unsigned on one line, which is 65 bits long: without the last bit. */
+/* Returns the abbreviated key of an integer. Signed and unsigned values together need 65 bits, so
+ * the lowest bit is dropped. */
 static uint64_t head_of_integer(const struct value *key) {
     const uint64_t half = UINT64_C(1) << 63;
     if (key->kind == VALUE_INT && key->i < 0) return (key->u ^ half) >> 1;
@@ -169,14 +174,15 @@ static enum head_use head_use_of(const struct value *key) {
     return key->kind == VALUE_INT || key->kind == VALUE_UINT ? HEAD_INTEGERS : HEAD_NONE;
 }
 
-/* NULL is below everything. */
+/* Returns the abbreviated key for a row's first sort key. NULL sorts before all other values. */
 static uint64_t head_make(struct sorter *sorter, const struct value *key) {
     if (sorter->spec.key_count == 0 || sorter->head_use == HEAD_NONE) return 0;
     uint64_t head = 0;
     if (key->kind != VALUE_NULL) {
         enum head_use use = head_use_of(key);
         if (sorter->head_use == HEAD_OPEN) sorter->head_use = use;
-        /* They do not rise together, or have none; NULLs before may have one: none is of use. */
+        /* The keys are of mixed kinds, or of a kind without abbreviation. Clear the abbreviated
+         * keys of the earlier rows and stop using them. */
         if (sorter->head_use != use || use == HEAD_NONE) {
             for (uint64_t i = 0; i < sorter->count; i++) sorter->rows[i].head = 0;
             sorter->head_use = HEAD_NONE;
@@ -187,9 +193,10 @@ static uint64_t head_make(struct sorter *sorter, const struct value *key) {
     return sorter->spec.keys[0].is_descending ? ~head : head;
 }
 
-/* ---- repeats (SORTER-6) ---- */
+/* ---- duplicates (SORTER-6) ---- */
 
-/* Whether the table has the rows in memory; it gets them when it is time. */
+/* Returns whether duplicates are found through the hash table. Fills the table when the rows in
+ * memory first exceed the threshold. */
 static bool seen_is_in_use(struct sorter *sorter) {
     if (sorter->spec.repeats == SORTER_ALL) return false;
     if (sorter->seen.count > 0) return true;
@@ -202,7 +209,7 @@ static bool seen_is_in_use(struct sorter *sorter) {
     return true;
 }
 
-/* Of sorted rows; returns how many are left. */
+/* Removes the duplicates from sorted rows, and returns how many rows are left. */
 static uint64_t repeats_drop(struct sorter *sorter, struct abbreviated_item *rows, uint64_t count) {
     uint64_t kept = MIN(count, (uint64_t)1);
     for (uint64_t i = 1; i < count; i++) {
@@ -223,7 +230,8 @@ static struct run *run_add(struct sorter *sorter, struct run_list *list) {
     return run;
 }
 
-/* The rows that are in no run yet. Of equal ones the earlier stands first already (SORTER-1). */
+/* Sorts the rows that are in no run yet. They are in input order, so the stable sort needs no tags
+ * (SORTER-1). */
 static void rest_sort(struct sorter *sorter) {
     struct abbreviated_item *rest = sorter->rows + sorter->piece_start;
     uint64_t count = sorter->count - sorter->piece_start;
@@ -232,7 +240,7 @@ static void rest_sort(struct sorter *sorter) {
         sorter->count = sorter->piece_start + repeats_drop(sorter, rest, count);
 }
 
-/* SORTER-2 */
+/* Sorts the rows that are in no run yet into a new run in memory. */
 static void piece_sort(struct sorter *sorter) {
     if (sorter->count == sorter->piece_start) return;
     rest_sort(sorter);
@@ -305,7 +313,8 @@ static enum status heap_advance(struct sorter *sorter) {
     return STATUS_OK;
 }
 
-/* The least row has been dealt with, and with it those in other runs that repeat it (SORTER-6). */
+/* Advances past the smallest row. With SORTER_FIRST, it also skips that row's duplicates in other
+ * runs (SORTER-6). */
 static enum status heap_step(struct sorter *sorter) {
     bool may_repeat = sorter->spec.repeats == SORTER_FIRST && sorter->file_runs.count > 0;
     if (!may_repeat) return heap_advance(sorter);
@@ -323,7 +332,7 @@ static enum status heap_step(struct sorter *sorter) {
 
 /* ---- files ---- */
 
-/* What the heap gives, as a new file. */
+/* Merges the runs of the heap into a new spill file. */
 static enum status heap_write(struct sorter *sorter, struct spill **out) {
     struct execution *execution = sorter->execution;
     struct arena *arena = exec_arena_open(execution);
@@ -364,10 +373,10 @@ static enum status memory_write(struct sorter *sorter) {
     return sorter->file_runs.count < FILE_RUNS_MAX ? STATUS_OK : files_merge(sorter);
 }
 
-/* ---- few rows ---- */
+/* ---- top-N ---- */
 
-/* (SORTER-4) Kept rows move to another arena, so that memory stays in proportion to what is
- * wanted. */
+/* Sorts the rows and keeps only the first spec.keep (SORTER-4). These are copied to another arena,
+ * so that the memory of the dropped rows is freed. */
 static void forget_worse(struct sorter *sorter) {
     if (sorter->other == NULL) sorter->other = exec_arena_open(sorter->execution);
     CHECK(sorter->piece_start == 0);
@@ -385,7 +394,8 @@ static void forget_worse(struct sorter *sorter) {
     seen_forget(sorter);
 }
 
-/* Is the row behind all that are wanted? It is later than they (SORTER-1). */
+/* Returns whether a new row sorts after all rows that the limit keeps. It also loses a tie, because
+ * it came later (SORTER-1). */
 static bool is_too_late(const struct sorter *sorter, const struct value *values) {
     if (sorter->spec.keep == 0) return true;
     return sorter->last_kept != NULL &&
@@ -405,10 +415,10 @@ static void rows_grow(struct sorter *sorter) {
     sorter->capacity = capacity;
 }
 
-/* What follows from one row more in memory. */
+/* Spills, cuts or sorts the rows in memory, if the row just added makes that necessary. */
 static enum status rows_settle(struct sorter *sorter) {
     bool is_full = exec_is_full(sorter->execution, sorter->arena);
-    if (is_full && sorter->keeps_few) { /* a few, but large ones */
+    if (is_full && sorter->keeps_few) { /* even the first N rows do not fit */
         sorter->keeps_few = false;
         sorter->last_kept = NULL;
     }
@@ -438,7 +448,7 @@ enum status sorter_add(struct sorter *sorter, const struct value *values) {
     return rows_settle(sorter);
 }
 
-/* ---- giving ---- */
+/* ---- returning rows ---- */
 
 enum status sorter_finish(struct sorter *sorter) {
     CHECK(!sorter->is_finished);
@@ -451,7 +461,7 @@ enum status sorter_next(struct sorter *sorter, const struct value **values_out) 
     CHECK(sorter->is_finished);
     if (sorter->given == sorter->spec.keep) return STATUS_END;
     if (sorter->given > 0 && sorter->heap_count > 0) {
-        enum status status = heap_step(sorter); /* the row before it lived until now */
+        enum status status = heap_step(sorter); /* the previous row had to stay valid until now */
         if (status != STATUS_OK) return status;
     }
     if (sorter->heap_count == 0) return STATUS_END;

@@ -1,5 +1,4 @@
-/* sql/exec/sorter.h: rows in, rows in order out, in memory as far as there is some.
- */
+/* sql/exec/sorter.h: a stable sort of rows that spills to disk when memory is full. */
 #ifndef SQL_EXEC_SORTER_H
 #define SQL_EXEC_SORTER_H
 
@@ -10,27 +9,28 @@ struct sort_key {
     uint8_t is_descending;
 };
 
-/* What becomes of rows whose keys are all equal: everyone is given, or the first that was added. */
+/* Selects whether all rows with equal keys are returned, or only the one that was added first. */
 enum sorter_repeats { SORTER_ALL, SORTER_FIRST };
 
 struct sorter_spec {
     const struct sort_key *keys;
     uint32_t key_count;
-    uint32_t value_count; /* of a row; its first key_count values are the keys */
-    uint64_t keep;        /* only the first so many are wanted; UINT64_MAX: all */
+    uint32_t value_count; /* values per row, of which the first key_count are the keys */
+    uint64_t keep;        /* return only this many rows; UINT64_MAX returns all */
     enum sorter_repeats repeats;
 };
 
 struct sorter;
-/* It lives as long as the execution; arenas of its own are used again after sorter_reset. */
+/* Opens a sorter that lives as long as the execution. sorter_reset reuses its memory. */
 struct sorter *sorter_open(struct execution *execution, const struct sorter_spec *spec);
-/* Forgets all rows. */
+/* Discards all rows and sets a new limit. */
 void sorter_reset(struct sorter *sorter, uint64_t keep);
-/* Copies the values. */
+/* Adds a row. The values are copied. */
 MUST_USE enum status sorter_add(struct sorter *sorter, const struct value *values);
-/* No more rows will be added. */
+/* Ends the input. It must be called before sorter_next. */
 MUST_USE enum status sorter_finish(struct sorter *sorter);
-/* END behind the last one. The values live until the next call. */
+/* Returns the next row in order, or STATUS_END after the last one. The values are valid until the
+ * next call. */
 MUST_USE enum status sorter_next(struct sorter *sorter, const struct value **values_out);
 
 #endif

@@ -1,17 +1,19 @@
-/* exec/spill.c: rows that are kept on disk: how are they laid out, and how do they come back?
+/* exec/spill.c: the layout of packed rows, and buffered reading and writing of spill files.
  *
- *   file:  | row | row | row | ..       row: struct packed_row, a multiple of 16 bytes
+ *     file:  | row | row | row | ..       row: struct packed_row, a multiple of 16 bytes
  *
- * A row is written as it lies in memory; its values' pointers mean nothing in the file and are set
- * anew when it is read, which takes no copy: the row stays in the reader's block. So blocks and
- * rows are aligned to 16 bytes.
+ * A row is written exactly as it lies in memory. The reader only corrects the pointers in its
+ * values, and returns the row inside its buffer without a copy. That is why buffers and rows are
+ * aligned to 16 bytes.
  *
- *   (EXEC-SPILL-2) Writers and readers have one block each; only a row larger than a block has
- *       memory of its own.
- *   (EXEC-SPILL-3) Files are cut by nobody: a reader ends where its writer was at the flush.
- *   (EXEC-SPILL-4) Many operators, each with what it may keep, can have more than their statement's
- *       budget. When half of that is held they write files earlier. So they do when the memory of
- *       the connection is short (ARENA-3), since many statements may be sorting at once.
+ *   (EXEC-SPILL-2) Each writer and reader has one buffer of BLOCK_BYTES. A larger row is written
+ *       directly, and makes the reader's buffer grow.
+ *   (EXEC-SPILL-3) A reader is opened only on a flushed file, and ends at the size that the file
+ *       had then.
+ *   (EXEC-SPILL-4) Many operators that each stay within their own limit can together exceed the
+ *       statement's budget. So they spill earlier once half of that budget is in use. They also do
+ *       when the connection is short of memory (ARENA-3), since many statements may be sorting at
+ *       once.
  */
 #include "sql/exec/spill.h"
 
@@ -21,13 +23,13 @@
 #include "sql/common/spill.h"
 
 #define BLOCK_BYTES      ((size_t)64 * 1024)
-#define SHORT_SHARE      16          /* EXEC-SPILL-4: of the budget */
-#define SHORT_KEEP_BYTES (512 * KIB) /* EXEC-SPILL-4 */
+#define SHORT_SHARE      16 /* under pressure an operator keeps 1/16 of the budget (EXEC-SPILL-4) */
+#define SHORT_KEEP_BYTES (512 * KIB) /* the limit when the connection is short of memory */
 static_assert(BLOCK_BYTES <= SPILL_PIECE_BYTES_MAX, "a block is one call");
 
 /* ---- packed rows ---- */
 
-#define SIZE_MASK  ((UINT64_C(1) << 40) - 1) /* of struct packed_row */
+#define SIZE_MASK  ((UINT64_C(1) << 40) - 1) /* the bit fields of struct packed_row */
 #define COUNT_MASK ((1u << 24) - 1)
 
 static size_t round_up(size_t size) { return (size + 15) & ~(size_t)15; }
@@ -45,7 +47,7 @@ static size_t tail_size(const struct value *value) {
     return is_large_decimal(value) ? round_up(sizeof(struct decimal)) : 0;
 }
 
-/* Behind the values: their bytes, one after the other; twins share theirs. */
+/* Returns the size of a packed row. Values that point to the same long bytes share one copy. */
 static size_t packed_size(const struct value *values, uint32_t count) {
     size_t size = sizeof(struct packed_row) + count * sizeof(struct value);
     for (uint32_t i = 0; i < count; i++)
@@ -58,7 +60,7 @@ static void tail_write(struct waiter *waiter, const struct value *value, uint8_t
     const void *from = is_decimal ? (const void *)value->decimal : value->bytes;
     size_t size = is_decimal ? sizeof(struct decimal) : value->size, room = round_up(size);
     if (size == 0) return;
-    memset(tail + room - 16, 0, 16); /* what is rounded up may go to a file */
+    memset(tail + room - 16, 0, 16); /* never write uninitialized padding to a file */
     yielding_copy(waiter, tail, slice_of(from, size));
 }
 
@@ -66,7 +68,7 @@ struct packed_row *row_pack(struct execution *execution, struct arena *arena,
                             const struct value *values, uint32_t count, uint64_t tag) {
     size_t size = packed_size(values, count);
     CHECK(size <= SIZE_MASK &&
-          count <= COUNT_MASK); /* all of it lies in the statement's memory already */
+          count <= COUNT_MASK); /* the values already fit into the statement's memory */
     struct packed_row *row = arena_alloc(arena, size);
     *row = (struct packed_row){
         .size = size & SIZE_MASK, .value_count = count & COUNT_MASK, .tag = tag};
@@ -84,7 +86,8 @@ struct packed_row *row_pack(struct execution *execution, struct arena *arena,
     return row;
 }
 
-/* After the row was moved: the first value with bytes has the first ones, wherever they were. */
+/* Corrects the pointers of a row that was moved. The first pointer always pointed to the start of
+ * the bytes, which gives the distance. */
 static void row_mend(struct packed_row *row) {
     const uint8_t *tail = (const uint8_t *)(row->values + row->value_count), *before = NULL;
     for (uint32_t i = 0; i < row->value_count; i++) {
@@ -110,7 +113,8 @@ struct packed_row *row_pack_copy(struct execution *execution, struct arena *aren
 bool exec_is_full(const struct execution *execution, const struct arena *arena) {
     const struct exec_context *context = execution->context;
     uint64_t budget_bytes = context->arena->budget_bytes, keep_bytes = context->keep_bytes;
-    if (budget_bytes != 0 && context->held_bytes > budget_bytes / 2) /* EXEC-SPILL-4 */
+    /* spill earlier (EXEC-SPILL-4) */
+    if (budget_bytes != 0 && context->held_bytes > budget_bytes / 2)
         keep_bytes = MIN(keep_bytes, budget_bytes / SHORT_SHARE);
     if (arena->source->is_short) keep_bytes = MIN(keep_bytes, SHORT_KEEP_BYTES);
     return context->spill_files != NULL && arena->used_bytes > keep_bytes;
@@ -165,7 +169,7 @@ enum status spill_add(struct execution *execution, struct spill *spill,
     if (status != STATUS_OK) return status;
     spill->row_count++;
     if (row->size > BLOCK_BYTES) {
-        /* EXEC-SPILL-2 */
+        /* A row that is larger than the buffer is written directly (EXEC-SPILL-2). */
         return file_append(execution, spill, slice_of((const uint8_t *)row, row->size));
     }
     memcpy(spill->block + spill->used, row, row->size);
@@ -182,18 +186,19 @@ void spill_close(struct execution *execution, struct spill *spill) {
 /* ---- reading ---- */
 
 void spill_reader_open(struct spill_reader *reader, struct spill *spill, struct arena *arena) {
-    CHECK(spill->used == 0); /* EXEC-SPILL-3 */
+    CHECK(spill->used == 0); /* the file must be flushed (EXEC-SPILL-3) */
     *reader = (struct spill_reader){.spill = spill, .arena = arena, .end = spill->size};
 }
 
-/* At least `need` bytes behind `from`, which the file has. */
+/* Reads from the file until the buffer has at least `need` unconsumed bytes. The file must have
+ * that many. */
 static enum status reader_fill(struct execution *execution, struct spill_reader *reader,
                                size_t need) {
     size_t left = reader->to - reader->from;
     if (left >= need) return STATUS_OK;
     uint8_t *block = reader->block;
     if (reader->capacity < need) {
-        /* (EXEC-SPILL-2) Blocks that were too small stay in the arena, so there are few. */
+        /* Grow by at least half, because the old buffers stay in the arena until it is reset. */
         reader->capacity = MAX(MAX(need, BLOCK_BYTES), reader->capacity + reader->capacity / 2);
         block = arena_alloc(reader->arena, reader->capacity);
     }

@@ -1,9 +1,8 @@
-/* sql/exec/spill.h: rows in one piece of memory each, and temporary files of them.
+/* sql/exec/spill.h: packed rows, and the temporary files that operators spill them to.
  *
- *   (EXEC-SPILL-1) An operator keeps up to exec_context.keep_bytes in memory; then it writes rows
- *       to temporary files, if the session has any. The memory of the execution's own arenas is
- *       what counts.
- *   - Files die with the execution (exec_abandon), or before, by spill_close.
+ *   (EXEC-SPILL-1) An operator keeps up to exec_context.keep_bytes in its own arena. Beyond that it
+ *       writes rows to temporary files, if the session has a place for them.
+ *   - A file is deleted by spill_close, or at the latest when the execution ends (exec_abandon).
  */
 #ifndef SQL_EXEC_SPILL_H
 #define SQL_EXEC_SPILL_H
@@ -12,17 +11,17 @@
 
 /* ---- packed rows ---- */
 
-/* Header, values, then the bytes of strings and large decimals in the order of the values, each
- * from a multiple of 16. */
+/* A row in one contiguous allocation: this header, the values, and then the bytes of the strings
+ * and large decimals, each aligned to 16 bytes. */
 struct packed_row {
-    uint64_t size : 40; /* of all; a multiple of 16 */
+    uint64_t size : 40; /* total size in bytes, a multiple of 16 */
     uint64_t value_count : 24;
-    uint64_t tag; /* the owner's: input number, hash */
+    uint64_t tag; /* free for the caller's use, such as a row number or a hash */
     struct value values[];
 };
 static_assert(sizeof(struct packed_row) == 16, "values are aligned in blocks of rows");
 
-/* Others run while long values are copied. */
+/* Copies the values into a packed row in `arena`. It may yield while it copies long values. */
 struct packed_row *row_pack(struct execution *execution, struct arena *arena,
                             const struct value *values, uint32_t count, uint64_t tag);
 struct packed_row *row_pack_copy(struct execution *execution, struct arena *arena,
@@ -31,81 +30,84 @@ struct packed_row *row_pack_copy(struct execution *execution, struct arena *aren
 /* ---- files ---- */
 
 struct spill {
-    struct spill_file *file; /* NULL: closed */
-    struct spill *next;      /* of the execution */
+    struct spill_file *file; /* NULL once it is closed */
+    struct spill *next;      /* links all spill files of the execution */
     uint64_t size;           /* bytes in the file */
     uint64_t row_count;
-    uint8_t *block; /* not written yet */
+    uint8_t *block; /* the write buffer, of which `used` bytes are filled */
     size_t used;
 };
 
-/* Is the arena beyond what an operator may keep, and is there somewhere to put
- * it? (EXEC-SPILL-1) */
+/* Returns whether an operator must start to spill, because its arena exceeds the limit and the
+ * session can create spill files (EXEC-SPILL-1). */
 bool exec_is_full(const struct execution *execution, const struct arena *arena);
-/* The block lives in `arena` and is not needed after spill_flush. */
+/* Creates a spill file. Its write buffer lives in `arena`, and is not needed after spill_flush. */
 MUST_USE enum status spill_open(struct execution *execution, struct arena *arena,
                                 struct spill **out);
 MUST_USE enum status spill_add(struct execution *execution, struct spill *spill,
                                const struct packed_row *row);
-/* Everything is in the file: it may be read. */
+/* Writes out the buffered rows. It must be called before the file is read. */
 MUST_USE enum status spill_flush(struct execution *execution, struct spill *spill);
 void spill_close(struct execution *execution, struct spill *spill);
 
 struct spill_reader {
     struct spill *spill;
     struct arena *arena;
-    uint64_t at, end; /* of the file; not loaded yet */
+    uint64_t at, end; /* the range of the file that is not loaded yet */
     uint8_t *block;
-    size_t capacity, from, to; /* of the block */
+    /* the size of `block`, and the range in it that is not consumed yet */
+    size_t capacity, from, to;
 };
-/* All rows of the file. The block lives in the arena. */
+/* Starts to read the file from its beginning. The read buffer is allocated in `arena`. */
 void spill_reader_open(struct spill_reader *reader, struct spill *spill, struct arena *arena);
-/* END behind the last one. The row lives until the next call. */
+/* Returns the next row, or STATUS_END after the last one. The row is valid until the next call. */
 MUST_USE enum status spill_read(struct execution *execution, struct spill_reader *reader,
                                 struct packed_row **row_out);
 
-/* ---- rows of which some are in files, by the hash of a key ---- */
+/* ---- hash partitioning into spill files (hash_spill.c) ---- */
 
 #define PARTITION_COUNT     16
-#define PARTITION_LEVEL_MAX 6 /* beyond it everything is kept: 16^6 parts are enough */
+#define PARTITION_LEVEL_MAX 6 /* at this depth nothing is spilled, since 16^6 files are enough */
 
-/* A file whose rows are still to be dealt with. */
+/* A spill file that is waiting to be processed. */
 struct partition {
     struct spill *spill;
     uint32_t level;
     struct partition *next;
 };
-/* What does not fit into memory, split by hash, part by part; parts that do not fit are split
- * again. */
+/* The spill files of one hash-based operator. Rows that do not fit into memory are split by hash,
+ * and a file that does not fit is split again. A zeroed struct is valid. */
 struct partitions {
-    struct arena *write_arena, *read_arena; /* blocks of the files; reset for each part */
-    struct spill *open[PARTITION_COUNT];    /* of the part at hand */
+    struct arena *write_arena, *read_arena; /* hold the files' buffers; reset for each input */
+    struct spill *open[PARTITION_COUNT];    /* the files that the current input spills to */
     struct partition *waiting;
     struct partition *free;
     struct spill_reader reader;
-    struct spill *reading; /* or NULL: rows come from the operator's input */
-    uint32_t level;        /* of what is read */
-    uint64_t added_count;  /* of its rows */
+    struct spill *reading; /* the current input file; NULL while the operator's input is read */
+    uint32_t level;        /* the recursion depth of the current input */
+    uint64_t added_count;  /* rows spilled from the current input */
 };
-/* Zeroed memory is one. */
-/* May a new key of what is read now stay in the arena? Otherwise its row is to be added here. */
+/* Returns whether a new key of the current input may be stored in `arena`. If not, the caller must
+ * spill its row with partitions_add. */
 bool partitions_has_room(const struct partitions *parts, const struct execution *execution,
                          const struct arena *arena);
 MUST_USE enum status partitions_add(struct partitions *parts, struct execution *execution,
                                     const struct packed_row *row);
-/* What was read is at its end: begins with the next part. END: there is none. */
+/* Starts to read the next spill file, after the current input has ended. Returns STATUS_END if none
+ * is left. */
 MUST_USE enum status partitions_next(struct partitions *parts, struct execution *execution);
 MUST_USE static inline enum status partitions_read(struct partitions *parts,
                                                    struct execution *execution,
                                                    struct packed_row **row_out) {
     return spill_read(execution, &parts->reader, row_out);
 }
-/* The node's slots, as a row; and back from the next row of the file that is read. */
+/* The first spills the node's slots as a row. The second loads the next row of the current file
+ * back into them. */
 MUST_USE enum status partitions_add_slots(struct partitions *parts, struct execution *execution,
                                           const struct plan_node *node, uint64_t hash);
 MUST_USE enum status partitions_read_slots(struct partitions *parts, struct execution *execution,
                                            const struct plan_node *node);
-/* Forgets all. */
+/* Closes and discards all files. */
 void partitions_reset(struct partitions *parts, struct execution *execution);
 
 #endif

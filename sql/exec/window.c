@@ -1,33 +1,34 @@
-/* exec/window.c: window functions: each row goes on as it came, with what they say of it.
+/* exec/window.c: the WINDOW operator, which adds the results of window functions to each row.
  *
- * The input is sorted by partition and order. For a row first the frames move, then each function
- * looks at the rows that it wants, which brings them into the input's slots one after the other; at
- * the end the row itself is put back there, beside the results.
+ * The input is sorted by partition and order, and the rows are returned in that order. For each row
+ * the frames move first. Each function then loads the rows that it needs into the input's slots,
+ * one after the other. Finally the current row is loaded again, and the results are stored beside
+ * it.
  *
- *   (EXEC-WINDOW-1) Only what somebody looks at is read ahead: ROW_NUMBER and RANK go with the
- *       input, NTILE needs the whole partition.
- *   (EXEC-WINDOW-2) What a frame that begins with the partition has as its first row, or as its
- *       nth, it keeps: the value is copied, and the row may be forgotten.
+ *   (EXEC-WINDOW-1) The input is read ahead only as far as a function needs. ROW_NUMBER and RANK
+ *       need no later row, and NTILE needs the whole partition.
+ *   (EXEC-WINDOW-2) If a frame starts at UNBOUNDED PRECEDING, its FIRST_VALUE or NTH_VALUE never
+ *       changes once it is found. So the value is copied, and its row can be freed.
  */
 #include "sql/exec/window.h"
 
 #include "sql/expr/function.h"
 
-/* A window with its frame; aggregates over it share one fold. */
+/* A window and its frame. All aggregates over it share one window_fold. */
 struct framed_window {
     const struct bound_window *window;
     struct window_frame frame;
-    struct window_fold *fold; /* NULL: no aggregate */
+    struct window_fold *fold; /* NULL if the window has no aggregate */
 };
 
 struct window_function {
     const struct bound_window_call *call;
-    struct framed_window *framed; /* NULL: the frame does not matter */
-    uint32_t number;              /* aggregates: in the fold */
-    uint64_t distance;            /* NTILE, LAG, LEAD, NTH_VALUE: their n */
-    struct window_cursor cursor;  /* what looks at rows */
-    bool is_kept;                 /* EXEC-WINDOW-2 */
-    struct value value;           /* kept, or of the row at hand */
+    struct framed_window *framed; /* NULL if the function ignores the frame */
+    uint32_t number;              /* an aggregate's number in the fold */
+    uint64_t distance;            /* the argument n of NTILE, LAG, LEAD or NTH_VALUE */
+    struct window_cursor cursor;  /* for the functions that read other rows */
+    bool is_kept;                 /* `value` is final for this partition (EXEC-WINDOW-2) */
+    struct value value;           /* the result for the current row */
 };
 
 struct window_stage {
@@ -35,12 +36,12 @@ struct window_stage {
     struct window_rows *rows;
     struct window_cursor here, peers;
     struct window_place place;
-    uint64_t peers_end; /* behind the last peer of the row at hand, as far as known */
+    uint64_t peers_end; /* the row after the current row's last peer, as far as known */
     struct framed_window *framed;
     uint32_t framed_count;
     struct window_function *functions;
-    struct arena *results;   /* of the row at hand */
-    struct arena *partition; /* of kept values */
+    struct arena *results;   /* holds the results of the current row */
+    struct arena *partition; /* holds the values that are kept for a whole partition */
     bool is_open, has_partition;
 };
 
@@ -54,7 +55,8 @@ static enum window_kind kind_of(const struct window_function *function) {
 
 /* ---- opening ---- */
 
-/* The n that a function has as an arg: LAG and LEAD may have 0, and 1 when there is none. */
+/* Evaluates the argument n of NTILE, LAG, LEAD or NTH_VALUE. It must be a positive integer. For LAG
+ * and LEAD it may also be 0, and it defaults to 1. */
 static enum status distance_open(struct window_function *function, struct execution *execution) {
     const struct bound_aggregate *call = &function->call->function;
     enum window_kind kind = kind_of(function);
@@ -132,7 +134,8 @@ static enum status functions_open(struct window_stage *self, struct execution *e
 
 /* ---- values of other rows ---- */
 
-/* The function's first arg, as that row has it. NULL when there is no such row. */
+/* Evaluates the function's first argument for row `number`. The result is NULL if there is no such
+ * row. */
 static enum status value_at(struct window_stage *self, struct execution *execution,
                             struct window_function *function, uint64_t number) {
     const struct packed_row *row;
@@ -177,17 +180,17 @@ static enum status value_in_frame(struct window_stage *self, struct execution *e
     enum status status = value_at(self, execution, function, frame->from + skipped);
     bool is_fixed = frame->window->start.kind == AST_BOUND_UNBOUNDED_PRECEDING;
     if (status != STATUS_OK || !is_fixed) return status;
-    function->value = value_copy_yielding(&function->value, self->partition,
-                                          execution->context->waiter); /* EXEC-WINDOW-2 */
+    function->value =
+        value_copy_yielding(&function->value, self->partition, execution->context->waiter);
     function->is_kept = true;
     function->cursor.at = UINT64_MAX;
     return status;
 }
 
-/* ---- places ---- */
+/* ---- ranks ---- */
 
-/* Of `count` rows in `tiles` parts, of which the first are one larger when they do not come out
- * even. */
+/* Returns the NTILE of row `number` when `count` rows are divided into `tiles` groups. If they do
+ * not divide evenly, the first groups get one more row. */
 static uint64_t tile_of(uint64_t number, uint64_t count, uint64_t tiles) {
     uint64_t rows = count / tiles, larger = count % tiles;
     uint64_t in_larger = larger * (rows + 1);
@@ -206,7 +209,7 @@ static enum status peers_look(struct window_stage *self, struct execution *execu
     }
 }
 
-/* What needs to know how many rows there are. */
+/* Computes NTILE, CUME_DIST or PERCENT_RANK, which need the size of the whole partition. */
 static enum status share(struct window_stage *self, struct execution *execution,
                          struct window_function *function) {
     uint64_t count;
@@ -297,7 +300,7 @@ static enum status partition_begin(struct window_stage *self, struct execution *
     return window_row(self->rows, execution, &self->here, 0, &self->place.row);
 }
 
-/* The next row of the partition; its place's row is NULL when there is none. */
+/* Advances to the next row of the partition. Sets self->place.row to NULL if there is none. */
 static enum status place_move(struct window_stage *self, struct execution *execution) {
     struct window_place *place = &self->place;
     uint64_t peers = window_row_peers(place->row);

@@ -1,41 +1,43 @@
-/* exec/window_fold.c: what is the aggregate of a frame that moves, without adding up all of its
- * rows at each step?
+/* exec/window_fold.c: sliding-window aggregation in amortized constant time per row.
  *
- * Rows enter at the end and leave at the start. No aggregate can take a row out again (MIN cannot,
- * and doubles would lose digits), so what is behind the start is never in a sum in the first place:
+ * Rows enter a frame at its end and leave at its start. An aggregate cannot subtract a row that
+ * leaves, because MIN has no inverse and doubles would lose digits. So the frame is kept as partial
+ * aggregates that only need to be combined:
  *
  *        from          head_to                     tail_from      to
  *   ......[ head ......)[ piece )[ piece )[ piece )[ tail .........)
  *
- *   head    for each row the aggregate from there to head_to: leaving is taking the next one
- *   pieces  PIECE_ROWS rows each, one aggregate for a whole piece
- *   tail    one aggregate, to which rows are added
+ *     head    for each row, the aggregate from it to head_to; a row leaves by moving to the next
+ *     pieces  one aggregate for each run of PIECE_ROWS rows
+ *     tail    one aggregate, to which new rows are added
  *
- * When the head is used up, the first piece becomes the head: its rows are read once more, from the
- * last to the first. Of the pieces, older ones hold the aggregate from there to the last older one,
- * by the same trick. So each row is added twice and united twice, and the memory is that of one
- * piece's rows and of a value for each other piece, however large the frame.
+ * When the head is used up, the first piece becomes the head, for which its rows are read once
+ * more. The "older" pieces likewise hold the aggregate from themselves to the last older piece. So
+ * each row is added twice, and memory holds one piece's rows and one state for each other piece.
+ * This is the Two-Stacks algorithm, applied on two levels (Tangwongsan, Hirzel and Schneider,
+ * "Low-Latency Sliding-Window Aggregation in Worst-Case Constant Time", DEBS 2017).
  *
- *   (WINDOW-FOLD-1) A frame that begins with the partition has only a tail.
- *   (WINDOW-FOLD-2) The sum of doubles depends on their order. Frames of a few rows are added up in
- *       the order of the rows, as everybody expects.
- *   (WINDOW-FOLD-3) A JSON document of a frame is as long as the frame: there is nothing to save,
- *       and it is made anew for each row.
+ *   (WINDOW-FOLD-1) A frame that starts at UNBOUNDED PRECEDING loses no rows, so it has only a
+ *       tail.
+ *   (WINDOW-FOLD-2) A sum of doubles depends on the order of addition. Small frames are added in
+ *       row order, which gives the result that users expect.
+ *   (WINDOW-FOLD-3) A JSON aggregate is as large as its frame, so partial results would save
+ *       nothing. It is computed anew for each row of a sliding frame.
  */
 #include "sql/exec/window.h"
 
 #include "base/grow.h"
 
 #define PIECE_ROWS   256
-#define ORDERED_ROWS 32 /* WINDOW-FOLD-2 */
+#define ORDERED_ROWS 32 /* doubles are added in row order up to this frame size (WINDOW-FOLD-2) */
 
-/* Aggregates of whole pieces, `width` states each. */
+/* A queue of the aggregates of whole pieces, with window_fold.width states for each piece. */
 struct pieces {
-    struct arena *arena, *other;    /* of their values */
-    struct aggregate_state **items; /* from `first` on */
+    struct arena *arena, *other;    /* hold the states; pieces_age swaps them */
+    struct aggregate_state **items; /* the queue begins at items[first] */
     uint32_t first, count, capacity;
-    uint32_t older;               /* of `count`: hold the aggregate up to the last older one */
-    struct aggregate_state *rest; /* of those that are not older */
+    uint32_t older; /* the leading pieces that hold the aggregate up to the last of them */
+    struct aggregate_state *rest; /* the combined aggregate of the remaining pieces */
 };
 
 struct window_fold {
@@ -43,17 +45,19 @@ struct window_fold {
     struct window_rows *rows;
     const struct bound_aggregate **aggregates;
     uint32_t width;
-    bool slides; /* WINDOW-FOLD-1 */
+    bool slides; /* the start of the frame moves (WINDOW-FOLD-1) */
     uint64_t from, to, head_first, head_to, tail_from;
     struct aggregate_state *head, *tail;
     struct pieces pieces;
     struct arena *head_arena, *tail_arena;
-    /* of rows that enter, that are read again for the head, and that are still in the frame */
+    /* Cursors at the rows that enter the frame, at those that are read again for the head, and at
+     * the start of the frame. */
     struct window_cursor enter, again, inside;
-    struct window_cursor listing; /* WINDOW-FOLD-3; `inside` holds the rows for it */
+    struct window_cursor listing; /* reads a whole frame in order; `inside` keeps its rows */
 };
 
-/* Is it kept in the parts? */
+/* Returns whether the aggregate is kept as partial results. A JSON aggregate over a sliding frame
+ * is not (WINDOW-FOLD-3). */
 static bool is_united(const struct window_fold *fold, const struct bound_aggregate *aggregate) {
     enum aggregate_kind kind = aggregate_kind_of(aggregate);
     bool is_document = kind == AGGREGATE_KIND_JSON_ARRAY || kind == AGGREGATE_KIND_JSON_OBJECT;
@@ -109,7 +113,7 @@ static void pieces_forget(struct window_fold *fold) {
     states_open(fold, pieces->rest, pieces->arena);
 }
 
-/* The frame is empty and goes on at that row. */
+/* Empties the frame and restarts it at row `at`. */
 static void fold_empty(struct window_fold *fold, uint64_t at) {
     fold->from = fold->to = fold->head_first = fold->head_to = at;
     fold->enter.at = fold->again.at = fold->inside.at = at;
@@ -119,7 +123,7 @@ static void fold_empty(struct window_fold *fold, uint64_t at) {
 
 void window_fold_reset(struct window_fold *fold) { fold_empty(fold, 0); }
 
-/* ---- adding and uniting ---- */
+/* ---- adding and combining ---- */
 
 static enum status row_add(struct window_fold *fold, struct window_cursor *cursor, uint64_t number,
                            struct aggregate_state *states) {
@@ -162,7 +166,7 @@ static struct aggregate_state *states_copy(const struct window_fold *fold,
     return copy;
 }
 
-/* The tail is a whole piece. */
+/* Moves the tail, which has reached PIECE_ROWS rows, to the end of the queue of pieces. */
 static enum status piece_add(struct window_fold *fold) {
     struct pieces *pieces = &fold->pieces;
     if (pieces->first > 0 && pieces->first + pieces->count == pieces->capacity) {
@@ -178,7 +182,7 @@ static enum status piece_add(struct window_fold *fold) {
     return states_unite(fold, pieces->rest, piece);
 }
 
-/* All pieces become older ones. */
+/* Makes all pieces "older" ones, by combining each with those after it, from last to first. */
 static enum status pieces_age(struct window_fold *fold) {
     struct pieces *pieces = &fold->pieces;
     struct arena *emptied = pieces->arena;
@@ -203,7 +207,7 @@ static struct aggregate_state *head_at(const struct window_fold *fold, uint64_t 
     return fold->head + (number - fold->head_first) * fold->width;
 }
 
-/* Rows up to `to` become the head. */
+/* Makes the rows from the end of the old head up to `to` the new head. */
 static enum status head_make(struct window_fold *fold, uint64_t to) {
     if (fold->head == NULL)
         fold->head = arena_array(fold->execution->arena, struct aggregate_state,
@@ -223,7 +227,7 @@ static enum status head_make(struct window_fold *fold, uint64_t to) {
     return status;
 }
 
-/* Rows leave, and the head has none. */
+/* Refills the empty head from the first piece, or from the tail if there is no piece. */
 static enum status head_refill(struct window_fold *fold) {
     struct pieces *pieces = &fold->pieces;
     if (pieces->count == 0) {
@@ -259,7 +263,8 @@ enum status window_fold_move(struct window_fold *fold, const struct window_frame
 
 /* ---- results ---- */
 
-/* The row from memory, or from the file, which is read from its beginning for each result. */
+/* Returns a row of the frame from memory, or else from the spill file, which is read from its
+ * beginning for each result. */
 static enum status row_inside(struct window_fold *fold, uint64_t number,
                               const struct packed_row **row_out) {
     *row_out = window_row_kept(fold->rows, number);
@@ -267,7 +272,7 @@ static enum status row_inside(struct window_fold *fold, uint64_t number,
     return window_row(fold->rows, fold->execution, &fold->listing, number, row_out);
 }
 
-/* WINDOW-FOLD-2, WINDOW-FOLD-3 */
+/* Computes an aggregate by adding the frame's rows in order (WINDOW-FOLD-2, WINDOW-FOLD-3). */
 static enum status add_in_order(struct window_fold *fold, const struct bound_aggregate *aggregate,
                                 struct aggregate_state *state) {
     struct execution *execution = fold->execution;
@@ -319,7 +324,8 @@ enum status window_fold_result(struct window_fold *fold, uint32_t number, struct
                                                             : sum_of_parts(fold, number, &state);
     if (status == STATUS_OK)
         status = aggregate_result(aggregate, &state, fold->execution->eval, out);
-    /* Documents are made in the arena of temporaries, which does not outlive the next row read. */
+    /* Copy a JSON result, because it was built in the arena of temporary values, which is reset
+     * when the next row is read. */
     if (status == STATUS_OK && out->kind == VALUE_JSON) *out = value_copy(out, arena);
     return status;
 }

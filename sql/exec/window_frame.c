@@ -1,19 +1,20 @@
-/* exec/window_frame.c: which rows of the partition are in a row's frame?
+/* exec/window_frame.c: computes the edges of a window frame for ROWS, GROUPS and RANGE.
  *
- * ROWS counts rows, GROUPS groups of peers.
- * RANGE ends at peers, or where the order key is further away than the distance: from
- * the row at hand a limit is computed once, and each row behind the edge's old place is compared
- * with it. Edges only rise, so all rows together are looked at twice.
+ * ROWS counts rows, and GROUPS counts groups of peers, which are rows with equal ORDER BY keys. For
+ * RANGE with an offset, a limit is computed once from the current row's key, and the edge advances
+ * while the rows' keys are on the wrong side of it. Edges only move forward, so each edge passes
+ * each row once.
  *
- *   (WINDOW-FRAME-1) NULL is as far from every other key as can be: rows whose key is NULL are each
- *       other's frame, as far as distances go.
- *   (WINDOW-FRAME-2) A limit that is no date any more lies behind all rows, or before them.
+ *   (WINDOW-FRAME-1) NULL is infinitely far from every other key. So in a RANGE frame with offsets,
+ *       rows whose key is NULL are within the offset only of each other.
+ *   (WINDOW-FRAME-2) A limit that overflows the range of dates is NULL. It counts as after all rows
+ *       for FOLLOWING, and before all rows for PRECEDING.
  */
 #include "sql/exec/window.h"
 
 #include "row/type/temporal.h"
 
-/* ---- distances ---- */
+/* ---- offsets ---- */
 
 static enum status tell_illegal(struct execution *execution, const struct bound_window *window) {
     return diagnostics_error(execution->eval->diagnostics, ER_WINDOW_FRAME_ILLEGAL, window->name);
@@ -65,13 +66,13 @@ void window_frame_reset(struct window_frame *frame) { frame->from = frame->to = 
 
 enum side { SIDE_START, SIDE_END };
 
-/* What rows are compared with, for the row at hand. */
+/* The limit of one edge of a RANGE frame, computed for the current row. */
 struct limit {
     const struct bound_window *window;
     const struct bound_frame_edge *edge;
     enum side side;
-    bool is_key_null;   /* of the row at hand */
-    bool is_limit_null; /* WINDOW-FRAME-2 */
+    bool is_key_null;   /* the current row's key is NULL */
+    bool is_limit_null; /* the limit overflowed (WINDOW-FRAME-2) */
 };
 
 static enum status key_is_null(struct execution *execution, const struct bound_window *window,
@@ -82,8 +83,8 @@ static enum status key_is_null(struct execution *execution, const struct bound_w
     return status;
 }
 
-/* The row at hand is in the slots. Temporaries do not outlive the next row that is read, so a large
- * decimal moves to `memory`. */
+/* Computes the limit from the current row, which is in the slots. A large decimal is copied to
+ * `memory`, because temporary values are freed when the next row is read. */
 static enum status limit_open(struct limit *limit, struct execution *execution,
                               struct decimal *memory) {
     enum status status = key_is_null(execution, limit->window, &limit->is_key_null);
@@ -98,13 +99,14 @@ static enum status limit_open(struct limit *limit, struct execution *execution,
     return status;
 }
 
-/* Is the row, which is in the slots, before the frame's start or behind its end? */
+/* Sets *is_out if the row in the slots lies before the frame's start or after its end, according to
+ * limit->side. */
 static enum status limit_leaves_out(const struct limit *limit, struct execution *execution,
                                     bool *is_out) {
     bool is_null, is_start = limit->side == SIDE_START;
     enum status status = key_is_null(execution, limit->window, &is_null);
     if (status != STATUS_OK) return status;
-    if (is_null || limit->is_key_null) { /* WINDOW-FRAME-1 */
+    if (is_null || limit->is_key_null) { /* NULLs are far from all values (WINDOW-FRAME-1) */
         bool nulls_are_first = !limit->window->order[0].is_descending;
         bool is_before = is_null == nulls_are_first;
         *is_out = is_null != limit->is_key_null && is_before == is_start;
@@ -122,8 +124,8 @@ static enum status limit_leaves_out(const struct limit *limit, struct execution 
 
 /* ---- edges ---- */
 
-/* RANGE with a distance: the start passes over rows before the limit, the end over those up to it.
- * */
+/* Advances one edge of a RANGE frame with an offset. The start passes the rows before its limit,
+ * and the end passes the rows up to its limit. */
 static enum status edge_to_limit(struct window_frame *frame, struct execution *execution,
                                  struct window_rows *rows, const struct window_place *place,
                                  enum side side) {
@@ -148,7 +150,8 @@ static enum status edge_to_limit(struct window_frame *frame, struct execution *e
     return status;
 }
 
-/* RANGE .. CURRENT ROW ends behind the last peer. */
+/* Advances the end of the frame past the current row's last peer, for CURRENT ROW in a RANGE or
+ * GROUPS frame. */
 static enum status edge_to_peers(struct window_frame *frame, struct execution *execution,
                                  struct window_rows *rows, const struct window_place *place) {
     frame->to = MAX(frame->to, place->number + 1);
@@ -169,7 +172,8 @@ static uint64_t row_behind(uint64_t number, uint64_t distance) {
     return distance > UINT64_MAX - 1 - number ? UINT64_MAX - 1 : number + distance;
 }
 
-/* GROUPS with a distance: the edge moves to the first row of a group, or to the partition's end. */
+/* Advances one edge of a GROUPS frame with an offset to the first row of the target group, or to
+ * the end of the partition. */
 static enum status edge_to_group(struct window_frame *frame, struct execution *execution,
                                  struct window_rows *rows, const struct window_place *place,
                                  enum side side) {

@@ -1,17 +1,16 @@
-/* exec/window_rows.c: how is a partition looked at from many places without keeping more of it than
- * is looked at?
+/* exec/window_rows.c: the buffer for the rows of a window's partition, with several cursors.
  *
- *   input --> [forgotten | in memory ........ | in a file ....] --> next partition's first row
- *                          ^ ^      ^ cursors       ^
+ *     input --> [freed     | in memory ........ | in a file ....] --> next partition's first row
+ *                            ^ ^      ^ cursors       ^
  *
- * Input comes sorted, so a partition ends where its keys change; its last row is known by the first
- * one of the next. Rows are read when somebody asks for them.
+ * The input is sorted, so a partition ends at the first row with other partition keys. Rows are
+ * read from the input only when a cursor needs them.
  *
- *   (WINDOW-ROWS-1) What lies before all cursors is forgotten when that is at least half of the
- *       memory: the rest moves to another arena.
- *   (WINDOW-ROWS-2) When memory is full all the same, the rest of the partition goes to a file,
- *       which each cursor reads for itself, a block at a time.
- *   (WINDOW-ROWS-3) The slots belong to the input again before its next step: see slot_image.
+ *   (WINDOW-ROWS-1) The rows before all cursors are freed once they are at least half of the rows
+ *       in memory. The remaining rows are then copied to another arena.
+ *   (WINDOW-ROWS-2) If memory is still full, the rest of the partition goes to a spill file, which
+ *       each cursor reads through a buffer of its own.
+ *   (WINDOW-ROWS-3) The input's slots are restored before it is stepped again (struct slot_image).
  */
 #include "sql/exec/window.h"
 
@@ -21,37 +20,38 @@
 #define ROWS_FIRST   64
 
 struct window_key {
-    uint32_t place; /* in a packed row */
+    uint32_t place; /* the key's position in a packed row */
     uint16_t collation;
 };
 
 struct window_rows {
     const struct plan_node *input_node;
     struct stage *input;
-    struct slot_image image; /* WINDOW-ROWS-3 */
+    struct slot_image image; /* the input's slots after its last step (WINDOW-ROWS-3) */
     bool is_disturbed;
     struct window_key *partition, *order;
     uint32_t partition_count, order_count;
     struct window_cursor *cursors;
-    struct arena *arena, *other; /* of the rows in memory (WINDOW-ROWS-1) */
+    struct arena *arena, *other; /* the rows in memory, and the spare arena (WINDOW-ROWS-1) */
     size_t settle_at;
-    struct packed_row **items; /* [first, first + kept) */
+    struct packed_row **items; /* the rows in memory, numbered from `first` to first + kept */
     uint64_t first, kept, capacity;
-    uint64_t count; /* rows that were read of the partition */
-    bool is_whole;  /* it has no more */
-    bool is_over;   /* the input has no more */
+    uint64_t count; /* rows of the partition that have been read */
+    bool is_whole;  /* the whole partition has been read */
+    bool is_over;   /* the input has ended */
     struct spill *spill;
     struct arena *file_arena;
-    const struct packed_row *last; /* that was read of the partition */
-    struct arena *last_arenas[2];  /* of `last` while rows go to the file */
+    const struct packed_row *last; /* the partition's most recently read row */
+    struct arena *last_arenas[2];  /* hold `last` in turn while rows are spilled */
     struct packed_row *pending;    /* the next partition's first row */
     struct arena *pending_arena;
-    struct value *values; /* of a row that is being read */
+    struct value *values; /* scratch space for the row that is being read */
 };
 
 /* ---- opening ---- */
 
-/* Constants, and columns of a query around, are the same for all rows: they are no keys. */
+/* Adds a key to the list, unless it is a constant or a column of an enclosing query, which is the
+ * same for all rows. */
 static void key_add(const struct window_rows *rows, const struct expr *expr,
                     struct window_key *keys, uint32_t *count) {
     const struct plan_node *input = rows->input_node;
@@ -131,7 +131,8 @@ static struct packed_row *row_keep(struct window_rows *rows, struct execution *e
     return row;
 }
 
-/* WINDOW-ROWS-2 */
+/* Appends the row that is being read to the spill file, which it creates if necessary
+ * (WINDOW-ROWS-2). */
 static enum status row_to_file(struct window_rows *rows, struct execution *execution,
                                uint64_t peers) {
     if (rows->file_arena == NULL) {
@@ -145,7 +146,7 @@ static enum status row_to_file(struct window_rows *rows, struct execution *execu
         if (status != STATUS_OK) return status;
         if (execution->context->counts != NULL) execution->context->counts->tables_on_disk++;
     }
-    struct arena *arena = rows->last_arenas[rows->count % 2]; /* not that of the last row */
+    struct arena *arena = rows->last_arenas[rows->count % 2]; /* not the one that holds `last` */
     arena_reset(arena);
     rows->last = row_pack(execution, arena, rows->values, rows->input_node->slot_count, peers);
     return spill_add(execution, rows->spill, rows->last);
@@ -172,7 +173,8 @@ static bool keys_are_equal(const struct window_key *keys, uint32_t count, const 
     return true;
 }
 
-/* One row of the input: of this partition, or the next one's first. */
+/* Reads one row of the input. It is added to the partition, or saved as the first row of the next
+ * one. */
 static enum status input_read(struct window_rows *rows, struct execution *execution) {
     if (rows->is_disturbed) slot_image_restore(&rows->image, execution->slots);
     rows->is_disturbed = false;
@@ -225,7 +227,7 @@ enum status window_rows_next(struct window_rows *rows, struct execution *executi
     return row_take(rows, execution, 0);
 }
 
-/* ---- forgetting (WINDOW-ROWS-1) ---- */
+/* ---- freeing rows (WINDOW-ROWS-1) ---- */
 
 static uint64_t first_wanted(const struct window_rows *rows) {
     uint64_t first = rows->count;
@@ -242,7 +244,7 @@ enum status window_rows_settle(struct window_rows *rows, struct execution *execu
     uint64_t wanted = first_wanted(rows), gone = wanted - rows->first;
     if (gone * 2 >= rows->kept && rows->last != NULL) {
         bool keeps_last = gone < rows->kept;
-        if (!keeps_last) gone = rows->kept - 1; /* what comes is compared with the last one */
+        if (!keeps_last) gone = rows->kept - 1; /* keep the last row, to compare the next with */
         for (uint64_t i = gone; i < rows->kept; i++) {
             rows->items[i - gone] = row_pack_copy(execution, rows->other, rows->items[i]);
             if (status == STATUS_OK) status = exec_yield(execution);
@@ -259,7 +261,7 @@ enum status window_rows_settle(struct window_rows *rows, struct execution *execu
     return status;
 }
 
-/* ---- looking ---- */
+/* ---- access by cursors ---- */
 
 const struct packed_row *window_row_kept(const struct window_rows *rows, uint64_t number) {
     bool is_kept = number >= rows->first && number - rows->first < rows->kept;
