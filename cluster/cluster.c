@@ -13,10 +13,9 @@
 #include "cluster/cluster_private.h"
 #include "row/format/stub.h"
 
-#include <inttypes.h>
-
 #include "cluster/txn/committer.h"
 #include "cluster/txn/txn.h"
+#include "row/json/json_build.h"
 
 #define REGISTER_US 1000000
 
@@ -349,12 +348,10 @@ static void on_beat(struct cluster *cluster, const struct message *message) {
 
 static void on_status_request(struct cluster *cluster, const struct message *message) {
     struct message *answer = effects_answer(cluster->out, message, MESSAGE_STATUS_REPLY);
-    struct buffer json = buffer_of(cluster->out->arena);
-    buffer_append_byte(&json, '{');
+    struct json_builder json = json_build_object(cluster->out->arena);
     cluster_describe(cluster, &json);
-    buffer_append_byte(&json, '}');
     answer->status_reply =
-        (struct status_reply){message->status_request.nonce, buffer_slice(&json)};
+        (struct status_reply){message->status_request.nonce, json_build_text(&json)};
 }
 
 static void on_message(struct cluster *cluster, const struct message *message) {
@@ -434,17 +431,17 @@ uint32_t cluster_batch_rows(const struct cluster *cluster, uint32_t usual_rows) 
     return rows == 0 ? usual_rows : MIN(rows, usual_rows);
 }
 
-void cluster_describe(const struct cluster *cluster, struct buffer *json) {
+void cluster_describe(const struct cluster *cluster, struct json_builder *json) {
     const struct cluster_configuration *configuration = cluster->route.configuration;
-    buffer_printf(json,
-                  "\"role\":\"sql\",\"node\":%u,\"incarnation\":%" PRIu32 ",\"ready\":%s,"
-                  "\"revision\":%" PRIu64 ",\"schema_version\":%" PRIu32 ","
-                  "\"open_transactions\":%" PRIu64 ",\"commits\":%" PRIu64 ",\"aborts\":%" PRIu64
-                  ",\"requests\":%" PRIu64,
-                  cluster->options.node, cluster->incarnation,
-                  cluster_is_ready(cluster) ? "true" : "false",
-                  configuration == NULL ? 0 : configuration->revision,
-                  cluster->schemas.newest == NULL ? 0 : cluster->schemas.newest->version,
-                  cluster->low_watermark.open_count, cluster->commit_count, cluster->abort_count,
-                  cluster->request_count);
+    json_add_text(json, "role", "sql");
+    json_add_number(json, "node", cluster->options.node);
+    json_add_number(json, "incarnation", cluster->incarnation);
+    json_add_bool(json, "ready", cluster_is_ready(cluster));
+    json_add_number(json, "revision", configuration == NULL ? 0 : configuration->revision);
+    json_add_number(json, "schema_version",
+                    cluster->schemas.newest == NULL ? 0 : cluster->schemas.newest->version);
+    json_add_number(json, "open_transactions", cluster->low_watermark.open_count);
+    json_add_number(json, "commits", cluster->commit_count);
+    json_add_number(json, "aborts", cluster->abort_count);
+    json_add_number(json, "requests", cluster->request_count);
 }

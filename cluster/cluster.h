@@ -24,6 +24,8 @@
 #include "wire/pack.h"
 #include "wire/step.h"
 
+struct json_builder;
+
 struct cluster;
 
 /* ---- the machine ---- */
@@ -61,7 +63,7 @@ MUST_USE enum status cluster_wait_change(struct cluster *cluster, struct waiter 
                                          uint64_t deadline_us);
 /* Returns the number of rows in a batch that usually holds `usual_rows` (see batch_rows above). */
 uint32_t cluster_batch_rows(const struct cluster *cluster, uint32_t usual_rows);
-void cluster_describe(const struct cluster *cluster, struct buffer *json);
+void cluster_describe(const struct cluster *cluster, struct json_builder *json);
 /* NULL before the first one; borrowed until the next step. */
 const struct cluster_configuration *cluster_configuration(const struct cluster *cluster);
 /* Which life of this daemon it is, and whether a daemon's life is known to be over. */

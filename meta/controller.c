@@ -9,9 +9,9 @@
  *       being taken twice (a nonce has its incarnation already, a replica is listed already).
  *   - Requests before the first load wait, too: nothing is refused because the store is slow.
  */
-#include <inttypes.h>
 
 #include "meta/controller_private.h"
+#include "row/json/json_build.h"
 
 #define RETRY_US           100000
 #define STALL_US           50000
@@ -483,12 +483,10 @@ static void on_learned(struct controller *controller, const struct message *mess
 
 static void on_status_request(struct controller *controller, const struct message *message) {
     struct message *answer = effects_answer(controller->out, message, MESSAGE_STATUS_REPLY);
-    struct buffer json = buffer_of(controller->out->arena);
-    buffer_append_byte(&json, '{');
+    struct json_builder json = json_build_object(controller->out->arena);
     controller_describe(controller, &json);
-    buffer_append_byte(&json, '}');
     answer->status_reply =
-        (struct status_reply){message->status_request.nonce, buffer_slice(&json)};
+        (struct status_reply){message->status_request.nonce, json_build_text(&json)};
 }
 
 static void on_dictionary_use(struct controller *controller, const struct message *message) {
@@ -571,33 +569,45 @@ void controller_step(struct controller *controller, const struct event *event,
     controller_set_deadline(controller);
 }
 
-void controller_describe(const struct controller *controller, struct buffer *json) {
+static void describe_node(const struct meta_node *node, struct json_builder *nodes) {
+    struct json_builder json = json_build_object(nodes->arena);
+    json_add_number(&json, "node", node->node);
+    json_add_slice(&json, "name", node->name);
+    json_add_slice(&json, "host", node->host);
+    json_add_number(&json, "role", node->role);
+    json_add_bool(&json, "live", node->is_live);
+    json_add_number(&json, "incarnation", node->incarnation);
+    json_add(nodes, NULL, &json.value);
+}
+
+static void describe_shard(const struct configuration_shard *shard, struct json_builder *shards) {
+    struct json_builder json = json_build_object(shards->arena);
+    struct json_builder in_sync = json_build_array(shards->arena);
+    for (uint32_t i = 0; i < shard->replica_count; i++)
+        json_add_number(&in_sync, NULL, shard->replicas[i].node);
+    json_add_number(&json, "shard", shard->shard);
+    json_add_number(&json, "term", shard->term);
+    json_add_number(&json, "version", shard->version);
+    json_add_number(&json, "primary", shard->primary);
+    json_add_text(&json, "durability",
+                  shard->durability == DURABILITY_SYNC ? "sync" : "replicated");
+    json_add(&json, "in_sync", &in_sync.value);
+    json_add(shards, NULL, &json.value);
+}
+
+void controller_describe(const struct controller *controller, struct json_builder *json) {
     const struct placement *placement = &controller->state.placement;
-    buffer_printf(json, "\"role\":\"meta\",\"state\":\"%s\",\"revision\":%" PRIu64 ",\"nodes\":[",
-                  machine_state_name(&controller->machine), placement->revision);
-    for (uint32_t i = 0; i < placement->node_count; i++) {
-        const struct meta_node *node = &placement->nodes[i];
-        buffer_printf(json,
-                      "%s{\"node\":%u,\"name\":\"%.*s\",\"host\":\"%.*s\",\"role\":%u,"
-                      "\"live\":%s,\"incarnation\":%" PRIu32 "}",
-                      i == 0 ? "" : ",", node->node, (int)node->name.size,
-                      (const char *)node->name.data, (int)node->host.size,
-                      (const char *)node->host.data, node->role, node->is_live ? "true" : "false",
-                      node->incarnation);
-    }
-    buffer_printf(json, "],\"store_is_full\":%s,\"shards\":[",
-                  controller->full_since_us != 0 ? "true" : "false");
-    for (uint32_t i = 0; i < placement->shard_count; i++) {
-        const struct configuration_shard *shard = &placement->shards[i];
-        buffer_printf(json,
-                      "%s{\"shard\":%u,\"term\":%" PRIu32 ",\"version\":%" PRIu32
-                      ",\"primary\":%u,\"durability\":\"%s\",\"in_sync\":[",
-                      i == 0 ? "" : ",", shard->shard, shard->term, shard->version, shard->primary,
-                      shard->durability == DURABILITY_SYNC ? "sync" : "replicated");
-        for (uint32_t r = 0; r < shard->replica_count; r++)
-            buffer_printf(json, "%s%u", r == 0 ? "" : ",", shard->replicas[r].node);
-        buffer_printf(json, "]}");
-    }
-    buffer_printf(json, "],");
+    struct json_builder nodes = json_build_array(json->arena);
+    struct json_builder shards = json_build_array(json->arena);
+    for (uint32_t i = 0; i < placement->node_count; i++)
+        describe_node(&placement->nodes[i], &nodes);
+    for (uint32_t i = 0; i < placement->shard_count; i++)
+        describe_shard(&placement->shards[i], &shards);
+    json_add_text(json, "role", "meta");
+    json_add_text(json, "state", machine_state_name(&controller->machine));
+    json_add_number(json, "revision", placement->revision);
+    json_add(json, "nodes", &nodes.value);
+    json_add_bool(json, "config_store_is_full", controller->full_since_us != 0);
+    json_add(json, "shards", &shards.value);
     dictionary_describe(controller, json);
 }

@@ -187,7 +187,7 @@ uint64_t dictionary_deadline(const struct controller *controller);
 void dictionary_decide(struct controller *controller, struct decision *decision);
 /* The pairs of a decision were applied. */
 void dictionary_on_decided(struct controller *controller);
-void dictionary_describe(const struct controller *controller, struct buffer *json);
+void dictionary_describe(const struct controller *controller, struct json_builder *json);
 void dictionary_answer(struct controller *controller, const struct message_header *request,
                        const struct ddl_done *done);
 

@@ -19,9 +19,9 @@
  *   (DICTIONARY-8) A requester that holds a table lock does not queue behind a job for long. The
  *       job may wait for a transaction that waits for that lock.
  */
-#include <inttypes.h>
 
 #include "meta/controller_private.h"
+#include "row/json/json_build.h"
 #include "row/table/object_name.h"
 #include "wire/pack.h"
 
@@ -410,11 +410,10 @@ void dictionary_on_decided(struct controller *controller) {
     queue_settle(controller);
 }
 
-void dictionary_describe(const struct controller *controller, struct buffer *json) {
+void dictionary_describe(const struct controller *controller, struct json_builder *json) {
     const struct meta_dictionary *dictionary = &controller->state.dictionary;
-    buffer_printf(json,
-                  "\"schema_version\":%" PRIu32 ",\"databases\":%" PRIu32 ",\"tables\":%" PRIu64
-                  ",\"schema_change\":%s",
-                  dictionary->version, dictionary->databases.count, dictionary->tables.count,
-                  controller->changes.job.kind == 0 ? "false" : "true");
+    json_add_number(json, "schema_version", dictionary->version);
+    json_add_number(json, "databases", dictionary->databases.count);
+    json_add_number(json, "tables", dictionary->tables.count);
+    json_add_bool(json, "schema_change", controller->changes.job.kind != 0);
 }

@@ -11,6 +11,8 @@
 #include "wire/configuration.h"
 #include "wire/step.h"
 
+struct json_builder;
+
 struct controller;
 
 struct controller_options {
@@ -37,6 +39,6 @@ struct controller *controller_open(const struct controller_options *options, uin
 void controller_step(struct controller *controller, const struct event *event, struct effects *out);
 void controller_close(struct controller *controller);
 /* JSON object members: nodes, shards, what is in progress. */
-void controller_describe(const struct controller *controller, struct buffer *json);
+void controller_describe(const struct controller *controller, struct json_builder *json);
 
 #endif

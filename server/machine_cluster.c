@@ -4,7 +4,7 @@
 static void step_cluster(void *machine, const struct event *event, struct effects *out) {
     cluster_step(machine, event, out);
 }
-static void describe_cluster(const void *machine, struct buffer *json) {
+static void describe_cluster(const void *machine, struct json_builder *json) {
     cluster_describe(machine, json);
 }
 

@@ -6,7 +6,7 @@
 static void step_controller(void *machine, const struct event *event, struct effects *out) {
     controller_step(machine, event, out);
 }
-static void describe_controller(const void *machine, struct buffer *json) {
+static void describe_controller(const void *machine, struct json_builder *json) {
     controller_describe(machine, json);
 }
 

@@ -4,7 +4,7 @@
 static void step_store(void *machine, const struct event *event, struct effects *out) {
     store_step(machine, event, out);
 }
-static void describe_store(const void *machine, struct buffer *json) {
+static void describe_store(const void *machine, struct json_builder *json) {
     store_describe(machine, json);
 }
 

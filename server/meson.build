@@ -28,7 +28,6 @@ server_sources = files(
     'process/secret.c',
     'process/setting.c',
     'tool/status_request.c',
-    'tool/json.c',
     'tool/supervisor.c',
     'tool/node.c',
     'tool/plan_machine.c',

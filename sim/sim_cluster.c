@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "row/json/json_build.h"
 #include "sim/dictionary_checker.h"
 #include "sim/workload.h"
 
@@ -548,16 +549,18 @@ bool sim_cluster_is_idle(const struct sim_cluster *sim_cluster) {
 static void describe_node(const struct sim_cluster *sim_cluster,
                           const struct sim_cluster_node *node, struct buffer *text) {
     void *machine = sim_machine_of(sim_cluster->sim, node->node);
-    buffer_printf(text, "%s: ", node->name);
+    struct json_builder json = json_build_object(text->arena);
     if (machine == NULL)
-        buffer_printf(text, "down");
+        json_add_text(&json, "state", "down");
     else if (node == &sim_cluster->meta)
-        controller_describe(machine, text);
+        controller_describe(machine, &json);
     else if (node >= sim_cluster->fronts && node < sim_cluster->fronts + SIM_CLUSTER_FRONTS_MAX)
-        cluster_describe(((struct front *)machine)->cluster, text);
+        cluster_describe(((struct front *)machine)->cluster, &json);
     else
-        store_describe(machine, text);
-    buffer_printf(text, "\n");
+        store_describe(machine, &json);
+    buffer_printf(text, "%s: ", node->name);
+    buffer_append(text, json_build_text(&json));
+    buffer_append_byte(text, '\n');
 }
 
 #define GARBAGE_BYTES_MAX ((uint64_t)16 << 10) /* V1: at rest no snapshot needs them */

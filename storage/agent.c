@@ -2,6 +2,7 @@
 #include "storage/agent.h"
 
 #include "base/deadline.h"
+#include "row/json/json_build.h"
 #include "storage/replica/backup.h"
 #include "storage/store_private.h"
 
@@ -253,11 +254,11 @@ void agent_on_message(struct store *store, const struct message *message, struct
     case MESSAGE_PEER: agent_on_peer(store, message, out); return;
     case MESSAGE_BEAT: agent_on_beat(store, message, out); return;
     case MESSAGE_STATUS_REQUEST: {
-        struct buffer json = buffer_of(out->arena);
+        struct json_builder json = json_build_object(out->arena);
         store_describe(store, &json);
         struct message *answer = effects_answer(out, message, MESSAGE_STATUS_REPLY);
         answer->status_reply =
-            (struct status_reply){message->status_request.nonce, buffer_slice(&json)};
+            (struct status_reply){message->status_request.nonce, json_build_text(&json)};
         return;
     }
     default: return; /* nothing that a storage node is asked */

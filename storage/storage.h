@@ -15,6 +15,8 @@
 #include "wire/configuration.h"
 #include "wire/step.h"
 
+struct json_builder;
+
 struct store;
 
 /* Faults planted for the simulator's checkers (docs/CORE.md: What the simulator checks); 0 in every
@@ -83,6 +85,6 @@ void store_step(struct store *store, const struct event *event, struct effects *
 /* Gives all chunks back; a crash in the simulator is just that. */
 void store_close(struct store *store);
 /* The node's state as JSON object members, for status and metrics. */
-void store_describe(const struct store *store, struct buffer *json);
+void store_describe(const struct store *store, struct json_builder *json);
 
 #endif

@@ -16,6 +16,7 @@
  */
 #include "storage/store_private.h"
 
+#include "row/json/json_build.h"
 #include "storage/log/recovery.h"
 #include "storage/replica/backup.h"
 #include "storage/replica/leader_check.h"
@@ -411,54 +412,48 @@ void store_step(struct store *store, const struct event *event, struct effects *
 
 /* ---- looking in ---- */
 
-static void shard_describe(const struct shard *shard, struct buffer *json) {
+static void shard_describe(const struct shard *shard, struct json_builder *shards) {
     const struct shard_log *log = &shard->log;
-    buffer_printf(json,
-                  "{\"id\":%u,\"role\":\"%s\",\"term\":%u,\"version\":%u,\"primary\":%u,"
-                  "\"appended\":%llu,\"kept\":%llu,\"synced\":%llu,\"confirmed\":%llu,"
-                  "\"applied\":%llu,\"snapshot_max\":%llu,\"decided_max\":%llu,\"horizon\":%llu,",
-                  shard->id, machine_state_name(&shard->role), shard->term, shard->version,
-                  shard->configured.primary, (unsigned long long)log->appended,
-                  (unsigned long long)log->kept, (unsigned long long)log->synced,
-                  (unsigned long long)log->confirmed, (unsigned long long)log->applied,
-                  (unsigned long long)shard->times.snapshot_max,
-                  (unsigned long long)shard->times.decided_max,
-                  (unsigned long long)shard->horizon.complete_below);
-    buffer_printf(json,
-                  "\"transactions\":%llu,\"commits\":%llu,\"aborts\":%llu,\"waits\":%llu,"
-                  "\"locks\":%llu,\"outcomes\":%llu,\"garbage_bytes\":%llu,",
-                  (unsigned long long)shard->participants->pool.count,
-                  (unsigned long long)shard->participants->commit_count,
-                  (unsigned long long)shard->participants->abort_count,
-                  (unsigned long long)shard->participants->wait_count,
-                  (unsigned long long)lock_count(shard->locks),
-                  (unsigned long long)outcome_count(&shard->outcomes),
-                  (unsigned long long)fragments_garbage_bytes(shard->fragments));
-    buffer_printf(json, "\"backup_reads\":%llu,", (unsigned long long)backup_read_count(shard));
-    orphan_resolver_describe(shard, json);
-    buffer_printf(json, ",\"in_sync\":[");
+    struct json_builder json = json_build_object(shards->arena);
+    struct json_builder in_sync = json_build_array(shards->arena);
     for (uint32_t i = 0; i < shard->configured.replica_count; i++)
-        buffer_printf(json, "%s%u", i > 0 ? "," : "", shard->configured.replicas[i].node);
-    buffer_printf(json, "]}");
+        json_add_number(&in_sync, NULL, shard->configured.replicas[i].node);
+    json_add_number(&json, "id", shard->id);
+    json_add_text(&json, "role", machine_state_name(&shard->role));
+    json_add_number(&json, "term", shard->term);
+    json_add_number(&json, "version", shard->version);
+    json_add_number(&json, "primary", shard->configured.primary);
+    json_add_number(&json, "appended", log->appended);
+    json_add_number(&json, "persisted", log->kept);
+    json_add_number(&json, "synced", log->synced);
+    json_add_number(&json, "confirmed", log->confirmed);
+    json_add_number(&json, "applied", log->applied);
+    json_add_number(&json, "max_read_timestamp", shard->times.snapshot_max);
+    json_add_number(&json, "max_commit_timestamp", shard->times.decided_max);
+    json_add_number(&json, "gc_horizon", shard->horizon.complete_below);
+    json_add_number(&json, "transactions", shard->participants->pool.count);
+    json_add_number(&json, "commits", shard->participants->commit_count);
+    json_add_number(&json, "aborts", shard->participants->abort_count);
+    json_add_number(&json, "waits", shard->participants->wait_count);
+    json_add_number(&json, "locks", lock_count(shard->locks));
+    json_add_number(&json, "outcomes", outcome_count(&shard->outcomes));
+    json_add_number(&json, "garbage_bytes", fragments_garbage_bytes(shard->fragments));
+    json_add_number(&json, "backup_reads", backup_read_count(shard));
+    orphan_resolver_describe(shard, &json);
+    json_add(&json, "in_sync", &in_sync.value);
+    json_add(shards, NULL, &json.value);
 }
 
-void store_describe(const struct store *store, struct buffer *json) {
-    CHECK(json != NULL);
-    buffer_printf(json,
-                  "\"node\":%u,\"incarnation\":%u,\"state\":\"%s\","
-                  "\"revision\":%llu,\"memory_used\":%llu,\"memory_bytes\":%llu,",
-                  store->common.options.node, store->common.incarnation,
-                  machine_state_name(&store->agent.machine),
-                  (unsigned long long)store->agent.revision,
-                  (unsigned long long)store->common.memory.used_bytes,
-                  (unsigned long long)store->common.options.memory_bytes);
+void store_describe(const struct store *store, struct json_builder *json) {
+    struct json_builder shards = json_build_array(json->arena);
+    for (uint32_t i = 0; i < store->shard_count; i++) shard_describe(store->shards[i], &shards);
+    json_add_number(json, "node", store->common.options.node);
+    json_add_number(json, "incarnation", store->common.incarnation);
+    json_add_text(json, "state", machine_state_name(&store->agent.machine));
+    json_add_number(json, "revision", store->agent.revision);
+    json_add_number(json, "memory_used", store->common.memory.used_bytes);
+    json_add_number(json, "memory_bytes", store->common.options.memory_bytes);
     redo_describe(store->common.redo, json);
-    buffer_printf(json, ",");
     checkpoint_describe(store->common.checkpoint, json);
-    buffer_printf(json, ",\"shards\":[");
-    for (uint32_t i = 0; i < store->shard_count; i++) {
-        if (i > 0) buffer_printf(json, ",");
-        shard_describe(store->shards[i], json);
-    }
-    buffer_printf(json, "]");
+    json_add(json, "shards", &shards.value);
 }

@@ -32,6 +32,7 @@
 
 #include "base/deadline.h"
 #include "base/list.h"
+#include "row/json/json_build.h"
 #include "server/driver/config_store_jobs.h"
 #include "server/driver/disk_files.h"
 #include "server/driver/liveness_monitor.h"
@@ -219,7 +220,7 @@ static void driven_on_store_done(void *context, const struct config_store_done *
     driven_step(driven, &event);
 }
 
-static void driver_describe_to(void *context, struct buffer *json) {
+static void driver_describe_to(void *context, struct json_builder *json) {
     driver_describe(context, json);
 }
 
@@ -415,52 +416,55 @@ const struct cluster_configuration *driver_configuration(const struct driver *dr
     return driver->configuration;
 }
 
-static void describe_shard(const struct cluster_configuration *configuration, uint32_t index,
-                           struct buffer *json) {
-    const struct configuration_shard *shard = &configuration->shards[index];
-    buffer_printf(json, "%s{\"shard\":%u,\"term\":%u,\"primary\":%u,\"in_sync\":[",
-                  index == 0 ? "" : ",", shard->shard, shard->term, shard->primary);
+static void describe_shard(const struct cluster_configuration *configuration,
+                           const struct configuration_shard *shard, struct json_builder *shards) {
+    struct json_builder json = json_build_object(shards->arena);
+    struct json_builder in_sync = json_build_array(shards->arena);
+    struct json_builder nodes = json_build_array(shards->arena);
     for (uint32_t i = 0; i < shard->replica_count; i++)
-        buffer_printf(json, "%s%u", i == 0 ? "" : ",", shard->replicas[i].node);
-    buffer_printf(json, "],\"nodes\":[");
-    const char *separator = "";
+        json_add_number(&in_sync, NULL, shard->replicas[i].node);
     for (uint32_t i = 0; i < configuration->node_count; i++) {
         const struct configuration_node *node = &configuration->nodes[i];
-        if (node->role != ROLE_STORAGE || node->group != shard->group) continue;
-        buffer_printf(json, "%s%u", separator, node->node);
-        separator = ",";
+        if (node->role == ROLE_STORAGE && node->group == shard->group)
+            json_add_number(&nodes, NULL, node->node);
     }
-    buffer_printf(json, "]}");
+    json_add_number(&json, "shard", shard->shard);
+    json_add_number(&json, "term", shard->term);
+    json_add_number(&json, "primary", shard->primary);
+    json_add(&json, "in_sync", &in_sync.value);
+    json_add(&json, "nodes", &nodes.value);
+    json_add(shards, NULL, &json.value);
 }
 
 static void describe_configuration(const struct cluster_configuration *configuration,
-                                   struct buffer *json) {
+                                   struct json_builder *json) {
     if (configuration == NULL) return;
-    buffer_printf(json, ",\"revision\":%lu,\"shards\":[", (unsigned long)configuration->revision);
+    struct json_builder shards = json_build_array(json->arena);
+    struct json_builder live = json_build_array(json->arena);
     for (uint32_t i = 0; i < configuration->shard_count; i++)
-        describe_shard(configuration, i, json);
-    buffer_printf(json, "],\"live\":[");
-    const char *separator = "";
+        describe_shard(configuration, &configuration->shards[i], &shards);
     for (uint32_t i = 0; i < configuration->node_count; i++) {
-        if (!configuration->nodes[i].is_live) continue;
-        buffer_printf(json, "%s%u", separator, configuration->nodes[i].node);
-        separator = ",";
+        const struct configuration_node *node = &configuration->nodes[i];
+        if (node->is_live) json_add_number(&live, NULL, node->node);
     }
-    buffer_printf(json, "]");
+    json_add_number(json, "revision", configuration->revision);
+    json_add(json, "shards", &shards.value);
+    json_add(json, "live", &live.value);
 }
 
-void driver_describe(struct driver *driver, struct buffer *json) {
+void driver_describe(struct driver *driver, struct json_builder *json) {
     struct peers_count peers = peers_connected(driver->peers);
-    buffer_printf(json, "\"peers\":%u,\"peers_by_rings\":%u,\"busy_percent\":%u", peers.all,
-                  peers.by_rings, loop_busy_percent(driver->options.loop));
-    buffer_printf(json, ",\"pledges_taken\":%lu", (unsigned long)driver->published_count);
+    json_add_number(json, "peers", peers.all);
+    json_add_number(json, "shared_memory_peers", peers.by_rings);
+    json_add_number(json, "busy_percent", loop_busy_percent(driver->options.loop));
+    json_add_number(json, "published_term_reads", driver->published_count);
     describe_configuration(driver->configuration, json);
     for (uint32_t i = 0; i < driver->machine_count; i++) {
         struct driven *driven = &driver->machines[i];
         if (driven->machine == NULL || driven->options.describe == NULL) continue;
-        buffer_printf(json, ",\"%s\":{", driven->options.name);
-        driven->options.describe(driven->machine, json);
-        buffer_printf(json, "}");
+        struct json_builder machine = json_build_object(json->arena);
+        driven->options.describe(driven->machine, &machine);
+        json_add(json, driven->options.name, &machine.value);
     }
     if (driver->guest.describe != NULL) driver->guest.describe(driver->guest.context, json);
 }

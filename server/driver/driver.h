@@ -11,6 +11,8 @@
 #include "wire/configuration.h"
 #include "wire/step.h"
 
+struct json_builder;
+
 struct driver;
 struct driven;
 
@@ -33,7 +35,7 @@ struct peers *driver_peers(struct driver *driver);
 struct machine_options {
     uint16_t node;
     void (*step)(void *machine, const struct event *event, struct effects *out);
-    void (*describe)(const void *machine, struct buffer *json);
+    void (*describe)(const void *machine, struct json_builder *json);
     const char *name;           /* member of the state's JSON: "store", "cluster", "meta" */
     const char *disk_directory; /* NULL: it has no disk; exists */
     const char *store_path;     /* NULL: it has no configuration store */
@@ -56,7 +58,7 @@ struct driver_guest {
     void (*flush)(void *context);
     /* When it wants to run; UINT64_MAX: only after an event. */
     uint64_t (*deadline_us)(void *context);
-    void (*describe)(void *context, struct buffer *json);
+    void (*describe)(void *context, struct json_builder *json);
 };
 void driver_set_guest(struct driver *driver, const struct driver_guest *guest);
 
@@ -68,6 +70,6 @@ const char *driver_stop_reason(const struct driver *driver);
  * next turn. */
 const struct cluster_configuration *driver_configuration(const struct driver *driver);
 /* The state of all machines and the guest, as JSON object members. */
-void driver_describe(struct driver *driver, struct buffer *json);
+void driver_describe(struct driver *driver, struct json_builder *json);
 
 #endif

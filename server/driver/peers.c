@@ -27,6 +27,7 @@
 
 #include "base/list.h"
 #include "base/machine.h"
+#include "row/json/json_build.h"
 #include "server/driver/peer_auth.h"
 
 #define GREETING_US      5000000
@@ -271,7 +272,7 @@ static void link_answer_tool(struct link *link, const struct message *request) {
     struct peers *peers = link->peers;
     struct arena arena;
     arena_open(&arena, peers->options.source, 0);
-    struct buffer json = buffer_of(&arena);
+    struct json_builder json = json_build_object(&arena);
     peers->options.describe(peers->options.context, &json);
     struct message tell = {.header = {.kind = MESSAGE_STATUS_REPLY,
                                       .wire_version = WIRE_VERSION,
@@ -279,7 +280,7 @@ static void link_answer_tool(struct link *link, const struct message *request) {
                                       .to_node = request->header.from_node,
                                       .request_id = request->header.request_id}};
     tell.status_reply.nonce = request->status_request.nonce;
-    tell.status_reply.json = buffer_slice(&json);
+    tell.status_reply.json = json_build_text(&json);
     link_encode(link, &tell);
     arena_close(&arena);
 }

@@ -10,6 +10,8 @@
 #include "wire/configuration.h"
 #include "wire/step.h"
 
+struct json_builder;
+
 /* The most accepted connections that may be unauthenticated at a time. */
 #define PEERS_STRANGERS_MAX 256
 
@@ -27,7 +29,7 @@ struct peers_options {
     /* A connection to a node opened or closed. */
     void (*changed)(void *context, uint16_t node, uint32_t incarnation, enum peer_state state);
     /* A tool asks for the state of this process: JSON object members. */
-    void (*describe)(void *context, struct buffer *json);
+    void (*describe)(void *context, struct json_builder *json);
 };
 
 struct peers *peers_open(const struct peers_options *options);

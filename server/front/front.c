@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "row/json/json_build.h"
 #include "server/front/connection.h"
 #include "server/front/events.h"
 #include "server/front/shared_listener.h"
@@ -247,10 +248,10 @@ static uint64_t front_deadline_us(void *context) {
     return MIN(deadline_us, front->look_again_us);
 }
 
-static void front_describe(void *context, struct buffer *json) {
+static void front_describe(void *context, struct json_builder *json) {
     const struct front *front = context;
-    buffer_printf(json, ",\"clients\":%u,\"state\":\"%s\"", front->connection_count,
-                  front->is_ready ? "serving" : "starting");
+    json_add_number(json, "clients", front->connection_count);
+    json_add_text(json, "state", front->is_ready ? "serving" : "starting");
 }
 
 /* ---- beginning and end ---- */

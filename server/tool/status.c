@@ -10,7 +10,7 @@
 
 #include "base/hash.h"
 #include "meta/meta.h"
-#include "server/tool/json.h"
+#include "row/json/json_build.h"
 #include "server/tool/status_request.h"
 #include "server/tool/supervisor.h"
 #include "server/tool/tool.h"
@@ -21,8 +21,8 @@ struct node_state {
     struct deployment_node node;
     int pid;
     const char *state;
-    struct slice told;    /* its answer; empty: none */
-    const char *mismatch; /* Why the daemon and this tool cannot talk, or NULL. */
+    const struct json *reply; /* The daemon's status reply, or NULL if it sent none. */
+    const char *mismatch;     /* Why the daemon and this tool cannot talk, or NULL. */
     struct supervisor_view supervisor;
     char address[DEPLOYMENT_PATH_BYTES_MAX];
     char note[NOTE_BYTES_MAX]; /* what a person should know; empty: nothing */
@@ -32,7 +32,9 @@ struct status_report {
     struct deployment deployment;
     struct node_state nodes[DEPLOYMENT_NODES_MAX];
     uint32_t count;
-    struct slice shards; /* of the newest configuration: text between the brackets */
+    const struct json *shards; /* The shards of the newest configuration, or NULL. */
+    struct heap heap;
+    struct arena arena; /* Holds the replies and the output. */
 };
 
 /* Number of the node that holds rows: inside an embedded process it is a node of its own. */
@@ -41,30 +43,28 @@ static uint16_t storing_node(const struct status_report *report,
     return report->deployment.is_embedded ? NODE_STORAGE_FIRST : node->node;
 }
 
-static bool list_has(struct slice list, uint64_t number) {
-    struct slice element, rest = json_inside(list);
-    while (json_next(&rest, &element))
-        if (json_number(element) == number) return true;
+static bool list_has(const struct json *list, uint64_t number) {
+    for (uint32_t i = 0; i < json_array_length(list); i++)
+        if (json_as_number(&list->items[i]) == number) return true;
     return false;
 }
 
 /* In how many shards the node is in sync. */
 static uint32_t shards_in_sync(const struct status_report *report, uint16_t node) {
     uint32_t count = 0;
-    struct slice shard, rest = report->shards;
-    while (json_next(&rest, &shard)) count += list_has(json_member(shard, "in_sync"), node);
+    for (uint32_t i = 0; i < json_array_length(report->shards); i++)
+        count += list_has(json_get(&report->shards->items[i], "in_sync"), node);
     return count;
 }
 
 static const char *state_of(const struct status_report *report, const struct node_state *node) {
     if (node->pid == 0) return node->supervisor.pid == 0 ? "down" : "ended";
     if (process_is_paused(node->pid)) return "paused";
-    if (node->told.size == 0) return "silent";
+    if (node->reply == NULL) return "silent";
     if (node->node.role == ROLE_STORAGE)
         return shards_in_sync(report, node->node.node) > 0 ? "serving" : "joining";
     if (node->node.role == ROLE_META) return "serving";
-    return slice_equal(json_member(node->told, "state"), SLICE_LITERAL("serving")) ? "serving"
-                                                                                   : "starting";
+    return json_is_text(json_get(node->reply, "state"), "serving") ? "serving" : "starting";
 }
 
 static const char *mismatch_of(enum status status) {
@@ -86,9 +86,9 @@ static void node_look(struct status_report *report, struct node_state *node) {
         snprintf(node->address, sizeof node->address, "unix:%.500s", path);
     }
     if (node->pid == 0 || process_is_paused(node->pid)) return;
-    enum status status = request_state(deployment, &node->node, STATUS_TIMEOUT_MS, &node->told);
+    enum status status =
+        request_state(deployment, &node->node, STATUS_TIMEOUT_MS, &report->arena, &node->reply);
     if (status == STATUS_OK) return;
-    node->told = SLICE_EMPTY;
     if (deployment_node_serves(deployment, &node->node)) node->mismatch = mismatch_of(status);
 }
 
@@ -115,17 +115,17 @@ struct storage_wait {
 };
 
 static void shard_look(struct status_report *report, const struct node_state *node,
-                       struct slice shard, struct storage_wait *wait) {
-    uint64_t number = json_number(json_member(shard, "primary"));
+                       const struct json *shard, struct storage_wait *wait) {
+    uint64_t number = json_as_number(json_get(shard, "primary"));
     const struct node_state *primary = report_find(report, number);
-    struct slice element, replicas = json_inside(json_member(shard, "in_sync"));
-    if (primary == NULL || !list_has(json_member(shard, "nodes"), node->node.node)) return;
+    const struct json *replicas = json_get(shard, "in_sync");
+    if (primary == NULL || !list_has(json_get(shard, "nodes"), node->node.node)) return;
     if (primary != node && primary->pid != 0) {
         wait->leader = primary;
         return;
     }
-    while (json_next(&replicas, &element)) {
-        const struct node_state *replica = report_find(report, json_number(element));
+    for (uint32_t i = 0; i < json_array_length(replicas); i++) {
+        const struct node_state *replica = report_find(report, json_as_number(&replicas->items[i]));
         if (replica != NULL && replica != node && replica->pid == 0)
             wait->is_awaited[replica - report->nodes] = true;
     }
@@ -136,14 +136,14 @@ static void note_of_storage(struct status_report *report, struct node_state *nod
     size_t used = 0;
     uint32_t count = 0;
     struct storage_wait wait = {0};
-    struct slice shard, rest = report->shards;
-    struct slice state = json_member(json_member(node->told, "store"), "state");
-    while (json_next(&rest, &shard)) shard_look(report, node, shard, &wait);
+    const struct json *state = json_get(json_get(node->reply, "store"), "state");
+    for (uint32_t i = 0; i < json_array_length(report->shards); i++)
+        shard_look(report, node, &report->shards->items[i], &wait);
     for (uint32_t i = 0; i < report->count && used < sizeof names; i++)
         if (wait.is_awaited[i])
             used += (size_t)snprintf(names + used, sizeof names - used, "%s%s",
                                      count++ == 0 ? "" : " and ", report->nodes[i].node.name);
-    if (slice_equal(state, SLICE_LITERAL("recovering")))
+    if (json_is_text(state, "recovering"))
         node_note(node, "reads its log");
     else if (count > 0)
         node_note(node, "waits for %s, which %s the newest rows", names,
@@ -169,9 +169,9 @@ static void note_of_waiting(struct status_report *report, struct node_state *nod
         node_note(node, "is starting");
 }
 
-static bool is_undecided(const struct node_state *node) {
-    struct slice is_full = json_member(json_member(node->told, "meta"), "store_is_full");
-    return slice_equal(is_full, SLICE_LITERAL("true"));
+static bool has_full_config_store(const struct node_state *node) {
+    const struct json *is_full = json_get(json_get(node->reply, "meta"), "config_store_is_full");
+    return is_full != NULL && is_full->kind == JSON_TRUE;
 }
 
 static void report_note(struct status_report *report, struct node_state *node) {
@@ -183,7 +183,7 @@ static void report_note(struct status_report *report, struct node_state *node) {
     else if (is_up && !process_is_paused(node->pid) &&
              !deployment_node_serves(&report->deployment, &node->node))
         note_of_waiting(report, node);
-    else if (is_up && is_undecided(node))
+    else if (is_up && has_full_config_store(node))
         node_note(node, "decides nothing, because its disk is full");
     else if (is_up && node->supervisor.pid == 0)
         node_note(node, "is not started again if it ends; `tessera start` changes that");
@@ -197,10 +197,10 @@ static void report_take(struct status_report *report) {
         struct node_state *node = &report->nodes[i];
         node->node = nodes[i];
         node_look(report, node);
-        uint64_t revision = json_number(json_member(node->told, "revision"));
-        if (revision < newest || node->told.size == 0) continue;
+        uint64_t revision = json_as_number(json_get(node->reply, "revision"));
+        if (revision < newest || node->reply == NULL) continue;
         newest = revision;
-        report->shards = json_inside(json_member(node->told, "shards"));
+        report->shards = json_get(node->reply, "shards");
     }
     for (uint32_t i = 0; i < report->count; i++) {
         report->nodes[i].state = state_of(report, &report->nodes[i]);
@@ -209,8 +209,8 @@ static void report_take(struct status_report *report) {
 }
 
 static void report_free(struct status_report *report) {
-    for (uint32_t i = 0; i < report->count; i++)
-        free((void *)(uintptr_t)report->nodes[i].told.data);
+    arena_close(&report->arena);
+    heap_close(&report->heap);
     free(report);
 }
 
@@ -218,6 +218,8 @@ static struct status_report *report_open(const struct deployment *deployment) {
     struct status_report *report = calloc(1, sizeof *report);
     if (report == NULL) die("no memory");
     report->deployment = *deployment;
+    heap_open(&report->heap);
+    arena_open(&report->arena, &report->heap.source, 0);
     report_take(report);
     return report;
 }
@@ -248,72 +250,64 @@ void tool_say_reasons(const struct deployment *deployment, uint64_t *said_io) {
     fflush(stdout);
 }
 
-/* The node's shards: "1* 2" (a star: primary), or JSON numbers. */
-enum list_form { LIST_TEXT, LIST_JSON };
-
-static void shards_print(const struct status_report *report, uint16_t node, enum list_form form,
-                         char *out, size_t size) {
-    struct slice shard, rest = report->shards;
-    size_t used = 0;
-    out[0] = '\0';
-    while (json_next(&rest, &shard) && used < size) {
-        bool is_primary = json_number(json_member(shard, "primary")) == node;
-        if (!is_primary && !list_has(json_member(shard, "in_sync"), node)) continue;
-        unsigned long number = (unsigned long)json_number(json_member(shard, "shard"));
-        int added = form == LIST_JSON
-                        ? snprintf(out + used, size - used, "%s%lu", used == 0 ? "" : ",", number)
-                        : snprintf(out + used, size - used, "%s%lu%s", used == 0 ? "" : " ", number,
-                                   is_primary ? "*" : "");
-        used += (size_t)MAX(added, 0);
-    }
+static bool is_primary_of(const struct json *shard, uint16_t node) {
+    return json_as_number(json_get(shard, "primary")) == node;
 }
 
-/* Storage nodes that are in sync in a shard of this node. */
-static void replicas_print(const struct status_report *report, uint16_t node, enum list_form form,
-                           char *out, size_t size) {
-    size_t used = 0;
-    out[0] = '\0';
-    for (uint32_t i = 0; i < report->count && used < size; i++) {
-        const struct deployment_node *other = &report->nodes[i].node;
-        struct slice shard, rest = report->shards;
-        bool is_replica = false;
-        while (!is_replica && json_next(&rest, &shard))
-            is_replica = list_has(json_member(shard, "in_sync"), node) &&
-                         list_has(json_member(shard, "in_sync"), storing_node(report, other));
-        if (!is_replica) continue;
-        const char *mark = form == LIST_JSON ? "\"" : "";
-        int added = snprintf(out + used, size - used, "%s%s%s%s",
-                             used == 0           ? ""
-                             : form == LIST_JSON ? ","
-                                                 : " ",
-                             mark, other->name, mark);
-        used += (size_t)MAX(added, 0);
-    }
+static bool is_replica_of(const struct json *shard, uint16_t node) {
+    return is_primary_of(shard, node) || list_has(json_get(shard, "in_sync"), node);
 }
 
-/* Rows that nobody gets before another node group has said how their transaction ended. */
-static void waits_print(const struct status_report *report) {
+/* Returns whether both nodes are in sync for the same shard. */
+static bool are_in_sync(const struct status_report *report, uint16_t node, uint16_t other) {
+    for (uint32_t i = 0; i < json_array_length(report->shards); i++) {
+        const struct json *in_sync = json_get(&report->shards->items[i], "in_sync");
+        if (list_has(in_sync, node) && list_has(in_sync, other)) return true;
+    }
+    return false;
+}
+
+/* Returns the node's shards in the form "1* 2", where a star marks a primary. */
+static const char *shards_text(struct status_report *report, uint16_t node) {
+    struct buffer text = buffer_of(&report->arena);
+    for (uint32_t i = 0; i < json_array_length(report->shards); i++) {
+        const struct json *shard = &report->shards->items[i];
+        if (!is_replica_of(shard, node)) continue;
+        buffer_printf(&text, "%s%lu%s", text.size == 0 ? "" : " ",
+                      (unsigned long)json_as_number(json_get(shard, "shard")),
+                      is_primary_of(shard, node) ? "*" : "");
+    }
+    return text.size == 0 ? "-" : arena_text(&report->arena, buffer_slice(&text));
+}
+
+/* Returns the names of the storage nodes that are in sync for a shard of this node. */
+static const char *replicas_text(struct status_report *report, uint16_t node) {
+    struct buffer text = buffer_of(&report->arena);
     for (uint32_t i = 0; i < report->count; i++) {
-        struct slice store = json_member(report->nodes[i].told, "store");
-        struct slice shard, rest = json_inside(json_member(store, "shards"));
-        while (json_next(&rest, &shard)) {
-            unsigned long count = (unsigned long)json_number(json_member(shard, "undecided"));
-            struct slice waits_for = json_inside(json_member(shard, "waits_for"));
-            if (slice_equal(json_member(shard, "role"), SLICE_LITERAL("restoring")))
-                printf("\nnote: shard %lu has to make room for undecided transactions\n",
-                       (unsigned long)json_number(json_member(shard, "id")));
-            if (count == 0) continue;
-            printf(
-                "\nnote: rows of %lu undecided transactions in shard %lu wait for shard %.*s; all "
-                "others are served\n",
-                count, (unsigned long)json_number(json_member(shard, "id")), (int)waits_for.size,
-                (const char *)waits_for.data);
-        }
+        const struct deployment_node *other = &report->nodes[i].node;
+        if (are_in_sync(report, node, storing_node(report, other)))
+            buffer_printf(&text, "%s%s", text.size == 0 ? "" : " ", other->name);
     }
+    return text.size == 0 ? "-" : arena_text(&report->arena, buffer_slice(&text));
 }
 
-static void report_print(const struct status_report *report) {
-    char shards[512], replicas[512], notes[4096];
+/* Prints the in-doubt transactions of a shard. Their rows stay locked until another node group
+ * reports whether they committed. */
+static void in_doubt_print(const struct json *shard) {
+    unsigned long id = (unsigned long)json_as_number(json_get(shard, "id"));
+    unsigned long count = (unsigned long)json_as_number(json_get(shard, "in_doubt"));
+    const struct json *waits_for = json_get(shard, "waits_for");
+    if (json_is_text(json_get(shard, "role"), "restoring"))
+        printf("\nnote: shard %lu is freeing memory to restore its in-doubt transactions\n", id);
+    if (count == 0) return;
+    printf("\nnote: shard %lu has %lu in-doubt transactions that wait for shard ", id, count);
+    for (uint32_t i = 0; i < json_array_length(waits_for); i++)
+        printf("%s%lu", i == 0 ? "" : ", ", (unsigned long)json_as_number(&waits_for->items[i]));
+    printf(". Their rows are locked, and all other rows are available.\n");
+}
+
+static void report_print(struct status_report *report) {
+    char notes[4096];
     printf("%-8s %-9s %-8s %-9s %-12s %-16s %s\n", "NODE", "ROLE", "PID", "STATE", "SHARDS",
            "IN SYNC", "ADDRESS");
     for (uint32_t i = 0; i < report->count; i++) {
@@ -321,41 +315,65 @@ static void report_print(const struct status_report *report) {
         char pid[16] = "-";
         if (node->pid != 0) snprintf(pid, sizeof pid, "%d", node->pid);
         uint16_t number = storing_node(report, &node->node);
-        shards_print(report, number, LIST_TEXT, shards, sizeof shards);
-        replicas_print(report, number, LIST_TEXT, replicas, sizeof replicas);
         printf("%-8s %-9s %-8s %-9s %-12s %-16s %s%s%s\n", node->node.name,
                deployment_role_name(&report->deployment, &node->node), pid, node->state,
-               shards[0] == '\0' ? "-" : shards, replicas[0] == '\0' ? "-" : replicas,
-               node->address, node->node.host[0] == '\0' ? "" : " on ", node->node.host);
+               shards_text(report, number), replicas_text(report, number), node->address,
+               node->node.host[0] == '\0' ? "" : " on ", node->node.host);
     }
     if (report->deployment.port != 0)
         printf("\nclients of all SQL daemons: 127.0.0.1:%lu\n",
                (unsigned long)report->deployment.port);
     if (notes_print(report, notes, sizeof notes) > 0) printf("\n%s", notes);
-    waits_print(report);
+    for (uint32_t i = 0; i < report->count; i++) {
+        const struct json *shards = json_get(json_get(report->nodes[i].reply, "store"), "shards");
+        for (uint32_t k = 0; k < json_array_length(shards); k++) in_doubt_print(&shards->items[k]);
+    }
     if (!report->deployment.is_embedded)
         printf("\nnote: one meta daemon over SQLite; there is no redundancy for it\n");
 }
 
-static void report_print_json(const struct status_report *report) {
-    char shards[512], replicas[512];
-    const struct deployment *deployment = &report->deployment;
-    printf("{\"data\":\"%s\",\"clients\":\"127.0.0.1:%lu\",\"nodes\":[", deployment->directory,
-           (unsigned long)(deployment->port != 0 ? deployment->port : deployment->ports[0]));
-    for (uint32_t i = 0; i < report->count; i++) {
-        const struct node_state *node = &report->nodes[i];
-        uint16_t number = storing_node(report, &node->node);
-        shards_print(report, number, LIST_JSON, shards, sizeof shards);
-        replicas_print(report, number, LIST_JSON, replicas, sizeof replicas);
-        printf(
-            "%s\n{\"name\":\"%s\",\"host\":\"%s\",\"role\":\"%s\",\"pid\":%d,\"address\":\"%s\","
-            "\"state\":\"%s\",\"shards\":[%s],\"in_sync\":[%s],\"note\":\"%s\",\"detail\":{%.*s}}",
-            i == 0 ? "" : ",", node->node.name, node->node.host,
-            deployment_role_name(&report->deployment, &node->node), node->pid, node->address,
-            node->state, shards, replicas, node->note, (int)node->told.size,
-            (const char *)node->told.data);
+static void node_describe(const struct status_report *report, const struct node_state *node,
+                          struct json_builder *nodes) {
+    uint16_t number = storing_node(report, &node->node);
+    struct json_builder json = json_build_object(nodes->arena);
+    struct json_builder shards = json_build_array(nodes->arena);
+    struct json_builder in_sync = json_build_array(nodes->arena);
+    for (uint32_t i = 0; i < json_array_length(report->shards); i++) {
+        const struct json *shard = &report->shards->items[i];
+        if (is_replica_of(shard, number))
+            json_add_number(&shards, NULL, json_as_number(json_get(shard, "shard")));
     }
-    printf("]}\n");
+    for (uint32_t i = 0; i < report->count; i++) {
+        const struct deployment_node *other = &report->nodes[i].node;
+        if (are_in_sync(report, number, storing_node(report, other)))
+            json_add_text(&in_sync, NULL, other->name);
+    }
+    json_add_text(&json, "name", node->node.name);
+    json_add_text(&json, "host", node->node.host);
+    json_add_text(&json, "role", deployment_role_name(&report->deployment, &node->node));
+    json_add_number(&json, "pid", (uint64_t)node->pid);
+    json_add_text(&json, "address", node->address);
+    json_add_text(&json, "state", node->state);
+    json_add(&json, "shards", &shards.value);
+    json_add(&json, "in_sync", &in_sync.value);
+    json_add_text(&json, "note", node->note);
+    json_add(&json, "detail",
+             node->reply != NULL ? node->reply : &(struct json){.kind = JSON_OBJECT});
+    json_add(nodes, NULL, &json.value);
+}
+
+static void report_print_json(struct status_report *report) {
+    const struct deployment *deployment = &report->deployment;
+    uint64_t port = deployment->port != 0 ? deployment->port : deployment->ports[0];
+    struct json_builder json = json_build_object(&report->arena);
+    struct json_builder nodes = json_build_array(&report->arena);
+    for (uint32_t i = 0; i < report->count; i++) node_describe(report, &report->nodes[i], &nodes);
+    json_add_text(&json, "data", deployment->directory);
+    json_add_text(&json, "clients",
+                  arena_printf(&report->arena, "127.0.0.1:%lu", (unsigned long)port));
+    json_add(&json, "nodes", &nodes.value);
+    struct slice text = json_build_text(&json);
+    printf("%.*s\n", (int)text.size, (const char *)text.data);
 }
 
 int tool_status(int argument_count, char **arguments) {

@@ -13,6 +13,7 @@
 #define ANSWER_BYTES_MAX ((size_t)16 * MIB)
 
 struct request {
+    struct arena *arena; /* Receives the parsed reply. */
     int fd;
     uint64_t until_us;
     uint8_t *bytes;
@@ -90,7 +91,7 @@ static enum status request_authenticate(struct request *request, uint16_t node,
     return is_proved ? STATUS_OK : STATUS_DENIED;
 }
 
-static enum status request_send_query(struct request *request, struct slice *json_out) {
+static enum status request_send_query(struct request *request, const struct json **json_out) {
     struct message message = {.header = {.kind = MESSAGE_STATUS_REQUEST,
                                          .wire_version = WIRE_VERSION,
                                          .from_node = NODE_TOOL_FIRST}};
@@ -98,16 +99,17 @@ static enum status request_send_query(struct request *request, struct slice *jso
     if (status == STATUS_OK) status = request_receive(request, ANSWER_BYTES_MAX, &message);
     if (status != STATUS_OK) return status;
     if (message.header.kind != MESSAGE_STATUS_REPLY) return STATUS_CORRUPT;
-    size_t json_size = message.status_reply.json.size;
-    uint8_t *json = malloc(json_size + 1);
-    if (json == NULL) die("no memory for an answer");
-    if (json_size > 0) memcpy(json, message.status_reply.json.data, json_size);
-    *json_out = slice_of(json, json_size);
+    /* The parsed strings point into the text, so the text must outlive the receive buffer. */
+    struct slice text = arena_copy(request->arena, message.status_reply.json);
+    struct json *json = arena_new(request->arena, struct json);
+    struct json_fault fault;
+    if (json_parse(text, request->arena, json, &fault) != STATUS_OK) return STATUS_INVALID;
+    *json_out = json;
     return STATUS_OK;
 }
 
 static enum status request_on_socket(const struct deployment *deployment, uint16_t node,
-                                     struct request *request, struct slice *json_out) {
+                                     struct request *request, const struct json **json_out) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
     deployment_path(deployment, NULL, "secret", path);
     if (!file_exists(path)) return STATUS_NOT_FOUND;
@@ -120,9 +122,10 @@ static enum status request_on_socket(const struct deployment *deployment, uint16
 }
 
 enum status request_state(const struct deployment *deployment, const struct deployment_node *node,
-                          uint32_t timeout_ms, struct slice *json_out) {
+                          uint32_t timeout_ms, struct arena *arena, const struct json **json_out) {
     char path[DEPLOYMENT_PATH_BYTES_MAX], address[DEPLOYMENT_PATH_BYTES_MAX + 8];
-    struct request request = {.until_us = clock_monotonic_us() + (uint64_t)timeout_ms * 1000};
+    struct request request = {.arena = arena,
+                              .until_us = clock_monotonic_us() + (uint64_t)timeout_ms * 1000};
     deployment_socket(deployment, node, "peer.sock", path);
     snprintf(address, sizeof address, "unix:%s", path);
     enum status status = socket_connect_daemon(address, &request.fd);

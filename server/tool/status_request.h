@@ -2,14 +2,16 @@
 #ifndef SERVER_TOOL_STATUS_REQUEST_H
 #define SERVER_TOOL_STATUS_REQUEST_H
 
+#include "row/json/json.h"
 #include "server/process/deployment.h"
 
-/* The JSON members that the daemon tells of itself, malloc'ed; TIMEOUT, UNAVAILABLE, CORRUPT.
+/* Fetches the daemon's status as a JSON object in `arena`. It can fail with TIMEOUT, UNAVAILABLE
+ * or CORRUPT.
  * Returns NOT_FOUND if the secret's file is missing, DENIED if the daemon has another secret, and
- * INVALID if it does not understand the handshake. A daemon that is ending can cause the last two
+ * INVALID if it runs another release, whose handshake or reply differs. A daemon that is ending can cause the last two
  * as well. */
 MUST_USE enum status request_state(const struct deployment *deployment,
                                    const struct deployment_node *node, uint32_t timeout_ms,
-                                   struct slice *json_out);
+                                   struct arena *arena, const struct json **json_out);
 
 #endif

@@ -28,10 +28,9 @@
  *       deadline shortens the next pause.
  *   - The bytes of a block stay unchanged until its write completes (STEP-2).
  */
+#include "row/json/json_build.h"
 #include "storage/log/checkpoint_private.h"
 #include "storage/log/redo_private.h"
-
-#include <inttypes.h>
 
 #define KEPT_MAX    2    /* complete checkpoints kept on disk */
 #define USELESS_MAX 2048 /* files that the next checkpoint removes */
@@ -464,11 +463,9 @@ void checkpoint_adopt_log(struct checkpoint *checkpoint, uint64_t lsn) {
     checkpoint->last_begin_lsn = lsn;
 }
 
-void checkpoint_describe(const struct checkpoint *checkpoint, struct buffer *json) {
-    CHECK(json != NULL);
-    buffer_printf(json,
-                  "\"checkpoint_state\":\"%s\",\"checkpoint_number\":%" PRIu64
-                  ",\"checkpoint_bytes\":%" PRIu64 ",\"checkpoints_published\":%" PRIu64,
-                  machine_state_name(&checkpoint->machine), checkpoint->number, checkpoint->bytes,
-                  checkpoint->published_count);
+void checkpoint_describe(const struct checkpoint *checkpoint, struct json_builder *json) {
+    json_add_text(json, "checkpoint_state", machine_state_name(&checkpoint->machine));
+    json_add_number(json, "checkpoint_number", checkpoint->number);
+    json_add_number(json, "checkpoint_bytes", checkpoint->bytes);
+    json_add_number(json, "checkpoints_published", checkpoint->published_count);
 }

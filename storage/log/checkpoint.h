@@ -18,6 +18,8 @@
 
 #include "storage/log/redo.h"
 
+struct json_builder;
+
 /* HEAD is the first item of a checkpoint file and TAIL is the last. Log replay begins at start_lsn
  * and must reach at least end_lsn. */
 #define ITEM_HEAD_FIELDS(F) F(u8, format) F(u32, reserved) F(u64, number) F(u64, start_lsn)
@@ -174,6 +176,6 @@ void checkpoint_step(struct checkpoint *checkpoint, const struct event *event, s
 uint64_t checkpoint_deadline_us(const struct checkpoint *checkpoint);
 /* Returns how many checkpoints have become durable since checkpoint_open. */
 uint64_t checkpoint_published_count(const struct checkpoint *checkpoint);
-void checkpoint_describe(const struct checkpoint *checkpoint, struct buffer *json);
+void checkpoint_describe(const struct checkpoint *checkpoint, struct json_builder *json);
 
 #endif

@@ -33,9 +33,8 @@
  * redo_space.c preallocates the file space for batches.
  */
 #include "base/deadline.h"
+#include "row/json/json_build.h"
 #include "storage/log/redo_private.h"
-
-#include <inttypes.h>
 
 #define FILL_BYTES       ((size_t)64 * KIB) /* initial size of a buffer */
 #define NOTE_BYTES_MAX   (RECORD_HEADER_BYTES + 8)
@@ -702,11 +701,10 @@ void redo_trim(struct redo *redo, uint64_t lsn, struct effects *out) {
     }
 }
 
-void redo_describe(const struct redo *redo, struct buffer *json) {
-    CHECK(json != NULL);
-    buffer_printf(json,
-                  "\"log_lane\":\"%s\",\"log_epoch\":%" PRIu32 ",\"log_appended\":%" PRIu64
-                  ",\"log_synced\":%" PRIu64 ",\"log_segments\":%" PRIu32,
-                  machine_state_name(&redo->lane), redo->epoch, redo->append_lsn, redo->synced_lsn,
-                  redo->map.segment_count);
+void redo_describe(const struct redo *redo, struct json_builder *json) {
+    json_add_text(json, "redo_state", machine_state_name(&redo->lane));
+    json_add_number(json, "redo_epoch", redo->epoch);
+    json_add_number(json, "redo_appended_lsn", redo->append_lsn);
+    json_add_number(json, "redo_synced_lsn", redo->synced_lsn);
+    json_add_number(json, "redo_segments", redo->map.segment_count);
 }

@@ -28,6 +28,8 @@
 #include "wire/configuration.h"
 #include "wire/step.h"
 
+struct json_builder;
+
 /* The top byte of a disk operation's tag names the module that issued it. The store routes the
  * completion event to that module. */
 enum disk_tag_owner { DISK_TAG_REDO = 1, DISK_TAG_CHECKPOINT = 2, DISK_TAG_RECOVERY = 3 };
@@ -176,6 +178,6 @@ struct redo_piece {
 bool redo_reader_take(struct redo *redo, uint32_t reader, struct redo_piece *piece_out);
 
 /* Appends the log's status as members of a JSON object. */
-void redo_describe(const struct redo *redo, struct buffer *json);
+void redo_describe(const struct redo *redo, struct json_builder *json);
 
 #endif

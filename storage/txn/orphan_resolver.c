@@ -12,6 +12,7 @@
  */
 #include "storage/txn/orphan_resolver.h"
 
+#include "row/json/json_build.h"
 #include "storage/replica/replica.h"
 #include "storage/txn/branch.h"
 #include "storage/txn/run.h"
@@ -509,7 +510,7 @@ static void orphan_note_silent(const struct shard_txn *txn, uint64_t *silent) {
             silent[orphan->shards[i].shard / 64] |= BIT(orphan->shards[i].shard % 64);
 }
 
-void orphan_resolver_describe(const struct shard *shard, struct buffer *json) {
+void orphan_resolver_describe(const struct shard *shard, struct json_builder *json) {
     uint64_t silent[(UINT16_MAX + 1) / 64] = {0};
     uint32_t count = 0;
     LIST_EACH(link, &shard->participants->transactions) {
@@ -521,12 +522,9 @@ void orphan_resolver_describe(const struct shard *shard, struct buffer *json) {
         orphan_note_silent(txn, silent);
         count++;
     }
-    buffer_printf(json, "\"undecided\":%u,\"waits_for\":[", count);
-    const char *separator = "";
-    for (uint32_t id = 0; id <= UINT16_MAX; id++) {
-        if ((silent[id / 64] & BIT(id % 64)) == 0) continue;
-        buffer_printf(json, "%s%u", separator, id);
-        separator = ",";
-    }
-    buffer_printf(json, "]");
+    struct json_builder waits_for = json_build_array(json->arena);
+    for (uint32_t id = 0; id <= UINT16_MAX; id++)
+        if ((silent[id / 64] & BIT(id % 64)) != 0) json_add_number(&waits_for, NULL, id);
+    json_add_number(json, "in_doubt", count);
+    json_add(json, "waits_for", &waits_for.value);
 }

@@ -18,6 +18,8 @@
 
 #include "storage/txn/participant.h"
 
+struct json_builder;
+
 #define ORPHAN_RESOLVER_ASK_US    5000   /* T8 */
 #define ORPHAN_RESOLVER_ORPHAN_US 200000 /* X4 */
 #define ORPHAN_RESOLVER_RETRY_US  50000
@@ -51,7 +53,7 @@ void orphan_resolver_on_prepared(struct shard *shard, const struct shard_txn *tx
 void orphan_resolver_on_outcome(struct shard *shard, struct writer_id id, struct effects *out);
 /* How many transactions have waited long for their outcome, and which shards have not told: members
  * of a JSON object. */
-void orphan_resolver_describe(const struct shard *shard, struct buffer *json);
+void orphan_resolver_describe(const struct shard *shard, struct json_builder *json);
 /* The transaction is over here: forget what was asked about it. */
 void orphan_resolver_forget(struct shard *shard, struct shard_txn *txn);
 void orphan_resolver_step_down(struct shard *shard);

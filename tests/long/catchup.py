@@ -16,7 +16,7 @@ AGAIN_SECONDS = 180
 
 
 def log_bytes(cluster):
-    return max(store["store"]["log_appended"] for store in stores(cluster))
+    return max(store["store"]["redo_appended_lsn"] for store in stores(cluster))
 
 
 def usual_rate(cluster):

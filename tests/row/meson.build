@@ -4,6 +4,7 @@ row_tests = [
     'text/collation',
     'type/decimal',
     'json/json',
+    'json/json_build',
     'text/like',
     'type/temporal',
     'type/type',

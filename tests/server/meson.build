@@ -3,7 +3,6 @@ server_tests = {
     'driver': ['disk_files', 'driver', 'peer_auth'],
     'process': ['layout', 'setting'],
     'front': ['front', 'zone'],
-    'tool': ['json'],
 }
 
 # server/ is tested without the machines that it runs.

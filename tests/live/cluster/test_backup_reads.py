@@ -64,12 +64,12 @@ def pay_and_count(cursor, times):
 
 
 def test_local_daemons_talk_through_shared_memory(cluster):
-    links = {node["name"]: node["detail"]["peers_by_rings"] for node in cluster.status()}
+    links = {node["name"]: node["detail"]["shared_memory_peers"] for node in cluster.status()}
     assert links == {"meta1": 0, "store1": 2, "store2": 2, "sql1": 2}, links
 
 
 def published_terms_read(cluster):
-    return next(node["detail"]["pledges_taken"] for node in cluster.status() if node["role"] == "sql")
+    return next(node["detail"]["published_term_reads"] for node in cluster.status() if node["role"] == "sql")
 
 
 def test_a_local_backup_confirms_the_leader_without_a_request(cluster, cursor):
