@@ -17,6 +17,9 @@ project('tessera', 'c',
 fs = import('fs')
 cc = meson.get_compiler('c')
 
+assert(fs.read('base/version.h').contains('"' + meson.project_version() + '"'),
+    'base/version.h must have the version of this project')
+
 add_project_arguments(
     '-D_GNU_SOURCE',
     '-fno-omit-frame-pointer', '-fno-plt',
@@ -65,3 +68,12 @@ subdir('server')
 subdir('sim')
 subdir('bench')
 subdir('tests')
+
+# `meson install` installs these files, and the four programs of server/meson.build. The documents
+# keep their relative paths, so that most links between them still work. The configuration file is
+# an example and does not go to /etc, where each upgrade would overwrite the operator's changes.
+doc_dir = get_option('datadir') / 'doc' / 'tessera'
+install_data('README.md', 'ARCHITECTURE.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md',
+    install_dir: doc_dir)
+install_data('etc/tessera.cnf', 'etc/sample.sql', install_dir: doc_dir / 'etc')
+install_subdir('docs', install_dir: doc_dir)

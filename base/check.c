@@ -9,7 +9,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-_Noreturn void check_failed(const char *fact, const char *file, int line) {
+/* This definition serves the simulator and the unit tests. It is weak, because io/log.c replaces it
+ * in the server programs by one that writes a line of their log. */
+__attribute__((weak)) _Noreturn void check_failed(const char *fact, const char *file, int line) {
     fprintf(stderr, "%s:%d: broken invariant: %s\n", file, line, fact);
     abort();
 }

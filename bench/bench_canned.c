@@ -9,6 +9,7 @@
  */
 #include <stdlib.h>
 
+#include "bench/bench_options.h"
 #include "io/io.h"
 
 enum { COM_STMT_EXECUTE = 0x17, STATEMENTS_MAX = 256 };
@@ -56,7 +57,8 @@ static struct buffer *relay_answer_of(struct relay *relay, struct slice request)
     if (request.size < 9 || request.data[3] != 0 || request.data[4] != COM_STMT_EXECUTE)
         return NULL;
     uint32_t id = load_le32(request.data + 5);
-    if (id >= STATEMENTS_MAX) die("more than %d statements of a connection", STATEMENTS_MAX);
+    if (id >= STATEMENTS_MAX)
+        die("a connection has more than %d prepared statements", STATEMENTS_MAX);
     return &relay->answers[id];
 }
 
@@ -102,7 +104,13 @@ static void on_client(struct loop_watch *watch, enum loop_interest what) {
 }
 
 int main(int argument_count, char **arguments) {
-    if (argument_count != 3) die("usage: bench_canned LISTEN_ADDRESS SERVER_ADDRESS");
+    static const struct bench_usage usage = {
+        "bench_canned",
+        " LISTEN_ADDRESS SERVER_ADDRESS\n\n"
+        "Runs a proxy that repeats the server's first reply to each prepared statement.\n"
+        "Its throughput is an upper bound for a server with one event loop.",
+        2, 2};
+    bench_check_arguments(&usage, argument_count, arguments);
     struct canned canned = {.server_address = arguments[2]};
     struct loop *loop = loop_open();
     heap_open(&canned.heap);

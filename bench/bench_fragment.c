@@ -11,6 +11,7 @@
 #include <time.h>
 
 #include "base/hash.h"
+#include "bench/bench_options.h"
 #include "row/text/collation.h"
 #include "storage/rows/fragment.h"
 #include "storage/rows/lock.h"
@@ -269,6 +270,13 @@ static void bench_table(uint32_t row_count, uint16_t index_count, const char *in
 }
 
 int main(int argc, char **argv) {
+    static const struct bench_usage usage = {
+        "bench_fragment",
+        " [ROWS]\n\n"
+        "Measures the in-memory storage engine on one thread, in nanoseconds per operation.\n"
+        "ROWS is at least 1000, and 1000000 by default.",
+        0, 1};
+    bench_check_arguments(&usage, argc, argv);
     uint32_t row_count = argc > 1 ? (uint32_t)strtoul(argv[1], NULL, 10) : 1000000;
     CHECK(row_count >= 1000);
     bench_table(row_count, 1, "insert, rising keys");

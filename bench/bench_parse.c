@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "bench/bench_options.h"
 #include "sql/parse/normalise.h"
 #include "sql/parse/parse.h"
 #include "tests/base/chunks.h"
@@ -60,7 +61,11 @@ static double median(double (*rounds)(struct slice, int), struct slice text) {
     return times[ROUNDS / 2];
 }
 
-int main(void) {
+int main(int argument_count, char **arguments) {
+    static const struct bench_usage usage = {
+        "bench_parse",
+        "\n\nMeasures how long it takes to normalise and to parse typical statements.", 0, 0};
+    bench_check_arguments(&usage, argument_count, arguments);
     static const char *const texts[] = {
         "SELECT c FROM sbtest1 WHERE id=123",
         "SELECT c FROM sbtest1 WHERE id BETWEEN 5000 AND 5099",

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "bench/bench_options.h"
 #include "io/io.h"
 
 enum { HEAD_BYTES = 4, COM_QUERY = 3, PACKET_OK = 0, PACKET_END = 0xfe, PACKET_ERROR = 0xff };
@@ -32,7 +33,7 @@ struct client {
 static void client_send(struct client *client, struct slice bytes) {
     size_t sent;
     if (socket_send(client->watch.fd, bytes, &sent) != STATUS_OK || sent < bytes.size)
-        die("the server does not take %zu bytes at once", bytes.size);
+        die("cannot send %zu bytes at once. Choose a smaller DEPTH.", bytes.size);
 }
 
 /* HandshakeResponse41 with PROTOCOL_41, SECURE_CONNECTION, PLUGIN_AUTH and DEPRECATE_EOF. */
@@ -73,7 +74,7 @@ static void client_on_bytes(struct loop_watch *watch, enum loop_interest what) {
     struct client *client = CONTAINER_OF(watch, struct client, watch);
     size_t size = 0, at = 0, room = sizeof client->bytes - client->held;
     if (socket_receive(watch->fd, client->bytes + client->held, room, &size) == STATUS_END)
-        die("the server is gone, or a row is too long");
+        die("the server has closed the connection, or a row is too long");
     client->held += size;
     for (; client->held - at >= HEAD_BYTES; at += HEAD_BYTES + size) {
         size = load_le32(client->bytes + at) & 0xffffff;
@@ -99,15 +100,22 @@ static void replay_record(struct replay *replay, struct slice text, struct arena
         replay->bursts[replay->burst_count++] = buffer_slice(&burst);
         burst = buffer_of(arena);
     }
-    if (replay->burst_count == 0) die("fewer queries than are to be sent at once");
+    if (replay->burst_count == 0) die("FILE has fewer queries than DEPTH");
 }
 
 int main(int argument_count, char **arguments) {
     struct heap heap;
     struct arena arena;
     struct slice text;
-    if (argument_count != 6 || file_read(arguments[5], 16 * MIB, &text) != STATUS_OK)
-        die("usage: bench_replay ADDRESS CONNECTIONS DEPTH SECONDS FILE");
+    static const struct bench_usage usage = {
+        "bench_replay",
+        " ADDRESS CONNECTIONS DEPTH SECONDS FILE\n\n"
+        "Sends the queries of FILE, one per line, in pipelines of DEPTH queries on each\n"
+        "connection. Prints how many the server has answered after SECONDS.",
+        5, 5};
+    bench_check_arguments(&usage, argument_count, arguments);
+    enum status status = file_read(arguments[5], 16 * MIB, &text);
+    if (status != STATUS_OK) die("cannot read %s: %s", arguments[5], file_status_text(status));
     struct replay replay = {.depth = MAX(atoi(arguments[3]), 1)};
     struct loop *loop = loop_open();
     heap_open(&heap);

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "bench/bench_options.h"
 #include "row/program/program.h"
 #include "row/text/collation.h"
 #include "tests/base/chunks.h"
@@ -145,7 +146,11 @@ static void open_bench(struct bench *b, struct value *params) {
     b->update = start(b, &builder, params);
 }
 
-int main(void) {
+int main(int argument_count, char **arguments) {
+    static const struct bench_usage usage = {
+        "bench_row", "\n\nMeasures how long it takes to read, filter, encode and update a row.", 0,
+        0};
+    bench_check_arguments(&usage, argument_count, arguments);
     static const struct {
         const char *name;
         uint64_t (*run)(struct bench *);

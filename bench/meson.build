@@ -9,5 +9,5 @@ executable('bench_row', 'bench_row.c', dependencies: row_dep, build_by_default: 
 executable('bench_parse', 'bench_parse.c', dependencies: sql_dep, build_by_default: false)
 
 # What bench/sysbench and bench/scaling start.
-executable('bench_canned', 'bench_canned.c', dependencies: io_dep)
+bench_canned = executable('bench_canned', 'bench_canned.c', dependencies: io_dep)
 bench_replay = executable('bench_replay', 'bench_replay.c', dependencies: io_dep)

@@ -1,12 +1,15 @@
 """Servers for the benchmarks: each has a private data directory and listens on loopback only."""
 import json
 import os
+import re
 import socket
 import subprocess
 import sys
 import time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+with open(os.path.join(ROOT, "base", "version.h"), encoding="utf8") as header:
+    VERSION = re.search(r'TESSERA_VERSION "(.*)"', header.read())[1]
 
 
 def say(text):

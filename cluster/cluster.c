@@ -263,7 +263,9 @@ static void on_registered(struct cluster *cluster, const struct registered *regi
     if (registered->nonce != cluster->nonce) return;
     if (registered->status != STATUS_OK) {
         if (registered->status != STATUS_UNAVAILABLE)
-            effects_stop(cluster->out, "meta refuses the registration of this node");
+            effects_stop(cluster->out,
+                         "the controller refuses to register this SQL daemon. Check that --node is "
+                         "valid, and that --meta names the controller of this cluster.");
         return;
     }
     if (cluster->incarnation == 0) {

@@ -88,7 +88,7 @@ static void rings_open(struct channel *channel, const struct socket_gift *gift, 
     struct loop *loop = channel->socket.loop;
     size_t own = channel->origin, other = 1 - own;
     struct channel_rings *rings = channel->rings = calloc(1, sizeof *rings);
-    if (rings == NULL) die("no memory for a channel");
+    if (rings == NULL) die_no_memory("a channel");
     close(gift->fds[GIFT_MEMORY]);
     rings->channel = channel;
     rings->memory = memory;

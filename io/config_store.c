@@ -68,7 +68,7 @@ struct config_answer {
 
 static struct config_answer *answer_open(struct config_store *store, struct config_job *job) {
     struct config_answer *answer = calloc(1, sizeof *answer);
-    if (answer == NULL) die("no memory for the configuration store");
+    if (answer == NULL) die_no_memory("the configuration store");
     answer->job = job;
     answer->revision = store->revision;
     return answer;
@@ -82,7 +82,7 @@ static void answer_free(struct config_answer *answer) {
 
 static void *grown(void *memory, size_t size) {
     void *larger = realloc(memory, size);
-    if (larger == NULL) die("no memory for the configuration store");
+    if (larger == NULL) die_no_memory("the configuration store");
     return larger;
 }
 
@@ -223,7 +223,9 @@ static void config_change(struct config_store *store, struct config_job *job) {
         if (status == STATUS_OK) status = config_run(store, "COMMIT"); /* IO-CONFIG-STORE-1 */
         if (status != STATUS_OK && !sqlite3_get_autocommit(store->database) &&
             config_run(store, "ROLLBACK") != STATUS_OK)
-            die("the configuration store cannot roll back: %s", sqlite3_errmsg(store->database));
+            die("cannot roll back a transaction of the configuration store: %s. Check its disk, "
+                "and start this node again.",
+                sqlite3_errmsg(store->database));
     }
     if (status == STATUS_OK) store->revision++;
     struct config_answer *answer = answer_open(store, job);
@@ -331,7 +333,7 @@ static enum status config_make_private(const char *path) {
 enum status config_store_open(struct loop *loop, const char *path,
                               struct config_store **store_out) {
     struct config_store *store = calloc(1, sizeof *store);
-    if (store == NULL) die("no memory for the configuration store");
+    if (store == NULL) die_no_memory("the configuration store");
     char copy[PATH_MAX];
     snprintf(copy, sizeof copy, "%s", path);
     snprintf(store->directory, sizeof store->directory, "%s", dirname(copy));
@@ -349,7 +351,7 @@ enum status config_store_open(struct loop *loop, const char *path,
     loop_watch_open(&store->watch, loop, mailbox_fd(&store->finished), config_on_finished);
     loop_watch_want(&store->watch, LOOP_READ);
     if (pthread_create(&store->thread, NULL, config_main, store) != 0)
-        die("cannot start the thread of the configuration store");
+        die_no_thread("the configuration store");
     *store_out = store;
     return STATUS_OK;
 }

@@ -178,7 +178,8 @@ static void disk_write_bytes(const struct disk *disk, int fd, const struct disk_
         ssize_t written =
             pwrite(fd, job->bytes.data + at, job->bytes.size - at, (off_t)(job->offset + at));
         if (written < 0 && errno == EINTR) continue;
-        if (written <= 0) die("cannot write %s/%s", disk->directory, job->name); /* IO-DISK-4 */
+        if (written <= 0)
+            die_errno("cannot write %s/%s", disk->directory, job->name); /* IO-DISK-4 */
         at += (size_t)written;
     }
 }
@@ -186,7 +187,7 @@ static void disk_write_bytes(const struct disk *disk, int fd, const struct disk_
 /* Bytes that are being written belong to name.new until PUBLISH, if there is no such name yet. */
 static void disk_write(struct disk *disk, struct disk_job *job) {
     struct open_file *file = disk_file(disk, job->name, FILE_MAY_BE_CREATED);
-    if (file == NULL) die("cannot open %s/%s", disk->directory, job->name);
+    if (file == NULL) die_errno("cannot open %s/%s", disk->directory, job->name);
     disk_write_bytes(disk, file->fd, job);
     file->writing_at = job->offset;
     if (job->kind == DISK_JOB_WRITE_SYNC) file->needs_sync = true;
@@ -199,7 +200,7 @@ static enum status disk_read_at(int fd, struct disk_job *job) {
     uint64_t size = (uint64_t)stat_buffer.st_size;
     uint64_t wanted = job->offset >= size ? 0 : MIN(job->size, size - job->offset);
     job->read_bytes = malloc(wanted + 1);
-    if (job->read_bytes == NULL) die("no memory to read %s", job->name);
+    if (job->read_bytes == NULL) die_no_memory("a disk read");
     while (job->size_read < wanted) {
         ssize_t got = pread(fd, job->read_bytes + job->size_read, wanted - job->size_read,
                             (off_t)(job->offset + job->size_read));
@@ -247,7 +248,7 @@ static enum status disk_publish(struct disk *disk, struct disk_job *job) {
     disk_forget_file(disk, file);
     disk_forget_name(disk, job->name);
     if (renameat(disk->directory_fd, unpublished, disk->directory_fd, job->name) != 0)
-        die("cannot rename %s/%s", disk->directory, unpublished);
+        die_errno("cannot rename %s/%s", disk->directory, unpublished);
     disk_sync_directory(disk);
     return STATUS_OK;
 }
@@ -287,7 +288,7 @@ static void disk_list_add(struct disk_job *job, const char *name, uint64_t size)
     if ((job->entry_count & (job->entry_count - 1)) == 0) {
         size_t capacity = MAX(8u, job->entry_count * 2);
         job->entries = realloc(job->entries, capacity * sizeof *job->entries);
-        if (job->entries == NULL) die("no memory for a list of files");
+        if (job->entries == NULL) die_no_memory("a list of files");
     }
     struct disk_entry *entry = &job->entries[job->entry_count++];
     snprintf(entry->name, sizeof entry->name, "%.*s", DISK_NAME_BYTES_MAX - 1, name);
@@ -405,11 +406,12 @@ static void disk_on_finished(struct loop_watch *watch, enum loop_interest what) 
 struct disk *disk_open(struct loop *loop, const char *directory,
                        struct liveness_page *liveness_page) {
     struct disk *disk = calloc(1, sizeof *disk);
-    if (disk == NULL) die("no memory for a disk");
+    if (disk == NULL) die_no_memory("the disk threads");
     snprintf(disk->directory, sizeof disk->directory, "%s", directory);
-    if (!ownership_check_entries(directory)) die("cannot use the directory %s", directory);
+    if (!ownership_check_entries(directory))
+        die("cannot use the directory %s. Correct the problem in the previous line.", directory);
     disk->directory_fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (disk->directory_fd < 0) die("cannot open the directory %s", directory);
+    if (disk->directory_fd < 0) die_errno("cannot open the directory %s", directory);
     disk->unanswered_end = &disk->unanswered;
     disk->liveness_page = liveness_page;
     disk->at_once.fd = -1;
@@ -417,8 +419,7 @@ struct disk *disk_open(struct loop *loop, const char *directory,
     mailbox_open(&disk->finished);
     loop_watch_open(&disk->watch, loop, mailbox_fd(&disk->finished), disk_on_finished);
     loop_watch_want(&disk->watch, LOOP_READ);
-    if (pthread_create(&disk->thread, NULL, disk_main, disk) != 0)
-        die("cannot start a disk thread");
+    if (pthread_create(&disk->thread, NULL, disk_main, disk) != 0) die_no_thread("disk I/O");
     return disk;
 }
 

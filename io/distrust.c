@@ -41,8 +41,14 @@ void die_unsynced(const char *directory, const char *format, ...) {
     /* Unlike ownership_open, this sets the mark even if the directory has become unsafe. */
     const int flags = O_WRONLY | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC;
     int fd = open(path, flags, 0600); /* DISTRUST-1 */
-    if (fd < 0) say("%s cannot be marked as unsynced: %s", directory, strerror(errno));
-    say("%s%s%s", text, error == 0 ? "" : ": ", error == 0 ? "" : strerror(error));
+    if (fd < 0)
+        log_error("cannot create %s: %s. Reboot the host before starting this node, so that it "
+                  "does not trust cached pages.",
+                  path, strerror(errno));
+    log_print(LOG_LEVEL_FATAL,
+              "%s%s%s. Recent writes may not be on the disk. Check the disk before starting this "
+              "node again.",
+              text, error == 0 ? "" : ": ", error == 0 ? "" : strerror(error));
     _exit(EXIT_UNSYNCED);
 }
 
@@ -53,7 +59,7 @@ static bool window_is_held(int fd, off_t offset, size_t size) {
     unsigned char *pages = malloc(page_count);
     void *window = mmap(NULL, size, PROT_READ, MAP_SHARED, fd, offset);
     if (pages == NULL || window == MAP_FAILED || mincore(window, size, pages) != 0)
-        die("cannot see what memory holds of a file");
+        die_errno("cannot find out which pages of a file are cached");
     for (size_t i = 0; i < page_count; i++) held += pages[i] & 1;
     munmap(window, size);
     free(pages);
@@ -62,7 +68,7 @@ static bool window_is_held(int fd, off_t offset, size_t size) {
 
 static bool file_is_held(int fd) {
     struct stat stat_buffer;
-    if (fstat(fd, &stat_buffer) != 0) die("cannot look at a file");
+    if (fstat(fd, &stat_buffer) != 0) die_errno("cannot get the size of a file");
     size_t size = (size_t)stat_buffer.st_size;
     for (size_t at = 0; at < size; at += WINDOW_BYTES)
         if (window_is_held(fd, (off_t)at, MIN(WINDOW_BYTES, size - at))) return true;
@@ -75,14 +81,14 @@ static void file_distrust(const char *directory, int directory_fd, const char *n
     if (fstatat(directory_fd, name, &stat_buffer, AT_SYMLINK_NOFOLLOW) != 0) return;
     if (!S_ISREG(stat_buffer.st_mode)) return;
     int fd = ownership_open_at(directory_fd, directory, name, O_RDWR);
-    if (fd < 0) die("cannot open %s/%s", directory, name);
+    if (fd < 0) die_errno("cannot open %s/%s", directory, name);
     for (int tries = 0;; tries++) {
         if (fdatasync(fd) != 0) die_unsynced(directory, "cannot sync %s/%s", directory, name);
         posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
         if (!file_is_held(fd)) break;
         if (tries == TRIES_MAX) /* DISTRUST-2 */
-            die("memory does not forget what it holds of %s/%s, which may be on no disk: restart "
-                "the machine",
+            die("cannot drop the cached pages of %s/%s after a failed fsync, and they may not be "
+                "on disk. Reboot the host before starting this node.",
                 directory, name);
         nanosleep(&pause, NULL);
     }
@@ -96,11 +102,13 @@ void directory_distrust(const char *directory) {
         if (fd >= 0) close(fd);
         return;
     }
-    say("the last sync in %s failed: its files are read from the disk again", directory);
+    log_warning("the last fsync in %s failed. Dropping the cached pages of its files, so that "
+                "recovery reads them from the disk.",
+                directory);
     DIR *files = opendir(directory);
-    if (files == NULL) die("cannot list %s", directory);
+    if (files == NULL) die_errno("cannot list %s", directory);
     while ((entry = readdir(files)) != NULL) file_distrust(directory, fd, entry->d_name);
     closedir(files);
-    if (unlinkat(fd, MARK, 0) != 0) die("cannot remove %s/" MARK, directory);
+    if (unlinkat(fd, MARK, 0) != 0) die_errno("cannot remove %s/" MARK, directory);
     close(fd);
 }

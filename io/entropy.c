@@ -9,7 +9,7 @@ void entropy_fill(void *memory, size_t size) {
     uint8_t *at = memory;
     while (size > 0) {
         ssize_t got = getrandom(at, size, 0);
-        if (got <= 0) die("the kernel gives no random bytes");
+        if (got <= 0) die_errno("cannot get random bytes from the kernel");
         at += got;
         size -= (size_t)got;
     }

@@ -8,7 +8,6 @@
 #include <fcntl.h>
 #include <libgen.h>
 #include <limits.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
@@ -23,32 +22,18 @@
 
 enum { LOCK_LOOK_MS = 5 };
 
-static void say_line(int error, const char *format, va_list arguments) {
-    char text[1024], stamp[32];
-    vsnprintf(text, sizeof text, format, arguments);
-    time_t now = time(NULL);
-    struct tm parts;
-    gmtime_r(&now, &parts);
-    strftime(stamp, sizeof stamp, "%Y-%m-%dT%H:%M:%SZ", &parts);
-    fprintf(stderr, "%s %s%s%s\n", stamp, text, error == 0 ? "" : ": ",
-            error == 0 ? "" : strerror(error));
-    fflush(stderr);
-}
-
-void die(const char *format, ...) {
-    int error = errno;
-    va_list arguments;
-    va_start(arguments, format);
-    say_line(error, format, arguments);
-    va_end(arguments);
-    _exit(EXIT_FAILED);
-}
-
-void say(const char *format, ...) {
-    va_list arguments;
-    va_start(arguments, format);
-    say_line(0, format, arguments);
-    va_end(arguments);
+const char *file_status_text(enum status status) {
+    switch ((int)status) {
+    case STATUS_NOT_FOUND: return "no such file or directory. Check the path.";
+    case STATUS_DENIED:
+        return "permission denied. Check the owner and the permissions of the path.";
+    case STATUS_FULL: return "the disk is full. Free space on it.";
+    case STATUS_BUSY: return "another process holds the lock. Wait for it, or stop it.";
+    case STATUS_TOO_LARGE: return "the file or its path is too long. Check the path.";
+    case STATUS_INVALID:
+        return "the path is too long, or a file of the wrong type is in the way. Check the path.";
+    }
+    return "the file is damaged or unreadable. Check the file and its disk.";
 }
 
 static enum status file_status(int error) {
@@ -87,7 +72,7 @@ static enum status file_read_open(int fd, size_t bytes_max, struct slice *bytes_
     if ((uint64_t)stat_buffer.st_size > bytes_max) return STATUS_TOO_LARGE;
     size_t size = (size_t)stat_buffer.st_size, at = 0;
     uint8_t *bytes = malloc(size + 1);
-    if (bytes == NULL) die("no memory for a file of %zu bytes", size);
+    if (bytes == NULL) die_no_memory("the contents of a file");
     while (at < size) {
         ssize_t got = read(fd, bytes + at, size - at);
         if (got <= 0) break;
@@ -215,7 +200,10 @@ enum status file_lock_wait(const char *path, uint32_t timeout_ms, int *fd_out) {
 }
 
 void file_lock_say(int fd, const char *said) {
-    if (file_lock_write(fd, said) != STATUS_OK) say("there is no room to say: %s", said);
+    if (file_lock_write(fd, said) != STATUS_OK)
+        log_warning("cannot write \"%s\" to a lock file, so `tessera status` may be out of date. "
+                    "Free space on the disk.",
+                    said);
 }
 
 void file_unlock(int fd) { close(fd); }
@@ -223,7 +211,7 @@ void file_unlock(int fd) { close(fd); }
 int file_lock_look(const char *path, char said_out[FILE_SAID_BYTES_MAX]) {
     said_out[0] = '\0';
     int fd = ownership_open(path, O_RDONLY);
-    if (fd < 0 && errno == EPERM) die("cannot tell which process holds %s", path);
+    if (fd < 0 && errno == EPERM) die_errno("cannot tell which process holds %s", path);
     if (fd < 0) return 0;
     bool is_held = lock_byte_is_taken(fd, LOCK_NUMBERED);
     int pid = file_lock_read(fd, said_out);

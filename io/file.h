@@ -1,4 +1,4 @@
-/* io/file.h: small files, directories, and how a process ends when the machine fails it.
+/* io/file.h: small files, directories and lock files.
  *
  * The functions that create, write or lock accept only the paths that io/ownership.h calls safe.
  * They return DENIED for any other path.
@@ -8,18 +8,11 @@
 
 #include "base/bytes.h"
 #include "base/status.h"
+#include "io/log.h"
 
-/* Why a process of ours ended, for whoever started it. */
-enum exit_status {
-    EXIT_FAILED = 2,   /* the machine does not give what it needs */
-    EXIT_STOPPED = 3,  /* one of its machines said so */
-    EXIT_UNSYNCED = 4, /* the disk did not take what was written */
-};
-
-/* One line to stderr: "<time> <text>: <errno's text, if errno is set>"; then EXIT_FAILED. */
-_Noreturn void die(const char *format, ...) PRINTF_LIKE(1, 2);
-/* One line to stderr with the time. */
-void say(const char *format, ...) PRINTF_LIKE(1, 2);
+/* Returns the cause and the remedy of a failure that a function of this file has returned. The text
+ * is the end of a message such as "cannot write FILE: ". */
+const char *file_status_text(enum status status);
 
 /* Makes the directory and its parents, mode 0700. OK when it is there already; DENIED; INVALID: a
  * file is in the way; FULL. */

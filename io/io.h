@@ -16,6 +16,7 @@
 #include "io/entropy.h"
 #include "io/file.h"
 #include "io/liveness.h"
+#include "io/log.h"
 #include "io/loop.h"
 #include "io/mailbox.h"
 #include "io/memory.h"

@@ -66,25 +66,26 @@ static void liveness_make_mutexes(struct liveness_page *liveness_page) {
     for (uint32_t i = 0; i < LIVENESS_THREADS_MAX && is_made; i++)
         is_made = pthread_mutex_init(&liveness_page->mutexes[i], &attributes) == 0;
     if (!is_made || pthread_mutex_init(&liveness_page->poster, &attributes) != 0)
-        die("cannot make robust mutexes");
+        die("cannot create a robust mutex. Tessera needs a kernel with robust futexes.");
     pthread_mutexattr_destroy(&attributes);
 }
 
 struct liveness_page *liveness_hold(const char *path) {
-    if (!ownership_check_entry(path)) die("cannot make %s", path);
+    if (!ownership_check_entry(path)) die_errno("cannot create %s", path);
     (void)unlink(path); /* LIVENESS-3 */
     int fd = ownership_open(path, O_RDWR | O_CREAT | O_EXCL);
     /* Without holes: a store into one would end the process when the disk is full. */
     if (fd < 0 || posix_fallocate(fd, 0, sizeof(struct liveness_page)) != 0)
-        die("cannot make %s", path);
+        die_errno("cannot create %s", path);
     struct liveness_page *liveness_page =
         mmap(NULL, sizeof *liveness_page, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
-    if (liveness_page == MAP_FAILED) die("cannot map %s", path);
+    if (liveness_page == MAP_FAILED) die_errno("cannot map %s", path);
     struct flock all = {.l_type = F_WRLCK};
     (void)fcntl(fd, F_OFD_SETLK, &all); /* LIVENESS-5; `fd` stays open for it */
     liveness_make_mutexes(liveness_page);
     liveness_join(liveness_page);
-    if (pthread_mutex_lock(&liveness_page->poster) != 0) die("cannot hold a robust mutex");
+    if (pthread_mutex_lock(&liveness_page->poster) != 0)
+        die("cannot lock a robust mutex. Tessera needs a kernel with robust futexes.");
     liveness_page->magic = LIVENESS_MAGIC;
     return liveness_page;
 }
@@ -93,7 +94,8 @@ void liveness_join(struct liveness_page *liveness_page) {
     if (liveness_page == NULL) return;
     uint32_t index = atomic_fetch_add(&liveness_page->count, 1);
     CHECK(index < LIVENESS_THREADS_MAX);
-    if (pthread_mutex_lock(&liveness_page->mutexes[index]) != 0) die("cannot hold a robust mutex");
+    if (pthread_mutex_lock(&liveness_page->mutexes[index]) != 0)
+        die("cannot lock a robust mutex. Tessera needs a kernel with robust futexes.");
 }
 
 void liveness_post(struct liveness_page *liveness_page, uint32_t notice, uint64_t word) {
@@ -182,7 +184,7 @@ static void watcher_on_mail(struct loop_watch *loop_watch, enum loop_interest wh
 struct liveness_watcher *liveness_watcher_open(struct loop *loop, void *context,
                                                void (*on_dead)(void *context, uint64_t tag)) {
     struct liveness_watcher *watcher = calloc(1, sizeof *watcher);
-    if (watcher == NULL) die("no memory for a watcher");
+    if (watcher == NULL) die_no_memory("the liveness monitor");
     watcher->context = context;
     watcher->on_dead = on_dead;
     mailbox_open(&watcher->box);
@@ -204,13 +206,13 @@ void liveness_watch(struct liveness_watcher *watcher, const char *path, uint64_t
     struct liveness_page *liveness_page = page_map(path, PAGE_TO_WATCH);
     if (liveness_page == NULL) return;
     struct watch *watch = calloc(1, sizeof *watch);
-    if (watch == NULL) die("no memory for a watch");
+    if (watch == NULL) die_no_memory("the liveness monitor");
     *watch = (struct watch){.watcher = watcher, .liveness_page = liveness_page, .tag = tag};
     bool is_started = pthread_attr_init(&attributes) == 0 &&
                       pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED) == 0 &&
                       pthread_attr_setstacksize(&attributes, WATCH_STACK_BYTES) == 0 &&
                       pthread_create(&thread, &attributes, watch_main, watch) == 0;
-    if (!is_started) die("cannot start a watching thread");
+    if (!is_started) die_no_thread("the liveness monitor");
     pthread_attr_destroy(&attributes);
     watcher->waiting++;
 }

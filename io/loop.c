@@ -74,16 +74,16 @@ static void loop_on_timer(evutil_socket_t fd, short what, void *argument) {
 
 struct loop *loop_open(void) {
     struct loop *loop = calloc(1, sizeof *loop);
-    if (loop == NULL) die("no memory for an event loop");
+    if (loop == NULL) die_no_memory("an event loop");
     struct event_config *config = event_config_new();
-    if (config == NULL) die("no memory for an event loop");
+    if (config == NULL) die_no_memory("an event loop");
     event_config_set_flag(config, EVENT_BASE_FLAG_NOLOCK);
     event_config_set_flag(config, EVENT_BASE_FLAG_EPOLL_USE_CHANGELIST);
     loop->base = event_base_new_with_config(config);
     event_config_free(config);
-    if (loop->base == NULL) die("cannot open an event loop");
+    if (loop->base == NULL) die_errno("cannot create an event loop");
     loop->timer = event_new(loop->base, -1, 0, loop_on_timer, loop);
-    if (loop->timer == NULL) die("no memory for an event loop");
+    if (loop->timer == NULL) die_no_memory("an event loop");
     loop->timer_at_us = UINT64_MAX;
     loop->woken_us = loop->counted_from_us = clock_monotonic_us();
     list_open(&loop->warm);
@@ -265,10 +265,10 @@ static void loop_watch_set(struct loop_watch *watch, void **event, short what, u
         if (!is_wanted) return;
         *event = event_new(watch->loop->base, watch->fd, (short)(what | EV_PERSIST), loop_on_ready,
                            watch);
-        if (*event == NULL) die("no memory for an event");
+        if (*event == NULL) die_no_memory("an event");
     }
     int outcome = is_wanted ? event_add(*event, NULL) : event_del(*event);
-    if (outcome != 0) die("cannot watch a descriptor");
+    if (outcome != 0) die_errno("cannot add a file descriptor to the event loop");
 }
 
 void loop_watch_want(struct loop_watch *watch, unsigned interest) {
@@ -307,10 +307,10 @@ void loop_catch_signals(struct loop *loop) {
     sigemptyset(&set);
     sigaddset(&set, SIGTERM);
     sigaddset(&set, SIGINT);
-    if (sigprocmask(SIG_BLOCK, &set, NULL) != 0) die("cannot block signals");
+    if (sigprocmask(SIG_BLOCK, &set, NULL) != 0) die_errno("cannot block signals");
     signal(SIGPIPE, SIG_IGN);
     int fd = signalfd(-1, &set, SFD_NONBLOCK | SFD_CLOEXEC);
-    if (fd < 0) die("cannot watch signals");
+    if (fd < 0) die_errno("cannot create a signalfd");
     loop_watch_open(&loop->signals, loop, fd, loop_on_signal);
     loop_watch_want(&loop->signals, LOOP_READ);
     loop->catches_signals = true;

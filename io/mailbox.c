@@ -19,7 +19,7 @@
 void mailbox_open(struct mailbox *box) {
     atomic_init(&box->newest, NULL);
     box->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    if (box->fd < 0) die("cannot open a mailbox");
+    if (box->fd < 0) die_errno("cannot create an eventfd");
 }
 
 void mailbox_close(struct mailbox *box) {
@@ -37,7 +37,8 @@ void mailbox_post(struct mailbox *box, struct mail *mail) {
                                                     memory_order_release, memory_order_relaxed));
     if (newest != NULL) return;
     uint64_t one = 1; /* MAILBOX-1 */
-    if (write(box->fd, &one, sizeof one) != (ssize_t)sizeof one) die("cannot signal a mailbox");
+    if (write(box->fd, &one, sizeof one) != (ssize_t)sizeof one)
+        die_errno("cannot write to an eventfd");
 }
 
 static struct mail *mail_reverse(struct mail *mail) {
@@ -54,7 +55,7 @@ static struct mail *mail_reverse(struct mail *mail) {
 struct mail *mailbox_take(struct mailbox *box) {
     uint64_t count;
     ssize_t got = read(box->fd, &count, sizeof count); /* MAILBOX-2 */
-    if (got < 0 && errno != EAGAIN && errno != EINTR) die("cannot read a mailbox");
+    if (got < 0 && errno != EAGAIN && errno != EINTR) die_errno("cannot read from an eventfd");
     return mail_reverse(atomic_exchange_explicit(&box->newest, NULL, memory_order_acquire));
 }
 

@@ -14,6 +14,7 @@
  */
 #include "io/memory.h"
 
+#include <errno.h>
 #include <malloc.h>
 #include <stdlib.h>
 #include <sys/mman.h>
@@ -49,7 +50,7 @@ static void *heap_take(struct chunk_source *source, size_t size) {
         return chunk;
     }
     void *chunk = is_large(size) ? memory_reserve(large_size(size)) : malloc(size);
-    if (chunk == NULL) die("no memory for %zu bytes", size);
+    if (chunk == NULL) die_errno("cannot allocate %zu bytes", size);
     return chunk;
 }
 
@@ -105,7 +106,7 @@ uint8_t *memory_reserve(size_t size) {
     size_t mapped = size + MEMORY_ALIGNMENT_BYTES;
     uint8_t *low = mmap(NULL, mapped, PROT_READ | PROT_WRITE,
                         MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0); /* IO-MEMORY-1 */
-    if (low == MAP_FAILED) die("cannot reserve %zu bytes of memory", size);
+    if (low == MAP_FAILED) die_errno("cannot reserve %zu bytes of memory", size);
     size_t before = -(uintptr_t)low % MEMORY_ALIGNMENT_BYTES; /* what is too much goes back */
     uint8_t *memory = low + before;
     if (before > 0) munmap(low, before);
@@ -147,7 +148,9 @@ void *stack_take(struct stack_pool *pool) {
     uint8_t *low = mmap(NULL, FIBER_STACK_BYTES + FIBER_STACK_GUARD_BYTES, PROT_READ | PROT_WRITE,
                         MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | MAP_STACK, -1, 0);
     if (low == MAP_FAILED || mprotect(low, FIBER_STACK_GUARD_BYTES, PROT_NONE) != 0)
-        die("cannot map a stack; %u are in use", pool->count);
+        die("cannot map a fiber stack while %u are in use: %s. Raise vm.max_map_count, or lower "
+            "--max-connections.",
+            pool->count, strerror(errno));
     pool->count++;
     return low + FIBER_STACK_GUARD_BYTES;
 }

@@ -7,6 +7,7 @@ io_sources = files(
     'entropy.c',
     'file.c',
     'liveness.c',
+    'log.c',
     'loop.c',
     'mailbox.c',
     'memory.c',

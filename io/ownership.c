@@ -38,7 +38,7 @@ enum { LINKS_MAX = 40, ACCOUNT_BYTES_MAX = 4096, GROUP_NOGROUP = 65534 };
 
 /* Always returns false, so that a check can end with it. */
 static bool refuse(const char *path, const char *reason) {
-    say("refusing %.600s: %s", path, reason);
+    log_error("refusing %.600s: %s.", path, reason);
     errno = EPERM;
     return false;
 }
@@ -291,7 +291,7 @@ static void process_become_owner(const char *directory, const struct stat *facts
     if (account != NULL) group = account->pw_gid;
     if (setgroups(0, NULL) != 0 || setresgid(group, group, group) != 0 ||
         setresuid(user, user, user) != 0)
-        die("cannot run as uid %u, the owner of %s", (unsigned)user, directory);
+        die_errno("cannot run as uid %u, the owner of %s", (unsigned)user, directory);
     environment_reduce();
 }
 
@@ -308,7 +308,8 @@ bool ownership_adopt(const char *directory) {
     if (fd >= 0) close(fd);
     if (fd >= 0 || (errno != EPERM && errno != EACCES)) return true;
     if (errno == EPERM) return false;
-    say("uid %u cannot reach %s: it needs permission to search each directory above it",
+    log_error(
+        "uid %u cannot reach %s. Give that user permission to search each directory above it.",
         (unsigned)geteuid(), directory);
     return false;
 }

@@ -35,7 +35,7 @@ static EVP_PKEY *rsa_load(const char *path) {
 
 static enum status rsa_store(EVP_PKEY *key, const char *path) {
     BIO *bio = BIO_new(BIO_s_mem());
-    if (bio == NULL) die("no memory for a key");
+    if (bio == NULL) die_no_memory("a key");
     enum status status = STATUS_INVALID;
     if (PEM_write_bio_PrivateKey(bio, key, NULL, NULL, 0, NULL, NULL) == 1) {
         char *text;
@@ -55,7 +55,7 @@ static enum status rsa_pair_of(EVP_PKEY *key, struct rsa_pair **pair_out) {
         return STATUS_INVALID;
     }
     struct rsa_pair *pair = malloc(sizeof *pair);
-    if (pair == NULL) die("no memory for a key");
+    if (pair == NULL) die_no_memory("a key");
     *pair = (struct rsa_pair){.key = key, .public_text = text};
     *pair_out = pair;
     return STATUS_OK;
@@ -68,7 +68,9 @@ static enum status rsa_pair_make(const char *private_path, const char *public_pa
     enum status status = rsa_pair_of(EVP_RSA_gen(RSA_BITS), pair_out);
     if (status == STATUS_OK && (file_write(public_path, rsa_public_key(*pair_out)) != STATUS_OK ||
                                 rsa_store((*pair_out)->key, private_path) != STATUS_OK))
-        say("the RSA pair could not be written to %s", private_path);
+        log_warning("cannot write the RSA key pair to %s, so the key will change at the next "
+                    "start. Check the free space and the permissions of that directory.",
+                    private_path);
     return status;
 }
 

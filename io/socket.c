@@ -149,12 +149,21 @@ enum status socket_listen(const char *address, enum socket_access access, int *f
     return STATUS_OK;
 }
 
+const char *socket_listen_status_text(enum status status) {
+    switch ((int)status) {
+    case STATUS_BUSY: return "it is in use. Stop the other server, or choose another address.";
+    case STATUS_DENIED:
+        return "permission denied. Choose a port above 1023, or a path that this user can write.";
+    case STATUS_FULL: return "there are too many open files. Raise the limit (ulimit -n).";
+    }
+    return "the address is not valid on this host. Check its host name, port or path.";
+}
+
 int socket_must_listen(const char *address, enum socket_access access) {
     int fd;
     enum status status = socket_listen(address, access, &fd);
     if (status != STATUS_OK)
-        die("cannot listen on %s: %s", address,
-            status == STATUS_BUSY ? "it is in use" : status_text(status));
+        die("cannot listen on %s: %s", address, socket_listen_status_text(status));
     return fd;
 }
 
@@ -181,7 +190,7 @@ static uint16_t place_text(const struct socket_place *place, char *text, size_t 
 void socket_bound_address(int fd, char address_out[SOCKET_ADDRESS_BYTES_MAX]) {
     struct socket_place place = {.size = sizeof place.storage};
     if (getsockname(fd, (struct sockaddr *)(void *)&place.storage, &place.size) != 0)
-        die("a socket has no address");
+        die_errno("cannot get the address of a socket");
     if (place.storage.ss_family == AF_UNIX) {
         const struct sockaddr_un *address = (const void *)&place.storage;
         snprintf(address_out, SOCKET_ADDRESS_BYTES_MAX, "%s%.108s", unix_prefix, address->sun_path);

@@ -26,6 +26,8 @@ enum socket_access { SOCKET_OWNER, SOCKET_EVERYBODY };
 MUST_USE enum status socket_listen(const char *address, enum socket_access access, int *fd_out);
 /* The same for who is nothing without it: ends the process, with the reason. */
 int socket_must_listen(const char *address, enum socket_access access);
+/* Returns the cause and the remedy of a failure of socket_listen, as the end of a message. */
+const char *socket_listen_status_text(enum status status);
 /* The address with the real port, after port 0. */
 void socket_bound_address(int fd, char address_out[SOCKET_ADDRESS_BYTES_MAX]);
 /* BUSY: nobody waits any more. FULL: no descriptor is left. */

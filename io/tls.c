@@ -24,7 +24,8 @@
 #include "io/file.h"
 
 void tls_begin(void) {
-    if (OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL) != 1) die("cannot start OpenSSL");
+    if (OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL) != 1)
+        die("cannot initialize OpenSSL. Check its installation and openssl.cnf.");
 }
 
 struct tls_context {
@@ -98,7 +99,7 @@ static enum status identity_write(const struct identity *identity, enum pem_part
     if ((size_t)snprintf(path, sizeof path, "%s/%s", directory, name) >= sizeof path)
         return STATUS_INVALID;
     BIO *bio = BIO_new(BIO_s_mem());
-    if (bio == NULL) die("no memory for a certificate");
+    if (bio == NULL) die_no_memory("a certificate");
     int written = part == PEM_KEY
                       ? PEM_write_bio_PrivateKey(bio, identity->key, NULL, NULL, 0, NULL, NULL)
                       : PEM_write_bio_X509(bio, identity->certificate);
@@ -155,7 +156,8 @@ enum status tls_context_open(const char *directory, struct tls_context **context
         if (status != STATUS_OK) return status;
     }
     SSL_CTX *ssl = SSL_CTX_new(TLS_server_method());
-    if (ssl == NULL) die("OpenSSL does not start");
+    if (ssl == NULL)
+        die("cannot create a TLS context. Check OpenSSL's installation and openssl.cnf.");
     SSL_CTX_set_min_proto_version(ssl, TLS1_2_VERSION);
     SSL_CTX_set_mode(ssl, SSL_MODE_RELEASE_BUFFERS);
     SSL_CTX_set_session_cache_mode(ssl, SSL_SESS_CACHE_OFF);
@@ -169,7 +171,7 @@ enum status tls_context_open(const char *directory, struct tls_context **context
         return STATUS_INVALID;
     }
     struct tls_context *context = malloc(sizeof *context);
-    if (context == NULL) die("no memory for TLS");
+    if (context == NULL) die_no_memory("TLS");
     context->ssl = ssl;
     *context_out = context;
     return STATUS_OK;
@@ -182,11 +184,11 @@ void tls_context_close(struct tls_context *context) {
 
 struct tls *tls_open(struct tls_context *context) {
     struct tls *tls = calloc(1, sizeof *tls);
-    if (tls == NULL) die("no memory for TLS");
+    if (tls == NULL) die_no_memory("TLS");
     tls->ssl = SSL_new(context->ssl);
     tls->in = BIO_new(BIO_s_mem());
     tls->out = BIO_new(BIO_s_mem());
-    if (tls->ssl == NULL || tls->in == NULL || tls->out == NULL) die("no memory for TLS");
+    if (tls->ssl == NULL || tls->in == NULL || tls->out == NULL) die_no_memory("TLS");
     SSL_set_bio(tls->ssl, tls->in, tls->out);
     SSL_set_accept_state(tls->ssl);
     return tls;
@@ -214,7 +216,7 @@ enum status tls_feed(struct tls *tls, struct slice received) {
     CHECK(received.size <= INT_MAX);
     if (received.size > 0 &&
         BIO_write(tls->in, received.data, (int)received.size) != (int)received.size)
-        die("no memory for TLS");
+        die_no_memory("TLS");
     if (SSL_is_init_finished(tls->ssl)) return STATUS_OK;
     enum status status = tls_outcome(tls, SSL_do_handshake(tls->ssl));
     return status == STATUS_BUSY ? STATUS_OK : status == STATUS_END ? STATUS_CORRUPT : status;

@@ -18,7 +18,7 @@
 
 static uint64_t machine_memory_bytes(void) {
     struct sysinfo info;
-    if (sysinfo(&info) != 0) die("cannot ask for the size of memory");
+    if (sysinfo(&info) != 0) die_errno("cannot get the size of the host's memory");
     return (uint64_t)info.totalram * info.mem_unit;
 }
 

@@ -50,7 +50,7 @@ static void worker_on_finished(struct loop_watch *watch, enum loop_interest what
 
 struct worker *worker_open(struct loop *loop) {
     struct worker *worker = calloc(1, sizeof *worker);
-    if (worker == NULL) die("no memory for a worker");
+    if (worker == NULL) die_no_memory("a worker");
     mailbox_open(&worker->requests);
     mailbox_open(&worker->finished);
     loop_watch_open(&worker->watch, loop, mailbox_fd(&worker->finished), worker_on_finished);
@@ -75,6 +75,6 @@ void worker_submit(struct worker *worker, struct worker_job *job) {
     mailbox_post(&worker->requests, &job->mail);
     if (worker->is_running) return;
     if (pthread_create(&worker->thread, NULL, worker_main, worker) != 0)
-        die("cannot start a worker thread");
+        die_no_thread("background work");
     worker->is_running = true;
 }

@@ -125,7 +125,9 @@ static void on_loaded(struct controller *controller, const struct config_store_d
     state_open(&controller->state, controller->options.source);
     for (uint32_t i = 0; i < done->pair_count; i++) {
         if (state_apply(&controller->state, &done->pairs[i]) == STATUS_OK) continue;
-        effects_stop(controller->out, "the configuration store holds what cannot be read");
+        effects_stop(controller->out,
+                     "the configuration store meta.sqlite is damaged, or a newer release wrote it. "
+                     "Run that release, or restore the cluster from a backup.");
         return;
     }
     if (controller->options.forgets_owners) {
@@ -416,10 +418,10 @@ static void note_room(struct controller *controller, enum status status) {
     bool was_full = controller->full_since_us != 0, is_full = status == STATUS_FULL;
     if (was_full == is_full || (was_full && status != STATUS_OK)) return;
     controller->full_since_us = is_full ? controller->now_us : 0;
-    effects_note(controller->out,
-                 is_full ? SLICE_LITERAL("the disk of the configuration store is full: nothing is "
-                                         "decided until it has room")
-                         : SLICE_LITERAL("the configuration store takes decisions again"));
+    const char *text = is_full ? "the disk of the configuration store is full, so failovers and "
+                                 "schema changes are blocked. Free space on that disk."
+                               : "the configuration store is writable again";
+    effects_log(controller->out, is_full ? LOG_LEVEL_ERROR : LOG_LEVEL_INFO, slice_of_text(text));
 }
 
 static void on_changed(struct controller *controller, const struct config_store_done *done) {

@@ -232,10 +232,10 @@ static uint64_t member_verdict_at(const struct controller *controller, const str
 
 const char *member_evidence(struct controller *controller, const struct meta_node *node) {
     const struct member *member = member_of(controller, node->node);
-    if (member == NULL) return "it is not known";
-    if (member->dead_incarnation == node->incarnation) return "its process has ended";
+    if (member == NULL) return "it has not contacted the controller";
+    if (member->dead_incarnation == node->incarnation) return "its process has exited";
     bool is_suspect = member->suspect_since_us != NEVER_US;
-    if (member->closed_since_us == NEVER_US) return "it does not answer";
+    if (member->closed_since_us == NEVER_US) return "it does not answer heartbeats";
     return is_suspect ? "its connection is closed, and a peer suspects it"
                       : "its connection is closed";
 }

@@ -15,8 +15,8 @@ struct news {
 static struct buffer news_begin(const struct news *news) {
     return buffer_of(news->controller->out->arena);
 }
-static void news_end(const struct news *news, const struct buffer *text) {
-    effects_note(news->controller->out, buffer_slice(text));
+static void news_end(const struct news *news, enum log_level level, const struct buffer *text) {
+    effects_log(news->controller->out, level, buffer_slice(text));
 }
 
 static void append_node(const struct news *news, uint16_t number, struct buffer *text) {
@@ -34,12 +34,12 @@ static void tell_node(const struct news *news, const struct meta_node *node) {
     struct buffer text = news_begin(news);
     append_node(news, node->node, &text);
     if (is_new)
-        buffer_printf(&text, " begins its incarnation %u", node->incarnation);
+        buffer_printf(&text, " has registered as incarnation %u", node->incarnation);
     else if (node->is_live)
-        buffer_printf(&text, " is heard of again");
+        buffer_printf(&text, " is reachable again");
     else
-        buffer_printf(&text, " is dead: %s", member_evidence(news->controller, node));
-    news_end(news, &text);
+        buffer_printf(&text, " is declared dead: %s", member_evidence(news->controller, node));
+    news_end(news, is_new || node->is_live ? LOG_LEVEL_INFO : LOG_LEVEL_WARNING, &text);
 }
 
 static bool is_same_shard(const struct configuration_shard *a,
@@ -57,16 +57,16 @@ static void tell_shard(const struct news *news, const struct configuration_shard
     if (before != NULL && is_same_shard(before, shard)) return;
     struct buffer text = news_begin(news);
     buffer_printf(&text, "shard %u, term %u: ", shard->shard, shard->term);
-    if (shard->primary == 0)
-        buffer_printf(&text, "no primary");
-    else
-        append_node(news, shard->primary, &text);
-    if (shard->replica_count > 0) buffer_printf(&text, "; in sync:");
+    buffer_printf(&text, shard->primary == 0 ? "there is no primary" : "the primary is ");
+    if (shard->primary != 0) append_node(news, shard->primary, &text);
+    if (shard->replica_count > 0) buffer_printf(&text, ", in sync:");
     for (uint32_t i = 0; i < shard->replica_count; i++) {
         buffer_append_byte(&text, ' ');
         append_node(news, shard->replicas[i].node, &text);
     }
-    news_end(news, &text);
+    bool is_degraded =
+        before != NULL && (shard->primary == 0 || shard->replica_count < before->replica_count);
+    news_end(news, is_degraded ? LOG_LEVEL_WARNING : LOG_LEVEL_INFO, &text);
 }
 
 static uint32_t live_on_host(const struct placement *placement, struct slice host) {
@@ -88,9 +88,10 @@ static void tell_host(const struct news *news, const struct meta_node *node) {
          next < news->after->nodes + news->after->node_count; next++)
         if (next->role == ROLE_STORAGE && slice_equal(next->host, node->host)) return;
     struct buffer text = news_begin(news);
-    buffer_printf(&text, "host %.*s is gone, with %u storage nodes", (int)node->host.size,
-                  (const char *)node->host.data, live_on_host(news->before, node->host));
-    news_end(news, &text);
+    buffer_printf(&text, "host %.*s is down: its last %u storage nodes are declared dead",
+                  (int)node->host.size, (const char *)node->host.data,
+                  live_on_host(news->before, node->host));
+    news_end(news, LOG_LEVEL_WARNING, &text);
 }
 
 void news_tell(struct controller *controller, const struct decision *decision) {

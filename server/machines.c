@@ -4,13 +4,14 @@
 void machines_make_directory(const char *directory) {
     enum status status = directory_make(directory);
     if (status != STATUS_OK)
-        die("cannot make the directory %s: %s", directory, status_text(status));
+        die("cannot create the directory %s: %s", directory, file_status_text(status));
 }
 
 struct driven *machines_add(struct daemon *daemon, const struct machine_options *options) {
     struct driven *driven;
     enum status status = driver_add(daemon->driver, options, &driven);
-    if (status != STATUS_OK) die("cannot open %s: %s", options->store_path, status_text(status));
+    if (status != STATUS_OK)
+        die("cannot open %s: %s", options->store_path, file_status_text(status));
     return driven;
 }
 

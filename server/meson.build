@@ -59,5 +59,6 @@ server_programs = {
 }
 server_executables = []
 foreach program, parts : server_programs
-    server_executables += executable(program, parts[0], link_with: server_lib, dependencies: parts[1])
+    server_executables += executable(program, parts[0], link_with: server_lib, dependencies: parts[1],
+        install: true)
 endforeach

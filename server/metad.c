@@ -4,8 +4,9 @@
 static const char usage[] =
     "tessera-metad --data DIR [options]\n"
     "\n"
-    "Decides membership, terms, placement and the dictionary of one cluster, and keeps them in\n"
-    "DIR/meta.sqlite. Rows and transactions never pass through it.";
+    "Runs the controller of a cluster. It tracks which daemons are alive, chooses the primary of\n"
+    "each shard, and stores the data dictionary in DIR/meta.sqlite. It handles no rows or\n"
+    "transactions. The first four options apply only when DIR holds no cluster yet.";
 
 enum { OWN_SETTING_COUNT = 4 };
 
@@ -19,26 +20,27 @@ int main(int argument_count, char **arguments) {
          .least = 1,
          .greatest = NODES_MAX,
          .what = "NUMBER",
-         .help = "storage nodes of a new cluster"},
+         .help = "The number of storage daemons, a multiple of --replicas. Default: 1."},
         {.name = "replicas",
          .kind = SETTING_NUMBER,
          .value = &meta.replicas,
          .least = 1,
          .greatest = REPLICAS_MAX,
          .what = "NUMBER",
-         .help = "replicas of each row of a new cluster"},
+         .help = "The number of copies of each row. Default: 1."},
         {.name = "shards",
          .kind = SETTING_NUMBER,
          .value = &meta.shards_per_group,
          .least = 1,
          .greatest = SHARDS_MAX,
          .what = "NUMBER",
-         .help = "shards of each node group of a new cluster (one for each replica)"},
+         .help = "The number of shards in each node group, which is a set of storage daemons that "
+                 "hold the same rows. Default: --replicas."},
         {.name = "durability",
          .kind = SETTING_CHOICE,
          .value = &meta.durability,
          .choices = "sync|replicated",
-         .help = "when a commit is acknowledged, in a new cluster"},
+         .help = DAEMON_DURABILITY_HELP},
     };
     daemon_settings(&options, settings + OWN_SETTING_COUNT);
     struct program_options program = {.name = "tessera-metad",
@@ -48,7 +50,7 @@ int main(int argument_count, char **arguments) {
                                       .setting_count = ARRAY_COUNT(settings)};
     enum setting_outcome outcome = setting_read(&program, argument_count, arguments);
     if (outcome != SETTING_RUN) return outcome == SETTING_SHOWN ? 0 : 1;
-    if (options.data == NULL) die("--data DIR is missing");
+    if (options.data == NULL) die("--data DIR is required. See --help.");
     if (meta.storage_count % meta.replicas != 0) die("--storage must be a multiple of --replicas");
     if (meta.shards_per_group == 0) meta.shards_per_group = meta.replicas;
     struct daemon daemon;

@@ -11,9 +11,9 @@
 
 static const char usage[] =
     "tessera-sqld --data DIR --embedded [options]\n"
-    "tessera-sqld --data DIR --node NUMBER --meta ADDRESS --secret-file FILE [options]\n"
+    "       tessera-sqld --data DIR --node NUMBER --meta ADDRESS --secret-file FILE [options]\n"
     "\n"
-    "Serves MySQL clients. It keeps nothing but the files of TLS; with --embedded the rows, too.";
+    "Runs a SQL daemon, which serves MySQL clients. It stores no rows unless --embedded is given.";
 
 enum { OWN_SETTING_COUNT = 13, SHARED_SETTING_COUNT = 3, VARIABLE_COUNT = 12 };
 
@@ -38,67 +38,67 @@ static void sqld_settings(struct sqld *sqld, struct setting *rows_out) {
         {.name = "embedded",
          .kind = SETTING_FLAG,
          .value = &sqld->is_embedded,
-         .help = "storage and meta in this process: one machine, one replica, durable"},
+         .help = "Also run the controller and one storage node, without a replica."},
         {.name = "port",
          .kind = SETTING_NUMBER,
          .value = &sqld->port,
          .greatest = 65535,
          .what = "NUMBER",
-         .help = "for TCP clients; 0 picks one"},
+         .help = "The TCP port for clients. 0 picks a free port. Default: 3306."},
         {.name = "bind-address",
          .kind = SETTING_TEXT,
          .value = &sqld->bind_address,
          .what = "HOST",
-         .help = "for TCP clients"},
+         .help = "The address on which to accept TCP clients. Default: 127.0.0.1."},
         {.name = "socket",
          .kind = SETTING_TEXT,
          .value = &sqld->socket,
          .what = "PATH",
-         .help = "unix socket for clients; DIR/mysql.sock if none is given"},
+         .help = "The Unix socket for clients. Default: DIR/mysql.sock."},
         {.name = "skip-networking",
          .kind = SETTING_FLAG,
          .value = &sqld->skip_networking,
-         .help = "the unix socket alone"},
+         .help = "Accept clients only on the Unix socket."},
         {.name = "max-connections",
          .kind = SETTING_NUMBER,
          .value = &sqld->connections_max,
          .least = 1,
          .greatest = CONNECTIONS_MAX,
          .what = "NUMBER",
-         .help = "one more gets error 1040"},
+         .help = "Further clients get ER_CON_COUNT_ERROR (1040). Default: 10000."},
         {.name = "connect-timeout",
          .kind = SETTING_NUMBER,
          .value = &sqld->connect_timeout_s,
          .least = 2,
          .greatest = 31536000,
          .what = "SECONDS",
-         .help = "for a login"},
+         .help = "The time that a client has to log in. Default: 10."},
         {.name = "tls-directory",
          .kind = SETTING_TEXT,
          .value = &sqld->tls_directory,
          .what = "DIR",
-         .help = "server-cert.pem and server-key.pem; made when they are not there"},
+         .help = "Holds server-cert.pem and server-key.pem, which are generated if missing."},
         {.name = "durability",
          .kind = SETTING_CHOICE,
          .value = &sqld->durability,
          .choices = "sync|replicated",
-         .help = "with --embedded: when a commit is acknowledged, in a new directory"},
+         .help = "Only for a new --embedded directory. " DAEMON_DURABILITY_HELP},
         {.name = "event-scheduler",
          .kind = SETTING_CHOICE,
          .value = &sqld->event_scheduler,
          .choices = "ON|OFF|DISABLED",
-         .help = "whether this daemon runs events; DISABLED cannot be changed by SET GLOBAL"},
+         .help = "Whether this daemon runs events. SET GLOBAL cannot change DISABLED."},
         {.name = "safe-mode",
          .kind = SETTING_FLAG,
          .value = &sqld->is_safe_mode,
-         .help = "run no events, and ignore the variables that SET PERSIST has stored"},
+         .help = "Run no events, and ignore the variables that SET PERSIST has stored."},
         {.name = "statement-memory",
          .kind = SETTING_SIZE,
          .value = &sqld->statement_bytes,
          .least = 16 * MIB,
          .greatest = 1024 * 1024 * GIB,
          .what = "SIZE",
-         .help = "for all connections together (default: a quarter of the machine's)"},
+         .help = "The memory for all connections. Default: 1/4 of the machine's."},
         {.name = "port-fd", .kind = SETTING_NUMBER, .value = &sqld->port_fd, .greatest = 65536},
     };
     memcpy(rows_out, rows, sizeof rows);
@@ -112,12 +112,13 @@ static void sqld_shared_settings(struct sqld *sqld, struct setting *rows_out) {
          .value = &sqld->shared_port,
          .greatest = 65535,
          .what = "NUMBER",
-         .help = "for the clients of all SQL daemons of this host"},
+         .help = "A TCP port that all SQL daemons of this host share. The least busy daemon "
+                 "accepts each new client. Requires --shared-socket."},
         {.name = "shared-socket",
          .kind = SETTING_TEXT,
          .value = &sqld->shared_socket,
          .what = "PATH",
-         .help = "their unix socket; with shared-port, and the same for all of them"},
+         .help = "A Unix socket that the same daemons share. Requires --shared-port."},
         {.name = "shared-port-fd",
          .kind = SETTING_NUMBER,
          .value = &sqld->shared_port_fd,
@@ -140,7 +141,8 @@ static void sqld_listen(struct sqld *sqld, int fds_out[2]) {
         daemon_path(&sqld->daemon, "mysql.sock", sqld->socket_path);
         path = sqld->socket_path;
     }
-    if (strlen(path) > 100) die("the path %s is too long for a socket", path);
+    if (strlen(path) > 100)
+        die("the path %s is too long for a Unix socket. Choose a shorter --socket.", path);
     snprintf(sqld->socket_address, sizeof sqld->socket_address, "unix:%.100s", path);
     fds_out[0] = socket_must_listen(sqld->socket_address, SOCKET_EVERYBODY);
     fds_out[1] = -1;
@@ -152,7 +154,7 @@ static void sqld_listen(struct sqld *sqld, int fds_out[2]) {
     socket_bound_address(fds_out[1], sqld->tcp_address);
     const char *colon = strrchr(sqld->tcp_address, ':');
     snprintf(sqld->port_text, sizeof sqld->port_text, "%s", colon + 1);
-    say("%s listens on %s", sqld->options.name, sqld->tcp_address);
+    log_info("listening for clients on %s", sqld->tcp_address);
 }
 
 /* What clients are told to connect to is the shared address then. */
@@ -236,13 +238,14 @@ static void sqld_open_front(struct sqld *sqld, const int fds[2]) {
 
 static void sqld_check(struct sqld *sqld) {
     const struct daemon_options *options = &sqld->options;
-    if (options->data == NULL) die("--data DIR is missing");
+    if (options->data == NULL) die("--data DIR is required. See --help.");
     if (!sqld->is_embedded && (options->meta == NULL || options->secret_file == NULL))
-        die("--embedded, or --meta ADDRESS and --secret-file FILE, are needed");
+        die("give either --embedded, or --meta ADDRESS and --secret-file FILE. See --help.");
     if ((sqld->shared_socket == NULL) != (sqld->shared_port == 0))
-        die("--shared-port and --shared-socket go together");
+        die("--shared-port and --shared-socket must be given together");
     if (options->node < NODE_SQL_FIRST || options->node >= NODE_SQL_FIRST + SQL_NODES_MAX)
-        die("a SQL daemon's --node is from %u on", NODE_SQL_FIRST);
+        die("--node of a SQL daemon must be from %u to %u", NODE_SQL_FIRST,
+            NODE_SQL_FIRST + SQL_NODES_MAX - 1);
 }
 
 static int sqld_serve(struct sqld *sqld) {
@@ -255,13 +258,12 @@ static int sqld_serve(struct sqld *sqld) {
         daemon_path(&sqld->daemon, "tls", sqld->tls_path);
         sqld->tls_directory = sqld->tls_path;
     }
-    if (directory_make(sqld->tls_directory) != STATUS_OK)
-        die("cannot make the directory %s", sqld->tls_directory);
+    machines_make_directory(sqld->tls_directory);
     if (!ownership_check_entries(sqld->tls_directory))
-        die("cannot use the directory %s", sqld->tls_directory);
+        die("cannot use the directory %s. Correct the problem in the previous line.",
+            sqld->tls_directory);
     if (sqld->is_safe_mode)
-        say("%s starts in safe mode: it runs no events and ignores persisted variables",
-            sqld->options.name);
+        log_warning("starting in safe mode, which runs no events and ignores persisted variables");
     sqld_open_machines(sqld);
     sqld_open_front(sqld, fds);
     int exit_status = daemon_run(&sqld->daemon, sqld_is_ready, sqld);

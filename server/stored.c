@@ -4,7 +4,7 @@
 static const char usage[] =
     "tessera-stored --data DIR --node NUMBER --meta ADDRESS --secret-file FILE [options]\n"
     "\n"
-    "Holds rows in memory and their log and checkpoints in DIR.";
+    "Runs a storage daemon. It holds rows in memory, and their redo log and checkpoints in DIR.";
 
 struct stored {
     struct daemon daemon;
@@ -30,7 +30,7 @@ int main(int argument_count, char **arguments) {
     enum setting_outcome outcome = setting_read(&program, argument_count, arguments);
     if (outcome != SETTING_RUN) return outcome == SETTING_SHOWN ? 0 : 1;
     if (options.data == NULL || options.meta == NULL || options.secret_file == NULL)
-        die("--data DIR, --meta ADDRESS and --secret-file FILE are needed");
+        die("--data DIR, --meta ADDRESS and --secret-file FILE are required. See --help.");
     daemon_open(&stored.daemon, &options, ROLE_STORAGE);
     stored.node = (uint16_t)options.node;
     machines_open_store(&stored.daemon, options.data, options.name, stored.node);

@@ -5,31 +5,34 @@
 #include "server/tool/tool.h"
 
 static const char usage[] =
-    "tessera COMMAND [options]\n"
+    "Usage: tessera COMMAND [options]\n"
     "\n"
-    "  up         start a cluster on this machine, or start one again from its data\n"
-    "  plan       say which daemons `up` would start on this machine, and why\n"
-    "  down       end all of its daemons\n"
-    "  status     show every process\n"
-    "  start      start what is down, or one node, and wait until it serves\n"
-    "  stop       end a node; it stays down until it is started\n"
-    "  kill       the same with SIGKILL\n"
-    "  pause      stop a node (SIGSTOP)\n"
-    "  resume     let it go on\n"
-    "  pid        print a node's process number\n"
-    "  reset-root give root@localhost a new password, and unlock or recreate it\n"
-    "  keep       run one node, and start it again whenever it ends\n"
+    "Creates and manages a Tessera cluster on this machine.\n"
     "\n"
-    "tessera COMMAND --help says more.\n";
+    "  up          Create a cluster, or restart one from its data directory.\n"
+    "  plan        Show which daemons `up` would start, and why.\n"
+    "  down        Stop all daemons.\n"
+    "  status      Show the state of each daemon.\n"
+    "  start       Start one daemon, or all that are down, and wait until they serve.\n"
+    "  stop        Stop a daemon. It stays down until you start it.\n"
+    "  kill        Stop a daemon with SIGKILL. It stays down until you start it.\n"
+    "  pause       Freeze a daemon with SIGSTOP.\n"
+    "  resume      Continue a paused daemon.\n"
+    "  pid         Print a daemon's process id.\n"
+    "  reset-root  Give root@localhost a new password, and unlock or recreate the account.\n"
+    "  supervise   Run one daemon, and restart it whenever it exits.\n"
+    "\n"
+    "`tessera COMMAND --help` lists the options of a command.\n"
+    "`tessera --version` prints the version.\n";
 
 static const struct {
     const char *name;
     int (*run)(int argument_count, char **arguments);
 } commands[] = {
-    {"up", tool_up},         {"plan", tool_plan},   {"down", tool_down},
-    {"status", tool_status}, {"start", tool_start}, {"stop", tool_node},
-    {"kill", tool_node},     {"pause", tool_node},  {"resume", tool_node},
-    {"pid", tool_node},      {"keep", tool_keep},   {"reset-root", tool_reset_root},
+    {"up", tool_up},         {"plan", tool_plan},           {"down", tool_down},
+    {"status", tool_status}, {"start", tool_start},         {"stop", tool_node},
+    {"kill", tool_node},     {"pause", tool_node},          {"resume", tool_node},
+    {"pid", tool_node},      {"supervise", tool_supervise}, {"reset-root", tool_reset_root},
 };
 
 int main(int argument_count, char **arguments) {
@@ -37,13 +40,17 @@ int main(int argument_count, char **arguments) {
         fputs(usage, stderr);
         return 1;
     }
-    if (strcmp(arguments[1], "--help") == 0 || strcmp(arguments[1], "help") == 0) {
+    if (strcmp(arguments[1], "--version") == 0) {
+        setting_print_version("tessera");
+        return 0;
+    }
+    if (setting_is_help(arguments[1]) || strcmp(arguments[1], "help") == 0) {
         fputs(usage, stdout);
         return 0;
     }
     for (size_t i = 0; i < ARRAY_COUNT(commands); i++)
         if (strcmp(arguments[1], commands[i].name) == 0)
             return commands[i].run(argument_count - 1, arguments + 1);
-    fprintf(stderr, "tessera: unknown command %s; see tessera --help\n", arguments[1]);
+    log_error("unknown command %s. See `tessera --help`.", arguments[1]);
     return 1;
 }

@@ -98,7 +98,7 @@ static void count_message(struct checker *checker, const struct message *sent) {
 static void check_stop(struct checker *checker, uint16_t node, const char *reason) {
     static const char replaced[] = "a later incarnation of this node is registered";
     bool is_rotten = (checker->rotten >> (node - NODE_STORAGE_FIRST) & 1) != 0;
-    if (is_rotten || strcmp(reason, replaced) == 0) return;
+    if (is_rotten || strncmp(reason, replaced, strlen(replaced)) == 0) return;
     history_violation(checker->history, FOUND_ENDED, "node %u ends: %s", node, reason);
 }
 

@@ -19,6 +19,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/version.h"
 #include "sim/run.h"
 
 /* A planted fault counts as found only by the checker that is there for it: another one that trips
@@ -39,10 +40,10 @@ static const struct {
     [FAULT_IGNORE_USERS] = {"ignore-users", FOUND_TABLE_LOCK, WORLD_NARROW},
     [FAULT_OPEN_RANGES] = {"open-ranges", FOUND_TWICE, WORLD_NARROW},
     [FAULT_HIDE_HOSTS] = {"hide-hosts", FOUND_HOST, WORLD_NARROW},
-    [FAULT_FALSE_LEADER_CHECK] = {"false-witness", FOUND_STALE, WORLD_NARROW},
+    [FAULT_FALSE_LEADER_CHECK] = {"false-leader-check", FOUND_STALE, WORLD_NARROW},
     [FAULT_READ_UNCOVERED] = {"read-uncovered", FOUND_STALE, WORLD_NARROW},
     [FAULT_PASS_PREPARES] = {"pass-prepares", FOUND_SNAPSHOT, WORLD_NARROW},
-    [FAULT_KEEP_PUBLISHED_TERM] = {"keep-pledge", FOUND_STALE, WORLD_NARROW},
+    [FAULT_KEEP_PUBLISHED_TERM] = {"keep-published-term", FOUND_STALE, WORLD_NARROW},
     [FAULT_OLD_FLOOR] = {"old-floor", FOUND_FUTURE, WORLD_NARROW},
     [FAULT_UNPROVEN_PROMISE] = {"unproven-promise", FOUND_SNAPSHOT, WORLD_XA},
     [FAULT_FORGET_BRANCH_OWNER] = {"forget-branch-owner", FOUND_OWNER, WORLD_XA},
@@ -64,15 +65,15 @@ struct totals {
 /* What is added up and printed: (member of struct seed_result, its words). */
 #define TOTALS_LIST(T)                                                                             \
     T(faults, "faults")                                                                            \
-    T(leader_checks, "proofs of death")                                                            \
-    T(failovers, "fail-overs")                                                                     \
+    T(death_notices, "deaths reported by the kernel")                                              \
+    T(failovers, "failovers")                                                                      \
     T(recoveries, "recoveries")                                                                    \
     T(commits, "commits")                                                                          \
     T(aborts, "aborts")                                                                            \
-    T(unknowns, "unknown")                                                                         \
+    T(unknowns, "unknown outcomes")                                                                \
     T(reads, "reads")                                                                              \
-    T(backup_reads, "requests that backups read")                                                  \
-    T(published_terms, "pledges taken")                                                            \
+    T(backup_reads, "backup reads")                                                                \
+    T(published_terms, "published terms read")                                                     \
     T(snapshots, "snapshots")                                                                      \
     T(statements, "SQL statements")                                                                \
     T(errors, "SQL errors")                                                                        \
@@ -80,35 +81,35 @@ struct totals {
     T(table_locks, "table locks")                                                                  \
     T(daemon_pauses, "paused daemons declared dead")                                               \
     T(comparisons, "index comparisons")                                                            \
-    T(fulls, "refused for full memory")                                                            \
-    T(stays, "nights booked")                                                                      \
+    T(fulls, "writes refused for lack of memory")                                                  \
+    T(stays, "range-locked inserts")                                                               \
     T(branches, "XA branches decided")                                                             \
     T(named_locks, "named locks granted")                                                          \
     T(ordered_commits, "commits in key order")                                                     \
-    T(retractions, "lock rounds taken back")                                                       \
+    T(retractions, "lock rounds retracted")                                                        \
     T(prepared_scans, "prepared shared scans watched")                                             \
     T(link_cuts, "lasting link cuts")                                                              \
-    T(prizes, "compared and set")                                                                  \
+    T(prizes, "compare-and-set updates")                                                           \
     T(waves, "large commits")                                                                      \
-    T(undone, "large undos")                                                                       \
+    T(undone, "large rollbacks")                                                                   \
     T(emptied, "tables emptied")                                                                   \
     T(checkpoints, "checkpoints")                                                                  \
-    T(pieces_read, "pieces of the log read for others")                                            \
-    T(commits_held, "commits held for them")                                                       \
-    T(copies, "copies")                                                                            \
-    T(copy_parts, "parts of copies")                                                               \
-    T(copy_crashes[0], "crashes taking a copy")                                                    \
-    T(copy_crashes[1], "filling it")                                                               \
-    T(copy_crashes[2], "keeping it")                                                               \
-    T(rots, "rotten bits")                                                                         \
-    T(wipes, "refused for them")                                                                   \
+    T(pieces_read, "redo reads for lagging replicas")                                              \
+    T(commits_held, "commits throttled for lagging replicas")                                      \
+    T(copies, "shard copies")                                                                      \
+    T(copy_parts, "parts of shard copies")                                                         \
+    T(copy_crashes[0], "crashes while receiving a copy")                                           \
+    T(copy_crashes[1], "crashes while indexing a copy")                                            \
+    T(copy_crashes[2], "crashes while persisting a copy")                                          \
+    T(rots, "flipped bits on disk")                                                                \
+    T(wipes, "damaged disks replaced")                                                             \
     T(full_disks, "full disks")                                                                    \
-    T(orphan_changes, "changes of a dead controller")                                              \
-    T(alone, "groups alone")                                                                       \
-    T(alone_undecided, "outcomes that they lacked")                                                \
-    T(empty, "empty members back first")                                                           \
+    T(orphan_changes, "late writes of a dead controller")                                          \
+    T(alone, "node groups restarted alone")                                                        \
+    T(alone_undecided, "transactions in doubt in those groups")                                    \
+    T(empty, "empty replicas restarted first")                                                     \
     T(hosts, "hosts down")                                                                         \
-    T(hosts_lost, "lost for ever")                                                                 \
+    T(hosts_lost, "hosts lost permanently")                                                        \
     T(events, "events")
 #define TOTAL_ADD(member, words)   sum->member += result->member;
 #define TOTAL_PRINT(member, words) printf("%llu %s, ", (unsigned long long)sum->member, words);
@@ -161,7 +162,7 @@ static bool run_child(struct totals *totals, uint64_t end, const struct run_opti
 static void totals_add_broken(struct totals *totals, enum found looked_for) {
     bool counts = looked_for == FOUND_NOTHING || looked_for == FOUND_CHECK;
     struct seed_result broken = {.found = counts ? FOUND_CHECK : FOUND_NOTHING,
-                                 .violation = "the process ended"};
+                                 .violation = "the simulator crashed"};
     totals_add(totals, &broken);
     totals->seed++;
 }
@@ -176,7 +177,7 @@ static int verdict(const struct totals *totals, const struct run_options *option
     const struct seed_result *sum = &totals->sum;
     bool counts = sum->commits > 0 && sum->faults > 0 && sum->recoveries > 0;
     if (!counts && totals->seeds >= 20)
-        printf("a run without faults, recoveries and commits does not count\n");
+        printf("the run fails, because it had no faults, no recoveries or no commits\n");
     return totals->violated > 0 || (!counts && totals->seeds >= 20) ? 1 : 0;
 }
 
@@ -212,7 +213,8 @@ static int run_one(struct run_options options) {
 /* ---- options ---- */
 
 static int no_such(const char *kind, const char *name) {
-    fprintf(stderr, "tessera-sim: no %s is named %s\n", kind, name);
+    fprintf(stderr, "tessera-sim: unknown %s \"%s\". `tessera-sim --help` lists them.\n", kind,
+            name);
     exit(2);
 }
 
@@ -237,20 +239,45 @@ static enum world world_of(const char *name) {
     return (enum world)no_such("world", name);
 }
 
+static const char usage[] =
+    "Usage: tessera-sim [--seeds N] [--from SEED] [options]\n"
+    "       tessera-sim --seed SEED [--trace] [options]\n"
+    "\n"
+    "Simulates a whole cluster in one thread, injects failures, and checks its guarantees.\n"
+    "A seed determines a run completely. The exit status is 1 if a guarantee is violated.\n"
+    "\n"
+    "Options:\n"
+    "  --seeds N       Run N seeds. Default: 100.\n"
+    "  --from SEED     Start with this seed. Default: 1.\n"
+    "  --seed SEED     Run one seed twice, and check that both runs have the same trace.\n"
+    "  --trace         With --seed, print every event to stderr.\n"
+    "  --world NAME    narrow (default): small rows and unlimited memory. wide: sizes up to the\n"
+    "                  limits. xa, named-locks, lock-order: that workload in every seed.\n"
+    "  --fault NAME    Plant a known bug. The exit status is then 0 only if its checker finds it.\n"
+    "  --only CHECKER  Count only the violations that this checker finds.\n"
+    "  --version       Print the version and exit.\n"
+    "  -h, --help      Print this help and exit.\n";
+
+static void print_help(void) {
+    printf("%s\nFaults, each with its checker:\n", usage);
+    for (int i = FAULT_NONE + 1; i < FAULT_COUNT; i++)
+        printf("  %-22s %s\n", faults[i].name, found_name(faults[i].found));
+    printf("\nCheckers:\n");
+    for (int i = FOUND_NOTHING + 1; i < FOUND_KINDS; i++)
+        printf("  %s\n", found_name((enum found)i));
+}
+
 int main(int argc, char **argv) {
-    static const struct option names[] = {{"seeds", required_argument, NULL, 'n'},
-                                          {"from", required_argument, NULL, 'f'},
-                                          {"seed", required_argument, NULL, 's'},
-                                          {"fault", required_argument, NULL, 'p'},
-                                          {"only", required_argument, NULL, 'o'},
-                                          {"world", required_argument, NULL, 'w'},
-                                          {"trace", no_argument, NULL, 't'},
-                                          {"help", no_argument, NULL, 'h'},
-                                          {NULL, 0, NULL, 0}};
+    static const struct option names[] = {
+        {"seeds", required_argument, NULL, 'n'}, {"from", required_argument, NULL, 'f'},
+        {"seed", required_argument, NULL, 's'},  {"fault", required_argument, NULL, 'p'},
+        {"only", required_argument, NULL, 'o'},  {"world", required_argument, NULL, 'w'},
+        {"trace", no_argument, NULL, 't'},       {"help", no_argument, NULL, 'h'},
+        {"version", no_argument, NULL, 'v'},     {NULL, 0, NULL, 0}};
     uint64_t count = 100, from = 1;
     struct run_options options = {0};
     bool is_one = false;
-    for (int name; (name = getopt_long(argc, argv, "", names, NULL)) != -1;) {
+    for (int name; (name = getopt_long(argc, argv, "h", names, NULL)) != -1;) {
         switch (name) {
         case 'n': count = strtoull(optarg, NULL, 10); break;
         case 'f': from = strtoull(optarg, NULL, 10); break;
@@ -266,10 +293,9 @@ int main(int argc, char **argv) {
         case 'o': options.only = found_of(optarg); break;
         case 'w': options.world = world_of(optarg); break;
         case 't': options.prints_events = true; break;
-        default:
-            printf("usage: tessera-sim [--seeds N] [--from SEED] [--fault NAME] | --seed SEED "
-                   "[--trace]\n       [--world wide|xa|named-locks|lock-order] [--only CHECKER]\n");
-            return name == 'h' ? 0 : 2;
+        case 'h': print_help(); return 0;
+        case 'v': puts("tessera-sim " TESSERA_VERSION); return 0;
+        default: fputs(usage, stderr); return 2;
         }
     }
     return is_one ? run_one(options) : run_many(from, count, &options);

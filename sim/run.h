@@ -27,7 +27,7 @@ struct seed_result {
     uint64_t statements, errors, changes, comparisons; /* SQL: of the schema, of indexes */
     uint64_t stays;                                    /* SHOP-8 */
     uint64_t fulls, prizes, waves, undone, emptied;    /* of the depot (sim/depot.h) */
-    uint64_t leader_checks, rots, wipes, full_disks, orphan_changes, events;
+    uint64_t death_notices, rots, wipes, full_disks, orphan_changes, events;
     uint64_t branches, named_locks, link_cuts;
     uint64_t ordered_commits, retractions, prepared_scans; /* sim/order_client.h */
     uint64_t alone, alone_undecided, empty;                /* of last trials: sim/trial.c */

@@ -307,7 +307,7 @@ static void carry_out(struct sim *sim, struct node *node, const struct effect *e
         node->published_terms[effect->published_term.shard] =
             published_term_word(&effect->published_term);
         return;
-    case EFFECT_NOTE: print_note(sim, node, "notes", effect->note); return;
+    case EFFECT_LOG: print_note(sim, node, "logs", effect->log.text); return;
     case EFFECT_STOP:
         sim->counts.stops++;
         print_note(sim, node, "stops", slice_of_text(effect->stop_reason));
@@ -407,7 +407,7 @@ static void node_forget(struct node *node) {
 /* A watcher on its host saw the process end: proof, for everybody. */
 static void tell_of_death(struct sim *sim, const struct node *dead) {
     if (dead->incarnation == 0 || !sim_chance(sim, sim->faults.leader_check_probability)) return;
-    sim->counts.leader_checks++;
+    sim->counts.death_notices++;
     for (uint32_t i = 0; i < sim->node_count; i++) {
         const struct node *node = &sim->nodes[i];
         if (node->process == dead->process || node->state == NULL) continue;

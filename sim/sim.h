@@ -60,7 +60,7 @@ struct sim_faults {
 struct sim_counts {
     uint64_t events, messages, breaks, repeats, reorders, crashes, restarts, pauses, cuts;
     uint64_t disk_writes, disk_syncs, checkpoints, writes_lost, writes_torn, lost_answers, stops,
-        leader_checks;
+        death_notices;
     uint64_t changes_asked, orphan_changes, full_disks, rots, wipes, published_terms;
 };
 

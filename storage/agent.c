@@ -100,7 +100,10 @@ static void agent_on_registered(struct store *store, const struct message *messa
     if (registered->nonce != store->common.options.registration_nonce) return;
     if (registered->status != STATUS_OK) {
         if (registered->status == STATUS_OLD_TERM || registered->status == STATUS_DENIED)
-            effects_stop(out, "meta refuses this node"); /* R6: its store is older than this node */
+            effects_stop(out,
+                         "the controller refuses to register this storage daemon. Check that "
+                         "--node is one of the cluster's storage nodes, and that --meta names the "
+                         "controller of this cluster."); /* R6: its store is older than this node */
         return;
     }
     if (agent->machine.state != AGENT_REGISTERING) return;
@@ -176,7 +179,8 @@ static void agent_on_configuration(struct store *store, const struct message *me
     const struct configuration_node *own =
         configuration_node_find(configuration, store->common.options.node);
     if (own != NULL && own->incarnation > store->common.incarnation) {
-        store->common.stop_reason = "a later incarnation of this node is registered"; /* AGENT-3 */
+        store->common.stop_reason = "a later incarnation of this node is registered. Check that no "
+                                    "second process runs with the same --node."; /* AGENT-3 */
         return;
     }
     if (own == NULL || own->incarnation < store->common.incarnation)

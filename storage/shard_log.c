@@ -65,8 +65,11 @@ static bool shard_log_apply_next(struct shard *shard, struct effects *out) {
         }
         if (status != STATUS_OK) {
             shard->store->stop_reason =
-                status == STATUS_FULL ? "the rows need more memory: start with a larger --memory"
-                                      : "a record of the log cannot be applied";
+                status == STATUS_FULL
+                    ? "the rows need more memory than this node has. Start it with a larger "
+                      "--memory."
+                    : "a replicated log record is damaged and cannot be applied. If a restart does "
+                      "not help, rebuild this node from another replica.";
             return false;
         }
     }

@@ -126,7 +126,9 @@ static void shard_restore(struct shard *shard, struct effects *out) {
         takeover->room = ROOM_NOT_WANTED;
         store_want_turn_end(shard->store); /* what it took goes */
     } else {
-        shard->store->stop_reason = "an undecided transaction cannot be restored";
+        shard->store->stop_reason =
+            "the log record of an in-doubt transaction cannot be restored. If a restart does not "
+            "help, rebuild this node from another replica.";
     }
 }
 

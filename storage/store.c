@@ -63,8 +63,9 @@ struct store *store_open(const struct store_options *options, uint64_t now_us,
     uint64_t rows_percent = options->memory_bytes * MEMORY_ROWS_PERCENT / MAX(region_bytes, 1u);
     if (memory_open(&store->common.memory, options->memory, region_bytes,
                     100 - (uint32_t)rows_percent) != STATUS_OK) {
-        effects_stop(out, "too little memory for rows");
-        store->common.stop_reason = "too little memory for rows";
+        store->common.stop_reason =
+            "there is too little memory for rows. Start this node with a larger --memory.";
+        effects_stop(out, store->common.stop_reason);
         return store;
     }
     struct redo_options redo = {.segment_bytes = options->log_segment_bytes,
@@ -163,7 +164,8 @@ void store_on_configuration(struct store *store, const struct cluster_configurat
         const struct configuration_shard *entry = &configuration->shards[i];
         if (entry->group != own->group) continue;
         if (store_shard_take(store, entry->shard) == NULL)
-            store->common.stop_reason = "too many shards";
+            store->common.stop_reason = "this node cannot hold all shards of its node group. "
+                                        "Create the cluster with a smaller --shards.";
     }
     for (uint32_t i = 0; i < store->shard_count; i++)
         shard_on_configuration(store->shards[i], configuration, out);

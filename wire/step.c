@@ -61,8 +61,8 @@ void effects_publish_term(struct effects *effects, const struct published_term *
     effects_add(effects, EFFECT_PUBLISH_TERM)->published_term = *published_term;
 }
 
-void effects_note(struct effects *effects, struct slice text) {
-    effects_add(effects, EFFECT_NOTE)->note = text;
+void effects_log(struct effects *effects, enum log_level level, struct slice text) {
+    effects_add(effects, EFFECT_LOG)->log = (struct log_message){level, text};
 }
 
 void effects_stop(struct effects *effects, const char *reason) {

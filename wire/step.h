@@ -21,6 +21,7 @@
 #ifndef WIRE_STEP_H
 #define WIRE_STEP_H
 
+#include "base/log_level.h"
 #include "wire/message.h"
 #include "wire/published_term.h"
 
@@ -120,12 +121,18 @@ struct event {
     };
 };
 
+/* A message for the daemon's text log. The driver adds the time and the node's name. */
+struct log_message {
+    enum log_level level;
+    struct slice text;
+};
+
 enum effect_kind {
     EFFECT_SEND,
     EFFECT_DISK,
     EFFECT_STORE,
     EFFECT_PUBLISH_TERM,
-    EFFECT_NOTE,
+    EFFECT_LOG,
     EFFECT_STOP
 };
 struct effect {
@@ -135,7 +142,7 @@ struct effect {
         struct disk_op disk_op;
         struct config_store_op config_store_op;
         struct published_term published_term;
-        struct slice note; /* A line for the daemon's text log. */
+        struct log_message log; /* A line for the daemon's text log. */
         /* The reason why the node must leave the cluster, such as a lost disk or a newer
          * incarnation. */
         const char *stop_reason;
@@ -164,7 +171,7 @@ void effects_disk(struct effects *effects, const struct disk_op *op);
 void effects_store(struct effects *effects, const struct config_store_op *op);
 void effects_publish_term(struct effects *effects, const struct published_term *published_term);
 /* Adds a line for the daemon's text log. `text` must be in the arena of the effects. */
-void effects_note(struct effects *effects, struct slice text);
+void effects_log(struct effects *effects, enum log_level level, struct slice text);
 void effects_stop(struct effects *effects, const char *reason);
 /* Moves the deadline to `deadline_us` if that is earlier than the current deadline. */
 void effects_deadline(struct effects *effects, uint64_t deadline_us);

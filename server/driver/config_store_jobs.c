@@ -34,7 +34,7 @@ static void config_store_jobs_on_done(struct config_job *config_job,
                                       const struct config_pair *pairs, uint32_t pair_count) {
     struct store_job *job = CONTAINER_OF(config_job, struct store_job, job);
     struct config_store_pair *found = calloc(pair_count + 1, sizeof *found);
-    if (found == NULL) die("no memory for the configuration store's answer");
+    if (found == NULL) die_no_memory("the configuration store's answer");
     for (uint32_t i = 0; i < pair_count; i++)
         found[i] = (struct config_store_pair){pairs[i].key, pairs[i].value, pairs[i].revision};
     struct config_store_done done = {.tag = job->tag,
@@ -52,7 +52,7 @@ static void config_store_jobs_on_done(struct config_job *config_job,
 enum status config_store_jobs_open(const struct config_store_jobs_options *options,
                                    struct config_store_jobs **ops_out) {
     struct config_store_jobs *ops = calloc(1, sizeof *ops);
-    if (ops == NULL) die("no memory for the configuration store");
+    if (ops == NULL) die_no_memory("the configuration store");
     ops->options = *options;
     list_open(&ops->jobs);
     enum status status = config_store_open(options->loop, options->path, &ops->store);
@@ -93,10 +93,10 @@ static enum config_job_kind job_kind_of(enum config_store_op_kind kind) {
 
 void config_store_jobs_submit(struct config_store_jobs *ops, const struct config_store_op *op) {
     struct store_job *job = calloc(1, sizeof *job);
-    if (job == NULL) die("no memory for a store operation");
+    if (job == NULL) die_no_memory("a store operation");
     job->bytes = malloc(config_store_op_bytes(op) + 1);
     job->job.pairs = calloc(op->pair_count + 1, sizeof *job->job.pairs);
-    if (job->bytes == NULL || job->job.pairs == NULL) die("no memory for a store operation");
+    if (job->bytes == NULL || job->job.pairs == NULL) die_no_memory("a store operation");
     uint8_t *at = job->bytes;
     job->ops = ops;
     job->tag = op->tag;

@@ -101,7 +101,7 @@ static void disk_files_on_done(struct disk_job *job) {
 
 struct disk_files *disk_files_open(const struct disk_files_options *options) {
     struct disk_files *files = calloc(1, sizeof *files);
-    if (files == NULL) die("no memory for a disk");
+    if (files == NULL) die_no_memory("a disk");
     files->options = *options;
     list_open(&files->idle);
     list_open(&files->made);
@@ -123,7 +123,7 @@ static struct file_job *file_job_take(struct disk_files *files) {
     struct list_link *link = list_pop_first(&files->idle);
     struct file_job *job =
         link == NULL ? malloc(sizeof *job) : CONTAINER_OF(link, struct file_job, link);
-    if (job == NULL) die("no memory for a disk operation");
+    if (job == NULL) die_no_memory("a disk operation");
     *job = (struct file_job){.files = files};
     return job;
 }

@@ -123,17 +123,6 @@ static void driver_send(struct driver *driver, const struct message *message) {
         peers_send(driver->peers, message);
 }
 
-/* A daemon's stderr is its log. */
-static void driver_note(struct slice text) {
-    uint64_t now_us = clock_wall_us();
-    time_t seconds = (time_t)(now_us / 1000000);
-    struct tm tm;
-    char day[32];
-    strftime(day, sizeof day, "%Y-%m-%dT%H:%M:%S", gmtime_r(&seconds, &tm));
-    fprintf(stderr, "%s.%03uZ %.*s\n", day, (unsigned)(now_us / 1000 % 1000), (int)text.size,
-            (const char *)text.data);
-}
-
 void driven_carry_out(struct driven *driven) {
     struct effects *effects = &driven->effects;
     if (effects->count == 0 && effects->deadline_us == UINT64_MAX) return;
@@ -153,7 +142,10 @@ void driven_carry_out(struct driven *driven) {
             liveness_post(driven->driver->options.liveness_page, effect->published_term.shard,
                           published_term_word(&effect->published_term));
             continue;
-        case EFFECT_NOTE: driver_note(effect->note); continue;
+        case EFFECT_LOG:
+            log_print(effect->log.level, "%.*s", (int)effect->log.text.size,
+                      (const char *)effect->log.text.data);
+            continue;
         case EFFECT_STOP: driven->driver->stop_reason = effect->stop_reason; continue;
         }
         UNREACHABLE();
@@ -226,7 +218,7 @@ static void driver_describe_to(void *context, struct json_builder *json) {
 
 struct driver *driver_open(const struct driver_options *options) {
     struct driver *driver = calloc(1, sizeof *driver);
-    if (driver == NULL) die("no memory for a driver");
+    if (driver == NULL) die_no_memory("a driver");
     driver->options = *options;
     driver->local_messages_end = &driver->local_messages;
     driver->now_us = clock_monotonic_us();

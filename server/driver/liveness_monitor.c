@@ -30,7 +30,7 @@ static void liveness_monitor_on_dead(void *context, uint64_t tag) {
 
 struct liveness_monitor *liveness_monitor_open(const struct liveness_monitor_options *options) {
     struct liveness_monitor *liveness_monitor = calloc(1, sizeof *liveness_monitor);
-    if (liveness_monitor == NULL) die("no memory for the lives of a host");
+    if (liveness_monitor == NULL) die_no_memory("the liveness monitor");
     liveness_monitor->options = *options;
     if (options->on_dead != NULL)
         liveness_monitor->watcher =

@@ -109,7 +109,7 @@ static uint8_t *bytes_room(struct stream_bytes *bytes, size_t more) {
     if (bytes->capacity - size < more) {
         bytes->capacity = MAX(2 * bytes->capacity, size + more);
         bytes->data = realloc(bytes->data, bytes->capacity);
-        if (bytes->data == NULL) die("no memory for a peer's bytes");
+        if (bytes->data == NULL) die_no_memory("a peer's bytes");
     }
     return bytes->data + bytes->end;
 }
@@ -162,7 +162,7 @@ static void link_on_ready(struct channel *channel, enum loop_interest what);
 
 static struct link *link_open(struct peers *peers, int fd, uint8_t first_state) {
     struct link *link = calloc(1, sizeof *link);
-    if (link == NULL) die("no memory for a peer");
+    if (link == NULL) die_no_memory("a peer");
     machine_open(&link->machine, link_states, first_state);
     link->peers = peers;
     peer_auth_open(&link->handshake,
@@ -221,7 +221,7 @@ static struct neighbour *peer_of(struct peers *peers, uint16_t node) {
     CHECK(node < NODE_NUMBERS_MAX);
     if (peers->by_node[node] != NULL) return peers->by_node[node];
     struct neighbour *peer = calloc(1, sizeof *peer);
-    if (peer == NULL) die("no memory for a peer");
+    if (peer == NULL) die_no_memory("a peer");
     *peer = (struct neighbour){.node = node, .retry_us = RETRY_US_MIN};
     peers->by_node[node] = peer;
     list_push_last(&peers->neighbours, &peer->known);
@@ -340,8 +340,9 @@ static void link_count_rejection(const struct link *link) {
     struct neighbour *peer = link->peer;
     if (link->machine.state == OPEN || peer == NULL) return;
     if (++peer->rejection_count != REJECTIONS_BEFORE_LOG) return;
-    say("node %u at %s rejects this daemon, probably because it has %s. Stop all daemons of the "
-        "cluster, and start them with the same programs and the same secret",
+    log_error(
+        "node %u at %s rejects this daemon, probably because it has %s. Stop all daemons of the "
+        "cluster, and start them with the same programs and the same secret.",
         peer->node, peer->address,
         link->machine.state == GREETING ? "another secret" : "another release of Tessera");
 }
@@ -423,7 +424,7 @@ static void listener_on_ready(struct loop_watch *watch, enum loop_interest what)
 struct peers *peers_open(const struct peers_options *options) {
     struct peers *peers = calloc(1, sizeof *peers);
     uint8_t *secret = malloc(options->secret.size + 1);
-    if (peers == NULL || secret == NULL) die("no memory for peers");
+    if (peers == NULL || secret == NULL) die_no_memory("peers");
     peers->options = *options;
     if (options->secret.size > 0) memcpy(secret, options->secret.data, options->secret.size);
     peers->secret = secret;
@@ -453,7 +454,7 @@ void peers_close(struct peers *peers) {
 
 void peers_accept_on(struct peers *peers, int listening_fd) {
     struct listener *listener = calloc(1, sizeof *listener);
-    if (listener == NULL) die("no memory for a listener");
+    if (listener == NULL) die_no_memory("a listener");
     listener->peers = peers;
     loop_watch_open(&listener->watch, peers->options.loop, listening_fd, listener_on_ready);
     loop_watch_want(&listener->watch, LOOP_READ);

@@ -188,7 +188,7 @@ static void on_execute(struct connection *connection, struct task *task,
         return;
     }
     if (command->execute.flags & (CURSOR_FOR_UPDATE | CURSOR_SCROLLABLE)) {
-        reply_unsupported(connection, "cursors that are scrollable or for update");
+        reply_unsupported(connection, "scrollable or updatable cursors");
         return;
     }
     if (statement->fault != LONG_DATA_WHOLE) {

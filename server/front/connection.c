@@ -384,7 +384,7 @@ static struct protocol *connection_protocol(struct connection *connection) {
 
 void connection_open(struct front *front, int fd, const struct socket_peer *peer) {
     struct connection *connection = calloc(1, sizeof *connection);
-    if (connection == NULL) die("no memory for a connection");
+    if (connection == NULL) die_no_memory("a connection");
     connection->front = front;
     connection->peer = *peer;
     connection->id = front_next_connection_id(front);

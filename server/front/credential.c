@@ -83,7 +83,7 @@ static void request_run_verification(struct worker_job *job) {
 
 static struct worker_request *request_open(struct connection *connection, struct slice secret) {
     struct worker_request *request = calloc(1, sizeof *request);
-    if (request == NULL) die("no memory for a login");
+    if (request == NULL) die_no_memory("a login");
     request->job.done = request_on_done;
     request->waiter = &connection->waiter;
     request->worker = connection->front->worker;
@@ -203,7 +203,7 @@ static void cache_put(struct connection *connection, struct slice digest) {
     if (key.size == 0 || digest.size != CACHE_DIGEST_BYTES || stored.size == 0) return;
     if (passwords->count >= CACHE_COUNT_MAX) credential_forget_all(connection->front);
     struct cached_password *cached = calloc(1, sizeof *cached + key.size);
-    if (cached == NULL) die("no memory for a login");
+    if (cached == NULL) die_no_memory("a login");
     memcpy(cached->digest, digest.data, digest.size);
     memcpy(cached->key, key.data, key.size);
     cached->key_size = key.size;
@@ -259,7 +259,7 @@ static void account_keep(struct connection *connection, const struct sql_account
     size_t size = account->user.size + account->host_pattern.size + account->plugin.size +
                   account->stored.size + account->second.size;
     uint8_t *bytes = malloc(size + 1), *at = bytes;
-    if (bytes == NULL) die("no memory for a login");
+    if (bytes == NULL) die_no_memory("a login");
     connection->account = *account;
     connection->account.user = bytes_keep(&at, account->user);
     connection->account.host_pattern = bytes_keep(&at, account->host_pattern);

@@ -74,7 +74,7 @@ static void on_finished(void *argument) { (void)argument; }
 
 struct front_events *front_events_open(struct front *front) {
     struct front_events *events = calloc(1, sizeof *events);
-    if (events == NULL) die("no memory for events");
+    if (events == NULL) die_no_memory("events");
     events->front = front;
     for (size_t i = 0; i < ARRAY_COUNT(events->places); i++) {
         events->places[i].events = events;

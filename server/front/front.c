@@ -46,12 +46,12 @@ static enum status front_reset_root_if_asked(struct front *front, struct waiter 
     struct slice password = secret_read(path);
     enum status status = sql_server_reset_root(front->server, waiter, password);
     secret_free(password);
-    if (status == STATUS_TOO_LARGE) die("the password in %s is too long. Remove the file", path);
+    if (status == STATUS_TOO_LARGE) die("the password in %s is too long. Remove the file.", path);
     if (status != STATUS_OK) return status;
     /* A file that came back after a crash would undo later changes of the password. */
-    if (unlink(path) != 0 && file_exists(path)) die("cannot remove %s", path);
+    if (unlink(path) != 0 && file_exists(path)) die_errno("cannot remove %s", path);
     directory_sync(directory);
-    say("root@localhost was reset, and has the password that `tessera reset-root` printed");
+    log_info("root@localhost was reset, and has the password that `tessera reset-root` printed");
     return STATUS_OK;
 }
 
@@ -63,7 +63,8 @@ static void front_get_ready(struct task *task, void *argument) {
         if (status == STATUS_OK) status = sql_server_bootstrap(front->server, task->waiter);
         if (status == STATUS_OK) status = front_reset_root_if_asked(front, task->waiter);
         if (status != STATUS_OK && status != STATUS_UNAVAILABLE)
-            say("the accounts cannot be read yet: %s", status_text(status));
+            log_warning("cannot read the accounts yet, and will try again: %s",
+                        status_text(status));
     }
 }
 
@@ -101,7 +102,9 @@ struct rsa_request {
 static void rsa_request_run(struct worker_job *job) {
     struct rsa_request *request = CONTAINER_OF(job, struct rsa_request, job);
     if (rsa_pair_open(request->directory, &request->pair) != STATUS_OK)
-        say("no RSA pair: clients without TLS cannot send a password");
+        log_error("cannot load the RSA key pair, so clients without TLS cannot send a password. "
+                  "Check the key files in %s.",
+                  request->directory);
 }
 
 static void rsa_request_done(struct worker_job *job) {
@@ -119,7 +122,7 @@ static void rsa_request_done(struct worker_job *job) {
 static void front_make_rsa(struct front *front) {
     size_t size = strlen(front->options.certificate_directory) + 1;
     struct rsa_request *request = calloc(1, sizeof *request + size);
-    if (request == NULL) die("no memory for a key");
+    if (request == NULL) die_no_memory("a key");
     request->job.run = rsa_request_run;
     request->job.done = rsa_request_done;
     request->front = front;
@@ -154,7 +157,9 @@ static bool listener_take(struct listener *listener) {
     int fd;
     enum status status = socket_accept(listener->watch.fd, &fd, &peer);
     if (status == STATUS_OK) front_accept(listener->front, fd, &peer);
-    if (status == STATUS_FULL) say("no descriptor is left for a client");
+    if (status == STATUS_FULL)
+        log_error("cannot accept a client, because too many files are open. Raise the limit "
+                  "(ulimit -n).");
     return status == STATUS_OK;
 }
 
@@ -185,7 +190,7 @@ static void front_look_again(struct front *front) { /* FRONT-3 */
 
 static struct listener *listener_open(struct front *front, int listening_fd) {
     struct listener *listener = calloc(1, sizeof *listener);
-    if (listener == NULL) die("no memory for a listener");
+    if (listener == NULL) die_no_memory("a listener");
     listener->front = front;
     loop_watch_open(&listener->watch, front->options.loop, listening_fd, listener_on_ready);
     list_push_last(&front->listeners, &listener->link);
@@ -256,13 +261,13 @@ static void front_describe(void *context, struct json_builder *json) {
 
 /* ---- beginning and end ---- */
 
-static void front_log(const char *line) { say("%s", line); }
+static void front_log(const char *line) { log_warning("%s", line); }
 
 static struct sql_server *front_open_server(struct front *front) {
     const struct front_options *options = &front->options;
     struct slice *names = calloc(options->variable_count + 1, sizeof *names);
     struct slice *values = calloc(options->variable_count + 1, sizeof *values);
-    if (names == NULL || values == NULL) die("no memory for the SQL server");
+    if (names == NULL || values == NULL) die_no_memory("the SQL server");
     for (uint32_t i = 0; i < options->variable_count; i++) {
         names[i] = slice_of_text(options->variables[i].name);
         values[i] = slice_of_text(options->variables[i].value);
@@ -295,7 +300,8 @@ static void front_prepare_login(struct front *front) {
     const char *directory = front->options.certificate_directory;
     enum status status = tls_context_open(directory, &front->tls);
     if (status != STATUS_OK)
-        say("no TLS: the certificate in %s cannot be used (%s)", directory, status_text(status));
+        log_error("TLS is disabled, because the certificate or key in %s cannot be used: %s",
+                  directory, file_status_text(status));
     front->worker = worker_open(front->options.loop);
     front_make_rsa(front);
 }
@@ -303,7 +309,7 @@ static void front_prepare_login(struct front *front) {
 struct front *front_open(const struct front_options *options) {
     struct front *front = calloc(1, sizeof *front);
     uint8_t *scratch = malloc(FRONT_SCRATCH_BYTES);
-    if (front == NULL || scratch == NULL) die("no memory for the SQL side");
+    if (front == NULL || scratch == NULL) die_no_memory("the SQL server");
     front->options = *options;
     front->scratch = scratch;
     front->connection_serial = 7; /* as MySQL, whose own threads come first */

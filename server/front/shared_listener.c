@@ -208,20 +208,24 @@ static void shared_listener_make(struct shared_listener *shared_listener) {
     shared_listener->fds[SHARED_LISTENER_TCP] =
         options->port_fd >= 0 ? dup(options->port_fd)
                               : socket_must_listen(options->address, SOCKET_EVERYBODY);
-    if (shared_listener->fds[SHARED_LISTENER_TCP] < 0) die("no descriptor is left for clients");
+    if (shared_listener->fds[SHARED_LISTENER_TCP] < 0)
+        die_errno("cannot duplicate the shared TCP socket");
 }
 
 static void shared_listener_map(struct shared_listener *shared_listener) {
     char path[PATH_MAX];
     shared_listener_path(shared_listener, "load", path);
     int fd = ownership_open(path, O_RDWR | O_CREAT);
-    if (fd < 0 || ftruncate(fd, sizeof *shared_listener->page) != 0) die("cannot make %s", path);
+    if (fd < 0 || ftruncate(fd, sizeof *shared_listener->page) != 0)
+        die_errno("cannot create %s", path);
     shared_listener->page =
         mmap(NULL, sizeof *shared_listener->page, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
-    if (shared_listener->page == MAP_FAILED) die("cannot map %s", path);
+    if (shared_listener->page == MAP_FAILED) die_errno("cannot map %s", path);
     shared_listener->page_fd = fd;
     struct flock own = shared_listener_byte(shared_listener->options.place, F_WRLCK);
-    if (fcntl(fd, F_OFD_SETLK, &own) != 0) say("another daemon has this one's place at the door");
+    if (fcntl(fd, F_OFD_SETLK, &own) != 0)
+        log_warning("another SQL daemon holds this daemon's slot in the shared listener. Give each "
+                    "daemon its own --node.");
 }
 
 static void shared_listener_on_visitor(struct loop_watch *watch, enum loop_interest what) {
@@ -231,7 +235,7 @@ static void shared_listener_on_visitor(struct loop_watch *watch, enum loop_inter
     int fd;
     if (socket_accept(watch->fd, &fd, &peer) != STATUS_OK) return;
     if (socket_give(fd, shared_listener->fds, SHARED_LISTENER_SOCKETS) != STATUS_OK)
-        say("a daemon that wanted the clients' sockets is gone");
+        log_info("a SQL daemon disconnected before it received the shared sockets");
     socket_close(fd);
 }
 
@@ -249,12 +253,12 @@ struct shared_listener *shared_listener_open(const struct shared_listener_option
     char path[PATH_MAX];
     int lock;
     struct shared_listener *shared_listener = calloc(1, sizeof *shared_listener);
-    if (shared_listener == NULL) die("no memory for a door");
+    if (shared_listener == NULL) die_no_memory("the shared listener");
     CHECK(options->place < SQL_NODES_MAX);
     shared_listener->options = *options;
     shared_listener_path(shared_listener, "lock", path);
     enum status status = file_lock_wait(path, LOCK_TIMEOUT_MS, &lock);
-    if (status != STATUS_OK) die("cannot lock %s: %s", path, status_text(status));
+    if (status != STATUS_OK) die("cannot lock %s: %s", path, file_status_text(status));
     shared_listener_map(shared_listener);
     shared_listener_set_logged_in_count(shared_listener, 0);
     if (!shared_listener_take(shared_listener, TAKE_TIMEOUT_MS) &&

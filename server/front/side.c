@@ -57,7 +57,7 @@ static void request_abandon(struct side_request *request) {
 /* SIDE-1 */
 static struct side_request *request_open(struct waiter *waiter, const struct side_work *work) {
     struct side_request *request = calloc(1, sizeof *request + work->size);
-    if (request == NULL) die("no memory for side work");
+    if (request == NULL) die_no_memory("background work");
     request->job = (struct worker_job){.run = request_run, .done = request_on_done};
     request->work = *work;
     request->work.bytes = memcpy(request->bytes, work->bytes, work->size);
@@ -84,7 +84,7 @@ static enum wait_result side_await(struct side_thread *thread, struct waiter *wa
 
 struct side_thread *side_open(struct loop *loop) {
     struct side *side = calloc(1, sizeof *side);
-    if (side == NULL) die("no memory for the side thread");
+    if (side == NULL) die_no_memory("the background thread");
     side->thread.await = side_await;
     side->worker = worker_open(loop);
     list_open(&side->awaited);

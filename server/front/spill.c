@@ -100,8 +100,9 @@ static void on_tick(struct loop_watch *watch, enum loop_interest what) {
         freed += size;
     }
     if (freed > 0)
-        say("the disk of %s is nearly full: discarded %lu bytes of spill files", own->directory,
-            (unsigned long)freed);
+        log_warning("the disk of %s is nearly full. Discarded %lu bytes of spill files, whose "
+                    "statements fail. Free space on that disk.",
+                    own->directory, (unsigned long)freed);
 }
 
 /* An interval of 0 stops the timer. */
@@ -120,7 +121,7 @@ static enum status temporary_open(struct spill_files *files, struct spill_file *
     int fd = open(own->directory, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
     if (fd < 0) return STATUS_FULL;
     struct spill_file *file = calloc(1, sizeof *file);
-    if (file == NULL) die("no memory for a temporary file");
+    if (file == NULL) die_no_memory("a temporary file");
     file->fd = fd;
     list_push_last(&own->open_files, &file->link);
     if (own->file_count++ == 0) timer_set(own, WATCH_NS);
@@ -170,14 +171,15 @@ static void temporary_close(struct spill_files *files, struct spill_file *file) 
 
 struct spill_files *spill_files_open(const char *directory, struct loop *loop) {
     struct directory_files *own = calloc(1, sizeof *own);
-    if (own == NULL) die("no memory for temporary files");
+    if (own == NULL) die_no_memory("temporary files");
     own->files = (struct spill_files){temporary_open, temporary_append, temporary_read,
                                       temporary_close, temporary_capacity};
     own->directory = directory;
     list_open(&own->open_files);
     struct rlimit limit;
     int timer_fd = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
-    if (timer_fd < 0 || getrlimit(RLIMIT_NOFILE, &limit) != 0) die("cannot watch temporary files");
+    if (timer_fd < 0 || getrlimit(RLIMIT_NOFILE, &limit) != 0)
+        die_errno("cannot start the timer that checks the space for spill files");
     own->file_count_max = limit.rlim_cur / 4;
     loop_watch_open(&own->timer, loop, timer_fd, on_tick);
     loop_watch_want(&own->timer, LOOP_READ);

@@ -53,7 +53,7 @@ static struct task *task_take(struct tasks *tasks) {
         return CONTAINER_OF(link, struct task, link);
     }
     struct task *task = calloc(1, sizeof *task);
-    if (task == NULL) die("no memory for a task");
+    if (task == NULL) die_no_memory("a task");
     task->tasks = tasks;
     task->stack = stack_take(&tasks->stacks);
     arena_open(&task->arena, tasks->source, 0);

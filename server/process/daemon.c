@@ -13,11 +13,13 @@
  */
 #include "server/process/daemon.h"
 
+#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/version.h"
 #include "server/process/secret.h"
 
 enum { SPARE_DESCRIPTORS = 1024 };
@@ -28,64 +30,66 @@ void daemon_settings(struct daemon_options *options, struct setting *rows_out) {
          .kind = SETTING_TEXT,
          .value = &options->data,
          .what = "DIR",
-         .help = "directory of this node"},
+         .help = "The directory for this daemon's files. Required."},
         {.name = "name",
          .kind = SETTING_TEXT,
          .value = &options->name,
          .what = "NAME",
-         .help = "name of this node"},
+         .help = "The daemon's name in logs and in status output."},
         {.name = "host",
          .kind = SETTING_TEXT,
          .value = &options->host,
          .what = "NAME",
-         .help = "its machine: replicas of a row are on different ones where there are several"},
+         .help = "The name of this machine. Replicas go to different hosts if possible."},
         {.name = "node",
          .kind = SETTING_NUMBER,
          .value = &options->node,
          .least = 1,
          .greatest = 900,
          .what = "NUMBER",
-         .help = "number of this node: meta from 1, storage from 11, SQL from 201"},
+         .help = "The daemon's unique number. The controller is 1, storage daemons count from 11, "
+                 "and SQL daemons from 201."},
         {.name = "listen",
          .kind = SETTING_TEXT,
          .value = &options->listen,
          .what = "ADDRESS",
-         .help = "where other nodes connect: unix:PATH or HOST:PORT"},
+         .help =
+             "The address for other daemons, unix:PATH or HOST:PORT. Default: unix:DIR/peer.sock."},
         {.name = "meta",
          .kind = SETTING_TEXT,
          .value = &options->meta,
          .what = "ADDRESS",
-         .help = "where tessera-metad listens"},
+         .help = "The --listen address of the controller, tessera-metad."},
         {.name = "secret-file",
          .kind = SETTING_TEXT,
          .value = &options->secret_file,
          .what = "FILE",
-         .help = "the cluster's secret; nobody connects without it"},
+         .help = "The secret with which daemons authenticate each other. Default: DIR/secret."},
         {.name = "memory",
          .kind = SETTING_SIZE,
          .value = &options->memory_bytes,
          .least = 32 * MIB,
          .greatest = 1024 * 1024 * GIB,
          .what = "SIZE",
-         .help = "for rows and indexes of this node, like 2G"},
+         .help = "The memory for rows and indexes, if this daemon stores rows. Default: 1G."},
         {.name = "processors",
          .kind = SETTING_TEXT,
          .value = &options->processors,
          .what = "LIST",
-         .help = "for this node's loop alone, like 3,67; its other threads run anywhere"},
+         .help = "Pin the event loop, but no other thread, to these processors, such as 3,67."},
         {.name = "batch-rows",
          .kind = SETTING_NUMBER,
          .value = &options->batch_rows,
          .greatest = STEP_ROWS_MAX,
          .what = "NUMBER",
-         .help = "for tests: rows in a batch and in a step of a shard; 0 keeps the usual sizes"},
+         .help = "For tests. Process at most this many rows at a time."},
     };
     memcpy(rows_out, rows, sizeof rows);
 }
 
 void daemon_path(const struct daemon *daemon, const char *name, char path_out[4096]) {
     if (snprintf(path_out, 4096, "%s/%s", daemon->options.data, name) >= 4096)
-        die("the path %s is too long", daemon->options.data);
+        die("the path %s is too long. Choose a shorter --data.", daemon->options.data);
 }
 
 /* Creates the secret if its file is missing. */
@@ -96,7 +100,7 @@ static struct slice daemon_secret(const struct daemon *daemon) {
     else
         daemon_path(daemon, "secret", path);
     enum status status = secret_make(path);
-    if (status != STATUS_OK) die("cannot write a secret to %s: %s", path, status_text(status));
+    if (status != STATUS_OK) die("cannot write a secret to %s: %s", path, file_status_text(status));
     return secret_read(path);
 }
 
@@ -106,7 +110,7 @@ static void daemon_claim_directory(const struct daemon *daemon) {
     if (!ownership_adopt(directory)) _exit(EXIT_FAILED);
     enum status status = directory_make(directory);
     if (status != STATUS_OK)
-        die("cannot make the directory %s: %s", directory, status_text(status));
+        die("cannot create the directory %s: %s", directory, file_status_text(status));
     if (!ownership_check_entries(directory)) _exit(EXIT_FAILED);
 }
 
@@ -115,8 +119,10 @@ static void daemon_lock(struct daemon *daemon) { /* DAEMON-1 */
     int pid = 0;
     daemon_path(daemon, "pid", path);
     enum status status = file_lock(path, &daemon->lock_fd, &pid);
-    if (status == STATUS_BUSY) die("%s is in use by process %d", daemon->options.data, pid);
-    if (status != STATUS_OK) die("cannot lock %s: %s", path, status_text(status));
+    if (status == STATUS_BUSY)
+        die("%s is in use by process %d. Stop that process, or choose another --data.",
+            daemon->options.data, pid);
+    if (status != STATUS_OK) die("cannot lock %s: %s", path, file_status_text(status));
 }
 
 static void daemon_listen(struct daemon *daemon) {
@@ -133,7 +139,9 @@ static void daemon_choose_address(struct daemon *daemon) {
         return;
     }
     daemon_path(daemon, "peer.sock", path);
-    if (strlen(path) > 100) die("the path %s is too long for a socket", path);
+    if (strlen(path) > 100)
+        die("the path %s is too long for a Unix socket. Choose a shorter --data or set --listen.",
+            path);
     snprintf(daemon->listen_address, sizeof daemon->listen_address, "unix:%.100s", path);
 }
 
@@ -147,8 +155,11 @@ static struct liveness_page *daemon_hold_liveness_page(const struct daemon *daem
 
 void daemon_open(struct daemon *daemon, const struct daemon_options *options, uint8_t role) {
     *daemon = (struct daemon){.options = *options};
+    log_set_name(options->name);
+    log_info("%s " TESSERA_VERSION " is starting in %s (pid %d)", program_invocation_short_name,
+             options->data, (int)getpid());
     if (daemon_host(daemon).size > HOST_CHARS_MAX)
-        die("the name of a host has %d characters at most", HOST_CHARS_MAX);
+        die("--host is too long. Choose a name of at most %d characters.", HOST_CHARS_MAX);
     descriptors_raise(CONNECTIONS_MAX + SPARE_DESCRIPTORS); /* Root can raise the hard limit. */
     daemon_claim_directory(daemon);
     daemon_lock(daemon);
@@ -180,7 +191,7 @@ struct slice daemon_host(const struct daemon *daemon) {
 static void daemon_tell_ready(struct daemon *daemon) { /* DAEMON-1 */
     daemon->is_ready = true;
     file_lock_say(daemon->lock_fd, DAEMON_SERVES);
-    say("%s serves", daemon->options.name);
+    log_info("ready to serve");
 }
 
 static void daemon_bind(const struct daemon *daemon) { /* DAEMON-3 */
@@ -188,11 +199,13 @@ static void daemon_bind(const struct daemon *daemon) { /* DAEMON-3 */
     if (options->processors == NULL) return;
     enum status status = processors_bind(options->processors);
     if (status == STATUS_INVALID)
-        die("--processors takes numbers like 3,67, not %s", options->processors);
+        die("--processors must be a list of numbers such as 3,67, not %s", options->processors);
     if (status == STATUS_OK)
         loop_allow_spinning(daemon->loop);
     else
-        say("%s is not bound: it may not run on processors %s", options->name, options->processors);
+        log_warning("the event loop is not pinned, because this process may not run on processors "
+                    "%s. Check --processors against its CPU affinity and cgroup.",
+                    options->processors);
 }
 
 int daemon_run(struct daemon *daemon, bool (*is_ready)(void *context), void *context) {
@@ -202,9 +215,9 @@ int daemon_run(struct daemon *daemon, bool (*is_ready)(void *context), void *con
         if (!daemon->is_ready && (is_ready == NULL || is_ready(context))) daemon_tell_ready(daemon);
         const char *reason = driver_stop_reason(daemon->driver);
         if (reason == NULL) continue;
-        say("%s stops: %s", daemon->options.name, reason);
+        log_print(LOG_LEVEL_FATAL, "%s", reason);
         return EXIT_STOPPED;
     }
-    say("%s ends", daemon->options.name);
+    log_info("exiting, as requested by a signal");
     return 0; /* DAEMON-2 */
 }

@@ -10,6 +10,11 @@
 /* What data/pid says of a daemon that serves. */
 #define DAEMON_SERVES "serves"
 
+#define DAEMON_DURABILITY_HELP                                                                     \
+    "sync (default): acknowledge a commit after fdatasync on every in-sync replica. replicated: "  \
+    "acknowledge before the sync. If all replicas then lose power, the last 10 ms of commits may " \
+    "be lost, some of them only in part."
+
 struct daemon_options {
     char *data;        /* directory of this node alone */
     char *name;        /* "sql1" */

@@ -2,13 +2,12 @@
  *
  *     DIR/cluster.conf  secret  tls/            once
  *     DIR/mysql.sock*                           of all SQL nodes, when there are several
- *     DIR/meta1/        pid  keeper  log  peer.sock, meta.sqlite
+ *     DIR/meta1/        pid  supervisor  tessera.log  peer.sock, meta.sqlite
  *     DIR/store1/       the same four, log-* checkpoint-*
  *     DIR/sql1/         the same four, mysql.sock           (embedded: meta.sqlite, store/ as well)
  */
 #include "server/process/deployment.h"
 
-#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -78,7 +77,7 @@ void deployment_path(const struct deployment *deployment, const struct deploymen
                             : snprintf(path_out, DEPLOYMENT_PATH_BYTES_MAX, "%s/%s/%s",
                                        deployment->directory, node->name, file);
     if (size < 0 || size >= DEPLOYMENT_PATH_BYTES_MAX)
-        die("the path %s is too long", deployment->directory);
+        die("the path %s is too long. Choose a shorter --data.", deployment->directory);
 }
 
 /* Any user can predict the name and create it first, as a directory or as a link. */
@@ -87,9 +86,8 @@ static void socket_directory_make(const char *directory) {
     if (directory_make(directory) == STATUS_OK && lstat(directory, &facts) == 0 &&
         S_ISDIR(facts.st_mode))
         return;
-    errno = 0;
     die("cannot use %s for the cluster's sockets. Remove it, or move the cluster to a shorter "
-        "path, so that its sockets fit into its own directory",
+        "path, so that its sockets fit into its own directory.",
         directory);
 }
 
@@ -232,9 +230,9 @@ enum status deployment_read(const char *directory, struct deployment *deployment
     if (!ownership_check_entry(path)) return STATUS_DENIED;
     if (!file_exists(path)) return STATUS_NOT_FOUND;
     if (access(path, R_OK) != 0) {
-        say("uid %u may not read %s. The owner of the directory must own all files in it: use "
-            "`chown -R`",
-            (unsigned)geteuid(), path);
+        log_error("uid %u may not read %s. The owner of the directory must own all files in it. "
+                  "Use `chown -R` to correct that.",
+                  (unsigned)geteuid(), path);
         return STATUS_DENIED;
     }
     deployment_settings(deployment_out, &ports, settings);
@@ -260,7 +258,7 @@ enum status deployment_write(const struct deployment *deployment) {
                  (unsigned long)deployment->ports[i]);
     }
     snprintf(text, sizeof text,
-             "# Written by `tessera up`; the nodes of this cluster.\n"
+             "# The nodes of this cluster. `tessera up` writes this file.\n"
              "[cluster]\nstorage = %lu\nreplicas = %lu\nshards = %lu\nmeta = %lu\nsql = %lu\n"
              "hosts = %lu\nembedded = %s\n"
              "bind = %s\ndurability = %s\nmemory = %lu\nport = %lu\nports = %s\n",

@@ -43,9 +43,10 @@ static void PRINTF_LIKE(2, 3) argument_add(struct arguments *arguments, const ch
 /* A program that lies beside this one. */
 static void program_path(const char *name, char path_out[PATH_MAX]) {
     char self[PATH_MAX] = "";
-    if (readlink("/proc/self/exe", self, sizeof self - 1) < 0) die("cannot find the programs");
+    if (readlink("/proc/self/exe", self, sizeof self - 1) < 0)
+        die_errno("cannot read /proc/self/exe, which locates the daemons' programs");
     if (snprintf(path_out, PATH_MAX, "%.3000s/%s", dirname(self), name) >= PATH_MAX)
-        die("cannot find the programs");
+        die("the path of %s is too long. Install Tessera in a shorter path.", name);
 }
 
 /* The node's part of this machine, which may not be the one on which the cluster was made. */
@@ -144,40 +145,50 @@ static _Noreturn void child_run(const struct arguments *arguments, const char *l
     const int outputs[] = {[PROCESS_LOGS] = log, [PROCESS_SPEAKS] = 1, [PROCESS_SILENT] = nothing};
     if (log < 0 || nothing < 0 || dup2(nothing, 0) < 0 || dup2(outputs[inherited->output], 1) < 0 ||
         dup2(log, 2) < 0)
-        die("cannot open %s", log_path);
+        die_errno("cannot open %s", log_path);
     /* Root may have started the tool, and the child must not get root's open files. */
     (void)close_range(3, ~0U, CLOSE_RANGE_CLOEXEC);
     const struct inherited_ports *ports = &inherited->ports;
     if (ports->own >= 0) fcntl(ports->own, F_SETFD, 0);
     if (ports->shared >= 0) fcntl(ports->shared, F_SETFD, 0);
     execv(arguments->list[0], arguments->list);
-    die("cannot start %s", arguments->list[0]);
+    die_errno("cannot start %s", arguments->list[0]);
 }
 
 static int child_start(const struct deployment *deployment, const struct deployment_node *node,
                        const struct arguments *arguments, const struct inherited *inherited) {
     char log_path[DEPLOYMENT_PATH_BYTES_MAX], directory[DEPLOYMENT_PATH_BYTES_MAX];
-    deployment_path(deployment, node, "log", log_path);
+    deployment_path(deployment, node, PROCESS_LOG_FILE, log_path);
     fflush(stdout); /* or the child has it, too */
     int pid = fork();
     if (pid != 0) return pid;
     /* A core dump contains rows and the secret, so it belongs in the node's private directory. */
     deployment_path(deployment, node, "", directory);
-    if (chdir(directory) != 0) die("cannot enter %s", directory);
+    if (chdir(directory) != 0) die_errno("cannot enter %s", directory);
     child_run(arguments, log_path, inherited);
 }
 
 int process_start(const struct deployment *deployment, const struct deployment_node *node,
                   const struct inherited_ports *ports) {
     struct arguments *arguments = calloc(1, sizeof *arguments);
-    if (arguments == NULL) die("no memory to start %s", node->name);
+    if (arguments == NULL) die_no_memory("the arguments of a process");
     arguments_of(deployment, node, arguments);
     arguments_of_ports(ports, arguments);
     const struct inherited inherited = {*ports, PROCESS_LOGS};
     int pid = child_start(deployment, node, arguments, &inherited);
-    if (pid < 0) die("cannot start %s", node->name);
+    if (pid < 0) die_errno("cannot start %s", node->name);
     free(arguments);
     return pid;
+}
+
+/* Earlier releases called the text log "log". The rename keeps the node's history in one file. It
+ * fails harmlessly if there is no old log, or if the new one exists. */
+static void log_rename_old(const struct deployment *deployment,
+                           const struct deployment_node *node) {
+    char old_path[DEPLOYMENT_PATH_BYTES_MAX], new_path[DEPLOYMENT_PATH_BYTES_MAX];
+    deployment_path(deployment, node, "log", old_path);
+    deployment_path(deployment, node, PROCESS_LOG_FILE, new_path);
+    (void)renameat2(AT_FDCWD, old_path, AT_FDCWD, new_path, RENAME_NOREPLACE);
 }
 
 int process_start_supervisor(const struct deployment *deployment,
@@ -188,30 +199,33 @@ int process_start_supervisor(const struct deployment *deployment,
     enum status status = directory_make(path);
     if (status == STATUS_OK && access(path, W_OK) != 0) status = STATUS_DENIED;
     if (status != STATUS_OK) {
-        fprintf(stderr, "tessera: cannot write into %s: %s\n", path, status_text(status));
+        log_error("cannot write to %s: %s", path, file_status_text(status));
         return -1;
     }
     if (!ownership_check_entries(path)) return -1;
+    log_rename_old(deployment, node);
     program_path("tessera", program);
     if (access(program, X_OK) != 0) {
-        fprintf(stderr,
-                "tessera: uid %u, the owner of %s, may not run %s; install the programs where that "
-                "user can reach them\n",
-                (unsigned)geteuid(), deployment->directory, program);
+        log_error("uid %u, the owner of %s, may not run %s. Install the programs where that user "
+                  "can reach them.",
+                  (unsigned)geteuid(), deployment->directory, program);
         return -1;
     }
     struct arguments *arguments = calloc(1, sizeof *arguments);
-    if (arguments == NULL) die("no memory to start %s", node->name);
+    if (arguments == NULL) die_no_memory("the arguments of a process");
     argument_add(arguments, "%.500s", program);
-    argument_add(arguments, "keep");
+    argument_add(arguments, "supervise");
     argument_add(arguments, "%s", node->name);
     argument_add(arguments, "--data");
     argument_add(arguments, "%s", deployment->directory);
     if (deployment->is_safe_mode) argument_add(arguments, SAFE_MODE_OPTION);
     arguments_of_ports(&inherited->ports, arguments);
     int pid = child_start(deployment, node, arguments, inherited);
+    if (pid < 0)
+        log_error("cannot start a process for %s: %s. Check the free memory and the limit of "
+                  "processes (ulimit -u).",
+                  node->name, strerror(errno));
     free(arguments);
-    if (pid < 0) fprintf(stderr, "tessera: cannot start a process for %s\n", node->name);
     return pid;
 }
 
@@ -222,7 +236,9 @@ bool process_end(int pid, int signal_number, uint32_t timeout_ms) {
      * which programs under a sanitizer end. */
     if (signal_number != SIGKILL) (void)syscall(SYS_pidfd_send_signal, pid_fd, SIGCONT, NULL, 0);
     if (syscall(SYS_pidfd_send_signal, pid_fd, signal_number, NULL, 0) != 0 && errno == EPERM) {
-        say("process %d runs as another user; that user or root must end it with kill", pid);
+        log_error("cannot stop process %d, because it runs as another user. Use `kill` as that "
+                  "user or as root.",
+                  pid);
         timeout_ms = 0;
     }
     struct pollfd poll_fd = {.fd = pid_fd, .events = POLLIN};
@@ -272,15 +288,15 @@ bool process_is_ending(int pid) {
 
 void process_show_log(const struct deployment *deployment, const struct deployment_node *node) {
     char path[DEPLOYMENT_PATH_BYTES_MAX], text[LOG_TAIL_BYTES];
-    deployment_path(deployment, node, "log", path);
+    deployment_path(deployment, node, PROCESS_LOG_FILE, path);
     int fd = ownership_open(path, O_RDONLY);
     FILE *file = fd < 0 ? NULL : fdopen(fd, "r");
     if (file != NULL) {
         (void)fseek(file, -LOG_TAIL_BYTES, SEEK_END); /* a shorter one is read from its start */
         size_t size = fread(text, 1, sizeof text, file);
         fclose(file);
-        if (size > 0) fprintf(stderr, "the end of %s:\n%.*s", path, (int)size, text);
+        if (size > 0) fprintf(stderr, "The end of %s:\n%.*s", path, (int)size, text);
     }
     if (file_disk_is_full(deployment->directory))
-        fprintf(stderr, "tessera: the disk of %s is full\n", deployment->directory);
+        log_error("the disk of %s is full. Free space on it.", deployment->directory);
 }

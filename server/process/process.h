@@ -4,6 +4,9 @@
 
 #include "server/process/deployment.h"
 
+/* The text log in each node's directory. */
+#define PROCESS_LOG_FILE "tessera.log"
+
 /* Where stdout goes: to the node's log, as stderr does; to ours; nowhere. */
 enum process_output { PROCESS_LOGS, PROCESS_SPEAKS, PROCESS_SILENT };
 /* Listening sockets for clients, or -1. */
@@ -19,7 +22,7 @@ struct inherited {
 /* Starts the node's program, whose log is in the node's directory; its process number. */
 int process_start(const struct deployment *deployment, const struct deployment_node *node,
                   const struct inherited_ports *ports);
-/* Starts `tessera keep NODE`, which does that (supervisor.c). -1, with a message: it cannot be. */
+/* Starts `tessera supervise NODE` and returns its pid. On failure it logs why and returns -1. */
 int process_start_supervisor(const struct deployment *deployment,
                              const struct deployment_node *node, const struct inherited *inherited);
 /* Sends the signal and waits until the process is gone; false: it is still there. */

@@ -1,7 +1,6 @@
 /* secret.c: creates and reads the cluster's secret, which is 32 random bytes in hexadecimal. */
 #include "server/process/secret.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -21,15 +20,16 @@ struct slice secret_read(const char *path) {
     struct slice secret;
     struct stat facts;
     enum status status = file_read_owned(path, SECRET_FILE_BYTES_MAX, &secret);
-    if (status != STATUS_OK || stat(path, &facts) != 0) die("cannot read the secret in %s", path);
-    errno = 0; /* No system call is the cause of the failures below. */
+    if (status != STATUS_OK)
+        die("cannot read the secret in %s: %s", path, file_status_text(status));
+    if (stat(path, &facts) != 0) die_errno("cannot read the secret in %s", path);
     if ((facts.st_mode & (S_IRGRP | S_IROTH)) != 0)
         die("refusing %s: other users can read it. Run `chmod 600` on it, and replace the secret "
-            "if they may have done so",
+            "if they may have done so.",
             path);
     while (secret.size > 0 && secret.data[secret.size - 1] == '\n') secret.size--;
     if (secret.size == 0)
-        die("the secret in %s is empty. Restore the file, or remove it while the cluster is down",
+        die("the secret in %s is empty. Restore the file, or remove it while the cluster is down.",
             path);
     return secret;
 }

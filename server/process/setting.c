@@ -12,8 +12,11 @@
 #include <stdlib.h>
 
 #include "base/limits.h"
+#include "base/version.h"
 
 #define FILE_BYTES_MAX ((size_t)1 << 20)
+
+enum { HELP_INDENT = 36, HELP_WIDTH = 100 };
 
 enum status setting_parse_size(const char *text, uint64_t *size_out) {
     char *end;
@@ -96,27 +99,47 @@ static bool setting_set(const struct setting *setting, char *text) {
 
 static enum setting_outcome refuse(const struct program_options *program, const char *where,
                                    const char *problem, const char *name) {
-    fprintf(stderr, "%s: %s%s%s; see %s --help\n", program->name, where, problem, name,
-            program->name);
+    log_error("%s%s%s. See `%s --help`.", where, problem, name, program->name);
     return SETTING_REFUSED;
 }
 
-static enum setting_outcome refuse_value(const struct program_options *program,
-                                         const struct setting *setting, const char *given) {
+static enum setting_outcome refuse_value(const struct setting *setting, const char *given) {
     if (setting->kind == SETTING_CHOICE)
-        fprintf(stderr, "%s: --%s is one of %s, not %s\n", program->name, setting->name,
-                setting->choices, given);
+        log_error("--%s must be one of %s, not \"%s\"", setting->name, setting->choices, given);
     else if (setting->kind == SETTING_FLAG)
-        fprintf(stderr, "%s: --%s is on or off, not %s\n", program->name, setting->name, given);
+        log_error("--%s must be on or off, not \"%s\"", setting->name, given);
     else
-        fprintf(stderr, "%s: --%s is a number from %lu to %lu, not %s\n", program->name,
-                setting->name, (unsigned long)setting->least, (unsigned long)setting->greatest,
-                given);
+        log_error("--%s must be a number from %lu to %lu, not \"%s\"", setting->name,
+                  (unsigned long)setting->least, (unsigned long)setting->greatest, given);
     return SETTING_REFUSED;
+}
+
+bool setting_is_help(const char *argument) {
+    return strcmp(argument, "-h") == 0 || strcmp(argument, "--help") == 0;
+}
+
+void setting_print_version(const char *program_name) {
+    /* The name of a subcommand, as in "tessera up", is not part of the program's name. */
+    printf("%.*s " TESSERA_VERSION "\n", (int)strcspn(program_name, " "), program_name);
+}
+
+/* Prints an option, and its description in a column that is wrapped between words. */
+static void help_print_option(const char *option, const char *help) {
+    int column = printf("  %s", option);
+    while (*help != '\0') {
+        int size = (int)strcspn(help, " ");
+        if (column + 1 + size > HELP_WIDTH) {
+            putchar('\n');
+            column = 0;
+        }
+        column += printf("%*s%.*s", MAX(HELP_INDENT - column, 0) + 1, "", size, help);
+        help += size + (help[size] == ' ');
+    }
+    putchar('\n');
 }
 
 static void help_print(const struct program_options *program) {
-    printf("%s\n\nOptions:\n", program->usage);
+    printf("Usage: %s\n\nOptions:\n", program->usage);
     for (uint32_t i = 0; i < program->setting_count; i++) {
         const struct setting *setting = &program->settings[i];
         char left[64];
@@ -124,10 +147,12 @@ static void help_print(const struct program_options *program) {
         if (setting->help == NULL) continue; /* between our own programs */
         snprintf(left, sizeof left, "--%s%s%s", setting->name, what == NULL ? "" : " ",
                  what == NULL ? "" : what);
-        printf("  %-32s %s\n", left, setting->help);
+        help_print_option(left, setting->help);
     }
-    printf("  %-32s %s\n", "--defaults-file=FILE", "options, one a line; first argument");
-    printf("  %-32s %s\n", "--help", "this text");
+    help_print_option("--defaults-file=FILE",
+                      "Read options from FILE. This must be the first option.");
+    help_print_option("--version", "Print the version and exit.");
+    help_print_option("-h, --help", "Print this help and exit.");
 }
 
 static char *trimmed(char *text) {
@@ -146,7 +171,7 @@ static enum setting_outcome line_read(const struct program_options *program, con
     const struct setting *setting = setting_find(program, name, strlen(name));
     if (setting == NULL) return refuse(program, where, "unknown option ", name); /* SETTING-1 */
     value = trimmed(value);
-    return setting_set(setting, value) ? SETTING_RUN : refuse_value(program, setting, value);
+    return setting_set(setting, value) ? SETTING_RUN : refuse_value(setting, value);
 }
 
 enum setting_outcome setting_read_file(struct program_options *program, const char *path) {
@@ -154,8 +179,11 @@ enum setting_outcome setting_read_file(struct program_options *program, const ch
     char where[300], ours[64];
     bool is_ours = false;
     enum setting_outcome outcome = SETTING_RUN;
-    if (file_read(path, FILE_BYTES_MAX, &bytes) != STATUS_OK)
-        return refuse(program, "", "cannot read ", path);
+    enum status status = file_read(path, FILE_BYTES_MAX, &bytes);
+    if (status != STATUS_OK) {
+        log_error("cannot read %s: %s", path, file_status_text(status));
+        return SETTING_REFUSED;
+    }
     snprintf(ours, sizeof ours, "[%s]", program->group);
     snprintf(where, sizeof where, "%.200s: ", path);
     setting_close(program);
@@ -184,10 +212,6 @@ static enum setting_outcome argument_read(const struct program_options *program,
     size_t size = strcspn(name, "=");
     const struct setting *setting = setting_find(program, name, size);
     *used_out = false;
-    if (strcmp(argument, "--help") == 0) {
-        help_print(program);
-        return SETTING_SHOWN;
-    }
     if (setting == NULL) return refuse(program, "", "unknown option ", argument);
     char *value = name[size] == '=' ? name + size + 1 : name + strlen(name);
     if (name[size] != '=' && setting->kind != SETTING_FLAG) {
@@ -195,7 +219,7 @@ static enum setting_outcome argument_read(const struct program_options *program,
         value = next;
         *used_out = true;
     }
-    return setting_set(setting, value) ? SETTING_RUN : refuse_value(program, setting, value);
+    return setting_set(setting, value) ? SETTING_RUN : refuse_value(setting, value);
 }
 
 enum setting_outcome setting_read(struct program_options *program, int argument_count,
@@ -209,7 +233,13 @@ enum setting_outcome setting_read(struct program_options *program, int argument_
     }
     for (; at < argument_count && outcome == SETTING_RUN; at++) {
         bool used = false;
-        if (strncmp(arguments[at], "--", 2) == 0) {
+        if (setting_is_help(arguments[at])) {
+            help_print(program);
+            outcome = SETTING_SHOWN;
+        } else if (strcmp(arguments[at], "--version") == 0) {
+            setting_print_version(program->name);
+            outcome = SETTING_SHOWN;
+        } else if (strncmp(arguments[at], "--", 2) == 0) {
             char *next = at + 1 < argument_count ? arguments[at + 1] : NULL;
             outcome = argument_read(program, arguments[at], next, &used);
         } else if (program->word_count < program->word_count_max && arguments[at][0] != '-') {

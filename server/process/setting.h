@@ -52,6 +52,11 @@ enum setting_outcome setting_read_file(struct program_options *program, const ch
 
 void setting_close(struct program_options *program);
 
+/* Returns whether the argument is -h or --help. */
+bool setting_is_help(const char *argument);
+/* Prints the answer to --version, such as "tessera-sqld 1.2.3". */
+void setting_print_version(const char *program_name);
+
 /* "512M" to bytes; INVALID, OUT_OF_RANGE. */
 MUST_USE enum status setting_parse_size(const char *text, uint64_t *size_out);
 

@@ -1,5 +1,6 @@
 /* tool/node.c: what commands about a cluster read first; `tessera down`; and one node at a time:
  * stop, kill, pause, resume, pid. */
+#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 
@@ -19,10 +20,12 @@ static bool call_read_deployment(struct node_call *call, const char *directory) 
     case STATUS_OK: return true;
     case STATUS_DENIED: return call_fail(call);
     case STATUS_NOT_FOUND:
-        fprintf(stderr, "tessera: there is no cluster in %s; `tessera up` makes one\n", directory);
+        log_error("there is no cluster in %s. Check --data, or create one with `tessera up`.",
+                  directory);
         return call_fail(call);
     }
-    fprintf(stderr, "tessera: the file cluster.conf in %s is damaged\n", directory);
+    log_error("the file cluster.conf in %s is damaged. Correct it, or restore it from a backup.",
+              directory);
     return call_fail(call);
 }
 
@@ -34,7 +37,7 @@ bool tool_read_call(struct node_call *call, int argument_count, char **arguments
          .kind = SETTING_TEXT,
          .value = &directory,
          .what = "DIR",
-         .help = "of the cluster (" TOOL_DATA_DEFAULT ")"}};
+         .help = "The cluster's data directory. Default: " TOOL_DATA_DEFAULT "."}};
     uint32_t count = 1;
     for (uint32_t i = 0; i < CALL_OWN_MAX && call->own[i].name != NULL; i++)
         settings[count++] = call->own[i];
@@ -52,12 +55,12 @@ bool tool_read_call(struct node_call *call, int argument_count, char **arguments
         return false;
     call->has_node = words[0] != NULL;
     if (call->takes == CALL_WITH_NODE && !call->has_node) {
-        fprintf(stderr, "tessera: which node? see %s --help\n", call->name);
+        log_error("the name of a node is missing. See `%s --help`.", call->name);
         return call_fail(call);
     }
     if (call->has_node && !deployment_find(&call->deployment, words[0], &call->node)) {
-        fprintf(stderr, "tessera: there is no node %s in %s\n", words[0],
-                call->deployment.directory);
+        log_error("there is no node %s in %s. `tessera status` lists the nodes.", words[0],
+                  call->deployment.directory);
         return call_fail(call);
     }
     return true;
@@ -73,7 +76,7 @@ bool tool_end_all(const struct deployment *deployment) {
         int pid = deployment_node_pid(deployment, &nodes[i]);
         supervisor_look(deployment, &nodes[i], &supervisor);
         if (pid == 0 && supervisor.pid == 0) continue;
-        printf("  ending %s (%d)\n", nodes[i].name, pid != 0 ? pid : supervisor.pid);
+        printf("  stopping %s (pid %d)\n", nodes[i].name, pid != 0 ? pid : supervisor.pid);
         fflush(stdout);
         all_ended &= supervisor_end(deployment, &nodes[i], SUPERVISOR_END_NODE);
     }
@@ -82,12 +85,12 @@ bool tool_end_all(const struct deployment *deployment) {
 
 int tool_down(int argument_count, char **arguments) {
     struct node_call call = {.name = "tessera down",
-                             .usage = "tessera down [--data DIR]\n\nEnds all daemons of a cluster. "
-                                      "Its data stays; `tessera up` starts from it.",
+                             .usage = "tessera down [--data DIR]\n\nStops all daemons of a "
+                                      "cluster. The data remains, and `tessera up` starts from it.",
                              .takes = CALL_WITHOUT_NODE};
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
     if (!tool_end_all(&call.deployment)) {
-        fprintf(stderr, "tessera: not every daemon ended\n");
+        log_error("some daemons did not stop. `tessera status` shows which.");
         return 1;
     }
     printf("the cluster in %s is down\n", call.deployment.directory);
@@ -98,20 +101,23 @@ int tool_down(int argument_count, char **arguments) {
 
 static int node_end(const struct node_call *call, int pid, enum supervisor_end way) {
     if (!supervisor_end(&call->deployment, &call->node, way)) {
-        fprintf(stderr, "tessera: %s (%d) does not end\n", call->node.name, pid);
+        log_error("%s (pid %d) did not stop. Check with `ps` whether it hangs in disk I/O or "
+                  "belongs to another user.",
+                  call->node.name, pid);
         return 1;
     }
-    printf("%s (%d) is %s\n", call->node.name, pid,
+    printf("%s (pid %d) is %s\n", call->node.name, pid,
            way == SUPERVISOR_KILL_NODE ? "killed" : "stopped");
     return 0;
 }
 
 static int node_signal(const struct node_call *call, int pid, int number, const char *what) {
     if (kill(pid, number) != 0) {
-        fprintf(stderr, "tessera: no signal can be sent to %s (%d)\n", call->node.name, pid);
+        log_error("cannot send a signal to %s (pid %d): %s. See `tessera status`.", call->node.name,
+                  pid, strerror(errno));
         return 1;
     }
-    printf("%s (%d) is %s\n", call->node.name, pid, what);
+    printf("%s (pid %d) is %s\n", call->node.name, pid, what);
     return 0;
 }
 
@@ -121,24 +127,28 @@ static int node_do(const struct node_call *call, const char *command) {
     supervisor_look(&call->deployment, &call->node, &supervisor);
     bool is_end = strcmp(command, "stop") == 0 || strcmp(command, "kill") == 0;
     if (pid == 0 && (!is_end || supervisor.pid == 0)) {
-        fprintf(stderr, "tessera: %s is not running\n", call->node.name);
+        log_error("%s is not running. `tessera start` starts it.", call->node.name);
         return 1;
     }
     if (strcmp(command, "stop") == 0) return node_end(call, pid, SUPERVISOR_END_NODE);
     if (strcmp(command, "kill") == 0) return node_end(call, pid, SUPERVISOR_KILL_NODE);
     if (strcmp(command, "pause") == 0) return node_signal(call, pid, SIGSTOP, "paused");
-    if (strcmp(command, "resume") == 0) return node_signal(call, pid, SIGCONT, "going on");
+    if (strcmp(command, "resume") == 0) return node_signal(call, pid, SIGCONT, "resumed");
     printf("%d\n", pid);
     return 0;
 }
 
 int tool_node(int argument_count, char **arguments) {
-    char name[32], usage[400];
+    char name[32], usage[600];
     snprintf(name, sizeof name, "tessera %s", arguments[0]);
     snprintf(usage, sizeof usage,
-             "tessera %s NODE [--data DIR]\n\nNODE is meta1, store1.., sql1.., as `tessera status` "
-             "names them.\n  stop    SIGTERM     kill    SIGKILL; both stay down until `tessera "
-             "start`\n  pause   SIGSTOP     resume  SIGCONT\n  pid     prints its process number",
+             "tessera %s NODE [--data DIR]\n\n"
+             "NODE is a name that `tessera status` shows, such as meta1, store2 or sql1.\n\n"
+             "  stop    Stop the daemon with SIGTERM. It stays down until `tessera start`.\n"
+             "  kill    Stop the daemon with SIGKILL. It stays down until `tessera start`.\n"
+             "  pause   Freeze the daemon with SIGSTOP.\n"
+             "  resume  Continue the daemon with SIGCONT.\n"
+             "  pid     Print the daemon's process id.",
              arguments[0]);
     struct node_call call = {.name = name, .usage = usage, .takes = CALL_WITH_NODE};
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;

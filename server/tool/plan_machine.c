@@ -7,8 +7,8 @@
 static const char usage[] =
     "tessera plan [options]\n"
     "\n"
-    "Prints how `tessera up` with the same options would divide this machine, or one that you\n"
-    "describe, among the daemons of a new cluster, and why. Nothing is started.";
+    "Shows how many daemons `tessera up` would start with the same options, how much memory each\n"
+    "would get, and why. It starts nothing.";
 
 enum { SETTING_COUNT = 7, TEXT_BYTES_MAX = 40 };
 
@@ -16,11 +16,12 @@ bool tool_make_layout(const struct topology *topology, const struct layout_wish 
                       struct layout *layout_out) {
     layout_make(topology, wish, layout_out);
     if (layout_out->storage % layout_out->replicas != 0) {
-        fprintf(stderr, "tessera: --storage must be a multiple of --replicas\n");
+        log_error("--storage must be a multiple of --replicas");
         return false;
     }
     if (wish->binding != LAYOUT_BIND || layout_out->placement == LAYOUT_BOUND) return true;
-    fprintf(stderr, "tessera: --bind needs 8 cores or more, one for each daemon, and no quota\n");
+    log_error("--bind needs 8 cores or more, one core for each daemon, and no CPU quota. Omit "
+              "--bind, or start fewer daemons.");
     return false;
 }
 
@@ -51,49 +52,52 @@ static void print_bytes(const char *what, uint64_t bytes, const char *why) {
 
 static void print_machine(const struct topology *topology) {
     char text[TEXT_BYTES_MAX];
-    print_count("cores", topology->core_count, "that may be used");
-    print_count("threads", topology->processor_count, "of these cores");
+    print_count("cores", topology->core_count, "available to this process");
+    print_count("threads", topology->processor_count, "hardware threads of these cores");
     if (topology->quota_milli / 1000 < topology->processor_count) {
         snprintf(text, sizeof text, "%.1f", topology->quota_milli / 1000.0);
-        print_line("quota", text, "threads may run at a time, by quota");
+        print_line("quota", text, "CPUs allowed by the cgroup's quota");
     }
-    print_bytes("memory", topology->memory_bytes, "that may be used");
+    print_bytes("memory", topology->memory_bytes, "available to this process");
 }
 
 static const char *reason_text(enum layout_reason reason) {
     switch (reason) {
-    case LAYOUT_WISH: return "as asked for";
-    case LAYOUT_SMALL: return "the smallest cluster: all take turns on fewer than 4 cores";
-    case LAYOUT_CORES: return "each keeps a core busy; about half of them are for either kind";
-    case LAYOUT_MEMORY: return "more of them would have too little memory each";
-    case LAYOUT_PARTNER: return "the others could not keep more of them busy";
-    case LAYOUT_LIMIT: return "no machine has more";
+    case LAYOUT_WISH: return "as requested";
+    case LAYOUT_SMALL: return "the minimum, because there are fewer than 4 cores";
+    case LAYOUT_CORES: return "one daemon per core, about half for storage and half for SQL";
+    case LAYOUT_MEMORY: return "limited by memory: more daemons would get too little each";
+    case LAYOUT_PARTNER: return "limited to twice the number of daemons of the other kind";
+    case LAYOUT_LIMIT: return "the maximum for one machine";
     }
     UNREACHABLE();
 }
 
 static const char *shards_text(enum layout_reason reason) {
-    if (reason == LAYOUT_WISH) return "in each group of replicas, as asked for";
-    if (reason == LAYOUT_SMALL) return "in each group of replicas: more would only take turns";
-    return "in each group of replicas: each storage daemon leads one";
+    if (reason == LAYOUT_WISH) return "in each node group, as requested";
+    if (reason == LAYOUT_SMALL) return "in each node group, because there are fewer than 4 cores";
+    return "in each node group, so that each storage daemon is a primary";
 }
 
 static void print_placement(const struct layout *layout) {
-    char text[80] = "the second threads of cores are for disks, network and meta";
+    char text[80] = "sibling hardware threads run disk I/O, the network and the controller";
     switch (layout->placement) {
     case LAYOUT_BOUND:
         if (layout->free_cores > 0)
-            snprintf(text, sizeof text, "%u more are for disks, network and meta",
+            snprintf(text, sizeof text,
+                     "%u other cores run disk I/O, the network and the controller",
                      layout->free_cores);
         print_line("binding", "a core each", text);
         return;
     case LAYOUT_FREE_WISH:
-        print_line("binding", "none", "a cluster of a given size may have neighbours");
+        print_line("binding", "none", "not requested, so the cluster can share this machine");
         return;
     case LAYOUT_FREE_FEW_CORES:
-        print_line("binding", "none", "there are fewer than 8 cores, or not one for each daemon");
+        print_line("binding", "none", "there are fewer than 8 cores, or fewer cores than daemons");
         return;
-    case LAYOUT_FREE_QUOTA: print_line("binding", "none", "time is short, not cores"); return;
+    case LAYOUT_FREE_QUOTA:
+        print_line("binding", "none", "a CPU quota applies, so pinning would not help");
+        return;
     }
     UNREACHABLE();
 }
@@ -105,7 +109,7 @@ static void print_core(const char *kind, uint64_t index, const struct topology *
     core_list(core, list);
     snprintf(name, sizeof name, "%s%lu", kind, (unsigned long)index + 1);
     snprintf(where, sizeof where, "core %u", place);
-    printf("%-11s %-12s processors %s, memory of node %u\n", name, where, list, core->memory_node);
+    printf("%-11s %-12s processors %s, NUMA node %u\n", name, where, list, core->memory_node);
 }
 
 static void print_layout(const struct topology *topology, const struct layout_wish *wish,
@@ -116,12 +120,12 @@ static void print_layout(const struct topology *topology, const struct layout_wi
     print_count("shards", layout->shards, shards_text(layout->shards_reason));
     print_count("sql", layout->sql, reason_text(layout->sql_reason));
     print_bytes("memory", layout->memory_bytes,
-                wish->memory_bytes == 0 ? "for the cluster: three quarters of it"
-                                        : "for the cluster, as asked for");
+                wish->memory_bytes == 0 ? "for the cluster: 3/4 of the available memory"
+                                        : "for the cluster, as requested");
     print_bytes("rows", layout->row_bytes,
-                "in each storage daemon: seven tenths of that, in equal parts");
+                "in each storage daemon: an equal share of 70% of the cluster's memory");
     print_bytes("statements", layout->statement_bytes,
-                "in each SQL daemon: three tenths, but 256 MiB at least");
+                "in each SQL daemon: an equal share of 30%, or 256 MiB if that is more");
     print_placement(layout);
     if (layout->placement != LAYOUT_BOUND) return;
     printf("\n");
@@ -144,46 +148,47 @@ static void deployment_settings(struct plan_call *call, struct setting rows_out[
          .kind = SETTING_TEXT,
          .value = &call->description,
          .what = "TEXT",
-         .help = "another machine, as hwloc writes it: \"numa:2(memory=64GiB) core:8 pu:2\""},
+         .help = "Plan for another machine, given in hwloc's synthetic format, such as "
+                 "\"numa:2(memory=64GiB) core:8 pu:2\"."},
         {.name = "memory",
          .kind = SETTING_SIZE,
          .value = &call->wish.memory_bytes,
          .least = 128 * MIB,
          .greatest = UINT64_MAX,
          .what = "SIZE",
-         .help = "for the whole cluster"},
+         .help = "The memory of the whole cluster, such as 8G."},
         {.name = "storage",
          .kind = SETTING_NUMBER,
          .value = &call->wish.storage,
          .least = 1,
          .greatest = NODES_MAX,
          .what = "N",
-         .help = "storage daemons"},
+         .help = "The number of storage daemons."},
         {.name = "replicas",
          .kind = SETTING_NUMBER,
          .value = &call->wish.replicas,
          .least = 1,
          .greatest = REPLICAS_MAX,
          .what = "N",
-         .help = "copies of every row"},
+         .help = "The number of copies of each row."},
         {.name = "shards",
          .kind = SETTING_NUMBER,
          .value = &call->wish.shards,
          .least = 1,
          .greatest = SHARDS_MAX,
          .what = "N",
-         .help = "in each group of replicas"},
+         .help = "The number of shards in each node group."},
         {.name = "sql",
          .kind = SETTING_NUMBER,
          .value = &call->wish.sql,
          .least = 1,
          .greatest = DEPLOYMENT_SQL_MAX,
          .what = "N",
-         .help = "SQL daemons"},
+         .help = "The number of SQL daemons."},
         {.name = "bind",
          .kind = SETTING_FLAG,
          .value = &call->binds,
-         .help = "each daemon to a core",
+         .help = "Pin each storage and SQL daemon to its own core.",
          .was_given = &call->gave_bind},
     };
     memcpy(rows_out, rows, sizeof rows);
@@ -206,7 +211,8 @@ int tool_plan(int argument_count, char **arguments) {
     if (call.description == NULL) {
         topology_read(&topology);
     } else if (topology_invent(call.description, &topology) != STATUS_OK) {
-        fprintf(stderr, "tessera: --topology is not understood: %s\n", call.description);
+        log_error("cannot parse --topology \"%s\". `tessera plan --help` has an example.",
+                  call.description);
         return 1;
     }
     if (!tool_make_layout(&topology, &call.wish, &layout)) return 1;

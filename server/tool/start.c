@@ -26,11 +26,11 @@
 /* ---- safe mode (START-3) ---- */
 
 struct setting tool_safe_mode_setting(bool *value) {
-    return (struct setting){
-        .name = "safe-mode",
-        .kind = SETTING_FLAG,
-        .value = value,
-        .help = "(re)start the SQL daemons without events and persisted variables, for repairs"};
+    return (struct setting){.name = "safe-mode",
+                            .kind = SETTING_FLAG,
+                            .value = value,
+                            .help = "Start or restart the SQL daemons without events and persisted "
+                                    "variables, for repairs."};
 }
 
 void tool_say_safe_mode(const struct deployment *deployment) {
@@ -55,7 +55,7 @@ static void end_unless_in_safe_mode(const struct deployment *deployment,
     int pid = deployment_node_pid(deployment, node);
     if (pid == 0) pid = supervisor.pid;
     if (pid == 0 || process_is_in_safe_mode(pid)) return;
-    printf("  ending %s (%d), to start it in safe mode\n", node->name, pid);
+    printf("  stopping %s (pid %d) to restart it in safe mode\n", node->name, pid);
     fflush(stdout);
     supervisor_end(deployment, node, SUPERVISOR_END_NODE);
 }

@@ -31,7 +31,7 @@ static void start_add(struct tool_start *all, const struct deployment_node *node
     *start = (struct start){.node = *node};
     enum start_need need = start_need(&all->deployment, node);
     if (need == START_NOTHING && deployment_node_serves(&all->deployment, node)) {
-        printf("%s is running already (%d)\n", node->name,
+        printf("%s is already running (pid %d)\n", node->name,
                deployment_node_pid(&all->deployment, node));
         all->count--;
     } else if (!start_begin(&all->deployment, start, need, &inherited)) {
@@ -40,7 +40,7 @@ static void start_add(struct tool_start *all, const struct deployment_node *node
 }
 
 static void start_report_failure(const struct tool_start *all, const struct start *failed) {
-    fprintf(stderr, "tessera: %s ended before it served\n", failed->node.name);
+    log_error("%s exited before it was ready. Its log gives the reason.", failed->node.name);
     process_show_log(&all->deployment, &failed->node);
     starts_undo(&all->deployment, failed, 1);
 }
@@ -52,7 +52,7 @@ static int starts_finish(struct tool_start *all) {
         switch (starts_await(&all->deployment, all->starts, all->count, &failed)) {
         case START_SERVES:
             for (uint32_t i = 0; i < all->count; i++)
-                printf("%s serves (%d)\n", all->starts[i].node.name,
+                printf("%s is ready (pid %d)\n", all->starts[i].node.name,
                        deployment_node_pid(&all->deployment, &all->starts[i].node));
             return all->has_failed ? 1 : 0;
         case START_ENDED:
@@ -60,8 +60,8 @@ static int starts_finish(struct tool_start *all) {
             start_drop(all, failed);
             continue;
         case START_LATE:
-            fprintf(stderr, "tessera: %s runs and does not serve yet; see tessera status\n",
-                    failed->node.name);
+            log_error("%s is running but is not ready yet. `tessera status` shows why.",
+                      failed->node.name);
             return 1;
         case START_INTERRUPTED: starts_undo(&all->deployment, all->starts, all->count); return 1;
         }
@@ -73,7 +73,7 @@ static int starts_finish(struct tool_start *all) {
 static int start_nodes(const struct deployment *deployment, const struct deployment_node *node) {
     struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
     struct tool_start *all = calloc(1, sizeof *all);
-    if (all == NULL) die("no memory");
+    if (all == NULL) die_no_memory("the command");
     all->deployment = *deployment;
     uint32_t count = node != NULL ? 1 : deployment_nodes(deployment, nodes);
     if (node != NULL) nodes[0] = *node;
@@ -89,9 +89,10 @@ int tool_start(int argument_count, char **arguments) {
     bool is_safe_mode = false;
     struct node_call call = {
         .name = "tessera start",
-        .usage = "tessera start [NODE] [--data DIR]\n\nStarts a node, or all that are down, and "
-                 "waits until they serve. A node that ends is\nstarted again, until `tessera "
-                 "stop`, `kill` or `down`.",
+        .usage =
+            "tessera start [NODE] [--data DIR]\n\n"
+            "Starts one daemon, or all that are down, and waits until they serve. A daemon that\n"
+            "exits is restarted, unless `tessera stop`, `kill` or `down` has stopped it.",
         .takes = CALL_WITH_ANY_NODE,
         .own = {tool_safe_mode_setting(&is_safe_mode)}};
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
@@ -107,7 +108,7 @@ static int reset_root(const struct deployment *deployment, const struct deployme
     (void)unlink(path); /* An interrupted call may have left it. */
     enum status status = secret_make(path);
     if (status != STATUS_OK) {
-        fprintf(stderr, "tessera: cannot write %s: %s\n", path, status_text(status));
+        log_error("cannot write %s: %s", path, file_status_text(status));
         return 1;
     }
     struct slice password = secret_read(path);
@@ -117,8 +118,7 @@ static int reset_root(const struct deployment *deployment, const struct deployme
     int exit_status = start_nodes(deployment, NULL);
     if (file_exists(path)) {
         (void)unlink(path);
-        fprintf(stderr,
-                "tessera: the reset did not finish. Run it again when the cluster serves\n");
+        log_error("the reset did not finish. Run it again when the cluster serves.");
         exit_status = 1;
     } else {
         deployment_socket(deployment, node, "mysql.sock", socket_path);

@@ -58,9 +58,9 @@ static uint32_t shards_in_sync(const struct status_report *report, uint16_t node
 }
 
 static const char *state_of(const struct status_report *report, const struct node_state *node) {
-    if (node->pid == 0) return node->supervisor.pid == 0 ? "down" : "ended";
+    if (node->pid == 0) return node->supervisor.pid == 0 ? "down" : "exited";
     if (process_is_paused(node->pid)) return "paused";
-    if (node->reply == NULL) return "silent";
+    if (node->reply == NULL) return "no-reply";
     if (node->node.role == ROLE_STORAGE)
         return shards_in_sync(report, node->node.node) > 0 ? "serving" : "joining";
     if (node->node.role == ROLE_META) return "serving";
@@ -144,27 +144,27 @@ static void note_of_storage(struct status_report *report, struct node_state *nod
             used += (size_t)snprintf(names + used, sizeof names - used, "%s%s",
                                      count++ == 0 ? "" : " and ", report->nodes[i].node.name);
     if (json_is_text(state, "recovering"))
-        node_note(node, "reads its log");
+        node_note(node, "is recovering its rows from the disk");
     else if (count > 0)
-        node_note(node, "waits for %s, which %s the newest rows", names,
+        node_note(node, "is waiting for %s, which %s the newest rows", names,
                   count == 1 ? "has" : "have");
     else if (wait.leader != NULL)
-        node_note(node, "is being brought up to date by %s", wait.leader->node.name);
+        node_note(node, "is catching up with %s", wait.leader->node.name);
     else
-        node_note(node, "waits until meta1 says who leads");
+        node_note(node, "is waiting for the controller to choose a primary");
 }
 
 /* Of one that runs and does not serve. */
 static void note_of_waiting(struct status_report *report, struct node_state *node) {
     const struct node_state *meta = &report->nodes[0];
     if (meta->node.role == ROLE_META && meta != node && meta->pid == 0)
-        node_note(node, "waits for meta1, which is down");
+        node_note(node, "is waiting for meta1, which is down. Run `tessera start`.");
     else if (meta->node.role == ROLE_META && meta->mismatch != NULL)
         node_note(node, "cannot join meta1");
     else if (node->node.role == ROLE_STORAGE)
         note_of_storage(report, node);
     else if (node->node.role == ROLE_SQL && !report->deployment.is_embedded)
-        node_note(node, "waits until every row has a storage daemon that serves it");
+        node_note(node, "is waiting until every shard has a primary");
     else
         node_note(node, "is starting");
 }
@@ -179,14 +179,17 @@ static void report_note(struct status_report *report, struct node_state *node) {
     if (!is_up && node->supervisor.words[0] != '\0')
         node_note(node, "%s", node->supervisor.words);
     else if (node->mismatch != NULL)
-        node_note(node, "%s. Run `tessera down`, then `tessera up`", node->mismatch);
+        node_note(node, "%s. Run `tessera down`, then `tessera up`.", node->mismatch);
     else if (is_up && !process_is_paused(node->pid) &&
              !deployment_node_serves(&report->deployment, &node->node))
         note_of_waiting(report, node);
     else if (is_up && has_full_config_store(node))
-        node_note(node, "decides nothing, because its disk is full");
+        node_note(node, "cannot record failovers or schema changes, because its disk is full. Free "
+                        "space on that disk.");
     else if (is_up && node->supervisor.pid == 0)
-        node_note(node, "is not started again if it ends; `tessera start` changes that");
+        node_note(
+            node,
+            "has no supervisor, so it will not be restarted if it exits. Run `tessera start`.");
 }
 
 static void report_take(struct status_report *report) {
@@ -216,7 +219,7 @@ static void report_free(struct status_report *report) {
 
 static struct status_report *report_open(const struct deployment *deployment) {
     struct status_report *report = calloc(1, sizeof *report);
-    if (report == NULL) die("no memory");
+    if (report == NULL) die_no_memory("the command");
     report->deployment = *deployment;
     heap_open(&report->heap);
     arena_open(&report->arena, &report->heap.source, 0);
@@ -321,15 +324,14 @@ static void report_print(struct status_report *report) {
                node->node.host[0] == '\0' ? "" : " on ", node->node.host);
     }
     if (report->deployment.port != 0)
-        printf("\nclients of all SQL daemons: 127.0.0.1:%lu\n",
+        printf("\nshared port of all SQL daemons: 127.0.0.1:%lu\n",
                (unsigned long)report->deployment.port);
     if (notes_print(report, notes, sizeof notes) > 0) printf("\n%s", notes);
     for (uint32_t i = 0; i < report->count; i++) {
         const struct json *shards = json_get(json_get(report->nodes[i].reply, "store"), "shards");
         for (uint32_t k = 0; k < json_array_length(shards); k++) in_doubt_print(&shards->items[k]);
     }
-    if (!report->deployment.is_embedded)
-        printf("\nnote: one meta daemon over SQLite; there is no redundancy for it\n");
+    if (!report->deployment.is_embedded) printf("\n" TOOL_CONTROLLER_NOTE);
 }
 
 static void node_describe(const struct status_report *report, const struct node_state *node,
@@ -380,11 +382,15 @@ int tool_status(int argument_count, char **arguments) {
     bool wants_json = false;
     struct node_call call = {
         .name = "tessera status",
-        .usage = "tessera status [--data DIR] [--json]\n\nShows every process "
-                 "of a cluster. In SHARDS a star marks those that it leads.",
+        .usage =
+            "tessera status [--data DIR] [--json]\n\n"
+            "Shows the state of each daemon. In the column SHARDS, a star marks the shards for\n"
+            "which the daemon is the primary.",
         .takes = CALL_WITHOUT_NODE,
-        .own = {
-            {.name = "json", .kind = SETTING_FLAG, .value = &wants_json, .help = "for programs"}}};
+        .own = {{.name = "json",
+                 .kind = SETTING_FLAG,
+                 .value = &wants_json,
+                 .help = "Print a JSON document, which includes the daemons' counters."}}};
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
     struct status_report *report = report_open(&call.deployment);
     if (wants_json)

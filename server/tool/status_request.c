@@ -44,7 +44,7 @@ static enum status request_receive_more(struct request *request) {
     if (request->capacity - request->size < 65536) {
         request->capacity = MAX(2 * request->capacity, request->size + 65536);
         request->bytes = realloc(request->bytes, request->capacity);
-        if (request->bytes == NULL) die("no memory for an answer");
+        if (request->bytes == NULL) die_no_memory("a status reply");
     }
     enum status status = request_wait(request, POLLIN);
     if (status == STATUS_OK)

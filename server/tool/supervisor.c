@@ -1,11 +1,11 @@
 /* supervisor.c: who starts a daemon again that has ended?
  *
- * Its keeper: `tessera keep NODE`, a process of its own for each node, which starts the daemon and
- * then only waits.
+ * Each node has a supervisor process, `tessera supervise NODE`, which starts the daemon and then
+ * only waits.
  *
  *   start -> runs -> ended -> pause -> start ...    SIGTERM, SIGINT, SIGQUIT: end it, then yourself
  *
- *   (SUPERVISOR-1) NODE/keeper is locked as long as the keeper lives, so there are never two. It
+ *   (SUPERVISOR-1) NODE/supervisor is locked while the supervisor runs, so there is only one. It
  *       says how the daemon ended last; nothing as long as it never has.
  *   (SUPERVISOR-2) Who wants a node to end tells its keeper, which knows the daemon from its first
  *       moment on: what was told to end does not come back.
@@ -24,8 +24,14 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/version.h"
 #include "server/process/setting.h"
 #include "server/tool/tool.h"
+
+#define LOCK_FILE "supervisor"
+/* Earlier releases gave the lock file this name. One of their supervisors may still be running
+ * after an upgrade, and it would restart a daemon that this release has stopped. */
+#define OLD_LOCK_FILE "keeper"
 
 #define PAUSE_MS_MIN 100
 #define PAUSE_MS_MAX 30000
@@ -57,23 +63,24 @@ static int supervisor_wait(const struct supervisor *supervisor, int pid_fd, int 
 static bool supervisor_learn_end(int pid, char how_out[HOW_BYTES_MAX]) {
     int status;
     if (waitpid(pid, &status, 0) != pid) { /* SUPERVISOR-3: not a child of ours */
-        snprintf(how_out, HOW_BYTES_MAX, "ended");
+        snprintf(how_out, HOW_BYTES_MAX, "exited");
         return true;
     }
     if (WIFSIGNALED(status)) {
-        snprintf(how_out, HOW_BYTES_MAX, "was ended by signal %d (%s)", WTERMSIG(status),
+        snprintf(how_out, HOW_BYTES_MAX, "was killed by signal %d (%s)", WTERMSIG(status),
                  strsignal(WTERMSIG(status)));
         return true;
     }
-    snprintf(how_out, HOW_BYTES_MAX, "ended with status %d", WEXITSTATUS(status));
+    snprintf(how_out, HOW_BYTES_MAX, "exited with status %d", WEXITSTATUS(status));
     return WEXITSTATUS(status) != EXIT_UNSYNCED;
 }
 
 /* In the node's log (stderr), for who looks at the keeper (SUPERVISOR-1), and for who started it.
  */
-static void supervisor_tell(const struct supervisor *supervisor, const char *text) {
+static void supervisor_tell(const struct supervisor *supervisor, enum log_level level,
+                            const char *text) {
     file_lock_say(supervisor->lock_fd, text);
-    say("%s %s", supervisor->node.name, text);
+    log_print(level, "%s %s", supervisor->node.name, text);
     printf("%s %s\n", supervisor->node.name, text);
     fflush(stdout);
 }
@@ -92,17 +99,17 @@ static enum supervisor_next supervisor_on_end(struct supervisor *supervisor, int
                                               uint64_t began_us) {
     char how[HOW_BYTES_MAX], count[40] = "", text[FILE_SAID_BYTES_MAX];
     if (!supervisor_learn_end(pid, how)) {
-        supervisor_tell(supervisor,
-                        "ended because its disk does not take what is written, and is not "
-                        "started again: look at the disk first");
+        supervisor_tell(supervisor, LOG_LEVEL_FATAL,
+                        "exited after a failed fsync and is not restarted. Check its disk, and "
+                        "then run `tessera start`.");
         return SUPERVISOR_GIVES_UP;
     }
     supervisor_count_end(supervisor, began_us);
     if (supervisor->end_count > 1)
         snprintf(count, sizeof count, ", %u times in a row", supervisor->end_count);
-    snprintf(text, sizeof text, "%s%s; it starts again after %.1f s", how, count,
+    snprintf(text, sizeof text, "%s%s. It restarts after %.1f s.", how, count,
              supervisor->pause_ms / 1000.0);
-    supervisor_tell(supervisor, text);
+    supervisor_tell(supervisor, LOG_LEVEL_WARNING, text);
     bool is_told = supervisor_wait(supervisor, -1, (int)supervisor->pause_ms) != 0;
     return is_told ? SUPERVISOR_IS_TOLD_TO_END : SUPERVISOR_GOES_ON;
 }
@@ -147,22 +154,45 @@ static int supervisor_signals(void) {
     sigaddset(&set, SIGINT);
     sigaddset(&set, SIGQUIT);
     signal(SIGPIPE, SIG_IGN);
-    if (sigprocmask(SIG_SETMASK, &set, NULL) != 0) die("cannot block signals");
+    if (sigprocmask(SIG_SETMASK, &set, NULL) != 0) die_errno("cannot block signals");
     int fd = signalfd(-1, &set, SFD_CLOEXEC);
-    if (fd < 0) die("cannot watch signals");
+    if (fd < 0) die_errno("cannot create a signalfd");
     return fd;
 }
 
-int tool_keep(int argument_count, char **arguments) {
+/* Takes the node's lock file (SUPERVISOR-1). It first removes the lock file of an earlier release,
+ * which is possible only if no supervisor holds that one. */
+static bool supervisor_lock(struct supervisor *supervisor) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
+    int old_fd = -1, pid = 0;
+    deployment_path(&supervisor->deployment, &supervisor->node, OLD_LOCK_FILE, path);
+    enum status status = file_exists(path) ? file_lock(path, &old_fd, &pid) : STATUS_OK;
+    if (old_fd >= 0) {
+        (void)unlink(path);
+        file_unlock(old_fd);
+    }
+    if (status == STATUS_OK) {
+        deployment_path(&supervisor->deployment, &supervisor->node, LOCK_FILE, path);
+        status = file_lock(path, &supervisor->lock_fd, &pid);
+    }
+    if (status == STATUS_BUSY)
+        log_error("%s already has a supervisor (pid %d). `tessera stop` stops it.",
+                  supervisor->node.name, pid);
+    else if (status != STATUS_OK)
+        log_error("cannot lock %s: %s", path, file_status_text(status));
+    return status == STATUS_OK;
+}
+
+int tool_supervise(int argument_count, char **arguments) {
+    char name[64];
     uint64_t own = 0, shared = 0;
-    int pid = 0;
     bool is_safe_mode = false;
     struct node_call call = {
-        .name = "tessera keep",
-        .usage = "tessera keep NODE [--data DIR]\n\nRuns a node and starts it again whenever it "
-                 "ends, until this command is told to end.\n`tessera up` and `tessera start` run "
-                 "it for each node.",
+        .name = "tessera supervise",
+        .usage =
+            "tessera supervise NODE [--data DIR]\n\n"
+            "Runs one daemon and restarts it whenever it exits, until this command gets SIGTERM.\n"
+            "`tessera up` and `tessera start` run this command for each daemon.",
         .takes = CALL_WITH_NODE,
         .own = {
             {.name = "port-fd", .kind = SETTING_NUMBER, .value = &own, .greatest = 65536},
@@ -172,14 +202,12 @@ int tool_keep(int argument_count, char **arguments) {
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
     call.deployment.is_safe_mode = is_safe_mode;
     struct supervisor supervisor = {.deployment = call.deployment, .node = call.node};
-    deployment_path(&supervisor.deployment, &supervisor.node, "keeper", path);
-    enum status status = file_lock(path, &supervisor.lock_fd, &pid); /* SUPERVISOR-1 */
-    if (status != STATUS_OK) {
-        fprintf(stderr, "tessera: %s cannot be kept: %s\n", path,
-                status == STATUS_BUSY ? "it is kept already" : status_text(status));
-        return 1;
-    }
+    snprintf(name, sizeof name, "%s-supervisor", call.node.name);
+    log_set_name(name);
+    if (!supervisor_lock(&supervisor)) return 1;
     supervisor.signal_fd = supervisor_signals();
+    log_info("tessera " TESSERA_VERSION " is starting as the supervisor of %s (pid %d)",
+             call.node.name, (int)getpid());
     return supervisor_run(&supervisor, (struct inherited_ports){own == 0 ? -1 : (int)own,
                                                                 shared == 0 ? -1 : (int)shared});
 }
@@ -189,7 +217,10 @@ int tool_keep(int argument_count, char **arguments) {
 void supervisor_look(const struct deployment *deployment, const struct deployment_node *node,
                      struct supervisor_view *view_out) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
-    deployment_path(deployment, node, "keeper", path);
+    deployment_path(deployment, node, OLD_LOCK_FILE, path);
+    view_out->pid = file_lock_look(path, view_out->words);
+    if (view_out->pid != 0) return;
+    deployment_path(deployment, node, LOCK_FILE, path);
     view_out->pid = file_lock_look(path, view_out->words);
 }
 

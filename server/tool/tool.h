@@ -15,10 +15,13 @@ int tool_start(int argument_count, char **arguments);
 int tool_reset_root(int argument_count, char **arguments);
 /* One node: stop, kill, pause, resume, pid. */
 int tool_node(int argument_count, char **arguments);
-int tool_keep(int argument_count, char **arguments);
+int tool_supervise(int argument_count, char **arguments);
 
 /* The directory that commands take when none is named. */
 #define TOOL_DATA_DEFAULT "tessera-data"
+
+#define TOOL_CONTROLLER_NOTE                                                                       \
+    "note: the controller (meta1) has no replica. Failover, DDL and LOCK TABLES need it.\n"
 
 /* ---- commands about a cluster that is there: "tessera COMMAND [NODE] [--data DIR]" ---- */
 

@@ -20,6 +20,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "server/process/daemon.h"
 #include "server/process/secret.h"
 #include "server/tool/start.h"
 #include "server/tool/supervisor.h"
@@ -28,10 +29,10 @@
 static const char usage[] =
     "tessera up [options]\n"
     "\n"
-    "Starts a cluster on this machine; from its data, when DIR has one. It is one meta, two\n"
-    "storage and one SQL daemon, and more of both on 4 cores and more, unless you say otherwise:\n"
-    "`tessera plan` says how many, and why. A daemon that ends is started again.\n"
-    "Without --background the cluster ends with Ctrl-C.";
+    "Creates a cluster on this machine, or restarts the one that DIR holds. By default it has one\n"
+    "controller, two storage daemons and one SQL daemon. A larger machine gets more daemons, as\n"
+    "`tessera plan` shows. A daemon that exits is restarted. Without --background, Ctrl-C stops\n"
+    "the cluster.";
 
 #define UP_LOCK "up.lock"
 
@@ -60,18 +61,19 @@ static void up_own_settings(struct up *up, struct setting rows_out[OWN_SETTING_C
          .kind = SETTING_TEXT,
          .value = &up->directory,
          .what = "DIR",
-         .help = "where everything is kept (" TOOL_DATA_DEFAULT ")"},
+         .help = "The cluster's data directory. Default: " TOOL_DATA_DEFAULT "."},
         {.name = "port",
          .kind = SETTING_NUMBER,
          .value = &up->port,
          .greatest = 65535,
          .what = "N",
-         .help = "for clients; each of several SQL daemons has one more of its own; 0 picks (3306)",
+         .help = "The TCP port for clients. Several SQL daemons share it, and each also gets one "
+                 "of the following ports. 0 picks free ports. Default: 3306.",
          .was_given = &up->gave_port},
         {.name = "background",
          .kind = SETTING_FLAG,
          .value = &up->is_in_background,
-         .help = "return when it serves"},
+         .help = "Return as soon as the cluster serves, and leave it running."},
         tool_safe_mode_setting(&up->deployment.is_safe_mode),
     };
     memcpy(rows_out, rows, sizeof rows);
@@ -86,7 +88,7 @@ static void up_count_settings(struct up *up, struct setting rows_out[COUNT_SETTI
          .least = 1,
          .greatest = NODES_MAX,
          .what = "N",
-         .help = "storage daemons (as `tessera plan` says)",
+         .help = "The number of storage daemons. Default: see `tessera plan`.",
          .was_given = &up->gave_storage},
         {.name = "replicas",
          .kind = SETTING_NUMBER,
@@ -94,7 +96,7 @@ static void up_count_settings(struct up *up, struct setting rows_out[COUNT_SETTI
          .least = 1,
          .greatest = REPLICAS_MAX,
          .what = "N",
-         .help = "copies of every row (2, or 1 with one storage daemon)",
+         .help = "The number of copies of each row. Default: 2, or 1 if --storage is odd.",
          .was_given = &up->gave_replicas},
         {.name = "shards",
          .kind = SETTING_NUMBER,
@@ -102,7 +104,8 @@ static void up_count_settings(struct up *up, struct setting rows_out[COUNT_SETTI
          .least = 1,
          .greatest = SHARDS_MAX,
          .what = "N",
-         .help = "in each group of replicas (as `tessera plan` says)",
+         .help = "The number of shards in each node group, which is a set of storage daemons that "
+                 "hold the same rows. Default: see `tessera plan`.",
          .was_given = &up->gave_shards},
         {.name = "meta",
          .kind = SETTING_NUMBER,
@@ -110,14 +113,14 @@ static void up_count_settings(struct up *up, struct setting rows_out[COUNT_SETTI
          .least = 1,
          .greatest = META_NODES_MAX,
          .what = "N",
-         .help = "meta daemons; more than 1 needs etcd, which is not supported yet (1)"},
+         .help = "The number of controllers. Only 1 is supported."},
         {.name = "sql",
          .kind = SETTING_NUMBER,
          .value = &deployment->sql,
          .least = 1,
          .greatest = DEPLOYMENT_SQL_MAX,
          .what = "N",
-         .help = "SQL daemons (as `tessera plan` says)",
+         .help = "The number of SQL daemons. Default: see `tessera plan`.",
          .was_given = &up->gave_sql},
         {.name = "hosts",
          .kind = SETTING_NUMBER,
@@ -125,7 +128,7 @@ static void up_count_settings(struct up *up, struct setting rows_out[COUNT_SETTI
          .least = 1,
          .greatest = NODES_MAX,
          .what = "N",
-         .help = "for tests: this machine plays N of them, and nodes take turns on them (1)",
+         .help = "For tests. Treat the daemons as if they were spread over N hosts.",
          .was_given = &up->gave_hosts},
     };
     memcpy(rows_out, rows, sizeof rows);
@@ -138,13 +141,13 @@ static void up_deployment_settings(struct up *up,
         {.name = "embedded",
          .kind = SETTING_FLAG,
          .value = &deployment->is_embedded,
-         .help = "one process with everything in it, no replica",
+         .help = "Run everything in one process, without replicas.",
          .was_given = &up->gave_embedded},
         {.name = "durability",
          .kind = SETTING_CHOICE,
          .value = &deployment->durability,
          .choices = "sync|replicated",
-         .help = "when a commit is acknowledged (sync)",
+         .help = DAEMON_DURABILITY_HELP,
          .was_given = &up->gave_durability},
         {.name = "memory",
          .kind = SETTING_SIZE,
@@ -152,12 +155,14 @@ static void up_deployment_settings(struct up *up,
          .least = 128 * MIB,
          .greatest = UINT64_MAX,
          .what = "SIZE",
-         .help = "for the whole cluster (what the machine has, less a quarter)",
+         .help =
+             "The memory of the whole cluster, such as 8G. Default: 3/4 of the machine's memory.",
          .was_given = &up->gave_memory},
         {.name = "bind",
          .kind = SETTING_FLAG,
          .value = &deployment->is_bound,
-         .help = "each daemon to a core (on 8 cores and more, if no number of daemons is given)",
+         .help = "Pin each storage and SQL daemon to its own core. Default: on with 8 or more "
+                 "cores, unless --storage or --sql is given.",
          .was_given = &up->gave_bind},
         {.name = "batch-rows",
          .kind = SETTING_NUMBER,
@@ -165,14 +170,15 @@ static void up_deployment_settings(struct up *up,
          .least = 1,
          .greatest = STEP_ROWS_MAX,
          .what = "N",
-         .help = "for tests: work in batches and steps of N rows, as if small tables were large",
+         .help = "For tests. Process at most N rows at a time, so that small tables take the code "
+                 "paths of large ones.",
          .was_given = &up->gave_batch_rows},
     };
     memcpy(rows_out, rows, sizeof rows);
 }
 
 static int refuse(const char *text) {
-    fprintf(stderr, "tessera: %s\n", text);
+    log_error("%s", text);
     return 1;
 }
 
@@ -200,18 +206,17 @@ static bool up_choose_layout(struct up *up) {
     return true;
 }
 
-static const char goes_alone[] = "--embedded is one process: it goes without --storage, "
-                                 "--replicas, --shards, --sql, --hosts and --bind";
+static const char embedded_conflict[] =
+    "--embedded runs one process, so it cannot be combined with --storage, "
+    "--replicas, --shards, --sql, --hosts or --bind";
 
 static int up_check(struct up *up) {
     struct deployment *deployment = &up->deployment;
     if (deployment->meta > 1)
-        return refuse(
-            "--meta above 1 needs a configuration store on several hosts (etcd), which is "
-            "not supported yet");
+        return refuse("--meta must be 1, because a replicated controller is not supported yet");
     if (deployment->is_embedded && (up->gave_storage || up->gave_replicas || up->gave_shards ||
                                     up->gave_sql || up->gave_hosts || up->gave_bind))
-        return refuse(goes_alone);
+        return refuse(embedded_conflict);
     if (deployment->is_embedded)
         deployment->storage = deployment->replicas = deployment->shards = deployment->sql = 1;
     return up_choose_layout(up) ? 0 : 1;
@@ -224,11 +229,11 @@ static int up_check_memory(const struct up *up) {
            there = (double)topology_memory_bytes() / GIB;
     if (asked <= there) return 0;
     if (up->gave_memory)
-        fprintf(stderr, "tessera: --memory asks for %.1f GiB, and this machine has %.1f GiB\n",
-                asked, there);
+        log_error("--memory is %.1f GiB, but this machine has %.1f GiB. Choose a smaller value.",
+                  asked, there);
     else
-        printf("note: the cluster may take %.1f GiB, and this machine has %.1f GiB; --memory takes "
-               "less\n",
+        printf("note: the cluster may use %.1f GiB, but this machine has %.1f GiB. Set a smaller "
+               "--memory.\n",
                asked, there);
     return up->gave_memory ? 1 : 0;
 }
@@ -244,10 +249,9 @@ static int up_compare(const struct up *up, const struct deployment *kept) {
         (up->gave_batch_rows && deployment->batch_rows != kept->batch_rows) ||
         (up->gave_embedded && deployment->is_embedded != kept->is_embedded) ||
         (up->gave_durability && deployment->durability != kept->durability)) {
-        fprintf(stderr,
-                "tessera: %s holds a cluster that was made with other options (see its "
-                "cluster.conf)\n",
-                kept->directory);
+        log_error("%s holds a cluster that was created with other options, which its cluster.conf "
+                  "lists. Omit the options that differ, or choose another --data.",
+                  kept->directory);
         return 1;
     }
     return 0;
@@ -261,9 +265,8 @@ static int port_bind(uint64_t *port) {
     snprintf(address, sizeof address, "127.0.0.1:%lu", (unsigned long)*port);
     enum status status = socket_listen(address, SOCKET_EVERYBODY, &fd);
     if (status != STATUS_OK) {
-        fprintf(stderr,
-                "tessera: port %lu cannot be used: %s; --port takes another one, 0 picks it\n",
-                (unsigned long)*port, status == STATUS_BUSY ? "it is in use" : status_text(status));
+        log_error("cannot listen on port %lu: %s --port 0 picks a free port.", (unsigned long)*port,
+                  socket_listen_status_text(status));
         return -1;
     }
     socket_bound_address(fd, address);
@@ -326,10 +329,9 @@ static bool up_finds_nothing(const struct up *up) {
     for (size_t i = 0; i < ARRAY_COUNT(up_files) + up->node_count; i++) {
         up_path(up, i, path);
         if (!file_exists(path) || strcmp(strrchr(path, '/') + 1, UP_LOCK) == 0) continue;
-        fprintf(stderr,
-                "tessera: %s is there, but no cluster.conf that it belongs to; a new cluster needs "
-                "a directory of its own\n",
-                path);
+        log_error("%s exists, but the directory has no cluster.conf. Restore that file, or choose "
+                  "an empty directory for a new cluster.",
+                  path);
         return false;
     }
     return true;
@@ -341,11 +343,10 @@ static bool up_lock(struct up *up) { /* TOOL-UP-4 */
     deployment_path(&up->deployment, NULL, UP_LOCK, path);
     enum status status = file_lock(path, &up->lock_fd, &pid);
     if (status == STATUS_BUSY)
-        fprintf(stderr, "tessera: another `tessera up` (%d) is at work in %s\n", pid,
-                up->deployment.directory);
+        log_error("another `tessera up` (pid %d) is running in %s. Wait until it has finished.",
+                  pid, up->deployment.directory);
     else if (status != STATUS_OK)
-        fprintf(stderr, "tessera: cannot write into %s: %s\n", up->deployment.directory,
-                status_text(status));
+        log_error("cannot write to %s: %s", up->deployment.directory, file_status_text(status));
     return status == STATUS_OK;
 }
 
@@ -397,7 +398,7 @@ static void up_print(const struct up *up) {
     const struct deployment *deployment = &up->deployment;
     if (deployment->port != 0) {
         deployment_socket(deployment, NULL, "mysql.sock", path);
-        printf("MySQL clients are served at 127.0.0.1:%lu and %s, by whoever has least to do:\n",
+        printf("the least busy SQL daemon accepts MySQL clients at 127.0.0.1:%lu and %s\n",
                (unsigned long)deployment->port, path);
     }
     for (uint32_t i = 0; i < up->node_count; i++) {
@@ -407,9 +408,7 @@ static void up_print(const struct up *up) {
         printf("%s serves MySQL clients at 127.0.0.1:%lu and %s\n", node->name,
                (unsigned long)node->port, path);
     }
-    if (!deployment->is_embedded)
-        printf(
-            "note: one meta daemon; while it is down there is no fail-over, DDL or LOCK TABLES\n");
+    if (!deployment->is_embedded) printf(TOOL_CONTROLLER_NOTE);
     tool_say_safe_mode(deployment);
     fflush(stdout);
 }
@@ -443,16 +442,19 @@ static int up_fail(struct up *up, const char *text) {
 static int up_report_end(struct up *up, const struct start *failed) {
     char text[128];
     process_show_log(&up->deployment, &failed->node);
-    snprintf(text, sizeof text, "%s ended before it served; what was started is ended again",
-             failed->node.name);
+    snprintf(
+        text, sizeof text,
+        "%s exited before it was ready, so the start was undone. Its log above gives the reason.",
+        failed->node.name);
     return up_fail(up, text);
 }
 
 static int up_report_late(struct up *up, const struct start *failed) {
     char text[128];
     if (up->is_new)
-        return up_fail(up, "the cluster does not start in time; it is taken away again");
-    snprintf(text, sizeof text, "%s does not serve yet, and goes on; see `tessera status`",
+        return up_fail(up, "the new cluster was not ready in time, so it was removed. Check the "
+                           "load of this machine, and try again.");
+    snprintf(text, sizeof text, "%s is running but is not ready yet. `tessera status` shows why.",
              failed->node.name);
     int outcome = refuse(text);
     file_unlock(up->lock_fd);
@@ -465,8 +467,7 @@ static int up_run(struct up *up) {
     enum status status = deployment_write(&up->deployment);
     if (status == STATUS_OK) status = up_make_secret(&up->deployment);
     if (status != STATUS_OK) {
-        fprintf(stderr, "tessera: cannot write into %s: %s\n", up->deployment.directory,
-                status_text(status));
+        log_error("cannot write to %s: %s", up->deployment.directory, file_status_text(status));
         return up_fail(up, "nothing was started");
     }
     if (!up_start_all(up)) return up_fail(up, "nothing was started");
@@ -477,7 +478,7 @@ static int up_run(struct up *up) {
         return up->is_in_background ? 0 : up_stay(up);
     case START_ENDED: return up_report_end(up, failed);
     case START_LATE: return up_report_late(up, failed);
-    case START_INTERRUPTED: return up_fail(up, "interrupted; what was started is ended again");
+    case START_INTERRUPTED: return up_fail(up, "interrupted, so the start was undone");
     }
     UNREACHABLE();
 }
@@ -498,10 +499,9 @@ static bool up_check_secret(const struct up *up) {
     if (file_exists(path)) return true;
     for (uint32_t i = 0; i < up->node_count; i++) {
         if (deployment_node_pid(&up->deployment, &up->nodes[i]) == 0) continue;
-        fprintf(stderr,
-                "tessera: %s is missing, and %s still runs with that secret. Restore the file, or "
-                "run `tessera down` first\n",
-                path, up->nodes[i].name);
+        log_error("%s is missing, and %s still runs with that secret. Restore the file, or "
+                  "run `tessera down` first.",
+                  path, up->nodes[i].name);
         return false;
     }
     printf("note: %s is missing, so the cluster gets a new secret\n", path);
@@ -511,7 +511,7 @@ static bool up_check_secret(const struct up *up) {
 static int up_again(struct up *up, struct deployment *kept) {
     int outcome = up_compare(up, kept);
     if (outcome != 0) return outcome;
-    if (kept->is_embedded && up->gave_bind) return refuse(goes_alone);
+    if (kept->is_embedded && up->gave_bind) return refuse(embedded_conflict);
     if (up->gave_memory) kept->memory_bytes = up->deployment.memory_bytes;
     if (up->gave_bind) kept->is_bound = up->deployment.is_bound;
     kept->is_safe_mode = up->deployment.is_safe_mode;
@@ -522,9 +522,9 @@ static int up_again(struct up *up, struct deployment *kept) {
         return 1;
     if (!up_check_secret(up)) return 1;
     if (up_all_run(up)) {
-        printf("the cluster in %s is running already\n", kept->directory);
+        printf("the cluster in %s is already running\n", kept->directory);
         if (up->gave_memory || up->gave_bind)
-            printf("note: --memory and --bind are for daemons that start from now on\n");
+            printf("note: --memory and --bind apply to each daemon at its next start\n");
         up->is_in_background = true;
     } else {
         printf("restarting the cluster in %s\n", kept->directory);
@@ -544,13 +544,12 @@ static int up_first(struct up *up) {
     enum status status = directory_make(up->directory);
     if (status == STATUS_OK) status = deployment_set_directory(&up->deployment, up->directory);
     if (status != STATUS_OK) {
-        fprintf(stderr, "tessera: cannot make the directory %s: %s\n", up->directory,
-                status_text(status));
+        log_error("cannot create the directory %s: %s", up->directory, file_status_text(status));
         return 1;
     }
     if (!up_finds_nothing(up) || !deployment_check_for_start(&up->deployment)) return 1;
     if (!up_lock(up) || !up_finds_nothing(up)) return 1;
-    printf("making a cluster in %s\n", up->deployment.directory);
+    printf("creating a cluster in %s\n", up->deployment.directory);
     return up_run(up);
 }
 
@@ -566,13 +565,14 @@ static int up_in_directory(struct up *up) {
     case STATUS_NOT_FOUND: return up_first(up);
     case STATUS_DENIED: return 1;
     }
-    return refuse("the directory's cluster.conf is damaged");
+    return refuse(
+        "the directory's cluster.conf is damaged. Correct it, or restore it from a backup.");
 }
 
 int tool_up(int argument_count, char **arguments) {
     struct setting settings[UP_SETTING_COUNT];
     struct up *up = calloc(1, sizeof *up);
-    if (up == NULL) die("no memory");
+    if (up == NULL) die_no_memory("the command");
     up->deployment = (struct deployment){.meta = 1, .hosts = 1};
     up->port = PORT_DEFAULT;
     up_own_settings(up, settings);

@@ -22,6 +22,8 @@
 
 #include <inttypes.h>
 
+#define DAMAGE_REMEDY "Rebuild this node from another replica: see docs/operating/recovery.md."
+
 static const struct machine_state states[] = {
     [RECOVERY_LISTING] = {"listing", TO(RECOVERY_PROBING)},
     [RECOVERY_PROBING] = {"probing", TO(RECOVERY_LOADING)},
@@ -74,12 +76,14 @@ void recovery_damaged(struct recovery *recovery, const char *text) {
     CHECK(recovery->reason == NULL);
     if (recovery->place.file_index < recovery->file_count) {
         const struct disk_file *file = &recovery->files[recovery->place.file_index].file;
-        const char *kind = file->kind == DISK_LOG ? "log" : "checkpoint";
-        recovery->reason = arena_printf(
-            recovery->arena, "%s (%s %" PRIu64 " near byte %" PRIu64 ", log end %" PRIu64 ")", text,
-            kind, file->number, recovery->place.offset, recovery->end_lsn);
+        const char *kind = file->kind == DISK_LOG ? "redo" : "checkpoint";
+        recovery->reason =
+            arena_printf(recovery->arena,
+                         "%s (%s file %" PRIu64 " near byte %" PRIu64
+                         ", end of the log at LSN %" PRIu64 "). " DAMAGE_REMEDY,
+                         text, kind, file->number, recovery->place.offset, recovery->end_lsn);
     } else {
-        recovery->reason = text;
+        recovery->reason = arena_printf(recovery->arena, "%s. " DAMAGE_REMEDY, text);
     }
     machine_move(&recovery->machine, RECOVERY_DAMAGED);
     CHECK(recovery->reason != NULL);
@@ -89,12 +93,17 @@ void recovery_refuse(struct recovery *recovery, enum status status) {
     CHECK(recovery->reason == NULL);
     switch (status) {
     case STATUS_FULL:
-        recovery->reason = "the rows need more memory: start with a larger --memory";
+        recovery->reason =
+            "the rows need more memory than this node has. Start it with a larger --memory.";
         break;
     case STATUS_BUSY:
-        recovery->reason = "more transactions are prepared here than this store is set to take";
+        recovery->reason = "the redo log holds more prepared transactions or tables than the "
+                           "limits of this release allow. Run the release that wrote it.";
         break;
-    case STATUS_TOO_LARGE: recovery->reason = "a row is larger than this program takes"; break;
+    case STATUS_TOO_LARGE:
+        recovery->reason =
+            "a stored row is larger than this release supports. Run the release that wrote it.";
+        break;
     default: UNREACHABLE(); /* See recovery_lacks_room. */
     }
     machine_move(&recovery->machine, RECOVERY_REFUSING);
@@ -251,7 +260,8 @@ static enum status confirm_items(struct recovery *recovery) {
 void recovery_log_done(struct recovery *recovery, struct effects *out) {
     struct redo *redo = recovery->options.redo;
     if (!redo_recovered_is_whole(redo)) {
-        recovery_damaged(recovery, "the log ends before what its checkpoint holds");
+        recovery_damaged(recovery,
+                         "the redo log is damaged: it lacks records that the checkpoint contains");
         return;
     }
     enum status status = confirm_items(recovery);
@@ -260,7 +270,7 @@ void recovery_log_done(struct recovery *recovery, struct effects *out) {
         return;
     }
     if (status != STATUS_OK) {
-        recovery_damaged(recovery, "a record of the log cannot be applied");
+        recovery_damaged(recovery, "the redo log is damaged: a record cannot be applied");
         return;
     }
     finish(recovery, out);

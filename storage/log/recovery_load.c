@@ -26,7 +26,7 @@ static void without_checkpoint(struct recovery *recovery, uint32_t bad_count, st
     recovery->checkpoint_file = recovery->file_count;
     recovery->place.file_index = recovery->file_count;
     if (bad_count > 0) {
-        recovery_damaged(recovery, "no checkpoint is whole");
+        recovery_damaged(recovery, "every checkpoint is damaged or incomplete");
         return;
     }
     for (uint32_t i = 0; i < recovery->file_count; i++) {

@@ -69,7 +69,8 @@ static void search_read(struct recovery *recovery, struct effects *out) {
 static void search(struct recovery *recovery, struct effects *out) {
     CHECK(recovery->machine.state == RECOVERY_REPLAYING);
     if (recovery->tail.end_lsn > recovery->end_lsn) { /* RECOVERY-REPLAY-2 */
-        recovery_damaged(recovery, "the log ends before its checkpoint does");
+        recovery_damaged(recovery,
+                         "the redo log is damaged: it ends before the end of the checkpoint");
         return;
     }
     machine_move(&recovery->machine, RECOVERY_SEARCHING);
@@ -103,7 +104,7 @@ void recovery_on_searched(struct recovery *recovery, const struct disk_done *don
         return;
     }
     if (done->status == STATUS_OK && is_proof(recovery, done->bytes)) {
-        recovery_damaged(recovery, "a later part of the log proves that a part of it is damaged");
+        recovery_damaged(recovery, "the redo log is damaged: a part that was synced is unreadable");
         return;
     }
     uint64_t file_bytes = recovery->files[place->file_index].bytes;
@@ -162,7 +163,8 @@ void recovery_replay(struct recovery *recovery, struct effects *out) {
     if (!is_begin && at_border) recovery->last_file = find_segment(recovery, number - 1);
     recovery->place.file_index = recovery->file_count;
     if (!is_begin && (!at_border || recovery->last_file == recovery->file_count)) {
-        recovery_damaged(recovery, "the log does not reach back to the checkpoint");
+        recovery_damaged(
+            recovery, "the redo log is damaged: the files that follow the checkpoint are missing");
         return;
     }
     search(recovery, out);
@@ -272,7 +274,7 @@ void recovery_on_batch(struct recovery *recovery, const struct disk_done *done,
     if (recovery_lacks_room(status)) {
         recovery_refuse(recovery, status);
     } else if (status == STATUS_CORRUPT) {
-        recovery_damaged(recovery, "the log holds records that do not follow each other");
+        recovery_damaged(recovery, "the redo log is damaged: its records are out of sequence");
     } else if (status == STATUS_END || is_stuck) {
         replay_gap(recovery, out);
     } else {

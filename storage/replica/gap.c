@@ -61,8 +61,10 @@ static void gap_send(struct shard *shard, struct replica_peer *peer, struct slic
 static void gap_on_lost(struct shard *shard, struct replica_peer *peer, enum status status,
                         struct effects *out) {
     if (status == STATUS_CORRUPT) {
-        effects_note(out, SLICE_LITERAL("the log on disk is damaged: replicas that need it get a "
-                                        "copy; check this disk"));
+        effects_log(
+            out, LOG_LEVEL_ERROR,
+            SLICE_LITERAL("a part of the redo log cannot be read back, so replicas that need it "
+                          "get a full copy of the shard instead. Check this node's disk."));
         store_want_checkpoint(shard->store);
     }
     replica_lose(shard, peer);

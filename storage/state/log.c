@@ -98,7 +98,10 @@ void shard_log_cut(struct shard *shard, uint64_t position) {
     if (log->fed > position) {
         enum status status =
             redo_cut(shard->store->redo, shard->id, shard_log_term(shard, position), position);
-        if (status != STATUS_OK) shard->store->stop_reason = "the log has no room for a cut";
+        if (status != STATUS_OK)
+            shard->store->stop_reason =
+                "the redo buffer is too full to record that a shard's log was truncated. Check "
+                "that the disk keeps up, and start this node again.";
         log->fed = position;
     }
     log->kept = MIN(log->kept, position);

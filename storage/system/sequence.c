@@ -63,7 +63,9 @@ static struct number_sequence *sequence_of(struct system_sequences *sequences, u
 void sequence_apply(struct shard *shard, uint32_t table_id, uint64_t next_value) {
     struct number_sequence *sequence = sequence_of(&shard->system->sequences, table_id);
     if (sequence == NULL) {
-        shard->store->stop_reason = "too many sequences";
+        shard->store->stop_reason = "the log holds more AUTO_INCREMENT counters than the system "
+                                    "shard can hold. This is a fixed limit that should never be "
+                                    "reached, so please report it as a bug.";
         return;
     }
     sequence->limit = MAX(sequence->limit, next_value);

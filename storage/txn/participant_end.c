@@ -100,7 +100,9 @@ void txn_note_outcome(struct shard *shard, const struct shard_txn *txn, enum out
         outcome.changed = txn->reply_written.changed;
     }
     if (outcome_put(&shard->outcomes, &outcome) != STATUS_OK)
-        shard->store->stop_reason = "the table of outcomes is full";
+        shard->store->stop_reason =
+            "the table of transaction outcomes is full. Check that all SQL daemons respond, "
+            "because their progress frees its entries, and start this node again.";
 }
 
 void txn_refuse_suspended(struct shard *shard, struct shard_txn *txn, enum status status,

@@ -6,6 +6,7 @@ io_tests = [
     'disk',
     'distrust',
     'file',
+    'log',
     'loop',
     'memory',
     'ownership',

@@ -76,7 +76,7 @@ def mysql(server_type, port):
 def print_crashes(cluster):
     """Prints the reports of failed checks and of sanitizers, because the logs are deleted with the cluster."""
     for node in cluster.nodes():
-        with open(os.path.join(cluster.data, node, "log"), errors="replace") as log:
+        with open(os.path.join(cluster.data, node, "tessera.log"), errors="replace") as log:
             if report := re.search(r"(broken invariant|runtime error|ERROR: AddressSanitizer)(.*\n){1,30}", log.read()):
                 print("".join(f"# {node}: {line}\n" for line in report[0].splitlines()), flush=True)
 

@@ -11,6 +11,7 @@ live_tests = {
     'cluster/backup_reads': ['alone'],
     'cluster/deployment': [],
     'cluster/idle_cost': ['extended', 'alone'],
+    'cluster/programs': [],
     'cluster/shared_listener': ['alone'],
     'cluster/shared_settings': [],
     'cluster/supervisor': [],
@@ -63,7 +64,7 @@ live_tests = {
 pytest = ['-m', 'pytest', '-q']
 foreach name, flags : live_tests
     test(name, python, args: [pytest, files(fs.parent(name) / 'test_' + fs.name(name) + '.py')],
-        depends: [server_executables, bench_replay], env: live_env, workdir: source_root,
+        depends: [server_executables, sim_executable, bench_canned, bench_replay], env: live_env, workdir: source_root,
         suite: 'extended' in flags ? ['live', 'extended'] : ['live'],
         is_parallel: 'alone' not in flags, priority: 'alone' in flags ? -10 : 20, timeout: 600)
 endforeach

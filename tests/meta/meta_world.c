@@ -20,8 +20,8 @@ static void world_carry_out(struct meta_world *world) {
     for (uint32_t i = 0; i < world->effects.count; i++) {
         const struct effect *effect = &world->effects.list[i];
         if (effect->kind == EFFECT_SEND) world_take_message(world, effect->message);
-        if (effect->kind != EFFECT_NOTE) continue;
-        buffer_append(&world->notes, effect->note);
+        if (effect->kind != EFFECT_LOG) continue;
+        buffer_append(&world->notes, effect->log.text);
         buffer_append_byte(&world->notes, '\n');
     }
     fake_store_take(&world->store, &world->effects);

@@ -99,14 +99,14 @@ Test(membership, a_closed_connection_has_some_time_to_open_again) {
 
 Test(membership, what_is_decided_of_nodes_and_shards_is_noted_once_with_its_reason) {
     open_pair();
-    cr_assert(meta_world_has_noted(&world, "n11 begins its incarnation 2\n"));
+    cr_assert(meta_world_has_noted(&world, "n11 has registered as incarnation 2\n"));
     meta_world_peer(&world, A, PEER_CLOSED);
-    cr_assert_not(meta_world_has_noted(&world, "is dead"));
+    cr_assert_not(meta_world_has_noted(&world, "is declared dead"));
     meta_world_pass(&world, 400000);
-    cr_assert(meta_world_has_noted(&world, "n11 is dead: its connection is closed\n"));
-    cr_assert(meta_world_has_noted(&world, "shard 1, term 2: n12; in sync: n12\n"));
+    cr_assert(meta_world_has_noted(&world, "n11 is declared dead: its connection is closed\n"));
+    cr_assert(meta_world_has_noted(&world, "shard 1, term 2: the primary is n12, in sync: n12\n"));
     meta_world_suspect(&world, 0, B, 1);
-    cr_assert(meta_world_has_noted(&world, "n12 is dead: its process has ended\n"));
+    cr_assert(meta_world_has_noted(&world, "n12 is declared dead: its process has exited\n"));
     size_t size = world.notes.size;
     meta_world_pass(&world, 2000000);
     cr_assert_eq(world.notes.size, size);
@@ -118,15 +118,15 @@ Test(membership, a_store_without_room_is_noted_once_and_again_when_it_has_some) 
     world.store.is_full = true;
     meta_world_peer(&world, A, PEER_CLOSED);
     meta_world_pass(&world, 1000000);
-    cr_assert(meta_world_has_noted(&world, "nothing is decided until it has room\n"));
-    cr_assert_not(meta_world_has_noted(&world, "n11 is dead"));
+    cr_assert(meta_world_has_noted(&world, "failovers and schema changes are blocked"));
+    cr_assert_not(meta_world_has_noted(&world, "n11 is declared dead"));
     size_t size = world.notes.size;
     meta_world_pass(&world, 2000000);
     cr_assert_eq(world.notes.size, size);
     world.store.is_full = false;
     meta_world_pass(&world, 1000000);
-    cr_assert(meta_world_has_noted(&world, "takes decisions again\n"));
-    cr_assert(meta_world_has_noted(&world, "n11 is dead: its connection is closed\n"));
+    cr_assert(meta_world_has_noted(&world, "is writable again\n"));
+    cr_assert(meta_world_has_noted(&world, "n11 is declared dead: its connection is closed\n"));
     meta_world_close(&world);
 }
 
@@ -248,7 +248,8 @@ static void expect_one_decision(uint64_t revision) {
         cr_assert_eq((meta_world_shard(&world, shard)->primary - A) % 2, 0);
         cr_assert_leq(meta_world_shard(&world, shard)->term, 2);
     }
-    cr_assert(meta_world_has_noted(&world, "host b is gone, with 4 storage nodes\n"));
+    cr_assert(meta_world_has_noted(&world,
+                                   "host b is down: its last 4 storage nodes are declared dead\n"));
     meta_world_close(&world);
 }
 
@@ -270,7 +271,7 @@ Test(membership, one_dead_node_of_a_host_does_not_wait_long_for_the_others) {
     meta_world_pass(&world, 5000);
     cr_assert_not(meta_world_is_live(&world, B));
     cr_assert(meta_world_is_live(&world, B + 2));
-    cr_assert_not(meta_world_has_noted(&world, "is gone"));
+    cr_assert_not(meta_world_has_noted(&world, "is down"));
     meta_world_close(&world);
 }
 

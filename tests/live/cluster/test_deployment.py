@@ -21,6 +21,7 @@ SQLD = f"{TOOL}-sqld"
 def test_plans_match_the_recorded_ones():
     commands = re.findall(r"^\$ tessera (.*)$", EXPECTED.read_text(), re.MULTILINE)
     printed = "".join(f"$ tessera {command}\n" + attempt("bash", "-c", f'"$0" {command}', TOOL).stdout for command in commands)
+    printed = re.sub(r"^\S+Z (?=ERROR)", "", printed, flags=re.MULTILINE)  # An error begins with the time.
     if os.environ.get("RECORD"):
         EXPECTED.write_text(printed)
     assert commands and printed == EXPECTED.read_text()
@@ -42,7 +43,7 @@ def pinned_daemon(tmp_path_factory):
     command = [SQLD, "--embedded", "--data", directory / "data", "--port", "0", "--processors", str(processor)]
     with open(directory / "output", "w") as output, subprocess.Popen(command, stderr=output) as daemon:
         try:
-            assert wait_until(lambda: " serves" in (directory / "output").read_text(), 60)
+            assert wait_until(lambda: "ready to serve" in (directory / "output").read_text(), 60)
             yield daemon.pid, processor
         finally:
             daemon.terminate()
@@ -60,4 +61,4 @@ def test_other_threads_are_not_pinned(pinned_daemon):
 
 
 def test_processors_must_be_numbers(tmp_path):
-    fails(SQLD, "--embedded", "--data", tmp_path / "data", "--port", "0", "--processors", "all", saying="takes numbers")
+    fails(SQLD, "--embedded", "--data", tmp_path / "data", "--port", "0", "--processors", "all", saying="must be a list of numbers")

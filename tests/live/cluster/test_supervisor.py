@@ -18,6 +18,7 @@ import pytest
 from live import TOOL, Cluster, promptly
 
 NODES = ["meta1", "store1", "store2", "sql1"]
+OLD_LOCK_FILE = "keeper"
 
 
 @pytest.fixture(scope="module")
@@ -45,7 +46,7 @@ def all_serve(cluster):
 
 
 def log_of(cluster, node):
-    with open(os.path.join(cluster.data, node, "log"), encoding="utf8") as log:
+    with open(os.path.join(cluster.data, node, "tessera.log"), encoding="utf8") as log:
         return log.read()
 
 
@@ -85,7 +86,7 @@ def test_each_killed_daemon_returns_without_losing_rows(cluster):
         within(20, lambda: serves(cluster, node, pid), lambda: f"{node} is back: {cluster.tool('status')}")
         within(20, lambda: all_serve(cluster), lambda: f"all serve: {cluster.tool('status')}")
         within(40, lambda: len(writer.acknowledged) > before + 25, f"writes after the end of {node}")
-        assert "was ended by signal 9 (Killed)" in log_of(cluster, node), f"the log of {node} says why it ended"
+        assert "was killed by signal 9 (Killed)" in log_of(cluster, node), f"the log of {node} says why it ended"
     writer.stops = True
     writer.join(40)
     found = {int(line) for line in cluster.mysql("SELECT id FROM d.t").split()[1:]}
@@ -103,7 +104,7 @@ def test_a_stopped_daemon_stays_down(cluster):
     cluster.tool("stop", "store2")
     cluster.tool("stop", "sql1")
     started = cluster.tool("start")
-    assert "store2 serves" in started and "sql1 serves" in started, f"start without a name: {started}"
+    assert "store2 is ready" in started and "sql1 is ready" in started, f"start without a name: {started}"
     within(20, lambda: all_serve(cluster), "all serve")
 
 
@@ -115,10 +116,10 @@ def test_restarts_back_off_when_a_daemon_keeps_failing(cluster):
     os.kill(pid, signal.SIGKILL)
     within(20, lambda: re.search(r"([4-9]|\d\d) times in a row", cluster.tool("status")), lambda: cluster.tool("status"))
     status = cluster.tool("status")
-    pause = re.search(r"store2 ended with status 2, \d+ times in a row; it starts again after ([\d.]+) s", status)
+    pause = re.search(r"store2 exited with status 2, \d+ times in a row\. It restarts after ([\d.]+) s", status)
     assert pause and float(pause[1]) >= 0.8, f"the pause grows: {status}"
     failed = run(cluster, "start", "store2")
-    assert failed.returncode == 1 and "store2 ended before it served" in failed.stderr, f"start tells: {failed.stderr}"
+    assert failed.returncode == 1 and "store2 exited before it was ready" in failed.stderr, f"start tells: {failed.stderr}"
     assert state(cluster, "store2")["state"] == "down", "a daemon that `tessera start` could not start is restarted"
     os.rmdir(place)
     cluster.tool("start", "store2")
@@ -127,17 +128,43 @@ def test_restarts_back_off_when_a_daemon_keeps_failing(cluster):
 
 def test_a_daemon_outlives_its_supervisor_and_gets_a_new_one(cluster):
     pid = cluster.pid("store2")
-    with open(os.path.join(cluster.data, "store2", "keeper"), encoding="utf8") as file:
+    with open(os.path.join(cluster.data, "store2", "supervisor"), encoding="utf8") as file:
         supervisor = int(file.readline())
-    second = run(cluster, "keep", "store2")
-    assert second.returncode == 1 and "kept already" in second.stderr, f"a second supervisor: {second.stderr}"
+    second = run(cluster, "supervise", "store2")
+    assert second.returncode == 1 and "already has a supervisor" in second.stderr, f"a second supervisor: {second.stderr}"
     os.kill(supervisor, signal.SIGKILL)
-    within(5, lambda: "not started again" in cluster.tool("status"), lambda: cluster.tool("status"))
+    within(5, lambda: "has no supervisor" in cluster.tool("status"), lambda: cluster.tool("status"))
     assert cluster.pid("store2") == pid, "the daemon goes on without its supervisor"
     cluster.tool("start")
     assert cluster.pid("store2") == pid, "a new supervisor takes it as it is"
     os.kill(pid, signal.SIGKILL)
     within(20, lambda: serves(cluster, "store2", pid), lambda: cluster.tool("status"))
+    within(20, lambda: all_serve(cluster), "all serve")
+
+
+def test_a_supervisor_of_the_previous_release_is_not_duplicated_and_can_be_stopped(cluster):
+    """The previous release had another name for the lock file. A lock belongs to the open file, so
+    renaming the file makes a running supervisor look like one of that release."""
+    directory, pid = os.path.join(cluster.data, "store2"), cluster.pid("store2")
+    os.rename(f"{directory}/supervisor", f"{directory}/{OLD_LOCK_FILE}")
+    assert "already has a supervisor" in run(cluster, "supervise", "store2").stderr
+    assert "already running" in cluster.tool("up", "--background")
+    assert cluster.pid("store2") == pid and not os.path.exists(f"{directory}/supervisor")
+    cluster.tool("stop", "store2")
+    time.sleep(0.5)
+    assert state(cluster, "store2")["state"] == "down", "the old supervisor has restarted the daemon"
+    cluster.tool("start", "store2")
+    assert not os.path.exists(f"{directory}/{OLD_LOCK_FILE}")
+    within(20, lambda: all_serve(cluster), "all serve")
+
+
+def test_the_log_of_the_previous_release_is_continued(cluster):
+    directory = os.path.join(cluster.data, "store2")
+    cluster.tool("stop", "store2")
+    before = log_of(cluster, "store2")
+    os.rename(f"{directory}/tessera.log", f"{directory}/log")
+    cluster.tool("start", "store2")
+    assert log_of(cluster, "store2").startswith(before) and not os.path.exists(f"{directory}/log")
     within(20, lambda: all_serve(cluster), "all serve")
 
 
@@ -157,10 +184,10 @@ def test_a_failed_sync_needs_a_manual_start(cluster):
         with open(os.path.join(programs, "tessera-stored"), "w", encoding="utf8") as stored:
             stored.write("#!/bin/sh\nexit 4\n")
         os.chmod(stored.name, 0o755)
-        keep = subprocess.run([os.path.join(programs, "tessera"), "keep", "store2", "--data", cluster.data], timeout=20,
-                              capture_output=True, text=True, check=False)
-    assert keep.returncode == 1, f"its supervisor gives up: {keep}"
-    assert "store2 ended because its disk does not take what is written" in cluster.tool("status"), cluster.tool("status")
+        supervisor = subprocess.run([os.path.join(programs, "tessera"), "supervise", "store2", "--data", cluster.data], timeout=20,
+                                    capture_output=True, text=True, check=False)
+    assert supervisor.returncode == 1, f"its supervisor gives up: {supervisor}"
+    assert "store2 exited after a failed fsync" in cluster.tool("status"), cluster.tool("status")
     cluster.tool("start", "store2")
     within(20, lambda: all_serve(cluster), "all serve")
 
@@ -172,7 +199,7 @@ def test_a_stale_replica_says_which_node_it_waits_for(cluster):
     cluster.tool("stop", "store2")
     with subprocess.Popen([TOOL, "start", "store1", "--data", cluster.data], stdout=subprocess.PIPE, text=True) as start:
         said = ""
-        while "store1 waits for store2, which has the newest rows" not in said:
+        while "store1 is waiting for store2, which has the newest rows" not in said:
             line = start.stdout.readline()
             assert line, f"it ended and said: {said}"
             said += line
@@ -191,7 +218,7 @@ def test_up_in_the_foreground_runs_until_ctrl_c(cluster):
             said += line
         pid = cluster.pid("store1")
         os.kill(pid, signal.SIGKILL)
-        while "store1 was ended by signal 9" not in said:
+        while "store1 was killed by signal 9" not in said:
             said += up.stdout.readline()
         within(20, lambda: serves(cluster, "store1", pid), lambda: cluster.tool("status"))
         up.send_signal(signal.SIGINT)

@@ -62,7 +62,7 @@ def test_a_new_cluster_serves_within_three_seconds(running):
 
 
 def test_a_second_up_changes_nothing(running):
-    running.tool("up", "--background", saying="running already")
+    running.tool("up", "--background", saying="already running")
 
 
 def test_pid_prints_a_running_process(running):
@@ -76,7 +76,7 @@ def test_kill_and_start_of_a_storage_daemon(running):
     assert running.serves_clients()
     running.tool("start", "store2")
     assert running.state("store2") == "serving"
-    assert "running already" in attempt(TOOL, "start", "store2", "--data", running.path).stdout
+    assert "already running" in attempt(TOOL, "start", "store2", "--data", running.path).stdout
 
 
 def test_kill_and_start_of_the_sql_daemon(running):
@@ -109,7 +109,7 @@ def test_an_unknown_word_is_refused(arguments):
 
 
 def test_two_controllers_are_refused(tmp_path):
-    fails(TOOL, "up", "--meta", "2", "--data", tmp_path / "data", saying="etcd")
+    fails(TOOL, "up", "--meta", "2", "--data", tmp_path / "data", saying="--meta must be 1")
 
 
 def test_other_options_for_an_existing_cluster_are_refused(running):
@@ -122,33 +122,33 @@ def test_a_port_in_use_is_named_and_leaves_no_directory(running, tmp_path):
 
 
 def test_too_much_memory_is_refused_and_leaves_no_directory(tmp_path):
-    fails(TOOL, "up", "--data", tmp_path / "data", "--port", "0", "--memory", "9T", saying="asks for 9216.0 GiB")
+    fails(TOOL, "up", "--data", tmp_path / "data", "--port", "0", "--memory", "9T", saying="--memory is 9216.0 GiB")
     assert not os.listdir(tmp_path)
 
 
 def test_a_directory_below_a_file_is_refused(tmp_path):
     (tmp_path / "file").write_text("kept")
-    fails(TOOL, "up", "--data", tmp_path / "file" / "data", "--port", "0", saying="cannot make the directory")
+    fails(TOOL, "up", "--data", tmp_path / "file" / "data", "--port", "0", saying="cannot create the directory")
 
 
 def test_an_unwritable_place_is_refused():
-    fails(TOOL, "up", "--data", "/proc/tessera", "--port", "0", saying="cannot (make|write)")
+    fails(TOOL, "up", "--data", "/proc/tessera", "--port", "0", saying="cannot (create|write)")
 
 
 def test_a_start_on_a_full_disk_leaves_no_directory(tmp_path):
-    fails(*WITH_FULL_DISK, TOOL, "up", "--data", tmp_path / "data", "--port", "0", "--background", saying="ended before it served")
+    fails(*WITH_FULL_DISK, TOOL, "up", "--data", tmp_path / "data", "--port", "0", "--background", saying="exited before it was ready")
     assert not os.listdir(tmp_path)
 
 
 def test_a_failed_start_keeps_an_existing_directory_empty(tmp_path):
-    fails(*WITH_FULL_DISK, TOOL, "up", "--data", tmp_path, "--port", "0", saying="ended before it served")
+    fails(*WITH_FULL_DISK, TOOL, "up", "--data", tmp_path, "--port", "0", saying="exited before it was ready")
     assert not os.listdir(tmp_path)
 
 
 def test_the_remains_of_another_cluster_are_not_touched(tmp_path):
     (tmp_path / "store1").mkdir()
     (tmp_path / "store1" / "log-0").write_text("kept")
-    fails(TOOL, "up", "--data", tmp_path, "--port", "0", saying="store1 is there")
+    fails(TOOL, "up", "--data", tmp_path, "--port", "0", saying="store1 exists")
     assert os.listdir(tmp_path) == ["store1"] and (tmp_path / "store1" / "log-0").read_text() == "kept"
 
 
@@ -184,12 +184,12 @@ def test_a_new_daemon_stops_cleanly_while_it_generates_its_keys(tmp_path_factory
     for _ in range(10):
         command = [f"{TOOL}-sqld", "--embedded", "--data", tmp_path_factory.mktemp("new"), "--port", "0"]
         with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as daemon:
-            assert any(" serves" in line for line in daemon.stderr)
+            assert any("ready to serve" in line for line in daemon.stderr)
             daemon.terminate()
             said = daemon.stderr.read()
         assert daemon.returncode == 0, said
 
 
-@pytest.mark.parametrize("command", "up plan down status start stop kill pause resume pid keep".split())
+@pytest.mark.parametrize("command", "up plan down status start stop kill pause resume pid supervise reset-root".split())
 def test_command_has_a_help_text(command):
     succeeds(TOOL, command, "--help", saying=f"tessera {command}")

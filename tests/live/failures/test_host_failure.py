@@ -19,14 +19,14 @@ STORES = 4
 
 class Hosts(Cluster):
     def log(self):
-        with open(os.path.join(self.data, "meta1", "log")) as file:
+        with open(os.path.join(self.data, "meta1", "tessera.log")) as file:
             return file.read()
 
     def end_host(self, host):
         """Kills all processes of the host at once, and returns the names of its nodes."""
         nodes = [node for node in self.status() if node["host"] == host]
         pids = []
-        for name in ("keeper", "pid"):  # Supervisors go first, or they would restart their daemons.
+        for name in ("supervisor", "pid"):  # Supervisors go first, or they would restart their daemons.
             for node in nodes:
                 with open(os.path.join(self.data, node["name"], name)) as file:
                     pids.append(int(file.read().split()[0]))
@@ -47,10 +47,10 @@ def lose_host(cluster, clients, check):
     names = cluster.end_host("host2")
     seconds = ledger.stall(clients)
     check(f"writes go on within {STALL_SECONDS} s after a host has ended", seconds <= STALL_SECONDS, f"{seconds:.2f} s")
-    wait_until(lambda: "is gone" in cluster.log()[before:])
+    wait_until(lambda: "is down" in cluster.log()[before:])
     time.sleep(1)
     news = cluster.log()[before:]
-    gone = re.findall(r"host host2 is gone, with (\d+) storage nodes", news)
+    gone = re.findall(r"host host2 is down: its last (\d+) storage nodes", news)
     check("its storage nodes are dead by one decision", gone == [str(STORES // 2)], news)
     moved = re.findall(r"shard (\d+), term", news)
     check("no shard has moved twice", len(moved) == len(set(moved)) and moved, news)

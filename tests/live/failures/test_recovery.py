@@ -56,7 +56,7 @@ def await_rows(cluster, statement, wanted):
 
 
 def log_of(cluster):
-    return "".join(open(path, errors="replace").read() for path in glob.glob(f"{cluster.data}/sql*/log"))
+    return "".join(open(path, errors="replace").read() for path in glob.glob(f"{cluster.data}/sql*/tessera.log"))
 
 
 def status_of(event):

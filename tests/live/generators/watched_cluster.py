@@ -15,7 +15,7 @@ import live
 
 SANITIZED = live.BUILD + "-asan"  # `./runtests --all` builds this directory.
 GONE = {0, 2003, 2006, 2013, 2014, 2055}
-BROKEN = re.compile(r"^(?:\S*/)?([\w.]+):\d+: broken invariant: (.*)$", re.MULTILINE)
+BROKEN = re.compile(r"FATAL \S+ (?:\S*/)?([\w.]+):\d+: broken invariant: (.*)$", re.MULTILINE)
 UNDEFINED = re.compile(r"^(?:\S*/)?([\w.]+):\d+:\d+: runtime error: (.*)$", re.MULTILINE)
 ADDRESS = re.compile(r"ERROR: AddressSanitizer:? ([\w-]+)")
 FRAME = re.compile(r"^ *#\d+ 0x\w+ in (\w+) (?:\S*/)?([\w-]+\.[chy]):\d+", re.MULTILINE)
@@ -140,7 +140,7 @@ class WatchedCluster:
 
     def log(self, node, size=20000):
         """Returns the end of the node's log."""
-        with open(os.path.join(self.cluster.data, node, "log"), "rb") as file:
+        with open(os.path.join(self.cluster.data, node, "tessera.log"), "rb") as file:
             file.seek(max(0, os.path.getsize(file.name) - size))
             return file.read().decode("utf8", "replace")
 

@@ -96,7 +96,7 @@ class Cluster:
 
     def log_tails(self, lines=15):
         tails = []
-        for path in sorted(glob.glob(f"{self.data}/*/log")):
+        for path in sorted(glob.glob(f"{self.data}/*/tessera.log")):
             with open(path, errors="replace") as log:
                 tails += [f"{os.path.relpath(path, self.data)}: {line}" for line in log.readlines()[-lines:]]
         return "".join(tails)

@@ -21,7 +21,7 @@ from live import BUILD, ROOT, wait_until
 
 OWNER, STRANGER = 65534, 65533
 DAEMONS = ("tessera-sqld", "tessera-stored", "tessera-metad")
-COMMANDS = (("up", "--background"), ("start",), ("down",), ("status",), ("reset-root",), ("keep", "sql1"),
+COMMANDS = (("up", "--background"), ("start",), ("down",), ("status",), ("reset-root",), ("supervise", "sql1"),
             *((name, "sql1") for name in ("stop", "kill", "pause", "resume", "pid")))
 UP_EMBEDDED = ("up", "--background", "--port", "0", "--embedded", "--memory", "256M")
 
@@ -80,7 +80,7 @@ def read(path):
 
 
 def pids_of(data):
-    return [int(read(path).split()[0]) for name in ("pid", "keeper") for path in glob.glob(f"{data}/*/{name}")]
+    return [int(read(path).split()[0]) for name in ("pid", "supervisor") for path in glob.glob(f"{data}/*/{name}")]
 
 
 def files_of(data):
@@ -173,7 +173,7 @@ def test_files_are_private_whatever_the_umask(machine, data):
 
 def test_arguments_environment_logs_and_status_hide_the_secret(machine, data):
     secret = read(f"{data}/secret")
-    places = [f"/proc/{pid}/{name}" for pid in pids_of(data) for name in ("cmdline", "environ")] + glob.glob(f"{data}/*/log")
+    places = [f"/proc/{pid}/{name}" for pid in pids_of(data) for name in ("cmdline", "environ")] + glob.glob(f"{data}/*/tessera.log")
     assert len(secret) == 64 and len(places) == 25, f"the test looks at {places}"
     for place in places:
         assert secret not in read(place), f"the secret is in {place}"
@@ -226,7 +226,7 @@ def test_links_and_fifos_in_the_data_directory_are_refused(machine):
               "FIFO": lambda path, _: os.mkfifo(path)}
     log = os.path.relpath(glob.glob(f"{data}/sql1/store/log-*")[0], data)
     for words, plant in plants.items():
-        for name in ("cluster.conf", "secret", "up.lock", "tls/server-key.pem", "sql1/log", "sql1/pid", "sql1/keeper",
+        for name in ("cluster.conf", "secret", "up.lock", "tls/server-key.pem", "sql1/tessera.log", "sql1/pid", "sql1/supervisor",
                      "sql1/meta.sqlite", log):
             with replaced(f"{data}/{name}", plant):
                 machine.refuses(f"{name}: it is a {words}", data, "up", "--background")
@@ -297,7 +297,7 @@ def test_a_daemon_that_root_starts_runs_as_the_owner(machine):
     data = machine.data("meta", OWNER)
     with subprocess.Popen([machine.path("tessera-metad"), "--data", data], stderr=subprocess.PIPE, text=True) as daemon:
         try:
-            assert "serves" in daemon.stderr.readline(), "the daemon does not start"
+            assert any("ready to serve" in line for line in daemon.stderr), "the daemon does not start"
             assert f"Uid:\t{OWNER}\t{OWNER}\t{OWNER}".encode() in read(f"/proc/{daemon.pid}/status"), \
                 "the daemon is still root"
             expect_owner(data)

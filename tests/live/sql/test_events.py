@@ -38,7 +38,7 @@ def await_that(port, sql, wanted, seconds=PATIENCE):
 
 
 def log_of(cluster):
-    return "".join(open(path, errors="replace").read() for path in glob.glob(f"{cluster.data}/sql*/log"))
+    return "".join(open(path, errors="replace").read() for path in glob.glob(f"{cluster.data}/sql*/tessera.log"))
 
 
 def await_log(cluster, text):

@@ -1,0 +1,10 @@
+/* version.h: the release of Tessera, which `--version` prints and each daemon logs when it starts.
+ *
+ * The top-level meson.build checks that its project version is the same.
+ */
+#ifndef BASE_VERSION_H
+#define BASE_VERSION_H
+
+#define TESSERA_VERSION "0.1.0"
+
+#endif

@@ -1,0 +1,130 @@
+/* log.c: formats the lines of the text log.
+ *
+ * A daemon, its threads and its supervisor all append to one file. Each line is written with one
+ * system call, so that their lines do not mix. Nothing here allocates memory, because the message
+ * may be that there is none.
+ */
+#include "io/log.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/version.h"
+
+enum { NAME_BYTES_MAX = 64, MESSAGE_BYTES_MAX = 2048, LINE_BYTES_MAX = 4096 };
+
+#define NO_MEMORY_REMEDY "Free memory on this host, or start the cluster with a smaller --memory."
+
+static char process_name[NAME_BYTES_MAX];
+
+void log_set_name(const char *name) { snprintf(process_name, sizeof process_name, "%s", name); }
+
+static const char *level_name(enum log_level level) {
+    switch (level) {
+    case LOG_LEVEL_INFO: return "INFO";
+    case LOG_LEVEL_WARNING: return "WARNING";
+    case LOG_LEVEL_ERROR: return "ERROR";
+    case LOG_LEVEL_FATAL: return "FATAL";
+    }
+    UNREACHABLE();
+}
+
+/* Writes the time, the level and the name, and returns their length. */
+static size_t prefix_format(enum log_level level, char line_out[LINE_BYTES_MAX]) {
+    struct timespec now;
+    struct tm parts;
+    char seconds[32];
+    clock_gettime(CLOCK_REALTIME, &now);
+    strftime(seconds, sizeof seconds, "%Y-%m-%dT%H:%M:%S", gmtime_r(&now.tv_sec, &parts));
+    const char *name = process_name[0] != '\0' ? process_name : program_invocation_short_name;
+    return (size_t)snprintf(line_out, LINE_BYTES_MAX, "%s.%03ldZ %s %.64s: ", seconds,
+                            now.tv_nsec / 1000000, level_name(level), name);
+}
+
+static void line_write(enum log_level level, const char *message) {
+    char line[LINE_BYTES_MAX];
+    size_t size = prefix_format(level, line);
+    /* A message can contain a name that a SQL user has chosen. Control characters are escaped, so
+     * that such a name cannot forge a line or send commands to the operator's terminal. */
+    for (const char *at = message; *at != '\0' && size + sizeof "\\x00" < sizeof line; at++) {
+        unsigned char byte = (unsigned char)*at;
+        if (byte < 0x20 || byte == 0x7f)
+            size += (size_t)snprintf(line + size, sizeof line - size, "\\x%02x", byte);
+        else
+            line[size++] = *at;
+    }
+    line[size++] = '\n';
+    /* Any other failure is ignored, because there is no place left to report it. */
+    while (write(STDERR_FILENO, line, size) < 0 && errno == EINTR) continue;
+}
+
+void log_print(enum log_level level, const char *format, ...) {
+    char message[MESSAGE_BYTES_MAX];
+    int error = errno;
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(message, sizeof message, format, arguments);
+    va_end(arguments);
+    line_write(level, message);
+    errno = error;
+}
+
+void die(const char *format, ...) {
+    char message[MESSAGE_BYTES_MAX];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(message, sizeof message, format, arguments);
+    va_end(arguments);
+    line_write(LOG_LEVEL_FATAL, message);
+    _exit(EXIT_FAILED);
+}
+
+static const char *errno_remedy(int error) {
+    switch (error) {
+    case ENOSPC:
+    case EDQUOT: return "Free space on that disk.";
+    case EMFILE:
+    case ENFILE: return "Raise the limit of open files (ulimit -n).";
+    case ENOMEM: return NO_MEMORY_REMEDY;
+    case EAGAIN: return "Raise the limit of processes and threads (ulimit -u).";
+    case EFBIG: return "Raise the limit of file sizes (ulimit -f).";
+    case EACCES:
+    case EPERM: return "Check the owner and the permissions of the path.";
+    case EROFS: return "Check the disk, and mount it writable.";
+    case ENOENT:
+    case ENOTDIR:
+    case EISDIR: return "Check that the path exists and has the right file type.";
+    }
+    return "Look for the cause in the kernel's log (dmesg).";
+}
+
+void die_errno(const char *format, ...) {
+    char message[MESSAGE_BYTES_MAX];
+    int error = errno;
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(message, sizeof message, format, arguments);
+    va_end(arguments);
+    die("%s: %s. %s", message, strerror(error), errno_remedy(error));
+}
+
+void die_no_memory(const char *purpose) {
+    die("cannot allocate memory for %s. " NO_MEMORY_REMEDY, purpose);
+}
+
+void die_no_thread(const char *purpose) {
+    die("cannot start a thread for %s. %s", purpose, errno_remedy(EAGAIN));
+}
+
+/* Replaces the weak definition in base/check.c, which has no access to a clock. */
+void check_failed(const char *fact, const char *file, int line) {
+    log_print(LOG_LEVEL_FATAL, "%s:%d: broken invariant: %s", file, line, fact);
+    line_write(LOG_LEVEL_FATAL, "this is a bug in Tessera " TESSERA_VERSION
+                                ". Please report it with this log, and start the daemon again.");
+    abort();
+}

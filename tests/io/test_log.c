@@ -1,0 +1,73 @@
+/* test_log.c: tests for the format of log lines, and for the functions that end the process. */
+#include <criterion/criterion.h>
+#include <errno.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "io/log.h"
+
+enum { TIME_BYTES = sizeof "2026-03-14T09:26:53.589Z " - 1 };
+
+static char output[8192];
+
+/* Runs the function in a child process, stores its stderr in `output`, and returns its wait
+ * status. */
+static int run(void (*function)(void)) {
+    int fds[2], status;
+    cr_assert_eq(pipe(fds), 0);
+    pid_t child = fork();
+    if (child == 0) {
+        dup2(fds[1], STDERR_FILENO);
+        log_set_name("store1");
+        function();
+        _exit(0);
+    }
+    close(fds[1]);
+    cr_assert_eq(waitpid(child, &status, 0), child);
+    cr_assert_gt(read(fds[0], output, sizeof output - 1), TIME_BYTES);
+    close(fds[0]);
+    return status;
+}
+
+static void warn(void) { log_warning("%d\n\033x", 7); }
+
+Test(log, a_line_has_a_level_and_a_name_and_no_control_characters) {
+    run(warn);
+    cr_expect_str_eq(output + TIME_BYTES, "WARNING store1: 7\\x0a\\x1bx\n");
+}
+
+static void log_long_message(void) {
+    static char text[5000];
+    memset(text, '\n', sizeof text - 1);
+    log_info("%s", text);
+}
+
+Test(log, a_long_message_is_cut_and_stays_one_line) {
+    cr_expect_eq(run(log_long_message), 0);
+    cr_expect_leq(strlen(output), 4096);
+    cr_expect_eq(strchr(output, '\n'), output + strlen(output) - 1);
+}
+
+static void fail_to_write(void) {
+    errno = ENOSPC;
+    die_errno("cannot write %s", "a");
+}
+
+Test(log, a_failed_system_call_is_reported_with_its_cause_and_a_remedy) {
+    int status = run(fail_to_write);
+    cr_expect(WIFEXITED(status) && WEXITSTATUS(status) == EXIT_FAILED);
+    cr_expect_str_eq(
+        output + TIME_BYTES,
+        "FATAL store1: cannot write a: No space left on device. Free space on that disk.\n");
+}
+
+static void break_invariant(void) { CHECK(getpid() == 0); }
+
+Test(log, a_failed_check_is_a_fatal_line) {
+    int status = run(break_invariant);
+    cr_expect(WIFSIGNALED(status) && WTERMSIG(status) == SIGABRT);
+    cr_expect_eq(strstr(output, "FATAL store1: "), output + TIME_BYTES);
+    cr_expect_not_null(strstr(output, "broken invariant: getpid() == 0\n"));
+}
