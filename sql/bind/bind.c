@@ -48,8 +48,9 @@ enum status bind_check_size(struct binder *binder, struct expr *expr, uint64_t e
     bind_count(binder, added);
     if (expanded <= EXPANDED_NODES_FREE + EXPANDED_NODES_PER_WRITTEN * binder->written_count)
         return STATUS_OK;
-    return diagnostics_unsupported(binder->diagnostics,
-                                   "expressions that grow so large when they are written out");
+    return diagnostics_unsupported(
+        binder->diagnostics,
+        "an expression that becomes this large when its views and aliases are expanded");
 }
 
 struct hashed_list bind_list(const struct binder *binder, const void *items, size_t item_bytes,
@@ -231,7 +232,8 @@ enum status bind_expression(const struct bind_input *input, const struct ast_exp
     enum status status = bind_expr(&binder, ast, expr_out);
     if (status == STATUS_OK) status = bind_scalar(&binder, *expr_out);
     bool needs_statement = status == STATUS_OK && ((*expr_out)->flags & EXPR_HAS_SUBQUERY) != 0;
-    if (needs_statement) return diagnostics_unsupported(input->diagnostics, "a subquery here");
+    if (needs_statement)
+        return diagnostics_unsupported(input->diagnostics, "a subquery in this clause");
     *rand_state_count_out = binder.statement->rand_state_count;
     return status;
 }

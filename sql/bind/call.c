@@ -341,10 +341,11 @@ enum status bind_call(struct binder *binder, const struct ast_expr *ast, struct 
     bool may_have_window = function->class != FUNCTION_SCALAR;
     bool needs_window = function->class == FUNCTION_WINDOW;
     if (needs_window != has_window && !(has_window && may_have_window))
-        return diagnostics_error_text(binder->diagnostics, ER_PARSE_ERROR,
-                                      needs_window ? "%s needs an OVER clause"
-                                                   : "%s takes no OVER clause",
-                                      function_name(function));
+        return diagnostics_error_text(
+            binder->diagnostics, ER_PARSE_ERROR,
+            needs_window ? "%s needs an OVER clause"
+                         : "%s is not a window function, so it cannot have an OVER clause",
+            function_name(function));
     if (has_window) return bind_window_call(binder, ast, function, out);
     if (function->class == FUNCTION_AGGREGATE) return bind_aggregate(binder, ast, function, out);
     struct expr **args = arena_array(binder->arena, struct expr *, ast->arg_count);

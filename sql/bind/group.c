@@ -501,7 +501,8 @@ enum status bind_lift_chained(struct binder *binder, struct bound_select *select
         const struct expr *result = binder->scope->chained[i];
         if (select->has_rollup && is_row_subquery(select, result->subquery))
             return diagnostics_unsupported(
-                binder->diagnostics, "a subquery that names an alias of a subquery, with ROLLUP");
+                binder->diagnostics,
+                "a subquery that uses the alias of another subquery in a query WITH ROLLUP");
         lift_result(&context, result);
     }
     return STATUS_OK;

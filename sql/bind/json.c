@@ -14,7 +14,8 @@ static enum status path_of(struct binder *binder, struct slice text, struct json
     enum status status = json_path_parse(bind_copy(binder, text), binder->arena, out, &bad_at);
     if (status == STATUS_OK) return status;
     if (status == STATUS_UNSUPPORTED)
-        return diagnostics_unsupported(binder->diagnostics, "this JSON path");
+        return diagnostics_unsupported_count(binder->diagnostics, JSON_DEPTH_LEGS_MAX,
+                                             "** wildcards in a JSON path");
     return diagnostics_error(binder->diagnostics, ER_INVALID_JSON_PATH, (unsigned)bad_at, "");
 }
 

@@ -93,7 +93,9 @@ static enum status compare_rows(struct binder *binder, enum program_op op, const
         return report_columns(binder, left->arg_count);
     }
     bool is_deep = left->arg_count > ROW_COLUMNS_MAX;
-    if (is_deep) return diagnostics_unsupported(binder->diagnostics, "rows of so many columns");
+    if (is_deep)
+        return diagnostics_unsupported_count(binder->diagnostics, ROW_COLUMNS_MAX,
+                                             "columns in a row comparison");
     bool is_equality = op == PROGRAM_EQ || op == PROGRAM_NE || op == PROGRAM_NULL_SAFE_EQ;
     if (!is_equality) return compare_rows_by_order(binder, op, left, right, out);
     enum expr_kind kind = op == PROGRAM_NE ? EXPR_OR : EXPR_AND;
@@ -606,7 +608,7 @@ static struct column_type text_cast_type(const struct expr *arg, const struct co
 enum status bind_cast(struct binder *binder, const struct ast_expr *ast, struct expr **out) {
     if (ast->cast.is_array) return bind_refuse_array(binder->diagnostics);
     if (ast->cast.has_time_zone) {
-        return diagnostics_unsupported(binder->diagnostics, "CAST of this form");
+        return diagnostics_unsupported(binder->diagnostics, "CAST with AT TIME ZONE");
     }
     struct expr *arg;
     struct column_type type;

@@ -414,7 +414,8 @@ static enum status bind_varying_alias(struct binder *binder, const struct ast_ex
                                       struct scope *scope, struct expr **out) {
     if (scope->clause != CLAUSE_FIELDS)
         return diagnostics_unsupported(binder->diagnostics,
-                                       "a subquery that names an alias whose value varies");
+                                       "a subquery outside the select list that uses the alias of "
+                                       "a nondeterministic expression");
     uint32_t count;
     struct bound_item *item =
         &scope->select->items[bind_named_item(binder, scope, ast->column.column, &count)];

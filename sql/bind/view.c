@@ -239,11 +239,13 @@ enum status bind_view(struct binder *binder, const struct bind_view *found,
     const struct parse_input text = bind_parse_input(binder, found->text);
     struct parse_result result;
     if (binder->view_depth >= VIEW_DEPTH_MAX)
-        return diagnostics_unsupported(binder->diagnostics, "views nested so deeply");
+        return diagnostics_unsupported_count(binder->diagnostics, VIEW_DEPTH_MAX,
+                                             "levels of nested views");
     if (binder->view_depth == 0)
         binder->view_count++;
     else if (++binder->inner_view_count > INNER_VIEWS_FREE + VIEW_DEPTH_MAX * binder->view_count)
-        return diagnostics_unsupported(binder->diagnostics, "views that use so many other views");
+        return diagnostics_unsupported(binder->diagnostics,
+                                       "a view that expands to this many other views");
     enum status status = parse_statement(binder->arena, &text, &result);
     if (status == STATUS_CANCELLED) return diagnostics_status(binder->diagnostics, status);
     if (status != STATUS_OK || result.statement->kind != AST_SELECT)

@@ -251,7 +251,8 @@ static enum status check_key_count(struct binder *binder) {
     for (uint32_t i = 0; i < select->window_count; i++)
         count += select->windows[i]->partition_count + select->windows[i]->order_count;
     if (count <= WINDOW_KEYS_MAX) return STATUS_OK;
-    return diagnostics_unsupported(binder->diagnostics, "windows with so many keys");
+    return diagnostics_unsupported_count(binder->diagnostics, WINDOW_KEYS_MAX,
+                                         "window keys in one query block");
 }
 
 /* Binds a window specification. Aliases of the select list are hidden meanwhile (BIND-WINDOW-2). */
@@ -350,7 +351,7 @@ static enum status check_number(struct binder *binder, const struct function *fu
         return diagnostics_error(binder->diagnostics, ER_WRONG_ARGUMENTS,
                                  function_lower_case(function, binder->arena));
     return diagnostics_error_text(binder->diagnostics, ER_PARSE_ERROR,
-                                  "The number of rows of %s is an integer, a variable or ?",
+                                  "The row count of %s must be an integer, a variable or ?",
                                   function_name(function));
 }
 

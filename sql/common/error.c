@@ -169,12 +169,20 @@ enum status diagnostics_status(struct diagnostics *diagnostics, enum status stat
 }
 
 enum status diagnostics_over_budget(struct diagnostics *diagnostics) {
-    return diagnostics_error_text(diagnostics, ER_OUT_OF_SORTMEMORY,
-                                  "The statement needs more memory than its budget");
+    return diagnostics_error_text(
+        diagnostics, ER_OUT_OF_SORTMEMORY,
+        "The statement needs more memory than the limit for one statement");
 }
 
 enum status diagnostics_unsupported(struct diagnostics *diagnostics, const char *what) {
     return diagnostics_error(diagnostics, ER_NOT_SUPPORTED_YET, what);
+}
+
+enum status diagnostics_unsupported_count(struct diagnostics *diagnostics, uint32_t limit,
+                                          const char *things) {
+    char what[128];
+    snprintf(what, sizeof what, "more than %u %s", limit, things);
+    return diagnostics_unsupported(diagnostics, what);
 }
 
 void diagnostics_raise(struct diagnostics *diagnostics, const struct condition *condition) {

@@ -179,9 +179,9 @@ static enum status alter_apply(struct ddl_alter *alter, const struct ast_alter *
     case AST_ALTER_REORGANIZE_PARTITIONS:
     case AST_ALTER_MAINTAIN_PARTITIONS: return ddl_partitions_alter(alter, action);
     case AST_ALTER_EXCHANGE_PARTITION:
-        return diagnostics_error_text(
-            alter->table.diagnostics, ER_PARSE_ERROR,
-            "You have an error in your SQL syntax; EXCHANGE PARTITION stands alone");
+        return diagnostics_error_text(alter->table.diagnostics, ER_PARSE_ERROR,
+                                      "You have an error in your SQL syntax; EXCHANGE PARTITION "
+                                      "cannot be combined with other changes");
     }
     UNREACHABLE();
 }

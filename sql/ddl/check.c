@@ -136,7 +136,8 @@ static void name_charsets(struct ast_expr *expr) {
 }
 
 static enum status tell_many(struct ddl_table *table) {
-    return diagnostics_unsupported(table->diagnostics, "so many CHECKs");
+    return diagnostics_unsupported_count(table->diagnostics, TABLE_CHECK_COUNT_MAX,
+                                         "CHECK constraints in one table");
 }
 
 enum status ddl_check_add(struct ddl_table *table, const struct ast_check *ast,

@@ -117,7 +117,7 @@ enum status ddl_copy_rows(const struct ddl_alter *alter, const struct table *old
     const struct ast_statement *statement = copy_statement(alter, copy);
     if (statement == NULL)
         return diagnostics_unsupported(session->frame->diagnostics,
-                                       "ALTER TABLE that keeps no column");
+                                       "ALTER TABLE that replaces all columns of a table");
     struct exec_copy pieces = {.lock_wait_ms = session->settings->lock_wait_ms,
                                .floor = session->transaction->floor,
                                .keeps_zero = table_auto_increment_column(alter->old) >= 0,
@@ -137,7 +137,7 @@ enum status ddl_copy_alike(struct session *session, const struct table *from,
     const struct ast_statement *statement = copy_statement(&unchanged, copy);
     if (statement == NULL)
         return diagnostics_unsupported(session->frame->diagnostics,
-                                       "copying a table of generated columns alone");
+                                       "copying a table that has only generated columns");
     if (partition.size > 0)
         statement->insert->query->body->select->from.items[0]->partitions =
             (struct ast_identifiers){.items = &partition, .count = 1};

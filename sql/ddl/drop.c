@@ -337,7 +337,8 @@ static enum status rename_once(struct session *session, const struct ast_rename 
 
 enum status ddl_rename_table_run(struct session *session, const struct ast_statement *statement) {
     if (statement->rename->from.count > RENAME_PAIRS_MAX)
-        return diagnostics_unsupported(session->frame->diagnostics, "so many renames at once");
+        return diagnostics_unsupported_count(session->frame->diagnostics, RENAME_PAIRS_MAX,
+                                             "renames in one RENAME TABLE");
     enum status status;
     do status = rename_once(session, statement->rename);
     while (status == STATUS_OLD_SCHEMA);

@@ -96,7 +96,8 @@ enum status ddl_foreign_key_add(struct ddl_table *table, const struct ast_key *k
         diagnostics_warn_text(table->diagnostics, ER_NOT_SUPPORTED_YET,
                               "MATCH FULL and PARTIAL are checked as MATCH SIMPLE, as in InnoDB");
     if (table->foreign_key_count == TABLE_FOREIGN_KEY_MAX)
-        return diagnostics_unsupported(table->diagnostics, "so many FOREIGN KEYs");
+        return diagnostics_unsupported_count(table->diagnostics, TABLE_FOREIGN_KEY_MAX,
+                                             "foreign keys in one table");
     enum status status = name_foreign_key(table, key->constraint, &made);
     if (status == STATUS_OK) status = action_make(table, ast->on_delete, &made.on_delete);
     if (status == STATUS_OK) status = action_make(table, ast->on_update, &made.on_update);
@@ -331,8 +332,8 @@ static enum status check_conditions(struct ddl_table *table) {
                 ddl_text(table, table->checks[i].name), ddl_text(table, changed_by[column]->name));
     }
     if (!ddl_expressions_name(table, is_changed)) return STATUS_OK;
-    return diagnostics_unsupported(
-        table->diagnostics, "a referential action that changes what a generated column reads");
+    return diagnostics_unsupported(table->diagnostics,
+                                   "a referential action on a base column of a generated column");
 }
 
 /* Those who wait for a table of this name, or have it. */

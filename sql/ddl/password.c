@@ -134,7 +134,8 @@ static enum status make(struct session *session, struct account *account, struct
     account->stored = SLICE_EMPTY;
     if (password.size == 0) return STATUS_OK;
     if (options->password_make == NULL)
-        return diagnostics_unsupported(session->frame->diagnostics, "passwords here");
+        return diagnostics_unsupported(session->frame->diagnostics,
+                                       "passwords on a server without password hashing");
     enum status status = options->password_make(options->password_context, account->plugin,
                                                 password, session->frame->arena, &account->stored);
     if (status == STATUS_OK || status == STATUS_TOO_LARGE) return status;

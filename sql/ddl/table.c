@@ -320,7 +320,8 @@ enum status ddl_refused(struct session *session, enum status status) {
     if (status == STATUS_UNAVAILABLE)
         return diagnostics_error_text(
             session->frame->diagnostics, ER_LOCK_WAIT_TIMEOUT,
-            "The dictionary cannot be changed at the moment; try restarting transaction");
+            "The data dictionary cannot be changed now, because the controller is unavailable or "
+            "busy; try restarting transaction");
     if (status == STATUS_TIMEOUT)
         return diagnostics_error(session->frame->diagnostics, ER_LOCK_WAIT_TIMEOUT);
     if (status == STATUS_TOO_LARGE)
@@ -329,7 +330,7 @@ enum status ddl_refused(struct session *session, enum status status) {
             "The definitions that this statement would write to the dictionary are too large");
     if (status == STATUS_UNSUPPORTED)
         return diagnostics_unsupported(session->frame->diagnostics,
-                                       "this change of a table with rows");
+                                       "this change to a table that already has rows");
     return diagnostics_status(session->frame->diagnostics, status);
 }
 

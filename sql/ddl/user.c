@@ -168,7 +168,8 @@ static enum status apply_option(struct session *session, struct account *account
     case AST_USER_REQUIRE_ISSUER:
     case AST_USER_REQUIRE_SUBJECT: break;
     }
-    return diagnostics_unsupported(session->frame->diagnostics, "this requirement of an account");
+    return diagnostics_unsupported(session->frame->diagnostics,
+                                   "REQUIRE X509, CIPHER, ISSUER or SUBJECT");
 }
 
 static enum status refuse_long_password(struct session *session, const char *operation,

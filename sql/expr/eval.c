@@ -499,7 +499,7 @@ enum status expr_eval_routine(const struct expr *expr, struct eval_context *cont
         if (status != STATUS_OK) return status;
     }
     if (context->call_routine == NULL)
-        return diagnostics_unsupported(context->diagnostics, "a stored function here");
+        return diagnostics_unsupported(context->diagnostics, "a stored function in this clause");
     const struct routine_call call = {expr->name,      args,           expr->args,
                                       expr->arg_count, context->arena, expr->security};
     return context->call_routine(context->session, &call, out);

@@ -163,7 +163,8 @@ static enum status eval_waiting(const struct expr *expr, struct eval_context *co
     struct waiting_call call = {
         .function = expr->function, .args = args, .arg_count = expr->arg_count};
     if (context->wait_call == NULL) {
-        return diagnostics_unsupported(context->diagnostics, "a waiting function here");
+        return diagnostics_unsupported(
+            context->diagnostics, "a function that can wait, such as GET_LOCK, in this clause");
     }
     return context->wait_call(context->session, &call, out);
 }

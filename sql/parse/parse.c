@@ -113,7 +113,7 @@ static uint16_t parse_refine(const struct parser *p, uint16_t kind) {
 static void maybe_yield(struct parser *p) {
     p->token_count = 0;
     if (arena_over_budget(p->arena)) {
-        build_error(p, 1038, "The statement needs more memory than its budget");
+        build_error(p, 1038, "The statement needs more memory than the limit for one statement");
         return;
     }
     if (p->waiter == NULL || waiter_wait(p->waiter, WAIT_YIELD) == WAIT_WOKEN) return;

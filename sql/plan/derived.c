@@ -59,7 +59,8 @@ static enum status plan_recursive(struct planner *planner, const struct bound_ct
     if (seeds == query->arm_count) return plan_query_make(planner, query, known, &node->query);
     if (seeds == 0 || query->order_count > 0) {
         return diagnostics_unsupported(planner->input->diagnostics,
-                                       "this form of a recursive common table expression");
+                                       "a recursive common table expression with ORDER BY, or "
+                                       "without a nonrecursive first part");
     }
     node->is_distinct = !query->arms[seeds].is_all;
     node->step_limit = query->limit;
@@ -189,8 +190,8 @@ enum status plan_derived(struct planner *planner, struct bound_table *table,
     }
     const struct bound_query *query = is_cte ? table->cte->query : table->query;
     if (is_cte && query->is_correlated && ++planner->correlated_count > CORRELATED_PLANS_MAX)
-        return diagnostics_unsupported(planner->input->diagnostics,
-                                       "so many references to correlated common table expressions");
+        return diagnostics_unsupported_count(planner->input->diagnostics, CORRELATED_PLANS_MAX,
+                                             "references to correlated common table expressions");
     column_collations(planner, query, node);
     node->is_correlated = query->is_correlated;
     enum status status = plan_kept_rows(planner, conditions, known, node);

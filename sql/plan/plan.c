@@ -432,7 +432,8 @@ static enum status plan_arm(struct planner *planner, const struct bound_arm *arm
         for (uint32_t i = 0; i < arm->select->item_count; i++)
             if (arm->select->items[i].is_read_by_subquery)
                 return diagnostics_unsupported(planner->input->diagnostics,
-                                               "a subquery that names an alias whose value varies");
+                                               "a subquery that uses the alias of a "
+                                               "nondeterministic expression in this kind of query");
         plan->items = arm->select->items;
         return plan_select(planner, arm->select, known, &plan->root);
     }
@@ -571,8 +572,9 @@ static enum status plan_insert(struct planner *planner, const struct bound_inser
     for (uint32_t i = 0; i < pending.count && status == STATUS_OK; i++) {
         if (pending.is_placed[i]) continue;
         if (pending.items[i]->is_correlated)
-            return diagnostics_unsupported(planner->input->diagnostics,
-                                           "a subquery over the row that is inserted");
+            return diagnostics_unsupported(
+                planner->input->diagnostics,
+                "a subquery that refers to columns of the row being inserted");
         status = plan_query_make(planner, pending.items[i]->query, NULL, &plan->subquery_plans[i]);
     }
     return status;

@@ -211,8 +211,8 @@ enum status plan_items_in_turn(struct planner *planner, const struct bound_query
         if (!is_in_items(select, select->row_subqueries[i]))
             rows->row_subqueries[rows->row_subquery_count++] = select->row_subqueries[i];
     if (select->row_subquery_count - rows->row_subquery_count > SUBQUERIES_IN_TURN_MAX)
-        return diagnostics_unsupported(planner->input->diagnostics,
-                                       "so many subqueries in a select list that uses variables");
+        return diagnostics_unsupported_count(planner->input->diagnostics, SUBQUERIES_IN_TURN_MAX,
+                                             "subqueries in a select list that uses variables");
     struct plan_node *items;
     enum status status = plan_select(planner, rows, known, &items);
     if (status != STATUS_OK) return status;

@@ -63,7 +63,7 @@ static enum status keep_row(struct result_sink *sink, const struct value *values
     struct routine_cursor *cursor = CONTAINER_OF(sink, struct routine_cursor, rows.sink);
     if (!arena_over_budget(cursor->arena)) return cursor->keep_row(sink, values, count);
     return diagnostics_error_text(cursor->diagnostics, ER_OUT_OF_SORTMEMORY,
-                                  "The cursor needs more memory than a statement's budget");
+                                  "The cursor needs more memory than the limit for one statement");
 }
 
 static enum status open_cursor(struct routine_run *run, uint32_t number) {

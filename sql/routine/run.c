@@ -40,8 +40,9 @@ enum status routine_assign(struct routine_run *run, uint32_t variable, const str
     status = routine_convert(run->session, &run->routine->variables[variable], value, &converted);
     if (status != STATUS_OK) return status;
     if (arena_over_budget(run->arena)) /* before more is taken: a handler may go on */
-        return diagnostics_error_text(&run->diagnostics, ER_OUT_OF_SORTMEMORY,
-                                      "The variables need more memory than a statement's budget");
+        return diagnostics_error_text(
+            &run->diagnostics, ER_OUT_OF_SORTMEMORY,
+            "The variables need more memory than the limit for one statement");
     kept_value_set(&run->variables[variable], run->arena, &converted);
     return STATUS_OK;
 }

@@ -388,8 +388,9 @@ static enum status check_locale(struct session *session, enum variable variable,
         return diagnostics_error(session->frame->diagnostics, ER_UNKNOWN_LOCALE, text);
     bool is_english = slice_equal_nocase(slice_part(name, 0, 3), SLICE_LITERAL("en_"));
     if (variable == VARIABLE_lc_messages && !is_english)
-        return diagnostics_unsupported(session->frame->diagnostics,
-                                       arena_printf(session->frame->arena, "messages in %s", text));
+        return diagnostics_unsupported(
+            session->frame->diagnostics,
+            arena_printf(session->frame->arena, "error messages in the locale %s", text));
     *value = text_of(locale_title(locale));
     return STATUS_OK;
 }

@@ -64,7 +64,8 @@ enum status reset_run(struct session *session, const struct ast_statement *state
     bool is_persist =
         reset->what.count == 1 && slice_equal(reset->what.items[0], SLICE_LITERAL("PERSIST"));
     if (!is_persist || routine_is_inner(session))
-        return diagnostics_unsupported(diagnostics, "this RESET");
+        return diagnostics_unsupported(
+            diagnostics, "RESET in a stored function or trigger, or other than RESET PERSIST");
     enum status status = STATUS_OK;
     bool is_there = reset->channel.size == 0 || persisted_has(session, reset->channel);
     if (is_there) status = persisted_forget(session, reset->channel);

@@ -33,7 +33,8 @@ static enum status analyze_check(struct session *session, const struct ast_expla
     if (explain->format == AST_EXPLAIN_JSON)
         return diagnostics_unsupported(diagnostics, "EXPLAIN ANALYZE with JSON format");
     if (explain->statement->kind != AST_SELECT)
-        return diagnostics_unsupported(diagnostics, "EXPLAIN ANALYZE of a change");
+        return diagnostics_unsupported(diagnostics,
+                                       "EXPLAIN ANALYZE of a statement other than SELECT");
     return STATUS_OK;
 }
 

@@ -75,7 +75,8 @@ static enum status open_run(struct session *session, const struct ast_table_hand
     enum status status = catalog_base_table(session, &ast->table, &table);
     if (status != STATUS_OK) return status;
     if (session->open_tables->count == HANDLERS_MAX)
-        return diagnostics_unsupported(diagnostics, "so many HANDLERs at once");
+        return diagnostics_unsupported_count(diagnostics, HANDLERS_MAX,
+                                             "open HANDLERs in one session");
     status = memory_require(session, alias.object.size);
     if (status != STATUS_OK) return status;
     struct arena arena;

@@ -149,7 +149,8 @@ enum status json_read_path(const struct expr *expr, struct eval_context *context
     if (status != STATUS_OK || *is_null_out) return status;
     status = json_path_parse(text, context->arena, out, &bad_at);
     if (status == STATUS_UNSUPPORTED)
-        return diagnostics_unsupported(context->diagnostics, "this JSON path");
+        return diagnostics_unsupported_count(context->diagnostics, JSON_DEPTH_LEGS_MAX,
+                                             "** wildcards in a JSON path");
     if (status == STATUS_OK) return status;
     return diagnostics_error(context->diagnostics, ER_INVALID_JSON_PATH, (unsigned)bad_at, "");
 }
