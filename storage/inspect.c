@@ -174,7 +174,7 @@ static void verify_row(struct verify *verify, uint32_t row) {
     CHECK(hash_index_find(&verify->fragment->hash, row_key(anchor), hash_bytes(row_key(anchor))) ==
           row);
     verify->row_count++;
-    verify->row_bytes += row_cell_bytes(anchor);
+    verify->row_bytes += row_allocation_bytes(anchor);
     if (row_live(verify->fragment, row)) verify->live_count++;
     bool inline_used = false;
     for (uint32_t at = anchor->newest; at != MEMORY_NONE;) {

@@ -119,7 +119,7 @@ bool shard_log_apply(struct shard *shard, struct effects *out) {
  * collects them: what ran must start in the memory that it ran in. While half of the memory is free
  * versions stay: a snapshot may still want them. */
 static void shard_log_recover_collect(struct shard *shard) {
-    schema_rest(&shard->schema);
+    schema_evict(&shard->schema);
     while (schema_work(&shard->schema, STEP_ROWS_MAX)) {}
     const struct memory *memory = &shard->store->memory;
     while (memory_is_filled(memory, 50) && shard_make_room(shard)) {}

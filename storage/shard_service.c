@@ -241,7 +241,7 @@ bool shard_make_room(struct shard *shard) {
 
 void shard_work(struct shard *shard, struct effects *out) {
     /* What is taken back in pieces has no transaction that keeps its tables awake. */
-    if (participant_has_left(shard)) schema_rest(&shard->schema);
+    if (participant_has_left(shard)) schema_evict(&shard->schema);
     if (schema_work(&shard->schema, shard->store->step_rows / 2 + 1))
         store_want_turn_end(shard->store);
     if (!list_is_empty(&shard->service->schema_waiting)) schema_waits_check(shard, out);
@@ -329,8 +329,8 @@ void shard_on_low_watermark(struct shard *shard, const struct message *message,
     if (low_watermark->exceptions.size % 8 != 0 || low_watermark->exceptions.size > MIB) return;
     participant_on_low_watermark(shard, low_watermark, out);
     uint32_t exception_count = (uint32_t)(low_watermark->exceptions.size / 8);
-    if (!outcome_low_watermark_is_news(&shard->outcomes, low_watermark->incarnation,
-                                       low_watermark->low_watermark, exception_count))
+    if (!outcome_low_watermark_is_newer(&shard->outcomes, low_watermark->incarnation,
+                                        low_watermark->low_watermark, exception_count))
         return;
     replica_append(shard, &record, out); /* replicas forget alike */
 }

@@ -32,9 +32,9 @@
 #include "storage/log/checkpoint_private.h"
 #include "storage/log/redo_private.h"
 
-#define KEPT_MAX    2    /* complete checkpoints kept on disk */
-#define USELESS_MAX 2048 /* files that the next checkpoint removes */
-#define WORTH       2    /* log to retain, in multiples of the checkpoint's size */
+#define KEPT_MAX            2    /* complete checkpoints kept on disk */
+#define OBSOLETE_MAX        2048 /* files that the next checkpoint removes */
+#define RETAINED_LOG_FACTOR 2    /* log to retain, in multiples of the checkpoint's size */
 
 enum checkpoint_state { IDLE, SCANNING, SETTLING, FINISHING, PUBLISHING, ABANDONING };
 
@@ -82,8 +82,8 @@ struct checkpoint {
     uint64_t last_begin_lsn, last_bytes;
     uint64_t published_count;
     struct kept_checkpoint kept[KEPT_MAX]; /* newest first */
-    uint32_t kept_count, useless_count;
-    struct disk_file *useless;
+    uint32_t kept_count, obsolete_count;
+    struct disk_file *obsolete;
 };
 
 struct checkpoint *checkpoint_open(struct arena *arena, const struct checkpoint_options *options) {
@@ -94,7 +94,7 @@ struct checkpoint *checkpoint_open(struct arena *arena, const struct checkpoint_
     if (options->log_bytes_min == 0) checkpoint->options.log_bytes_min = CHECKPOINT_LOG_BYTES_MIN;
     machine_open(&checkpoint->machine, states, IDLE);
     checkpoint->compressor = compressor_open(options->source);
-    checkpoint->useless = arena_alloc(arena, USELESS_MAX * sizeof(struct disk_file));
+    checkpoint->obsolete = arena_alloc(arena, OBSOLETE_MAX * sizeof(struct disk_file));
     arena_open(&checkpoint->block_arena, options->source, 0);
     checkpoint->items = buffer_of(&checkpoint->block_arena);
     CHECK(checkpoint->compressor != NULL);
@@ -168,7 +168,7 @@ static bool is_any_writing(const struct checkpoint *checkpoint) {
 static bool is_settled(const struct checkpoint *checkpoint) {
     const struct redo *redo = checkpoint->options.redo;
     CHECK(checkpoint->machine.state == SETTLING);
-    if (redo->lane.state == LANE_SETTLING || redo->lane.state == LANE_OPENING) return false;
+    if (redo->writer.state == REDO_SETTLING || redo->writer.state == REDO_OPENING) return false;
     /* A FLOOR item may name the LSN at which the log ended when the checkpoint began. If a power
      * failure lost the log before that LSN, new records would reuse the space, and a replay would
      * skip them as too old. */
@@ -346,10 +346,10 @@ static uint64_t trim_lsn(const struct checkpoint *checkpoint) {
     const struct redo *redo = checkpoint->options.redo;
     uint64_t appended = redo_appended_lsn(redo);
     uint64_t most = (uint64_t)redo->map.segment_bytes * REDO_SEGMENTS_MAX / 4;
-    uint64_t worth = MIN(WORTH * checkpoint->bytes, MIN(most, appended));
+    uint64_t retained = MIN(RETAINED_LOG_FACTOR * checkpoint->bytes, MIN(most, appended));
     uint64_t start =
         checkpoint->kept_count > 0 ? checkpoint->kept[0].start_lsn : checkpoint->start_lsn;
-    return MIN(start, appended - worth);
+    return MIN(start, appended - retained);
 }
 
 static void on_published(struct checkpoint *checkpoint, struct effects *out) {
@@ -361,10 +361,10 @@ static void on_published(struct checkpoint *checkpoint, struct effects *out) {
         remove_file(checkpoint_file(oldest), out);
     }
     add_kept(checkpoint, kept);
-    for (uint32_t i = 0; i < checkpoint->useless_count; i++) {
-        remove_file(checkpoint->useless[i], out);
+    for (uint32_t i = 0; i < checkpoint->obsolete_count; i++) {
+        remove_file(checkpoint->obsolete[i], out);
     }
-    checkpoint->useless_count = 0;
+    checkpoint->obsolete_count = 0;
     checkpoint->last_bytes = checkpoint->bytes;
     checkpoint->published_count++;
     machine_move(&checkpoint->machine, IDLE);
@@ -448,12 +448,12 @@ void checkpoint_adopt(struct checkpoint *checkpoint, const struct item_head *hea
     checkpoint->last_bytes = bytes;
 }
 
-void checkpoint_adopt_useless(struct checkpoint *checkpoint, struct disk_file file) {
+void checkpoint_adopt_obsolete(struct checkpoint *checkpoint, struct disk_file file) {
     CHECK(!checkpoint_is_running(checkpoint));
     if (file.kind == DISK_CHECKPOINT) checkpoint->number = MAX(checkpoint->number, file.number);
-    CHECK(checkpoint->useless_count <= USELESS_MAX);
-    if (checkpoint->useless_count < USELESS_MAX) {
-        checkpoint->useless[checkpoint->useless_count++] = file;
+    CHECK(checkpoint->obsolete_count <= OBSOLETE_MAX);
+    if (checkpoint->obsolete_count < OBSOLETE_MAX) {
+        checkpoint->obsolete[checkpoint->obsolete_count++] = file;
     }
 }
 

@@ -74,7 +74,7 @@ enum status block_read_header(struct slice bytes, struct block *block_out) {
     return block_out->codec == BLOCK_ZSTD && block_out->is_last <= 1 ? STATUS_OK : STATUS_CORRUPT;
 }
 
-bool block_is_whole(const struct block *block, struct slice bytes) {
+bool block_is_intact(const struct block *block, struct slice bytes) {
     size_t size = BLOCK_HEADER_BYTES + (size_t)block->stored_bytes;
     CHECK(bytes.size >= size);
     struct slice checked = slice_part(bytes, BLOCK_CHECKED_FROM, size - BLOCK_CHECKED_FROM);

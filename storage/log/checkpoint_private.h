@@ -33,11 +33,11 @@ size_t block_bytes_max(size_t raw_bytes);
 size_t block_seal(struct block *block, struct compressor *compressor, struct slice items,
                   uint8_t *out);
 /* Decodes a block header. Returns CORRUPT if the magic number, sizes or codec are impossible. The
- * checksum covers the whole block, so block_is_whole verifies it separately. */
+ * checksum covers the whole block, so block_is_intact verifies it separately. */
 MUST_USE enum status block_read_header(struct slice bytes, struct block *block_out);
 /* Returns whether the block's checksum is correct. `bytes` must hold at least the header and the
  * stored bytes. */
-bool block_is_whole(const struct block *block, struct slice bytes);
+bool block_is_intact(const struct block *block, struct slice bytes);
 /* Returns the items of a verified block in *items_out, or CORRUPT if decompression fails. The items
  * are allocated in `arena`, or point into `bytes` if the block is raw. */
 MUST_USE enum status block_unpack(const struct block *block, struct slice bytes,
@@ -50,7 +50,7 @@ MUST_USE enum status block_unpack(const struct block *block, struct slice bytes,
 void checkpoint_adopt(struct checkpoint *checkpoint, const struct item_head *head, uint64_t bytes);
 /* Registers an obsolete file, which is removed when the next checkpoint is published. If the file
  * is a checkpoint, new checkpoints get higher numbers than it has. */
-void checkpoint_adopt_useless(struct checkpoint *checkpoint, struct disk_file file);
+void checkpoint_adopt_obsolete(struct checkpoint *checkpoint, struct disk_file file);
 /* Records that there is no checkpoint and that the log begins at `lsn`. The log's growth from there
  * decides when the first checkpoint is due. */
 void checkpoint_adopt_log(struct checkpoint *checkpoint, uint64_t lsn);

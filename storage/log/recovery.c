@@ -143,7 +143,7 @@ static void on_listed(struct recovery *recovery, const struct disk_done *done,
 /* Resolves the case that `file` and another log file both begin the same segment. The file of the
  * later epoch wins, because the other one is part of a torn tail that an earlier recovery
  * discarded. */
-static void drop_double(struct recovery *recovery, struct found_file *file) {
+static void drop_duplicate_segment(struct recovery *recovery, struct found_file *file) {
     for (uint32_t i = 0; i < recovery->file_count; i++) {
         struct found_file *other = &recovery->files[i];
         if (other == file || other->first.lsn != file->first.lsn) continue;
@@ -167,7 +167,7 @@ static void on_probed(struct recovery *recovery, const struct disk_done *done,
             file->first = first;
             file->is_bad = false;
             recovery->epoch_max = MAX(recovery->epoch_max, first.epoch);
-            drop_double(recovery, file);
+            drop_duplicate_segment(recovery, file);
         }
     }
     recovery->place.file_index++;
@@ -220,7 +220,7 @@ static void hand_over_files(struct recovery *recovery) {
         if (is_live && redo_map_adopt_segment(map, &segment)) continue;
         bool is_taken =
             file->file.kind == DISK_CHECKPOINT && file->file.number == recovery->head.number;
-        if (!is_taken) checkpoint_adopt_useless(recovery->options.checkpoint, file->file);
+        if (!is_taken) checkpoint_adopt_obsolete(recovery->options.checkpoint, file->file);
     }
     set_segment_ends(recovery);
     CHECK(map->file_number_next > log_file_number_max(recovery));

@@ -89,7 +89,7 @@ static enum status begin_shard(struct recovery *recovery, const struct item_shar
     if (recovery->is_in_shard) return STATUS_CORRUPT;
     recovery->is_in_shard = true;
     recovery->shard = shard->shard;
-    CHECK(redo->lane.state == LANE_RECOVERING);
+    CHECK(redo->writer.state == REDO_RECOVERING);
     return redo_recovered_shard(redo, shard->shard, shard->term, shard->position);
 }
 
@@ -181,7 +181,7 @@ static enum status take_blocks(struct recovery *recovery, struct slice bytes) {
         }
         recovery->bytes_wanted = BLOCK_HEADER_BYTES + (uint64_t)block.stored_bytes;
         if (bytes.size < recovery->bytes_wanted) return STATUS_END;
-        if (!block_is_whole(&block, bytes)) return STATUS_CORRUPT;
+        if (!block_is_intact(&block, bytes)) return STATUS_CORRUPT;
         enum status status = take_block(recovery, &block, bytes);
         if (status != STATUS_OK) return status;
         CHECK(recovery->bytes_wanted > BLOCK_HEADER_BYTES);

@@ -81,7 +81,7 @@ static void search(struct recovery *recovery, struct effects *out) {
 
 /* Returns whether a sector in `bytes` holds a batch header that proves that the log was once
  * durable past its present end (RECOVERY-REPLAY-2). */
-static bool is_proof(struct recovery *recovery, struct slice bytes) {
+static bool proves_damage(struct recovery *recovery, struct slice bytes) {
     for (size_t at = 0; at + BATCH_HEADER_BYTES <= bytes.size; at += BATCH_SECTOR_BYTES) {
         struct batch batch;
         if (batch_read_header(slice_part(bytes, at, bytes.size), &batch) != STATUS_OK) continue;
@@ -103,7 +103,7 @@ void recovery_on_searched(struct recovery *recovery, const struct disk_done *don
         recovery_read(recovery, out);
         return;
     }
-    if (done->status == STATUS_OK && is_proof(recovery, done->bytes)) {
+    if (done->status == STATUS_OK && proves_damage(recovery, done->bytes)) {
         recovery_damaged(recovery, "the redo log is damaged: a part that was synced is unreadable");
         return;
     }
@@ -232,7 +232,7 @@ static enum status replay_batches(struct recovery *recovery, struct slice bytes)
         recovery->bytes_wanted = batch_bytes(&batch);
         if (bytes.size < recovery->bytes_wanted)
             return recovery->is_at_end ? STATUS_END : STATUS_OK;
-        if (!batch_is_whole(&batch, bytes)) return STATUS_END;
+        if (!batch_is_intact(&batch, bytes)) return STATUS_END;
         enum status status = replay_batch(recovery, &batch, bytes);
         if (status != STATUS_OK) return status;
         bytes = slice_part(bytes, recovery->bytes_wanted, bytes.size - recovery->bytes_wanted);

@@ -43,14 +43,14 @@
 
 static_assert(BATCH_HEADER_BYTES < FILL_BYTES, "an empty buffer has its header");
 
-static const struct machine_state lanes[] = {
-    [LANE_RECOVERING] = {"recovering", TO(LANE_SETTLING) | TO(LANE_OPENING)},
-    [LANE_SETTLING] = {"settling", TO(LANE_OPENING)},
-    [LANE_OPENING] = {"opening", TO(LANE_IDLE)},
-    [LANE_IDLE] = {"idle", TO(LANE_WRITING) | TO(LANE_WRITE_SYNCING) | TO(LANE_SWITCHING)},
-    [LANE_WRITING] = {"writing", TO(LANE_IDLE)},
-    [LANE_WRITE_SYNCING] = {"write-syncing", TO(LANE_IDLE)},
-    [LANE_SWITCHING] = {"switching", TO(LANE_IDLE)},
+static const struct machine_state writer_states[] = {
+    [REDO_RECOVERING] = {"recovering", TO(REDO_SETTLING) | TO(REDO_OPENING)},
+    [REDO_SETTLING] = {"settling", TO(REDO_OPENING)},
+    [REDO_OPENING] = {"opening", TO(REDO_IDLE)},
+    [REDO_IDLE] = {"idle", TO(REDO_WRITING) | TO(REDO_WRITE_SYNCING) | TO(REDO_SWITCHING)},
+    [REDO_WRITING] = {"writing", TO(REDO_IDLE)},
+    [REDO_WRITE_SYNCING] = {"write-syncing", TO(REDO_IDLE)},
+    [REDO_SWITCHING] = {"switching", TO(REDO_IDLE)},
 };
 
 /* ---- batch buffers ---- */
@@ -158,7 +158,7 @@ struct redo *redo_open(struct arena *arena, const struct redo_options *options) 
     CHECK(segment_bytes / 4 + redo_record_bytes_max(redo) + BATCH_HEADER_BYTES + FILL_SPARE_BYTES <=
           segment_bytes);
     redo_map_open(&redo->map, arena, segment_bytes);
-    machine_open(&redo->lane, lanes, LANE_RECOVERING);
+    machine_open(&redo->writer, writer_states, REDO_RECOVERING);
     for (int i = 0; i < 2; i++) {
         fill_take(redo, &redo->fills[i], FILL_BYTES);
         fill_clear(&redo->fills[i]);
@@ -194,7 +194,7 @@ enum status redo_shard_add(struct redo *redo, uint16_t shard) {
     if (redo->slot_count == REDO_SLOTS_MAX) return STATUS_BUSY;
     struct redo_slot *slot = &redo->slots[redo->slot_count++];
     *slot = (struct redo_slot){.shard = shard, .durability = DURABILITY_SYNC};
-    if (redo->lane.state != LANE_RECOVERING) slot->readable_from = 1;
+    if (redo->writer.state != REDO_RECOVERING) slot->readable_from = 1;
     CHECK(redo_slot_of(redo, shard) == slot);
     return STATUS_OK;
 }
@@ -219,7 +219,7 @@ size_t redo_record_bytes_max(const struct redo *redo) {
 }
 
 bool redo_has_room(const struct redo *redo) {
-    CHECK(redo->lane.state != LANE_RECOVERING);
+    CHECK(redo->writer.state != REDO_RECOVERING);
     return redo->fills[redo->filling].size < fill_limit(redo);
 }
 
@@ -300,7 +300,7 @@ static void slot_add_cut(struct redo *redo, struct redo_slot *slot, uint64_t pos
  * opening batch still has to be written before it. */
 static uint64_t fill_follows(const struct redo *redo) {
     const struct redo_segment *segment = redo_map_last(&redo->map);
-    if (redo->lane.state != LANE_SETTLING) return redo->append_lsn;
+    if (redo->writer.state != REDO_SETTLING) return redo->append_lsn;
     CHECK(segment != NULL);
     uint64_t end = (segment->number + 1) * redo->map.segment_bytes;
     CHECK(redo->append_lsn <= end);
@@ -358,7 +358,7 @@ enum status redo_reset(struct redo *redo, uint16_t shard, uint32_t term, uint64_
 
 /* ---- writing ---- */
 
-static bool redo_is_writing(const struct redo *redo) { return redo->lane.state != LANE_IDLE; }
+static bool redo_is_writing(const struct redo *redo) { return redo->writer.state != REDO_IDLE; }
 
 /* Returns whether any record is written but not yet durable. */
 static bool redo_is_unsynced(const struct redo *redo) {
@@ -368,7 +368,8 @@ static bool redo_is_unsynced(const struct redo *redo) {
 /* Returns whether an idle log should write one more batch, to record that earlier batches are
  * synced (REDO-BATCH-3) or that more records are confirmed. */
 static bool redo_has_note(const struct redo *redo) {
-    if (redo->record_lsn > redo->told_lsn && redo->synced_lsn >= redo->record_lsn) return true;
+    if (redo->record_lsn > redo->header_synced_lsn && redo->synced_lsn >= redo->record_lsn)
+        return true;
     for (uint32_t i = 0; i < redo->slot_count; i++) {
         if (redo->slots[i].noted < redo->slots[i].applied) return true;
     }
@@ -383,12 +384,12 @@ static void redo_sync(struct redo *redo, enum redo_tag tag, struct effects *out)
     effects_disk(out, &op);
 }
 
-static void redo_sync_behind(struct redo *redo, struct effects *out) {
+static void redo_sync_in_background(struct redo *redo, struct effects *out) {
     CHECK(redo->syncing_lsn == 0 && redo->written_lsn > redo->synced_lsn);
     redo->syncing_lsn = redo->written_lsn;
     redo->syncing_us = redo->now_us;
     for (uint32_t i = 0; i < redo->slot_count; i++) redo->slots[i].syncing = redo->slots[i].written;
-    redo_sync(redo, REDO_TAG_BEHIND, out);
+    redo_sync(redo, REDO_TAG_BACKGROUND_SYNC, out);
 }
 
 /* Chooses the segment and the LSN for a batch of `bytes` bytes, and begins a new segment if needed.
@@ -409,7 +410,7 @@ static struct redo_segment *redo_place_batch(struct redo *redo, uint64_t bytes, 
     if (segment != NULL && redo->written_lsn > redo->synced_lsn) { /* REDO-1 */
         if (redo->syncing_lsn != 0) return NULL;
         redo_sync(redo, REDO_TAG_SYNC, out);
-        machine_move(&redo->lane, LANE_SWITCHING);
+        machine_move(&redo->writer, REDO_SWITCHING);
         return NULL;
     }
     if (redo_map_is_full(&redo->map)) return NULL;
@@ -421,12 +422,12 @@ static struct redo_segment *redo_place_batch(struct redo *redo, uint64_t bytes, 
     return segment;
 }
 
-static void redo_mark(struct redo *redo, uint64_t lsn) {
-    struct redo_mark *mark = redo_map_add_mark(&redo->map, lsn);
-    if (mark == NULL) return;
-    CHECK(mark->lsn == lsn);
+static void redo_index_batch(struct redo *redo, uint64_t lsn) {
+    struct redo_index_entry *entry = redo_map_add_index_entry(&redo->map, lsn);
+    if (entry == NULL) return;
+    CHECK(entry->lsn == lsn);
     for (uint32_t i = 0; i < redo->slot_count; i++) {
-        mark->next_position[i] = redo->slots[i].writing + 1;
+        entry->next_position[i] = redo->slots[i].writing + 1;
     }
 }
 
@@ -446,7 +447,7 @@ static void redo_write_batch(struct redo *redo, struct redo_fill *fill, uint64_t
     batch_seal(&batch, fill->bytes);
     if (!redo_is_unsynced(redo)) redo->unsynced_us = redo->now_us;
     redo->write_us = redo->now_us;
-    redo->told_lsn = redo->synced_lsn;
+    redo->header_synced_lsn = redo->synced_lsn;
     redo->append_lsn = redo->writing_lsn = segment->end = batch_end(&batch);
     if (fill->record_count > 0) redo->record_lsn = redo->append_lsn;
     uint64_t offset = lsn - segment->number * redo->map.segment_bytes;
@@ -463,18 +464,18 @@ static void redo_write_batch(struct redo *redo, struct redo_fill *fill, uint64_t
 /* Starts writing the active buffer and swaps the buffers. Returns without writing if the batch
  * cannot be placed yet. */
 static void redo_write(struct redo *redo, struct effects *out) {
-    CHECK(redo->lane.state == LANE_IDLE);
+    CHECK(redo->writer.state == REDO_IDLE);
     struct redo_fill *fill = &redo->fills[redo->filling];
     fill_reserve(redo, 0);
     size_t most = fill->size + REDO_SLOTS_MAX * NOTE_BYTES_MAX;
     uint64_t lsn;
     if (redo_place_batch(redo, batch_align(most), &lsn, out) == NULL) return;
-    redo_mark(redo, lsn); /* the slots still have their positions from before this batch */
+    redo_index_batch(redo, lsn); /* the slots still have their positions from before this batch */
     fill_add_confirmed(redo, fill);
     for (uint32_t i = 0; i < redo->slot_count; i++)
         redo->slots[i].writing = redo->slots[i].appended;
     bool syncs = (fill->must_sync || redo->is_sync_wanted) && !redo->options.skip_sync;
-    machine_move(&redo->lane, syncs ? LANE_WRITE_SYNCING : LANE_WRITING);
+    machine_move(&redo->writer, syncs ? REDO_WRITE_SYNCING : REDO_WRITING);
     redo->is_sync_wanted = false;
     redo->filling = 1 - redo->filling;
     CHECK(redo->fills[redo->filling].record_count == 0);
@@ -491,7 +492,7 @@ static void redo_flush_now(struct redo *redo, struct effects *out) {
         CHECK(redo->written_lsn >= redo->synced_lsn);
         if (redo->syncing_lsn != 0) return;
         redo->is_sync_wanted = false;
-        if (redo->written_lsn > redo->synced_lsn) redo_sync_behind(redo, out);
+        if (redo->written_lsn > redo->synced_lsn) redo_sync_in_background(redo, out);
     }
 }
 
@@ -503,16 +504,16 @@ void redo_flush(struct redo *redo, uint64_t now_us, struct effects *out) {
 }
 
 void redo_want_sync(struct redo *redo) {
-    CHECK(redo->lane.state != LANE_RECOVERING);
+    CHECK(redo->writer.state != REDO_RECOVERING);
     redo->is_sync_wanted = true;
 }
 
 /* ---- completion events ---- */
 
 static void redo_on_written(struct redo *redo) {
-    CHECK(redo->lane.state == LANE_WRITING || redo->lane.state == LANE_WRITE_SYNCING ||
-          redo->lane.state == LANE_OPENING);
-    bool synced = redo->lane.state != LANE_WRITING;
+    CHECK(redo->writer.state == REDO_WRITING || redo->writer.state == REDO_WRITE_SYNCING ||
+          redo->writer.state == REDO_OPENING);
+    bool synced = redo->writer.state != REDO_WRITING;
     redo->written_lsn = redo->writing_lsn;
     if (synced) redo->synced_lsn = redo->written_lsn;
     for (uint32_t i = 0; i < redo->slot_count; i++) {
@@ -522,10 +523,10 @@ static void redo_on_written(struct redo *redo) {
         if (synced || redo->options.skip_sync) slot->synced = slot->written; /* REDO-2 */
     }
     fill_done(redo, &redo->fills[1 - redo->filling]);
-    machine_move(&redo->lane, LANE_IDLE);
+    machine_move(&redo->writer, REDO_IDLE);
 }
 
-static void redo_on_synced_behind(struct redo *redo) {
+static void redo_on_background_synced(struct redo *redo) {
     CHECK(redo->syncing_lsn != 0 && redo->syncing_lsn <= redo->written_lsn);
     redo->synced_lsn = MAX(redo->synced_lsn, redo->syncing_lsn);
     for (uint32_t i = 0; i < redo->slot_count; i++) {
@@ -548,8 +549,8 @@ static void redo_write_opening(struct redo *redo, struct effects *out) {
     struct record note = {.kind = RECORD_OPENED};
     fill_add_note(fill, &note);
     fill->record_count = 1;
-    redo_mark(redo, lsn);
-    machine_move(&redo->lane, LANE_OPENING);
+    redo_index_batch(redo, lsn);
+    machine_move(&redo->writer, REDO_OPENING);
     redo_write_batch(redo, fill, lsn, DISK_WRITE_SYNC, out);
 }
 
@@ -558,17 +559,17 @@ static void redo_write_opening(struct redo *redo, struct effects *out) {
 static void redo_on_synced(struct redo *redo, struct effects *out) {
     redo->synced_lsn = redo->written_lsn;
     CHECK(redo->syncing_lsn == 0);
-    if (redo->lane.state == LANE_SETTLING) {
+    if (redo->writer.state == REDO_SETTLING) {
         redo_write_opening(redo, out);
         return;
     }
     for (uint32_t i = 0; i < redo->slot_count; i++) redo->slots[i].synced = redo->slots[i].written;
-    machine_move(&redo->lane, LANE_IDLE);
+    machine_move(&redo->writer, REDO_IDLE);
 }
 
 void redo_settle(struct redo *redo, struct effects *out) {
     const struct redo_segment *segment = redo_map_last(&redo->map);
-    CHECK(redo->lane.state == LANE_RECOVERING);
+    CHECK(redo->writer.state == REDO_RECOVERING);
     CHECK(redo->append_lsn == redo->written_lsn);
     bool unsynced = segment != NULL &&
                     redo->append_lsn > segment->number * redo->map.segment_bytes &&
@@ -579,7 +580,7 @@ void redo_settle(struct redo *redo, struct effects *out) {
         return;
     }
     redo_sync(redo, REDO_TAG_SYNC, out);
-    machine_move(&redo->lane, LANE_SETTLING);
+    machine_move(&redo->writer, REDO_SETTLING);
 }
 
 static void redo_on_done(struct redo *redo, const struct disk_done *done, struct effects *out) {
@@ -587,7 +588,7 @@ static void redo_on_done(struct redo *redo, const struct disk_done *done, struct
     switch ((enum redo_tag)(done->tag >> 32 & 0xff)) {
     case REDO_TAG_WRITE: redo_on_written(redo); break;
     case REDO_TAG_SYNC: redo_on_synced(redo, out); break;
-    case REDO_TAG_BEHIND: redo_on_synced_behind(redo); break;
+    case REDO_TAG_BACKGROUND_SYNC: redo_on_background_synced(redo); break;
     case REDO_TAG_EXTEND: redo_space_on_extended(redo); break;
     case REDO_TAG_REMOVE: break;
     case REDO_TAG_READ: redo_reader_on_read(redo, (uint32_t)done->tag, done, out); break;
@@ -597,14 +598,14 @@ static void redo_on_done(struct redo *redo, const struct disk_done *done, struct
 /* ---- deadlines ---- */
 
 static uint64_t redo_sync_due_us(const struct redo *redo) {
-    bool can = redo->lane.state == LANE_IDLE || redo->lane.state == LANE_WRITING;
+    bool can = redo->writer.state == REDO_IDLE || redo->writer.state == REDO_WRITING;
     if (!can || redo->syncing_lsn != 0 || !redo_is_unsynced(redo)) return UINT64_MAX;
     CHECK(redo->unsynced_us <= redo->now_us);
     return redo->unsynced_us + REDO_SYNC_US - SYNC_LEAD_US;
 }
 
 static uint64_t redo_quiet_due_us(const struct redo *redo) {
-    if (redo->lane.state != LANE_IDLE || redo->extending_to != 0) return UINT64_MAX;
+    if (redo->writer.state != REDO_IDLE || redo->extending_to != 0) return UINT64_MAX;
     if (redo->syncing_lsn != 0 || redo_map_is_full(&redo->map)) return UINT64_MAX;
     if (redo->fills[redo->filling].record_count > 0 || !redo_has_note(redo)) return UINT64_MAX;
     CHECK(redo->write_us <= redo->now_us);
@@ -621,9 +622,9 @@ void redo_step(struct redo *redo, const struct event *event, struct effects *out
     redo->now_us = event->now_us;
     if (event->kind == EVENT_DISK_DONE && disk_tag_owner(event->disk_done.tag) == DISK_TAG_REDO) {
         redo_on_done(redo, &event->disk_done, out);
-        if (redo->lane.state == LANE_IDLE) redo_flush_now(redo, out);
+        if (redo->writer.state == REDO_IDLE) redo_flush_now(redo, out);
     }
-    if (redo_sync_due_us(redo) <= redo->now_us) redo_sync_behind(redo, out);
+    if (redo_sync_due_us(redo) <= redo->now_us) redo_sync_in_background(redo, out);
     if (redo_quiet_due_us(redo) <= redo->now_us) redo_write(redo, out);
     effects_deadline(out, redo_deadline_us(redo));
 }
@@ -670,7 +671,7 @@ uint64_t redo_slot_replay_lsn(const struct redo *redo, const struct redo_slot *s
 
 uint64_t redo_replay_lsn(const struct redo *redo) {
     uint64_t lsn = redo->append_lsn;
-    CHECK(redo->lane.state != LANE_RECOVERING);
+    CHECK(redo->writer.state != REDO_RECOVERING);
     for (uint32_t i = 0; i < redo->slot_count; i++) {
         lsn = MIN(lsn, redo_slot_replay_lsn(redo, &redo->slots[i]));
     }
@@ -680,7 +681,7 @@ uint64_t redo_replay_lsn(const struct redo *redo) {
 /* ---- trimming ---- */
 
 void redo_trim(struct redo *redo, uint64_t lsn, struct effects *out) {
-    CHECK(redo->lane.state != LANE_RECOVERING);
+    CHECK(redo->writer.state != REDO_RECOVERING);
     CHECK(lsn <= redo->append_lsn);
     redo->trim_lsn = MAX(redo->trim_lsn, lsn);
     uint64_t limit = MIN(redo->trim_lsn, redo_readers_hold(redo));
@@ -695,14 +696,14 @@ void redo_trim(struct redo *redo, uint64_t lsn, struct effects *out) {
     }
     if (redo->map.segment_count == 0) return;
     redo_map_forget_below(&redo->map);
-    for (uint32_t i = 0; i < redo->slot_count && redo->map.mark_count > 0; i++) {
-        uint64_t first = redo->map.marks[0].next_position[i];
+    for (uint32_t i = 0; i < redo->slot_count && redo->map.index_count > 0; i++) {
+        uint64_t first = redo->map.index_entries[0].next_position[i];
         redo->slots[i].readable_from = MAX(redo->slots[i].readable_from, first);
     }
 }
 
 void redo_describe(const struct redo *redo, struct json_builder *json) {
-    json_add_text(json, "redo_state", machine_state_name(&redo->lane));
+    json_add_text(json, "redo_state", machine_state_name(&redo->writer));
     json_add_number(json, "redo_epoch", redo->epoch);
     json_add_number(json, "redo_appended_lsn", redo->append_lsn);
     json_add_number(json, "redo_synced_lsn", redo->synced_lsn);

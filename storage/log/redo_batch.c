@@ -68,7 +68,7 @@ enum status batch_read_header(struct slice bytes, struct batch *batch_out) {
     return batch_out->synced_lsn <= batch_out->follows ? STATUS_OK : STATUS_CORRUPT;
 }
 
-bool batch_is_whole(const struct batch *batch, struct slice bytes) {
+bool batch_is_intact(const struct batch *batch, struct slice bytes) {
     CHECK(bytes.size >= BATCH_HEADER_BYTES + (uint64_t)batch->payload_bytes);
     struct slice payload = slice_part(bytes, BATCH_HEADER_BYTES, batch->payload_bytes);
     return crc32c(0, payload) == load_le32(bytes.data + BATCH_PAYLOAD_CRC);

@@ -56,6 +56,6 @@ void batch_seal(const struct batch *batch, uint8_t *bytes);
 MUST_USE enum status batch_read_header(struct slice bytes, struct batch *batch_out);
 /* Returns whether the checksum of the batch's records is correct. `bytes` must hold at least the
  * header and the records. */
-bool batch_is_whole(const struct batch *batch, struct slice bytes);
+bool batch_is_intact(const struct batch *batch, struct slice bytes);
 
 #endif

@@ -18,9 +18,9 @@ void redo_map_open(struct redo_map *map, struct arena *arena, uint32_t segment_b
     *map = (struct redo_map){.segment_bytes = segment_bytes, .file_number_next = 1};
     map->segments = arena_array_bytes(arena, REDO_SEGMENTS_MAX, sizeof(*map->segments));
     /* not zeroed, so unused entries cost no RAM */
-    map->marks = arena_alloc(arena, REDO_MARKS_MAX * sizeof(*map->marks));
+    map->index_entries = arena_alloc(arena, REDO_INDEX_ENTRIES_MAX * sizeof(*map->index_entries));
     map->cuts = arena_array_bytes(arena, REDO_CUTS_MAX, sizeof(*map->cuts));
-    CHECK(map->segments != NULL && map->marks != NULL && map->cuts != NULL);
+    CHECK(map->segments != NULL && map->index_entries != NULL && map->cuts != NULL);
 }
 
 /* ---- segments ---- */
@@ -87,47 +87,49 @@ bool redo_map_keep_file(struct redo_map *map, const struct redo_segment *dropped
 /* ---- the sparse index ---- */
 
 /* Drops every second index entry to make room, keeping the first (REDO-MAP-2). */
-static void marks_thin_out(struct redo_map *map) {
-    CHECK(map->mark_count == REDO_MARKS_MAX);
+static void index_thin_out(struct redo_map *map) {
+    CHECK(map->index_count == REDO_INDEX_ENTRIES_MAX);
     uint32_t kept = 0;
-    for (uint32_t i = 0; i < map->mark_count; i += 2) map->marks[kept++] = map->marks[i];
-    map->mark_count = kept;
-    CHECK(map->mark_count < REDO_MARKS_MAX);
+    for (uint32_t i = 0; i < map->index_count; i += 2)
+        map->index_entries[kept++] = map->index_entries[i];
+    map->index_count = kept;
+    CHECK(map->index_count < REDO_INDEX_ENTRIES_MAX);
 }
 
-struct redo_mark *redo_map_add_mark(struct redo_map *map, uint64_t lsn) {
-    uint32_t distance = map->segment_bytes / REDO_MARKS_A_SEGMENT;
-    if (map->mark_count > 0) {
-        const struct redo_mark *last = &map->marks[map->mark_count - 1];
+struct redo_index_entry *redo_map_add_index_entry(struct redo_map *map, uint64_t lsn) {
+    uint32_t distance = map->segment_bytes / REDO_INDEX_ENTRIES_PER_SEGMENT;
+    if (map->index_count > 0) {
+        const struct redo_index_entry *last = &map->index_entries[map->index_count - 1];
         CHECK(lsn > last->lsn);
         if (lsn - last->lsn < distance && lsn % map->segment_bytes != 0) return NULL;
     }
-    if (map->mark_count == REDO_MARKS_MAX) marks_thin_out(map);
-    struct redo_mark *mark = &map->marks[map->mark_count++];
-    memset(mark, 0, sizeof(*mark));
-    mark->lsn = lsn;
-    return mark;
+    if (map->index_count == REDO_INDEX_ENTRIES_MAX) index_thin_out(map);
+    struct redo_index_entry *entry = &map->index_entries[map->index_count++];
+    memset(entry, 0, sizeof(*entry));
+    entry->lsn = lsn;
+    return entry;
 }
 
 uint64_t redo_map_find(const struct redo_map *map, uint32_t slot, uint64_t position) {
     CHECK(slot < REDO_SLOTS_MAX);
-    if (map->mark_count == 0) return UINT64_MAX;
-    uint32_t at = map->mark_count - 1;
-    while (at > 0 && map->marks[at].next_position[slot] > position) at--; /* REDO-MAP-1 */
-    return map->marks[at].lsn;
+    if (map->index_count == 0) return UINT64_MAX;
+    uint32_t at = map->index_count - 1;
+    while (at > 0 && map->index_entries[at].next_position[slot] > position) at--; /* REDO-MAP-1 */
+    return map->index_entries[at].lsn;
 }
 
 void redo_map_forget_below(struct redo_map *map) {
     CHECK(map->segment_count > 0);
     uint64_t lsn = map->segments[0].number * map->segment_bytes;
     uint32_t gone = 0;
-    while (gone < map->mark_count && map->marks[gone].lsn < lsn) gone++;
-    map->mark_count -= gone;
-    memmove(map->marks, map->marks + gone, map->mark_count * sizeof(map->marks[0]));
+    while (gone < map->index_count && map->index_entries[gone].lsn < lsn) gone++;
+    map->index_count -= gone;
+    memmove(map->index_entries, map->index_entries + gone,
+            map->index_count * sizeof(map->index_entries[0]));
     for (gone = 0; gone < map->cut_count && map->cuts[gone].lsn < lsn;) gone++;
     map->cut_count -= gone;
     memmove(map->cuts, map->cuts + gone, map->cut_count * sizeof(map->cuts[0]));
-    CHECK(map->mark_count == 0 || map->marks[0].lsn >= lsn);
+    CHECK(map->index_count == 0 || map->index_entries[0].lsn >= lsn);
 }
 
 /* ---- truncations ---- */

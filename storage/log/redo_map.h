@@ -13,12 +13,12 @@
 #include "base/limits.h"
 #include "base/status.h"
 
-#define REDO_SLOTS_MAX       (SHARDS_MAX + 1) /* the store's shards, plus shard 0 */
-#define REDO_SEGMENTS_MAX    1024
-#define REDO_MARKS_MAX       512
-#define REDO_CUTS_MAX        64
-#define REDO_FREE_FILES_MAX  2 /* trimmed files kept for recycling */
-#define REDO_MARKS_A_SEGMENT 16
+#define REDO_SLOTS_MAX                 (SHARDS_MAX + 1) /* the store's shards, plus shard 0 */
+#define REDO_SEGMENTS_MAX              1024
+#define REDO_INDEX_ENTRIES_MAX         512
+#define REDO_CUTS_MAX                  64
+#define REDO_FREE_FILES_MAX            2 /* trimmed files kept for recycling */
+#define REDO_INDEX_ENTRIES_PER_SEGMENT 16
 
 struct redo_segment {
     uint64_t number;      /* the segment's LSNs begin at number * segment_bytes */
@@ -26,7 +26,7 @@ struct redo_segment {
     uint64_t file_bytes;  /* file size, including zeros or stale batches after `end` */
     uint64_t end;         /* LSN after the segment's last batch */
 };
-struct redo_mark {
+struct redo_index_entry {
     uint64_t lsn; /* start of a batch */
     uint64_t next_position[REDO_SLOTS_MAX];
 };
@@ -42,10 +42,10 @@ struct redo_free_file {
 
 struct redo_map {
     uint32_t segment_bytes;
-    uint32_t segment_count, mark_count, cut_count, free_count;
-    struct redo_segment *segments; /* in ascending order; the last one is being written */
-    struct redo_mark *marks;       /* the sparse index, in ascending LSN order */
-    struct redo_cut *cuts;         /* in log order */
+    uint32_t segment_count, index_count, cut_count, free_count;
+    struct redo_segment *segments;          /* in ascending order; the last one is being written */
+    struct redo_index_entry *index_entries; /* the sparse index, in ascending LSN order */
+    struct redo_cut *cuts;                  /* in log order */
     struct redo_free_file free_files[REDO_FREE_FILES_MAX];
     uint64_t file_number_next;
 };
@@ -79,7 +79,7 @@ bool redo_map_keep_file(struct redo_map *map, const struct redo_segment *dropped
 /* ---- the sparse index ---- */
 /* Adds an index entry for the batch at `lsn`, and returns it so that the caller can fill in
  * next_position. Returns NULL if the previous entry is too close. */
-struct redo_mark *redo_map_add_mark(struct redo_map *map, uint64_t lsn);
+struct redo_index_entry *redo_map_add_index_entry(struct redo_map *map, uint64_t lsn);
 /* Returns the LSN at which to start reading to find the slot's record at `position`. That is the
  * LSN of the last index entry at or before the position, or else of the first entry. Returns
  * UINT64_MAX if the index is empty. */

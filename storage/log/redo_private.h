@@ -15,14 +15,14 @@ static_assert(REDO_SHARDS_MAX == REDO_SLOTS_MAX, "a slot for each shard");
 #define REDO_EXTEND_BYTES MIB /* most zeros that one preallocation writes */
 
 /* The state of the log writer. redo.c has the table of transitions. */
-enum redo_lane {
-    LANE_RECOVERING, /* recovery is reading; nothing is written */
-    LANE_SETTLING,   /* syncing the segment in which recovery found the end */
-    LANE_OPENING,    /* writing and syncing the first batch of this epoch */
-    LANE_IDLE,
-    LANE_WRITING,
-    LANE_WRITE_SYNCING,
-    LANE_SWITCHING, /* syncing the full segment before the next one begins */
+enum redo_writer_state {
+    REDO_RECOVERING, /* recovery is reading; nothing is written */
+    REDO_SETTLING,   /* syncing the segment in which recovery found the end */
+    REDO_OPENING,    /* writing and syncing the first batch of this epoch */
+    REDO_IDLE,
+    REDO_WRITING,
+    REDO_WRITE_SYNCING,
+    REDO_SWITCHING, /* syncing the full segment before the next one begins */
 };
 
 /* The log positions of one shard. They satisfy applied <= appended and synced <= written <=
@@ -67,20 +67,20 @@ struct redo_reader {
 struct redo {
     struct redo_options options;
     struct redo_map map;
-    struct machine lane; /* enum redo_lane */
+    struct machine writer; /* enum redo_writer_state */
     struct redo_slot slots[REDO_SLOTS_MAX];
     uint32_t slot_count;
     struct redo_fill fills[2];
     uint32_t filling; /* index of the active buffer; the other may be being written */
     uint32_t epoch;
     uint64_t now_us;
-    uint64_t append_lsn;  /* where the next batch begins, if its segment has room */
-    uint64_t writing_lsn; /* end of the batch that is being written */
-    uint64_t written_lsn; /* everything below was handed to the operating system */
-    uint64_t synced_lsn;  /* everything below is durable */
-    uint64_t syncing_lsn; /* what the background sync covers; 0 if none is in flight */
-    uint64_t told_lsn;    /* synced_lsn in the header of the last batch */
-    uint64_t record_lsn;  /* end of the last batch that held more than CONFIRMED records */
+    uint64_t append_lsn;        /* where the next batch begins, if its segment has room */
+    uint64_t writing_lsn;       /* end of the batch that is being written */
+    uint64_t written_lsn;       /* everything below was handed to the operating system */
+    uint64_t synced_lsn;        /* everything below is durable */
+    uint64_t syncing_lsn;       /* what the background sync covers; 0 if none is in flight */
+    uint64_t header_synced_lsn; /* synced_lsn in the header of the last batch */
+    uint64_t record_lsn;        /* end of the last batch that held more than CONFIRMED records */
     uint64_t trim_lsn;
     uint64_t reset_number;     /* number of the last RESET record */
     uint64_t write_us;         /* when the last batch was written */
@@ -97,8 +97,8 @@ struct redo {
 /* The kind of a disk operation. Its tag is disk_tag(DISK_TAG_REDO, kind << 32 | which). */
 enum redo_tag {
     REDO_TAG_WRITE,
-    REDO_TAG_SYNC,   /* a sync that blocks writes, after recovery or at a segment switch */
-    REDO_TAG_BEHIND, /* a sync that runs beside the writes */
+    REDO_TAG_SYNC,            /* a sync that blocks writes, after recovery or at a segment switch */
+    REDO_TAG_BACKGROUND_SYNC, /* a sync that runs beside the writes */
     REDO_TAG_EXTEND,
     REDO_TAG_REMOVE,
     REDO_TAG_READ, /* `which` is the index of the reader */

@@ -17,7 +17,7 @@ enum status redo_reader_open(struct redo *redo, uint16_t shard, uint64_t from_po
                              uint32_t *reader_out) {
     const struct redo_slot *slot = redo_slot_of(redo, shard);
     CHECK(from_position > 0);
-    CHECK(redo->lane.state != LANE_RECOVERING);
+    CHECK(redo->writer.state != REDO_RECOVERING);
     if (slot == NULL || from_position < slot->readable_from) return STATUS_NOT_FOUND;
     uint32_t index = (uint32_t)(slot - redo->slots);
     uint64_t lsn = redo->append_lsn; /* the position has not been written yet */
@@ -152,7 +152,7 @@ static enum status reader_parse(struct redo *redo, struct redo_reader *reader, s
         if (batch_bytes(&batch) > redo->map.segment_bytes) return STATUS_CORRUPT;
         reader->bytes_wanted = batch_bytes(&batch);
         if (bytes.size < reader->bytes_wanted) return STATUS_OK;
-        if (!batch_is_whole(&batch, bytes)) return STATUS_CORRUPT;
+        if (!batch_is_intact(&batch, bytes)) return STATUS_CORRUPT;
         struct slice payload = slice_part(bytes, BATCH_HEADER_BYTES, batch.payload_bytes);
         status = reader_pick(redo, reader, &batch, payload, records);
         if (status != STATUS_OK) return status;

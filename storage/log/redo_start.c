@@ -20,7 +20,7 @@
 #include "storage/log/redo_private.h"
 
 static enum status slot_add(struct redo *redo, uint16_t shard, struct redo_slot **slot_out) {
-    CHECK(redo->lane.state == LANE_RECOVERING);
+    CHECK(redo->writer.state == REDO_RECOVERING);
     if (redo_shard_add(redo, shard) != STATUS_OK) return STATUS_CORRUPT;
     *slot_out = redo_slot_of(redo, shard);
     CHECK(*slot_out != NULL);
@@ -57,7 +57,7 @@ enum status redo_recovered_floor(struct redo *redo, const struct item_floor *flo
 
 enum status redo_recovered_reach(struct redo *redo, uint16_t shard, uint64_t position) {
     struct redo_slot *slot = redo_slot_of(redo, shard);
-    CHECK(redo->lane.state == LANE_RECOVERING);
+    CHECK(redo->writer.state == REDO_RECOVERING);
     if (slot == NULL || position < slot->reach) return STATUS_CORRUPT;
     CHECK(slot->applied <= slot->appended);
     slot->reach = position;
@@ -65,13 +65,13 @@ enum status redo_recovered_reach(struct redo *redo, uint16_t shard, uint64_t pos
 }
 
 void redo_recovered_batch(struct redo *redo, uint64_t lsn) {
-    struct redo_mark *mark = redo_map_add_mark(&redo->map, lsn);
-    if (mark == NULL) return;
-    CHECK(mark->lsn == lsn);
+    struct redo_index_entry *entry = redo_map_add_index_entry(&redo->map, lsn);
+    if (entry == NULL) return;
+    CHECK(entry->lsn == lsn);
     for (uint32_t i = 0; i < redo->slot_count; i++) {
         const struct redo_slot *slot = &redo->slots[i];
-        CHECK(redo->lane.state == LANE_RECOVERING);
-        mark->next_position[i] = slot->readable_from == 0 ? 0 : slot->appended + 1;
+        CHECK(redo->writer.state == REDO_RECOVERING);
+        entry->next_position[i] = slot->readable_from == 0 ? 0 : slot->appended + 1;
     }
 }
 
@@ -164,7 +164,7 @@ enum status redo_recovered_record(struct redo *redo, const struct redo_place *pl
 }
 
 bool redo_recovered_confirmed(struct redo *redo, uint32_t index, struct record *note_out) {
-    CHECK(redo->lane.state == LANE_RECOVERING);
+    CHECK(redo->writer.state == REDO_RECOVERING);
     CHECK(index < redo->slot_count);
     const struct redo_slot *slot = &redo->slots[index];
     if (slot->reach <= slot->applied) return false;
@@ -176,7 +176,7 @@ bool redo_recovered_confirmed(struct redo *redo, uint32_t index, struct record *
 }
 
 bool redo_recovered_is_whole(const struct redo *redo) {
-    CHECK(redo->lane.state == LANE_RECOVERING);
+    CHECK(redo->writer.state == REDO_RECOVERING);
     for (uint32_t i = 0; i < redo->slot_count; i++) {
         const struct redo_slot *slot = &redo->slots[i];
         if (slot->appended < MAX(slot->applied, slot->reach)) return false; /* REDO-START-1 */
@@ -185,16 +185,16 @@ bool redo_recovered_is_whole(const struct redo *redo) {
 }
 
 void redo_recovered_forget(struct redo *redo) {
-    CHECK(redo->lane.state == LANE_RECOVERING);
+    CHECK(redo->writer.state == REDO_RECOVERING);
     memset(redo->slots, 0, sizeof(redo->slots));
     redo->slot_count = 0;
     redo->reset_number = 0;
-    redo->map.mark_count = redo->map.cut_count = 0;
+    redo->map.index_count = redo->map.cut_count = 0;
     CHECK(redo->fills[redo->filling].record_count == 0);
 }
 
 void redo_start(struct redo *redo, uint64_t lsn, uint32_t epoch, struct effects *out) {
-    CHECK(redo->lane.state == LANE_RECOVERING);
+    CHECK(redo->writer.state == REDO_RECOVERING);
     CHECK(lsn >= redo->map.segment_bytes && lsn % BATCH_SECTOR_BYTES == 0 && epoch > 0);
     redo->epoch = epoch;
     redo->append_lsn = redo->writing_lsn = redo->written_lsn = lsn;

@@ -145,13 +145,13 @@ static void place_remove(struct fragments *fragments, uint32_t table_id) {
 /* Allocates the index array for a new schema. Indexes that the fragment already has, matched by id,
  * keep their trees. */
 static enum status indexes_make(struct fragment *fragment, const struct fragment_schema *schema,
-                                uint32_t *cell_out) {
+                                uint32_t *allocation_out) {
     uint32_t count = schema->definition->index_count;
     struct memory *memory = fragment_memory(fragment);
     size_t size = count * sizeof(struct fragment_index);
-    enum status status = memory_take(memory, size, MEMORY_APPLY, cell_out);
+    enum status status = memory_take(memory, size, MEMORY_APPLY, allocation_out);
     if (status != STATUS_OK) return status;
-    struct fragment_index *indexes = memset(memory_at(memory, *cell_out), 0, size);
+    struct fragment_index *indexes = memset(memory_at(memory, *allocation_out), 0, size);
     for (uint32_t i = 0; i < count; i++) {
         indexes[i].id = schema->definition->indexes[i].id;
         ordered_index_open(&indexes[i].tree, memory);
@@ -180,7 +180,7 @@ static enum status indexes_leave(struct fragment *fragment, const struct fragmen
                                  uint32_t count) {
     struct fragments *owner = fragment->owner;
     struct ordered_index gone[TABLE_INDEX_COUNT_MAX];
-    uint32_t gone_count = 0, cell;
+    uint32_t gone_count = 0, allocation;
     for (uint32_t old = 0; old < fragment->index_count; old++) {
         const struct fragment_index *index = &fragment->indexes[old];
         if (index->tree.root == MEMORY_NONE || indexes_hold(indexes, count, index->id)) continue;
@@ -188,12 +188,12 @@ static enum status indexes_leave(struct fragment *fragment, const struct fragmen
     }
     if (gone_count > 0) {
         size_t bytes = fragment_trees_bytes(gone_count);
-        enum status status = memory_take(owner->memory, bytes, MEMORY_APPLY, &cell);
+        enum status status = memory_take(owner->memory, bytes, MEMORY_APPLY, &allocation);
         if (status != STATUS_OK) return status;
-        struct fragment_trees *trees = memory_at(owner->memory, cell);
+        struct fragment_trees *trees = memory_at(owner->memory, allocation);
         *trees = (struct fragment_trees){owner->trees_first, gone_count, gone_count};
         memcpy(trees->trees, gone, gone_count * sizeof gone[0]);
-        owner->trees_first = cell;
+        owner->trees_first = allocation;
     }
     for (uint32_t old = 0; old < fragment->index_count; old++)
         if (!indexes_hold(indexes, count, fragment->indexes[old].id))
@@ -203,21 +203,21 @@ static enum status indexes_leave(struct fragment *fragment, const struct fragmen
 
 enum status fragment_set_schema(struct fragment *fragment, const struct fragment_schema *schema) {
     struct memory *memory = fragment_memory(fragment);
-    uint32_t cell, count = schema->definition->index_count;
+    uint32_t allocation, count = schema->definition->index_count;
     CHECK(fragment->state == FRAGMENT_OPEN);
-    enum status status = indexes_make(fragment, schema, &cell);
+    enum status status = indexes_make(fragment, schema, &allocation);
     if (status != STATUS_OK) return status;
-    struct fragment_index *indexes = memory_at(memory, cell);
+    struct fragment_index *indexes = memory_at(memory, allocation);
     status = indexes_leave(fragment, indexes, count);
     if (status != STATUS_OK) {
-        memory_give(memory, cell, count * sizeof(struct fragment_index));
+        memory_give(memory, allocation, count * sizeof(struct fragment_index));
         return status;
     }
     if (fragment->indexes != NULL)
-        memory_give(memory, fragment->indexes_cell,
+        memory_give(memory, fragment->indexes_handle,
                     fragment->index_count * sizeof(struct fragment_index));
     fragment->indexes = indexes;
-    fragment->indexes_cell = cell;
+    fragment->indexes_handle = allocation;
     fragment->index_count = count;
     fragment->schema = schema;
     return STATUS_OK;
@@ -243,11 +243,13 @@ enum status fragment_open(struct fragments *fragments, const struct fragment_sch
 
 uint32_t fragment_table_id(const struct fragment *fragment) { return fragment->table_id; }
 
-bool fragment_may_rest(const struct fragment *fragment) { return fragment->garbage_count == 0; }
+bool fragment_may_unload_schema(const struct fragment *fragment) {
+    return fragment->garbage_count == 0;
+}
 
-void fragment_rest(struct fragment *fragment) { fragment->schema = NULL; }
+void fragment_unload_schema(struct fragment *fragment) { fragment->schema = NULL; }
 
-void fragment_wake(struct fragment *fragment, const struct fragment_schema *schema) {
+void fragment_load_schema(struct fragment *fragment, const struct fragment_schema *schema) {
     CHECK(fragment->state == FRAGMENT_OPEN && fragment->schema == NULL);
     fragment->schema = schema;
 }
@@ -272,7 +274,7 @@ static void row_forget(struct fragment *fragment, uint32_t row) {
         anchor->newest = version_older(going);
         version_free(fragment, row, version);
     }
-    fragment_retire(fragment, row, row_cell_bytes(anchor));
+    fragment_retire(fragment, row, row_allocation_bytes(anchor));
 }
 
 bool fragment_drop(struct fragment *fragment, uint32_t budget) {
@@ -296,13 +298,13 @@ bool fragment_drop(struct fragment *fragment, uint32_t budget) {
     if (budget == 0 || !hash_index_close(&fragment->hash, budget)) return false;
     for (uint32_t i = 0; i < fragment->index_count; i++)
         index_give_distinct(fragment, &fragment->indexes[i]);
-    memory_give(fragment_memory(fragment), fragment->indexes_cell,
+    memory_give(fragment_memory(fragment), fragment->indexes_handle,
                 fragment->index_count * sizeof(struct fragment_index));
     CHECK(fragment->row_bytes == 0);
     fragment->indexes = NULL;
     fragment->index_count = 0;
     if (fragment->garbage_count > 0)
-        fragment->state = FRAGMENT_GHOST;
+        fragment->state = FRAGMENT_DROPPED;
     else
         fragment_free(fragment);
     return true;
@@ -311,8 +313,8 @@ bool fragment_drop(struct fragment *fragment, uint32_t budget) {
 void fragments_close(struct fragments *fragments) {
     for (uint32_t slot = 0; slot < fragments->slot_count; slot++) {
         struct fragment *fragment = fragment_at(fragments, slot);
-        bool has_cells = fragment->state == FRAGMENT_OPEN || fragment->state == FRAGMENT_DROPPING;
-        while (has_cells && !fragment_drop(fragment, STEP_ROWS_MAX)) {}
+        bool has_memory = fragment->state == FRAGMENT_OPEN || fragment->state == FRAGMENT_DROPPING;
+        while (has_memory && !fragment_drop(fragment, STEP_ROWS_MAX)) {}
     }
     while (!fragments_empty(fragments, STEP_ROWS_MAX)) {}
     writers_abandon(&fragments->writers);
@@ -425,7 +427,7 @@ static enum status write_take(struct fragment *fragment, const struct fragment_w
     status = fragment_index_link(fragment, parts->row, parts->version, parts->older, parts->need);
     if (status != STATUS_OK || parts->replaces) return status;
     struct writer_entry entry = {fragment->slot, parts->row, write->statement, parts->garbage};
-    status = writer_note(&fragment->owner->writers, write->writer, entry, note_need);
+    status = writer_push_entry(&fragment->owner->writers, write->writer, entry, note_need);
     if (status != STATUS_OK) parts->is_linked = true;
     return status;
 }
@@ -463,7 +465,7 @@ enum status fragment_write(struct fragment *fragment, const struct fragment_writ
     version_set_older(version_at(memory, parts.version), parts.older);
     row_at(memory, parts.row)->newest = parts.version;
     uint64_t used = MAX(memory->used_bytes, used_before); /* an index may have freed memory */
-    writer_weigh(&fragment->owner->writers, write->writer, used - used_before);
+    writer_charge(&fragment->owner->writers, write->writer, used - used_before);
     if (parts.replaces) version_drop(fragment, parts.row, parts.version, parts.older);
     fragment->row_count += (uint64_t)(int64_t)(row_live(fragment, parts.row) - live);
     return STATUS_OK;

@@ -121,10 +121,10 @@ uint32_t fragment_table_id(const struct fragment *fragment);
 /* Returns whether the fragment has no queued garbage, which is required to unload its schema. The
  * caller must also ensure that it has no pending writes. A fragment without a loaded schema can
  * only be scanned in primary key order, or dropped. */
-bool fragment_may_rest(const struct fragment *fragment);
-void fragment_rest(struct fragment *fragment);
+bool fragment_may_unload_schema(const struct fragment *fragment);
+void fragment_unload_schema(struct fragment *fragment);
 /* Gives an unloaded fragment its schema back. The table definition must be unchanged. */
-void fragment_wake(struct fragment *fragment, const struct fragment_schema *schema);
+void fragment_load_schema(struct fragment *fragment, const struct fragment_schema *schema);
 /* Fills a new index from existing rows, for CREATE INDEX. It adds entries for all versions of up to
  * `budget` rows after the primary key in `resume`, and stores the last row's key there. The index
  * must be in state WRITE_ONLY or BACKFILL. Returns END after the last row, OK if rows remain, or
@@ -336,8 +336,8 @@ struct fragment_ranges {
 };
 /* Returns whether a scan of an inverted index will reach this row again under a later entry. `row`
  * must have its bytes and its entry key. */
-bool fragment_comes_again(const struct fragment *fragment, uint32_t index,
-                          const struct fragment_row *row, const struct fragment_ranges *ranges);
+bool fragment_row_recurs(const struct fragment *fragment, uint32_t index,
+                         const struct fragment_row *row, const struct fragment_ranges *ranges);
 
 /* ---- statistics ---- */
 

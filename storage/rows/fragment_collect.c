@@ -266,7 +266,7 @@ static void entry_finish(struct fragments *fragments, struct fragment *fragment,
     garbage_give(fragments, entry);
     fragments->garbage.entry_count--;
     fragment->garbage_count--;
-    bool is_last = fragment->garbage_count == 0 && fragment->state == FRAGMENT_GHOST;
+    bool is_last = fragment->garbage_count == 0 && fragment->state == FRAGMENT_DROPPED;
     if (is_last) fragment_free(fragment);
 }
 
@@ -312,7 +312,7 @@ static uint32_t collect_entry(struct fragments *fragments, uint32_t handle,
     CHECK((anchor->inline_units & flag) != 0); /* FRAGMENT-COLLECT-1 */
     row_clear_flag(anchor, flag);
     struct leftover leftover = collect_row(fragment, row, horizon);
-    if (!leftover.is_gone) row_settle(fragment, row);
+    if (!leftover.is_gone) row_move_version_inline(fragment, row);
     if (leftover.waits_for_horizon || leftover.waits_for_snapshot)
         entry_requeue(fragments, fragment, handle, &leftover);
     else

@@ -189,7 +189,7 @@ bool fragment_undo(struct fragments *fragments, uint32_t writer, uint32_t statem
         const struct writer_entry *newest = writer_newest(&fragments->writers, writer);
         if (newest == NULL || newest->statement < statement) return true;
         struct writer_entry entry;
-        enum status status = writer_unnote(&fragments->writers, writer, &entry);
+        enum status status = writer_pop_entry(&fragments->writers, writer, &entry);
         CHECK(status == STATUS_OK);
         undo_entry(fragments, writer, &entry);
     }

@@ -359,9 +359,9 @@ bool fragments_empty(struct fragments *fragments, uint32_t budget) {
             if (budget == 0 || !ordered_index_empty(tree, budget)) return false;
             budget -= (uint32_t)MIN(budget, before);
         }
-        uint32_t cell = fragments->trees_first;
+        uint32_t allocation = fragments->trees_first;
         fragments->trees_first = trees->next;
-        memory_give(fragments->memory, cell, fragment_trees_bytes(trees->room));
+        memory_give(fragments->memory, allocation, fragment_trees_bytes(trees->room));
     }
     return true;
 }

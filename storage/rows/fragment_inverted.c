@@ -212,8 +212,8 @@ static bool is_of_one_key(const struct pack_range *range, const struct fragment_
            upper.data[size - 1] == lower.data[size - 1] + 1;
 }
 
-bool fragment_comes_again(const struct fragment *fragment, uint32_t index,
-                          const struct fragment_row *row, const struct fragment_ranges *ranges) {
+bool fragment_row_recurs(const struct fragment *fragment, uint32_t index,
+                         const struct fragment_row *row, const struct fragment_ranges *ranges) {
     if (reader_left(&ranges->behind) == 0 && is_of_one_key(&ranges->current, row)) return false;
     struct inverted_keys keys = keys_of(fragment, index, row->row);
     struct pack_range range = ranges->current;

@@ -39,7 +39,7 @@ static inline uint32_t row_inline_bytes(const struct row_anchor *anchor) {
 static inline bool row_has_inline(const struct row_anchor *anchor, uint32_t row, uint32_t version) {
     return row_inline_bytes(anchor) > 0 && version == row_inline_version(anchor, row);
 }
-static inline size_t row_cell_bytes(const struct row_anchor *anchor) {
+static inline size_t row_allocation_bytes(const struct row_anchor *anchor) {
     return (size_t)row_anchor_units(anchor->key_size) * MEMORY_UNIT_BYTES +
            row_inline_bytes(anchor);
 }
@@ -100,7 +100,7 @@ enum fragment_state {
     FRAGMENT_FREE,
     FRAGMENT_OPEN,
     FRAGMENT_DROPPING,
-    FRAGMENT_GHOST, /* freed, but garbage queue entries still refer to its slot */
+    FRAGMENT_DROPPED, /* freed, but garbage queue entries still refer to its slot */
 };
 
 struct fragment {
@@ -111,7 +111,7 @@ struct fragment {
     uint32_t next_free; /* in state FREE: the next free slot */
     uint32_t table_id;
     uint32_t index_count;
-    uint32_t indexes_cell;          /* handle of `indexes` */
+    uint32_t indexes_handle;        /* handle of `indexes` */
     struct fragment_index *indexes; /* in the order of the table definition's indexes */
     struct row_hash_index hash;     /* allocated when the first row is added */
     uint64_t row_count;             /* rows whose newest version is no tombstone */
@@ -199,7 +199,7 @@ void version_free(struct fragment *fragment, uint32_t row, uint32_t version);
 void version_drop(struct fragment *fragment, uint32_t row, uint32_t newer, uint32_t version);
 /* Moves the row's newest version into the inline space, if it is committed and the space is free
  * and large enough. */
-void row_settle(struct fragment *fragment, uint32_t row);
+void row_move_version_inline(struct fragment *fragment, uint32_t row);
 /* Returns 1 if the row counts toward row_count, and otherwise 0. Call it before and after changing
  * the newest version. */
 int32_t row_live(const struct fragment *fragment, uint32_t row);

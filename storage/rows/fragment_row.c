@@ -43,7 +43,7 @@ static_assert(sizeof(struct retired) <= VERSION_TOMBSTONE_BYTES, "a row stays re
 
 void fragment_retire(struct fragment *fragment, uint32_t handle, size_t size) {
     CHECK(handle != MEMORY_NONE);
-    CHECK(size <= MEMORY_CELL_BYTES_MAX);
+    CHECK(size <= MEMORY_ALLOCATION_BYTES_MAX);
     struct fragments *owner = fragment->owner;
     struct retired *retired = memory_at(owner->memory, handle);
     *retired = (struct retired){owner->retired_first, (uint32_t)size};
@@ -70,8 +70,8 @@ void fragments_free_retired(struct fragments *fragments) {
 
 /* ---- rows ---- */
 
-static enum status row_take_cell(struct fragment *fragment, const struct fragment_key *key,
-                                 size_t size, enum memory_need need, uint32_t *row_out) {
+static enum status row_allocate(struct fragment *fragment, const struct fragment_key *key,
+                                size_t size, enum memory_need need, uint32_t *row_out) {
     struct memory *memory = fragment_memory(fragment);
     uint32_t anchor_bytes = row_anchor_units((uint32_t)key->bytes.size) * MEMORY_UNIT_BYTES;
     size_t bytes = anchor_bytes;
@@ -85,7 +85,7 @@ static enum status row_take_cell(struct fragment *fragment, const struct fragmen
         .inline_units = (uint16_t)memory_units(bytes - anchor_bytes),
     };
     if (key->bytes.size > 0) memcpy(anchor->key, key->bytes.data, key->bytes.size);
-    CHECK(row_cell_bytes(anchor) == bytes);
+    CHECK(row_allocation_bytes(anchor) == bytes);
     fragment->row_bytes += bytes;
     return STATUS_OK;
 }
@@ -108,7 +108,7 @@ enum status row_make(struct fragment *fragment, const struct fragment_key *key, 
         if (opened != STATUS_OK) return opened;
     }
     uint32_t row;
-    enum status status = row_take_cell(fragment, key, size, need, &row);
+    enum status status = row_allocate(fragment, key, size, need, &row);
     if (status != STATUS_OK) return status;
     struct ordered_index *primary = &fragment->indexes[0].tree;
     status = ordered_index_insert(primary, key->bytes, row, need);
@@ -123,7 +123,7 @@ enum status row_make(struct fragment *fragment, const struct fragment_key *key, 
         CHECK(undone == STATUS_OK);
     }
     CHECK(status != STATUS_DUPLICATE);
-    fragment_retire(fragment, row, row_cell_bytes(row_at(fragment_memory(fragment), row)));
+    fragment_retire(fragment, row, row_allocation_bytes(row_at(fragment_memory(fragment), row)));
     return status;
 }
 
@@ -134,7 +134,7 @@ void row_remove(struct fragment *fragment, uint32_t row) {
     hash_index_remove(&fragment->hash, hash_bytes(row_key(anchor)), row);
     enum status status = ordered_index_remove(&fragment->indexes[0].tree, row_key(anchor));
     CHECK(status == STATUS_OK); /* FRAGMENT-ROW-1 */
-    fragment_retire(fragment, row, row_cell_bytes(anchor));
+    fragment_retire(fragment, row, row_allocation_bytes(anchor));
 }
 
 int32_t row_live(const struct fragment *fragment, uint32_t row) {
@@ -202,7 +202,7 @@ void version_drop(struct fragment *fragment, uint32_t row, uint32_t newer, uint3
     version_free(fragment, row, version);
 }
 
-void row_settle(struct fragment *fragment, uint32_t row) {
+void row_move_version_inline(struct fragment *fragment, uint32_t row) {
     struct memory *memory = fragment_memory(fragment);
     struct row_anchor *anchor = row_at(memory, row);
     CHECK(anchor->newest != MEMORY_NONE);

@@ -31,7 +31,8 @@ enum {
     BUCKETS_MOVED_PER_ACQUIRE = 2,
     RELEASES_AHEAD = 8,
 };
-static_assert(BUCKETS_MAX * sizeof(uint32_t) <= MEMORY_CELL_BYTES_MAX, "the array is one cell");
+static_assert(BUCKETS_MAX * sizeof(uint32_t) <= MEMORY_ALLOCATION_BYTES_MAX,
+              "the array is one cell");
 
 /* ---- buckets ---- */
 
@@ -44,16 +45,16 @@ static enum status buckets_take(struct lock_table *table, uint32_t count,
     CHECK(count > 0 && (count & (count - 1)) == 0);
     buckets_out->count = count;
     enum status status =
-        memory_take(table->memory, count * sizeof(uint32_t), MEMORY_GROW, &buckets_out->cell);
+        memory_take(table->memory, count * sizeof(uint32_t), MEMORY_GROW, &buckets_out->allocation);
     if (status != STATUS_OK) return status;
-    buckets_out->array = memory_at(table->memory, buckets_out->cell);
+    buckets_out->array = memory_at(table->memory, buckets_out->allocation);
     memset(buckets_out->array, 0, count * sizeof(uint32_t));
     return STATUS_OK;
 }
 
 static void buckets_give(struct lock_table *table, struct lock_buckets *buckets) {
-    if (buckets->cell != MEMORY_NONE)
-        memory_give(table->memory, buckets->cell, buckets->count * sizeof(uint32_t));
+    if (buckets->allocation != MEMORY_NONE)
+        memory_give(table->memory, buckets->allocation, buckets->count * sizeof(uint32_t));
     *buckets = (struct lock_buckets){0};
 }
 
@@ -158,19 +159,19 @@ static uint32_t round_tag_of(const struct lock_owner *owner) {
     return owner->lock_round == 0 ? 0 : 1 + owner->lock_round % 63;
 }
 
-static void holding_insert(struct lock_table *table, uint32_t cell) {
-    struct lock_holding *holding = holding_at(table, cell);
+static void holding_insert(struct lock_table *table, uint32_t allocation) {
+    struct lock_holding *holding = holding_at(table, allocation);
     struct lock_owner *owner = owner_at(table, holding->owner);
     holding->previous = MEMORY_NONE;
     holding->next = owner->first;
-    if (owner->first != MEMORY_NONE) holding_at(table, owner->first)->previous = cell;
-    owner->first = cell;
+    if (owner->first != MEMORY_NONE) holding_at(table, owner->first)->previous = allocation;
+    owner->first = allocation;
     owner->count++;
     holding->round_tag = round_tag_of(owner) & 63u;
 }
 
-static void holding_remove(struct lock_table *table, uint32_t cell) {
-    const struct lock_holding *holding = holding_at(table, cell);
+static void holding_remove(struct lock_table *table, uint32_t allocation) {
+    const struct lock_holding *holding = holding_at(table, allocation);
     struct lock_owner *owner = owner_at(table, holding->owner);
     CHECK(owner->count > 0);
     if (holding->next != MEMORY_NONE)
@@ -196,7 +197,7 @@ static enum status lock_make(struct lock_table *table, const struct lock_request
         .key_hash = name.key_hash,
         .table_id = name.table_id,
         .next = *bucket,
-        .holding = {.owner = wanted->owner, .mode = (uint8_t)wanted->mode, .is_lone = true}};
+        .holding = {.owner = wanted->owner, .mode = (uint8_t)wanted->mode, .is_inline = true}};
     *bucket = *lock_out;
     table->lock_count++;
     holding_insert(table, *lock_out);
@@ -206,22 +207,23 @@ static enum status lock_make(struct lock_table *table, const struct lock_request
 
 /* Prepares an inline lock for a second owner. The lock moves to a new allocation, and the old one
  * becomes the first holder's entry, so that the holder's handle stays valid (LOCK-7). */
-static enum status lock_open(struct lock_table *table, const struct lock_request *wanted,
-                             uint32_t *lock_io) {
-    uint32_t cell = *lock_io, opened;
-    if (!lock_at(table, cell)->holding.is_lone) return STATUS_OK;
+static enum status lock_expand(struct lock_table *table, const struct lock_request *wanted,
+                               uint32_t *lock_io) {
+    uint32_t allocation = *lock_io, opened;
+    if (!lock_at(table, allocation)->holding.is_inline) return STATUS_OK;
     enum status status =
         memory_take(table->memory, sizeof(struct lock), lock_need(wanted), &opened);
     if (status != STATUS_OK) return status;
-    const struct lock lone = *lock_at(table, cell);
-    *lock_link(table, cell) = opened;
-    *lock_at(table, opened) = (struct lock){.key_hash = lone.key_hash,
-                                            .table_id = lone.table_id,
-                                            .next = lone.next,
-                                            .granted_first = cell,
+    const struct lock inline_lock = *lock_at(table, allocation);
+    *lock_link(table, allocation) = opened;
+    *lock_at(table, opened) = (struct lock){.key_hash = inline_lock.key_hash,
+                                            .table_id = inline_lock.table_id,
+                                            .next = inline_lock.next,
+                                            .granted_first = allocation,
                                             .granted_count = 1};
-    *claim_at(table, cell) = (struct lock_claim){.lock = opened, .holding = lone.holding};
-    claim_at(table, cell)->holding.is_lone = false;
+    *lock_entry_at(table, allocation) =
+        (struct lock_entry){.lock = opened, .holding = inline_lock.holding};
+    lock_entry_at(table, allocation)->holding.is_inline = false;
     *lock_io = opened;
     return STATUS_OK;
 }
@@ -233,59 +235,60 @@ static void lock_forget(struct lock_table *table, uint32_t lock) {
     memory_give(table->memory, lock, sizeof(struct lock));
 }
 
-static enum status claim_make(struct lock_table *table, uint32_t lock,
-                              const struct lock_request *wanted, uint32_t *claim_out) {
+static enum status lock_entry_make(struct lock_table *table, uint32_t lock,
+                                   const struct lock_request *wanted, uint32_t *entry_out) {
     CHECK(wanted->mode == LOCK_SHARED || wanted->mode == LOCK_EXCLUSIVE);
     enum status status =
-        memory_take(table->memory, sizeof(struct lock_claim), lock_need(wanted), claim_out);
+        memory_take(table->memory, sizeof(struct lock_entry), lock_need(wanted), entry_out);
     if (status != STATUS_OK) return status;
-    *claim_at(table, *claim_out) = (struct lock_claim){
+    *lock_entry_at(table, *entry_out) = (struct lock_entry){
         .lock = lock, .holding = {.owner = wanted->owner, .mode = (uint8_t)wanted->mode}};
     return STATUS_OK;
 }
 
-void lock_add_holder(struct lock_table *table, uint32_t claim) {
-    struct lock_claim *granted = claim_at(table, claim);
+void lock_add_holder(struct lock_table *table, uint32_t entry) {
+    struct lock_entry *granted = lock_entry_at(table, entry);
     struct lock *lock = lock_at(table, granted->lock);
     CHECK(lock->granted_count == 0 || granted->holding.mode == LOCK_SHARED); /* LOCK-1 */
     granted->previous = MEMORY_NONE;
     granted->next = lock->granted_first;
-    if (granted->next != MEMORY_NONE) claim_at(table, granted->next)->previous = claim;
-    lock->granted_first = claim;
+    if (granted->next != MEMORY_NONE) lock_entry_at(table, granted->next)->previous = entry;
+    lock->granted_first = entry;
     lock->granted_count++;
-    holding_insert(table, claim);
+    holding_insert(table, entry);
 }
 
-static void granted_remove(struct lock_table *table, uint32_t claim) {
-    const struct lock_claim *granted = claim_at(table, claim);
+static void granted_remove(struct lock_table *table, uint32_t entry) {
+    const struct lock_entry *granted = lock_entry_at(table, entry);
     struct lock *lock = lock_at(table, granted->lock);
     CHECK(lock->granted_count > 0);
-    if (granted->next != MEMORY_NONE) claim_at(table, granted->next)->previous = granted->previous;
+    if (granted->next != MEMORY_NONE)
+        lock_entry_at(table, granted->next)->previous = granted->previous;
     if (granted->previous != MEMORY_NONE)
-        claim_at(table, granted->previous)->next = granted->next;
+        lock_entry_at(table, granted->previous)->next = granted->next;
     else
         lock->granted_first = granted->next;
     lock->granted_count--;
-    holding_remove(table, claim);
-    memory_give(table->memory, claim, sizeof(struct lock_claim));
+    holding_remove(table, entry);
+    memory_give(table->memory, entry, sizeof(struct lock_entry));
 }
 
 /* Returns whether the entry is compatible with the lock's current holders. It ignores waiting
  * entries. */
-static bool granted_admit(const struct lock_table *table, const struct lock_claim *claim) {
-    const struct lock *lock = lock_at(table, claim->lock);
+static bool granted_admit(const struct lock_table *table, const struct lock_entry *entry) {
+    const struct lock *lock = lock_at(table, entry->lock);
     if (lock->granted_count == 0) return true;
-    if (claim->upgrades != MEMORY_NONE) return lock->granted_count == 1;
-    const struct lock_claim *holder = claim_at(table, lock->granted_first);
-    CHECK(holder->lock == claim->lock);
-    return claim->holding.mode == LOCK_SHARED && holder->holding.mode == LOCK_SHARED;
+    if (entry->upgrades != MEMORY_NONE) return lock->granted_count == 1;
+    const struct lock_entry *holder = lock_entry_at(table, lock->granted_first);
+    CHECK(holder->lock == entry->lock);
+    return entry->holding.mode == LOCK_SHARED && holder->holding.mode == LOCK_SHARED;
 }
 
 void lock_advance(struct lock_table *table, uint32_t lock) {
     struct lock *here = lock_at(table, lock);
     CHECK(here->granted_count == 0 || here->granted_first != MEMORY_NONE);
     while (here->waiting_first != MEMORY_NONE) {
-        if (!granted_admit(table, claim_at(table, here->waiting_first))) return;
+        if (!granted_admit(table, lock_entry_at(table, here->waiting_first))) return;
         lock_queue_grant(table, here->waiting_first);
     }
     if (here->granted_count == 0) lock_forget(table, lock);
@@ -296,12 +299,12 @@ void lock_advance(struct lock_table *table, uint32_t lock) {
 /* Queues a request that cannot be granted now, or refuses it if its policy is not to wait. */
 static enum lock_outcome acquire_wait(struct lock_table *table, uint32_t lock, uint32_t upgrades,
                                       const struct lock_request *wanted) {
-    uint32_t claim;
+    uint32_t entry;
     if (wanted->policy != WAIT_TIMEOUT) return LOCK_REFUSED;
     CHECK(wanted->deadline_us >= wanted->now_us);
-    if (claim_make(table, lock, wanted, &claim) != STATUS_OK) return LOCK_FULL;
-    claim_at(table, claim)->upgrades = upgrades;
-    lock_queue_wait(table, claim, wanted);
+    if (lock_entry_make(table, lock, wanted, &entry) != STATUS_OK) return LOCK_FULL;
+    lock_entry_at(table, entry)->upgrades = upgrades;
+    lock_queue_wait(table, entry, wanted);
     return LOCK_QUEUED;
 }
 
@@ -327,7 +330,7 @@ static enum lock_outcome acquire_upgrade(struct lock_table *table, uint32_t lock
     if (granted->origin == HOLDING_NEW) granted->origin = HOLDING_REQUESTED;
     if (granted->origin == HOLDING_UNCLAIMED) granted->origin = HOLDING_NEW;
     if (granted->mode == LOCK_EXCLUSIVE || wanted->mode == LOCK_SHARED) return LOCK_GRANTED;
-    if (!granted->is_lone && lock_at(table, lock)->granted_count > 1)
+    if (!granted->is_inline && lock_at(table, lock)->granted_count > 1)
         return acquire_wait(table, lock, held, wanted);
     granted->mode = LOCK_EXCLUSIVE;
     granted->was_shared = true;
@@ -339,28 +342,28 @@ static enum lock_outcome acquire_upgrade(struct lock_table *table, uint32_t lock
  * meet many such locks, and this test spares them an allocation. */
 static bool is_refused_at_once(const struct lock_table *table, uint32_t lock,
                                const struct lock_request *wanted) {
-    const struct lock_holding *lone = &lock_at(table, lock)->holding;
-    bool agree = lone->mode == LOCK_SHARED && wanted->mode == LOCK_SHARED;
-    return lone->is_lone && !agree && wanted->policy != WAIT_TIMEOUT;
+    const struct lock_holding *inline_lock = &lock_at(table, lock)->holding;
+    bool agree = inline_lock->mode == LOCK_SHARED && wanted->mode == LOCK_SHARED;
+    return inline_lock->is_inline && !agree && wanted->policy != WAIT_TIMEOUT;
 }
 
 enum lock_outcome lock_acquire(struct lock_table *table, const struct lock_request *wanted) {
     CHECK(wanted->mode == LOCK_SHARED || wanted->mode == LOCK_EXCLUSIVE);
     CHECK(owner_at(table, wanted->owner)->waiting == MEMORY_NONE); /* LOCK-3 */
-    uint32_t lock = lock_find(table, wanted->name), claim;
+    uint32_t lock = lock_find(table, wanted->name), entry;
     if (lock == MEMORY_NONE)
         return lock_make(table, wanted, &lock) == STATUS_OK ? LOCK_GRANTED : LOCK_FULL;
     uint32_t held = granted_find(table, lock, wanted->owner);
     if (held != MEMORY_NONE) return acquire_upgrade(table, lock, held, wanted);
     if (is_refused_at_once(table, lock, wanted)) return LOCK_REFUSED;
-    if (lock_open(table, wanted, &lock) != STATUS_OK) return LOCK_FULL;
-    struct lock_claim probe = {.lock = lock,
+    if (lock_expand(table, wanted, &lock) != STATUS_OK) return LOCK_FULL;
+    struct lock_entry probe = {.lock = lock,
                                .holding = {.owner = wanted->owner, .mode = (uint8_t)wanted->mode}};
     bool is_next = lock_at(table, lock)->waiting_first == MEMORY_NONE; /* LOCK-2 */
     if (!is_next || !granted_admit(table, &probe))
         return acquire_wait(table, lock, MEMORY_NONE, wanted);
-    if (claim_make(table, lock, wanted, &claim) != STATUS_OK) return LOCK_FULL;
-    lock_add_holder(table, claim);
+    if (lock_entry_make(table, lock, wanted, &entry) != STATUS_OK) return LOCK_FULL;
+    lock_add_holder(table, entry);
     return LOCK_GRANTED;
 }
 
@@ -371,8 +374,8 @@ bool lock_is_available(const struct lock_table *table, const struct lock_request
     bool is_shared = wanted->mode == LOCK_SHARED;
     if (wanted->owner < table->owner_count &&
         granted_find(table, lock, wanted->owner) != MEMORY_NONE)
-        return is_shared || here->holding.is_lone || here->granted_count == 1;
-    if (here->holding.is_lone) return is_shared && here->holding.mode == LOCK_SHARED;
+        return is_shared || here->holding.is_inline || here->granted_count == 1;
+    if (here->holding.is_inline) return is_shared && here->holding.mode == LOCK_SHARED;
     return is_shared && here->waiting_first == MEMORY_NONE &&
            holding_at(table, here->granted_first)->mode == LOCK_SHARED;
 }
@@ -394,9 +397,10 @@ void lock_note_written(struct lock_table *table, struct lock_name name, uint32_t
 }
 
 /* Returns the name of a held lock, given the handle of an inline lock or of a granted entry. */
-static struct lock_name holding_name(const struct lock_table *table, uint32_t cell) {
-    bool is_lone = holding_at(table, cell)->is_lone;
-    return lock_name_of(lock_at(table, is_lone ? cell : claim_at(table, cell)->lock));
+static struct lock_name holding_name(const struct lock_table *table, uint32_t allocation) {
+    bool is_inline = holding_at(table, allocation)->is_inline;
+    return lock_name_of(
+        lock_at(table, is_inline ? allocation : lock_entry_at(table, allocation)->lock));
 }
 
 bool lock_held_next(const struct lock_table *table, uint32_t owner, uint32_t *cursor,
@@ -416,12 +420,12 @@ bool lock_held_next(const struct lock_table *table, uint32_t owner, uint32_t *cu
 /* ---- release ---- */
 
 static void release_held(struct lock_table *table, uint32_t held) {
-    if (holding_at(table, held)->is_lone) {
+    if (holding_at(table, held)->is_inline) {
         holding_remove(table, held);
         lock_forget(table, held);
         return;
     }
-    uint32_t lock = claim_at(table, held)->lock;
+    uint32_t lock = lock_entry_at(table, held)->lock;
     CHECK(lock != MEMORY_NONE);
     granted_remove(table, held);
     lock_advance(table, lock);
@@ -432,7 +436,7 @@ enum status lock_release_one(struct lock_table *table, struct lock_name name, ui
     if (lock != MEMORY_NONE) held = granted_find(table, lock, owner);
     if (held == MEMORY_NONE) return STATUS_NOT_FOUND;
     uint32_t waiting = owner_at(table, owner)->waiting;
-    CHECK(waiting == MEMORY_NONE || claim_at(table, waiting)->lock != lock);
+    CHECK(waiting == MEMORY_NONE || lock_entry_at(table, waiting)->lock != lock);
     CHECK(holding_at(table, held)->owner == owner);
     release_held(table, held);
     return STATUS_OK;
@@ -469,7 +473,7 @@ void lock_release_vacated(struct lock_table *table, struct lock_name name, uint3
         return;
     }
     holding->mode = LOCK_SHARED;
-    if (!holding->is_lone) lock_advance(table, lock);
+    if (!holding->is_inline) lock_advance(table, lock);
 }
 
 void lock_enter_round(struct lock_table *table, uint32_t number, uint32_t lock_round) {
@@ -490,7 +494,7 @@ static void holding_retract(struct lock_table *table, struct lock_owner *owner, 
         holding->mode = LOCK_SHARED;
         holding->origin = HOLDING_REQUESTED;
         owner->final_count++;
-        if (!holding->is_lone) lock_advance(table, claim_at(table, held)->lock);
+        if (!holding->is_inline) lock_advance(table, lock_entry_at(table, held)->lock);
     } else {
         release_held(table, held);
     }

@@ -27,7 +27,7 @@ struct lock_holding {
     uint8_t round_tag : 6;   /* a hash of the lock round that acquired it, or 0 */
     uint8_t is_written : 1;  /* set by lock_note_written */
     uint8_t was_shared : 1;  /* it became exclusive by an upgrade */
-    uint8_t is_lone;
+    uint8_t is_inline;
 };
 
 /* A row lock, 32 bytes in row memory. An inline lock stores its only holder in `holding`. Any other
@@ -50,15 +50,15 @@ static_assert(sizeof(struct lock) == 32, "two locks a cache line");
 #define LOCK_OWNERS_MAX (1u << 24)
 
 /* One owner's granted or waiting request for one lock. */
-struct lock_claim {
+struct lock_entry {
     uint32_t lock;
     uint32_t next, previous; /* the lock's list of granted or of waiting entries */
     uint32_t upgrades; /* for a waiting upgrade: the owner's granted entry; else MEMORY_NONE */
     struct lock_holding holding;
 };
-static_assert(sizeof(struct lock_claim) == 32, "as large as a lock: the one becomes the other");
+static_assert(sizeof(struct lock_entry) == 32, "as large as a lock: the one becomes the other");
 static_assert(offsetof(struct lock, holding) == MEMORY_UNIT_BYTES &&
-                  offsetof(struct lock_claim, holding) == MEMORY_UNIT_BYTES,
+                  offsetof(struct lock_entry, holding) == MEMORY_UNIT_BYTES,
               "holding_at finds it without knowing which it is");
 
 /* The lock state of one transaction, indexed by its writer slot. */
@@ -88,8 +88,8 @@ struct lock_owner {
 };
 
 struct lock_buckets {
-    uint32_t *array; /* handle of the first lock in each bucket */
-    uint32_t cell;   /* handle of `array`; MEMORY_NONE for the initial array in the arena */
+    uint32_t *array;     /* handle of the first lock in each bucket */
+    uint32_t allocation; /* handle of `array`; MEMORY_NONE for the initial array in the arena */
     uint32_t count;
 };
 
@@ -115,12 +115,12 @@ struct lock_table {
 static inline struct lock *lock_at(const struct lock_table *table, uint32_t lock) {
     return memory_at(table->memory, lock);
 }
-static inline struct lock_claim *claim_at(const struct lock_table *table, uint32_t claim) {
-    return memory_at(table->memory, claim);
+static inline struct lock_entry *lock_entry_at(const struct lock_table *table, uint32_t entry) {
+    return memory_at(table->memory, entry);
 }
 /* Returns the holding inside a lock entry or an inline lock. */
-static inline struct lock_holding *holding_at(const struct lock_table *table, uint32_t cell) {
-    return memory_at(table->memory, cell + 1);
+static inline struct lock_holding *holding_at(const struct lock_table *table, uint32_t allocation) {
+    return memory_at(table->memory, allocation + 1);
 }
 static inline struct lock_owner *owner_at(const struct lock_table *table, uint32_t owner) {
     CHECK(owner < table->owner_count);
@@ -160,12 +160,13 @@ static inline uint32_t lock_find(const struct lock_table *table, struct lock_nam
  * share. */
 static inline uint32_t granted_find(const struct lock_table *table, uint32_t lock, uint32_t owner) {
     const struct lock *here = lock_at(table, lock);
-    if (here->holding.is_lone) return here->holding.owner == owner ? lock : MEMORY_NONE;
+    if (here->holding.is_inline) return here->holding.owner == owner ? lock : MEMORY_NONE;
     uint32_t at = here->granted_first, own = owner_at(table, owner)->first;
     while (at != MEMORY_NONE && own != MEMORY_NONE) {
-        if (claim_at(table, at)->holding.owner == owner) return at;
-        if (!holding_at(table, own)->is_lone && claim_at(table, own)->lock == lock) return own;
-        at = claim_at(table, at)->next;
+        if (lock_entry_at(table, at)->holding.owner == owner) return at;
+        if (!holding_at(table, own)->is_inline && lock_entry_at(table, own)->lock == lock)
+            return own;
+        at = lock_entry_at(table, at)->next;
         own = holding_at(table, own)->next;
     }
     return MEMORY_NONE;
@@ -174,7 +175,7 @@ static inline uint32_t granted_find(const struct lock_table *table, uint32_t loc
 /* ---- lock.c ---- */
 
 /* Adds the entry to its lock's holders and to its owner's held locks. */
-void lock_add_holder(struct lock_table *table, uint32_t claim);
+void lock_add_holder(struct lock_table *table, uint32_t entry);
 /* Grants waiting entries in order as long as they are compatible with the holders (LOCK-5), and
  * frees the lock if it has no entry left. Call it after an entry has left the lock or was
  * downgraded. */
@@ -183,10 +184,10 @@ void lock_advance(struct lock_table *table, uint32_t lock);
 /* ---- lock_queue.c ---- */
 
 /* Puts the entry into its lock's wait queue and arms the request's deadline. */
-void lock_queue_wait(struct lock_table *table, uint32_t claim, const struct lock_request *wanted);
+void lock_queue_wait(struct lock_table *table, uint32_t entry, const struct lock_request *wanted);
 /* Grants a waiting entry. For an upgrade, it makes the owner's shared entry exclusive and frees the
  * waiting one. */
-void lock_queue_grant(struct lock_table *table, uint32_t claim);
+void lock_queue_grant(struct lock_table *table, uint32_t entry);
 
 /* ---- range_lock.c ---- */
 

@@ -15,52 +15,53 @@
 
 /* Inserts an entry into its lock's wait queue. An upgrade goes after the earlier upgrades, and any
  * other entry goes to the end (LOCK-2). */
-static void waiting_insert(struct lock_table *table, uint32_t claim) {
-    struct lock_claim *waiting = claim_at(table, claim);
+static void waiting_insert(struct lock_table *table, uint32_t entry) {
+    struct lock_entry *waiting = lock_entry_at(table, entry);
     struct lock *lock = lock_at(table, waiting->lock);
     uint32_t before = lock->waiting_last;
     if (waiting->upgrades != MEMORY_NONE) {
         uint32_t at = lock->waiting_first;
         before = MEMORY_NONE;
-        while (at != MEMORY_NONE && claim_at(table, at)->upgrades != MEMORY_NONE) {
+        while (at != MEMORY_NONE && lock_entry_at(table, at)->upgrades != MEMORY_NONE) {
             before = at;
-            at = claim_at(table, at)->next;
+            at = lock_entry_at(table, at)->next;
         }
     }
     waiting->previous = before;
-    waiting->next = before == MEMORY_NONE ? lock->waiting_first : claim_at(table, before)->next;
+    waiting->next =
+        before == MEMORY_NONE ? lock->waiting_first : lock_entry_at(table, before)->next;
     if (before == MEMORY_NONE)
-        lock->waiting_first = claim;
+        lock->waiting_first = entry;
     else
-        claim_at(table, before)->next = claim;
+        lock_entry_at(table, before)->next = entry;
     if (waiting->next == MEMORY_NONE)
-        lock->waiting_last = claim;
+        lock->waiting_last = entry;
     else
-        claim_at(table, waiting->next)->previous = claim;
+        lock_entry_at(table, waiting->next)->previous = entry;
     CHECK(lock->waiting_first != MEMORY_NONE && lock->waiting_last != MEMORY_NONE);
 }
 
-static void waiting_remove(struct lock_table *table, uint32_t claim) {
-    const struct lock_claim *waiting = claim_at(table, claim);
+static void waiting_remove(struct lock_table *table, uint32_t entry) {
+    const struct lock_entry *waiting = lock_entry_at(table, entry);
     struct lock *lock = lock_at(table, waiting->lock);
     CHECK(lock->waiting_first != MEMORY_NONE);
     if (waiting->next != MEMORY_NONE)
-        claim_at(table, waiting->next)->previous = waiting->previous;
+        lock_entry_at(table, waiting->next)->previous = waiting->previous;
     else
         lock->waiting_last = waiting->previous;
     if (waiting->previous != MEMORY_NONE)
-        claim_at(table, waiting->previous)->next = waiting->next;
+        lock_entry_at(table, waiting->previous)->next = waiting->next;
     else
         lock->waiting_first = waiting->next;
 }
 
 /* ---- beginning and ending waits ---- */
 
-void lock_queue_wait(struct lock_table *table, uint32_t claim, const struct lock_request *wanted) {
+void lock_queue_wait(struct lock_table *table, uint32_t entry, const struct lock_request *wanted) {
     struct lock_owner *owner = owner_at(table, wanted->owner);
     CHECK(owner->waiting == MEMORY_NONE && !owner->has_grant); /* LOCK-3 */
-    waiting_insert(table, claim);
-    owner->waiting = claim;
+    waiting_insert(table, entry);
+    owner->waiting = entry;
     owner->wait_id = ++table->wait_id_last;
     owner->since_us = wanted->now_us;
     owner->cookie = wanted->cookie;
@@ -71,11 +72,11 @@ void lock_queue_wait(struct lock_table *table, uint32_t claim, const struct lock
 
 /* Removes an entry from the wait queue and disarms its deadline. The caller grants or frees the
  * entry. */
-static void wait_end(struct lock_table *table, uint32_t claim) {
-    struct lock_owner *owner = owner_at(table, claim_at(table, claim)->holding.owner);
-    CHECK(owner->waiting == claim);
+static void wait_end(struct lock_table *table, uint32_t entry) {
+    struct lock_owner *owner = owner_at(table, lock_entry_at(table, entry)->holding.owner);
+    CHECK(owner->waiting == entry);
     CHECK(table->waiting_count > 0);
-    waiting_remove(table, claim);
+    waiting_remove(table, entry);
     deadline_disarm(&table->deadlines, &owner->deadline);
     owner->waiting = MEMORY_NONE;
     table->waiting_count--;
@@ -108,32 +109,32 @@ static void grants_remove(struct lock_table *table, uint32_t number) {
     owner->has_grant = false;
 }
 
-void lock_queue_grant(struct lock_table *table, uint32_t claim) {
-    const struct lock_claim *waiting = claim_at(table, claim);
+void lock_queue_grant(struct lock_table *table, uint32_t entry) {
+    const struct lock_entry *waiting = lock_entry_at(table, entry);
     uint32_t owner = waiting->holding.owner;
-    wait_end(table, claim);
+    wait_end(table, entry);
     if (waiting->upgrades != MEMORY_NONE) {
         struct lock_holding *granted = holding_at(table, waiting->upgrades);
         CHECK(granted->owner == owner && granted->mode == LOCK_SHARED);
         granted->mode = LOCK_EXCLUSIVE;
         granted->was_shared = true;
-        memory_give(table->memory, claim, sizeof(struct lock_claim));
+        memory_give(table->memory, entry, sizeof(struct lock_entry));
     } else {
-        lock_add_holder(table, claim);
+        lock_add_holder(table, entry);
     }
     grants_push(table, owner);
 }
 
 bool lock_cancel(struct lock_table *table, uint32_t number) {
     struct lock_owner *owner = owner_at(table, number);
-    uint32_t claim = owner->waiting;
+    uint32_t entry = owner->waiting;
     /* the request that waited for this grant is gone */
     if (owner->has_grant) grants_remove(table, number);
-    if (claim == MEMORY_NONE) return false;
-    uint32_t lock = claim_at(table, claim)->lock;
-    CHECK(claim_at(table, claim)->holding.owner == number);
-    wait_end(table, claim);
-    memory_give(table->memory, claim, sizeof(struct lock_claim));
+    if (entry == MEMORY_NONE) return false;
+    uint32_t lock = lock_entry_at(table, entry)->lock;
+    CHECK(lock_entry_at(table, entry)->holding.owner == number);
+    wait_end(table, entry);
+    memory_give(table->memory, entry, sizeof(struct lock_entry));
     lock_advance(table, lock);
     return true;
 }
@@ -164,7 +165,7 @@ bool lock_expire_next(struct lock_table *table, uint64_t now_us, struct lock_end
     struct deadline *deadline = deadline_pop(&table->deadlines, now_us);
     if (deadline == NULL) return false;
     const struct lock_owner *owner = CONTAINER_OF(deadline, struct lock_owner, deadline);
-    uint32_t number = claim_at(table, owner->waiting)->holding.owner;
+    uint32_t number = lock_entry_at(table, owner->waiting)->holding.owner;
     CHECK(owner_at(table, number) == owner);
     *expired_out = lock_ended_of(table, number);
     bool was_waiting = lock_cancel(table, number);
@@ -179,8 +180,8 @@ uint32_t lock_wait_count(const struct lock_table *table) { return table->waiting
 static uint32_t blockers_add(const struct lock_table *table, uint32_t first, uint32_t owner,
                              uint32_t *owners, uint32_t count) {
     for (uint32_t at = first; at != MEMORY_NONE && count <= LOCK_BLOCKERS_MAX;
-         at = claim_at(table, at)->next) {
-        uint32_t other = claim_at(table, at)->holding.owner;
+         at = lock_entry_at(table, at)->next) {
+        uint32_t other = lock_entry_at(table, at)->holding.owner;
         if (other == owner) continue;
         if (count < LOCK_BLOCKERS_MAX) owners[count] = other;
         count++;
@@ -193,7 +194,7 @@ uint32_t lock_blockers(const struct lock_table *table, struct lock_name name, ui
     uint32_t handle = lock_find(table, name);
     if (handle == MEMORY_NONE) return 0;
     const struct lock *lock = lock_at(table, handle);
-    if (lock->holding.is_lone) {
+    if (lock->holding.is_inline) {
         owners_out[0] = lock->holding.owner;
         return lock->holding.owner != owner;
     }
@@ -203,14 +204,14 @@ uint32_t lock_blockers(const struct lock_table *table, struct lock_name name, ui
 
 uint32_t lock_awaited_holders(const struct lock_table *table, uint32_t waiter,
                               uint32_t *owners_out) {
-    uint32_t claim = owner_at(table, waiter)->waiting;
-    if (claim == MEMORY_NONE) return 0;
-    const struct lock *lock = lock_at(table, claim_at(table, claim)->lock);
+    uint32_t entry = owner_at(table, waiter)->waiting;
+    if (entry == MEMORY_NONE) return 0;
+    const struct lock *lock = lock_at(table, lock_entry_at(table, entry)->lock);
     return blockers_add(table, lock->granted_first, waiter, owners_out, 0);
 }
 
 bool lock_waits_for(const struct lock_table *table, uint32_t waiter, uint32_t holder) {
     uint32_t waiting = owner_at(table, waiter)->waiting;
     if (waiting == MEMORY_NONE || waiter == holder) return false;
-    return granted_find(table, claim_at(table, waiting)->lock, holder) != MEMORY_NONE;
+    return granted_find(table, lock_entry_at(table, waiting)->lock, holder) != MEMORY_NONE;
 }

@@ -48,7 +48,7 @@ enum {
     LIST_RUN = 0xffff,
     SMALL_BYTES_MAX = 512,
     OCTAVE_BYTES_MAX = 4096,
-    CELL_IN_PAGE_BYTES_MAX = MEMORY_PAGE_BYTES / 2,
+    SLOT_BYTES_MAX = MEMORY_PAGE_BYTES / 2,
     PAGE_COUNT_MIN = 16,
     HOLES_PART = 8, /* holes unlock up to 1/8 of the reserve (ROWS-MEMORY-7) */
 };
@@ -62,10 +62,11 @@ static const uint16_t class_bytes[CLASS_COUNT] = {
 };
 static_assert(CLASS_COUNT <= MEMORY_CLASS_MAX, "memory.h has a list for each class");
 static_assert(MEMORY_PAGE_BYTES / 16 < UINT16_MAX, "cell numbers are 16 bits");
-static_assert(MEMORY_CELL_BYTES_MAX % MEMORY_PAGE_BYTES == 0, "the largest cell is whole pages");
+static_assert(MEMORY_ALLOCATION_BYTES_MAX % MEMORY_PAGE_BYTES == 0,
+              "the largest cell is whole pages");
 
 static uint32_t class_of(size_t size) {
-    CHECK(size > 0 && size <= CELL_IN_PAGE_BYTES_MAX);
+    CHECK(size > 0 && size <= SLOT_BYTES_MAX);
     if (size <= SMALL_BYTES_MAX) return (uint32_t)((size - 1) / 16);
     if (size <= OCTAVE_BYTES_MAX) {
         uint32_t last = (uint32_t)size - 1;
@@ -82,8 +83,8 @@ static uint32_t run_pages(size_t size) {
 }
 
 size_t memory_class_bytes(size_t size) {
-    CHECK(size > 0 && size <= MEMORY_CELL_BYTES_MAX);
-    if (size > CELL_IN_PAGE_BYTES_MAX) return (size_t)run_pages(size) * MEMORY_PAGE_BYTES;
+    CHECK(size > 0 && size <= MEMORY_ALLOCATION_BYTES_MAX);
+    if (size > SLOT_BYTES_MAX) return (size_t)run_pages(size) * MEMORY_PAGE_BYTES;
     return class_bytes[class_of(size)];
 }
 
@@ -265,11 +266,11 @@ static enum status list_add_page(struct memory *memory, uint32_t list, enum memo
     return STATUS_OK;
 }
 
-static bool page_is_full(const struct memory_page *entry, uint32_t cell_bytes) {
-    return entry->free_first == 0 && entry->touched == MEMORY_PAGE_BYTES / cell_bytes;
+static bool page_is_full(const struct memory_page *entry, uint32_t slot_bytes) {
+    return entry->free_first == 0 && entry->touched == MEMORY_PAGE_BYTES / slot_bytes;
 }
 
-static uint8_t *page_take_cell(struct memory *memory, uint32_t page, size_t size) {
+static uint8_t *page_take_slot(struct memory *memory, uint32_t page, size_t size) {
     struct memory_page *entry = &memory->pages[page];
     uint32_t bytes = class_bytes[entry->list % MEMORY_CLASS_MAX];
     CHECK(!page_is_full(entry, bytes));
@@ -277,16 +278,16 @@ static uint8_t *page_take_cell(struct memory *memory, uint32_t page, size_t size
     if (entry->used_count == 0 && entry->touched > 0) memory->page_empty_count--;
     uint32_t number = entry->touched;
     if (entry->free_first != 0) number = entry->free_first - 1u;
-    uint8_t *cell = page_address(memory, page) + (size_t)number * bytes;
+    uint8_t *slot = page_address(memory, page) + (size_t)number * bytes;
     /* a free slot holds the 2-byte link */
-    sanitize_unpoison(cell, MAX(size, sizeof(entry->free_first)));
+    sanitize_unpoison(slot, MAX(size, sizeof(entry->free_first)));
     if (entry->free_first != 0)
-        entry->free_first = load_le16(cell);
+        entry->free_first = load_le16(slot);
     else
         entry->touched++;
     entry->used_count++;
     if (page_is_full(entry, bytes)) partial_remove(memory, entry->list, page);
-    return cell;
+    return slot;
 }
 
 static enum status memory_take_run(struct memory *memory, size_t size, enum memory_need need,
@@ -302,11 +303,11 @@ static enum status memory_take_run(struct memory *memory, size_t size, enum memo
     for (uint32_t page = first; page < first + count; page++) page_mark_taken(memory, page);
     if (first == memory->page_free_hint) memory->page_free_hint = first + count;
     memory->pages[first] = (struct memory_page){.list = LIST_RUN, .next = count};
-    uint8_t *cell = page_address(memory, first);
-    sanitize_unpoison(cell, size);
-    sanitize_poison(cell + size, (size_t)count * MEMORY_PAGE_BYTES - size);
+    uint8_t *slot = page_address(memory, first);
+    sanitize_unpoison(slot, size);
+    sanitize_poison(slot + size, (size_t)count * MEMORY_PAGE_BYTES - size);
     memory->used_bytes += (uint64_t)count * MEMORY_PAGE_BYTES;
-    memory->cell_count++;
+    memory->allocation_count++;
     memory->touch_count++;
     *handle_out = first * (MEMORY_PAGE_BYTES / MEMORY_UNIT_BYTES);
     return STATUS_OK;
@@ -330,8 +331,8 @@ static uint32_t list_with_hole(const struct memory *memory, uint32_t list) {
 enum status memory_take(struct memory *memory, size_t size, enum memory_need need,
                         uint32_t *handle_out) {
     CHECK(size > 0);
-    if (size > MEMORY_CELL_BYTES_MAX) return STATUS_TOO_LARGE;
-    if (size > CELL_IN_PAGE_BYTES_MAX) return memory_take_run(memory, size, need, handle_out);
+    if (size > MEMORY_ALLOCATION_BYTES_MAX) return STATUS_TOO_LARGE;
+    if (size > SLOT_BYTES_MAX) return memory_take_run(memory, size, need, handle_out);
     uint32_t class_number = class_of(size);
     uint32_t list =
         need == MEMORY_SHRINK ? MEMORY_CLASS_MAX + class_number : class_number; /* ROWS-MEMORY-5 */
@@ -339,11 +340,11 @@ enum status memory_take(struct memory *memory, size_t size, enum memory_need nee
         list = list_with_hole(memory, list);
         if (list == LIST_RUN) return STATUS_FULL;
     }
-    uint8_t *cell = page_take_cell(memory, memory->partial[list], size);
+    uint8_t *slot = page_take_slot(memory, memory->partial[list], size);
     memory->used_bytes += class_bytes[list % MEMORY_CLASS_MAX];
-    memory->cell_count++;
+    memory->allocation_count++;
     memory->touch_count++;
-    *handle_out = (uint32_t)((size_t)(cell - memory->base) / MEMORY_UNIT_BYTES);
+    *handle_out = (uint32_t)((size_t)(slot - memory->base) / MEMORY_UNIT_BYTES);
     CHECK(*handle_out != MEMORY_NONE);
     return STATUS_OK;
 }
@@ -354,7 +355,7 @@ static void memory_give_run(struct memory *memory, uint32_t first, size_t size) 
     for (uint32_t page = first; page < first + count; page++) page_mark_free(memory, page);
     sanitize_poison(page_address(memory, first), (size_t)count * MEMORY_PAGE_BYTES);
     memory->used_bytes -= (uint64_t)count * MEMORY_PAGE_BYTES;
-    memory->cell_count--;
+    memory->allocation_count--;
     memory->touch_count++;
 }
 
@@ -372,7 +373,7 @@ static void page_has_room_again(struct memory *memory, uint32_t page) {
 }
 
 void memory_give(struct memory *memory, uint32_t handle, size_t size) {
-    CHECK(memory->cell_count > 0);
+    CHECK(memory->allocation_count > 0);
     uint32_t page = handle / (MEMORY_PAGE_BYTES / MEMORY_UNIT_BYTES);
     CHECK(page < memory->page_count && !page_is_free(memory, page));
     struct memory_page *entry = &memory->pages[page];
@@ -381,19 +382,19 @@ void memory_give(struct memory *memory, uint32_t handle, size_t size) {
         return;
     }
     uint32_t bytes = class_bytes[entry->list % MEMORY_CLASS_MAX];
-    uint8_t *cell = memory_at(memory, handle);
-    uint32_t offset = (uint32_t)(cell - page_address(memory, page));
+    uint8_t *slot = memory_at(memory, handle);
+    uint32_t offset = (uint32_t)(slot - page_address(memory, page));
     CHECK(size > 0 && class_of(size) <= entry->list % MEMORY_CLASS_MAX);
     CHECK(offset % bytes == 0 && entry->used_count > 0);
     bool was_full = page_is_full(entry, bytes);
     memory->used_bytes -= bytes;
-    memory->cell_count--;
+    memory->allocation_count--;
     memory->touch_count++;
     entry->used_count--;
-    sanitize_unpoison(cell, sizeof(entry->free_first));
-    store_le16(cell, entry->free_first);
+    sanitize_unpoison(slot, sizeof(entry->free_first));
+    store_le16(slot, entry->free_first);
     entry->free_first = (uint16_t)(offset / bytes + 1);
-    sanitize_poison(cell, bytes);
+    sanitize_poison(slot, bytes);
     if (was_full) page_has_room_again(memory, page);
     if (entry->used_count > 0) return;
     bool is_only = memory->partial[entry->list] == page && entry->next == 0;

@@ -25,14 +25,14 @@
 #include "base/arena.h"
 #include "base/status.h"
 
-#define MEMORY_UNIT_BYTES       16
-#define MEMORY_PAGE_BYTES       32768
-#define MEMORY_CLASS_MAX        64 /* upper bound on the number of size classes */
-#define MEMORY_LIST_COUNT       (2 * MEMORY_CLASS_MAX)
-#define MEMORY_NEED_COUNT       3
-#define MEMORY_NONE             0           /* the null handle */
-#define MEMORY_CELL_BYTES_MAX   (64u << 20) /* the largest allocation */
-#define MEMORY_REGION_BYTES_MAX ((uint64_t)UINT32_MAX * MEMORY_UNIT_BYTES)
+#define MEMORY_UNIT_BYTES           16
+#define MEMORY_PAGE_BYTES           32768
+#define MEMORY_CLASS_MAX            64 /* upper bound on the number of size classes */
+#define MEMORY_LIST_COUNT           (2 * MEMORY_CLASS_MAX)
+#define MEMORY_NEED_COUNT           3
+#define MEMORY_NONE                 0           /* the null handle */
+#define MEMORY_ALLOCATION_BYTES_MAX (64u << 20) /* the largest allocation */
+#define MEMORY_REGION_BYTES_MAX     ((uint64_t)UINT32_MAX * MEMORY_UNIT_BYTES)
 
 /* How much of the reserve an allocation may use (ROWS-MEMORY-1). The values ascend, so MAX of two
  * needs is the more urgent one. */
@@ -58,9 +58,9 @@ struct memory {
     uint32_t kept_page_count[MEMORY_NEED_COUNT];
     /* for each list, its first page with a free slot, or 0 (ROWS-MEMORY-5) */
     uint32_t partial[MEMORY_LIST_COUNT];
-    uint64_t used_bytes;  /* allocated bytes, rounded up to the size classes */
-    uint64_t cell_count;  /* live allocations */
-    uint64_t touch_count; /* allocations plus frees so far, as a measure of work */
+    uint64_t used_bytes;       /* allocated bytes, rounded up to the size classes */
+    uint64_t allocation_count; /* live allocations */
+    uint64_t touch_count;      /* allocations plus frees so far, as a measure of work */
     /* Memory of uncommitted transactions, which the other replicas do not hold yet (ROWS-MEMORY-6).
      */
     uint64_t undecided_bytes;

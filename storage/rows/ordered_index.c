@@ -58,10 +58,11 @@ static enum status entry_take(struct ordered_index *index, struct ordered_entry 
     CHECK(entry->key.size <= ORDERED_KEY_BYTES_MAX);
     entry->long_tail = MEMORY_NONE;
     if (!ordered_tail_is_long(entry->key.size)) return STATUS_OK;
-    size_t size = entry->key.size - ORDERED_HEAD_BYTES;
+    size_t size = entry->key.size - ORDERED_ABBREVIATED_BYTES;
     enum status status = memory_take(index->memory, size, need, &entry->long_tail);
     if (status != STATUS_OK) return status;
-    memcpy(memory_at(index->memory, entry->long_tail), entry->key.data + ORDERED_HEAD_BYTES, size);
+    memcpy(memory_at(index->memory, entry->long_tail), entry->key.data + ORDERED_ABBREVIATED_BYTES,
+           size);
     index->long_key_bytes += size;
     return STATUS_OK;
 }
@@ -69,7 +70,7 @@ static enum status entry_take(struct ordered_index *index, struct ordered_entry 
 static void long_tail_give(struct ordered_index *index, uint32_t long_tail, size_t key_size) {
     if (long_tail == MEMORY_NONE) return;
     CHECK(ordered_tail_is_long(key_size));
-    size_t size = key_size - ORDERED_HEAD_BYTES;
+    size_t size = key_size - ORDERED_ABBREVIATED_BYTES;
     CHECK(index->long_key_bytes >= size);
     index->long_key_bytes -= size;
     memory_give(index->memory, long_tail, size);
@@ -188,7 +189,7 @@ static enum status inner_split(struct ordered_index *index, struct ordered_node 
 }
 
 /* Returns whether an insert of `key` must split the node before it enters it. */
-static bool node_is_tight(const struct ordered_node *node, struct slice key) {
+static bool node_needs_split(const struct ordered_node *node, struct slice key) {
     if (node->level == 0) return !ordered_node_has_room(node, key.size);
     /* An inner node must have room for any separator that a split below may add (ORDERED-INDEX-2).
      */
@@ -197,7 +198,7 @@ static bool node_is_tight(const struct ordered_node *node, struct slice key) {
 
 static enum status child_split(struct ordered_index *index, struct ordered_node *parent,
                                uint32_t at, struct slice key, enum memory_need need) {
-    CHECK(!node_is_tight(parent, key));
+    CHECK(!node_needs_split(parent, key));
     if (parent->level == 1) return leaf_split(index, parent, at, key, need);
     return inner_split(index, parent, at, need);
 }
@@ -235,7 +236,7 @@ static void root_shrink(struct ordered_index *index) {
 static enum status insert_descend(struct ordered_index *index, struct slice key,
                                   enum memory_need need, struct ordered_node **leaf_out) {
     struct ordered_point point = ordered_point_of(key, ORDERED_BEFORE);
-    if (index->root == MEMORY_NONE || node_is_tight(node_at(index, index->root), key)) {
+    if (index->root == MEMORY_NONE || node_needs_split(node_at(index, index->root), key)) {
         enum status status = root_grow(index, need);
         if (status != STATUS_OK) return status;
     }
@@ -243,7 +244,7 @@ static enum status insert_descend(struct ordered_index *index, struct slice key,
     while (node->level > 0) {
         uint32_t at = ordered_node_search_child(index->memory, node, &point);
         struct ordered_node *child = node_at(index, ordered_node_child(node, at));
-        if (node_is_tight(child, key)) {
+        if (node_needs_split(child, key)) {
             enum status status = child_split(index, node, at, key, need);
             if (status != STATUS_OK) return status;
             child = node_at(index, ordered_node_child(node, ordered_node_search_child(
@@ -529,9 +530,9 @@ static_assert(ORDERED_ROOM_BYTES / ORDERED_SLOT_BYTES <= ORDERED_RUN_MAX, "a run
 
 /* Prefetches the first `bytes` of an allocation. It must be inlined, because the compiler drops
  * calls to a function that only prefetches. */
-__attribute__((always_inline)) static inline void cell_fetch(const struct ordered_index *index,
-                                                             uint32_t cell, size_t bytes) {
-    const uint8_t *memory = memory_at(index->memory, cell);
+__attribute__((always_inline)) static inline void
+prefetch_allocation(const struct ordered_index *index, uint32_t allocation, size_t bytes) {
+    const uint8_t *memory = memory_at(index->memory, allocation);
     for (size_t at = 0; at < bytes; at += LINE_BYTES) __builtin_prefetch(memory + at);
 }
 
@@ -550,13 +551,13 @@ void ordered_run_read(const struct ordered_cursor *cursor, uint32_t count_max,
             ordered_slot_is_left(index->memory, leaf, slot, run->end) != is_rising)
             break;
         run->rows[count] = slot->child;
-        cell_fetch(index, slot->child, ROW_FETCHED_BYTES);
+        prefetch_allocation(index, slot->child, ROW_FETCHED_BYTES);
     }
     run->count = count;
     run->has_ended = count < wanted;
     uint32_t neighbour = is_rising ? leaf->next : leaf->previous;
     if (count == in_leaf && neighbour != MEMORY_NONE)
-        cell_fetch(index, neighbour, ORDERED_NODE_BYTES);
+        prefetch_allocation(index, neighbour, ORDERED_NODE_BYTES);
 }
 
 /* Returns the handle of the leaf for a point without reading that leaf, so that the caller can
@@ -575,7 +576,8 @@ void ordered_seek_many(const struct ordered_index *index, const struct ordered_p
     for (uint32_t i = 0, last = MEMORY_NONE; i < count; last = cursors_out[i++].leaf) {
         cursors_out[i] =
             (struct ordered_cursor){.index = index, .leaf = leaf_of(index, &points[i])};
-        if (cursors_out[i].leaf != last) cell_fetch(index, cursors_out[i].leaf, ORDERED_NODE_BYTES);
+        if (cursors_out[i].leaf != last)
+            prefetch_allocation(index, cursors_out[i].leaf, ORDERED_NODE_BYTES);
     }
     for (uint32_t i = 0; i < count && index->root != MEMORY_NONE; i++) {
         struct ordered_cursor *cursor = &cursors_out[i];

@@ -32,10 +32,10 @@ enum ordered_side {
 struct ordered_point {
     struct slice key;
     enum ordered_side side;
-    uint64_t head_low,
+    uint64_t abbreviated_low,
         /* The lowest and highest abbreviated key (the first 8 bytes as a big-endian number) that
          * needs a full comparison with this point. */
-        head_high;
+        abbreviated_high;
 };
 /* Returns the position on the given side of `key`. The result borrows the key's bytes. */
 struct ordered_point ordered_point_of(struct slice key, enum ordered_side side);

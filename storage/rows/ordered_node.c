@@ -20,19 +20,20 @@
 
 /* ---- keys in slots ---- */
 
-uint64_t ordered_head_of(struct slice key, uint8_t filler) {
+uint64_t ordered_abbreviate(struct slice key, uint8_t filler) {
     uint64_t fillers = filler * UINT64_C(0x0101010101010101);
-    return slice_abbreviate(key) | (key.size >= ORDERED_HEAD_BYTES ? 0 : fillers >> 8 * key.size);
+    return slice_abbreviate(key) |
+           (key.size >= ORDERED_ABBREVIATED_BYTES ? 0 : fillers >> 8 * key.size);
 }
 
 uint32_t ordered_tail_bytes(size_t key_size) {
-    if (key_size <= ORDERED_HEAD_BYTES) return 0;
-    size_t tail = key_size - ORDERED_HEAD_BYTES;
+    if (key_size <= ORDERED_ABBREVIATED_BYTES) return 0;
+    size_t tail = key_size - ORDERED_ABBREVIATED_BYTES;
     return tail <= ORDERED_TAIL_INLINE_BYTES_MAX ? (uint32_t)tail : (uint32_t)sizeof(uint32_t);
 }
 
 bool ordered_tail_is_long(size_t key_size) {
-    return key_size > ORDERED_HEAD_BYTES + ORDERED_TAIL_INLINE_BYTES_MAX;
+    return key_size > ORDERED_ABBREVIATED_BYTES + ORDERED_TAIL_INLINE_BYTES_MAX;
 }
 
 uint32_t ordered_slot_long_tail(const struct ordered_node *node, const struct ordered_slot *slot) {
@@ -42,28 +43,30 @@ uint32_t ordered_slot_long_tail(const struct ordered_node *node, const struct or
 
 struct slice ordered_slot_tail(const struct memory *memory, const struct ordered_node *node,
                                const struct ordered_slot *slot) {
-    if (slot->key_size <= ORDERED_HEAD_BYTES) return SLICE_EMPTY;
+    if (slot->key_size <= ORDERED_ABBREVIATED_BYTES) return SLICE_EMPTY;
     const uint8_t *bytes = (const uint8_t *)node + slot->tail;
     if (ordered_tail_is_long(slot->key_size)) bytes = memory_at(memory, load_le32(bytes));
-    return slice_of(bytes, slot->key_size - (size_t)ORDERED_HEAD_BYTES);
+    return slice_of(bytes, slot->key_size - (size_t)ORDERED_ABBREVIATED_BYTES);
 }
 
 struct slice ordered_slot_copy_key(const struct memory *memory, const struct ordered_node *node,
                                    const struct ordered_slot *slot, uint8_t *bytes) {
-    uint8_t head[ORDERED_HEAD_BYTES];
-    store_be64(head, slot->head);
-    if (slot->key_size > 0) memcpy(bytes, head, MIN((size_t)slot->key_size, sizeof(head)));
+    uint8_t abbreviated[ORDERED_ABBREVIATED_BYTES];
+    store_be64(abbreviated, slot->abbreviated);
+    if (slot->key_size > 0)
+        memcpy(bytes, abbreviated, MIN((size_t)slot->key_size, sizeof(abbreviated)));
     struct slice tail = ordered_slot_tail(memory, node, slot);
-    if (tail.size > 0) memcpy(bytes + ORDERED_HEAD_BYTES, tail.data, tail.size);
+    if (tail.size > 0) memcpy(bytes + ORDERED_ABBREVIATED_BYTES, tail.data, tail.size);
     return slice_of(bytes, slot->key_size);
 }
 
 /* The key comes from a request and may be longer than any stored key. It still orders correctly. */
 struct ordered_point ordered_point_of(struct slice key, enum ordered_side side) {
     struct ordered_point point = {.key = key, .side = side};
-    point.head_low = ordered_head_of(key, 0);
-    point.head_high = side == ORDERED_AFTER_PREFIX ? ordered_head_of(key, 0xff) : point.head_low;
-    CHECK(point.head_low <= point.head_high);
+    point.abbreviated_low = ordered_abbreviate(key, 0);
+    point.abbreviated_high =
+        side == ORDERED_AFTER_PREFIX ? ordered_abbreviate(key, 0xff) : point.abbreviated_low;
+    CHECK(point.abbreviated_low <= point.abbreviated_high);
     return point;
 }
 
@@ -71,10 +74,10 @@ bool ordered_slot_is_left_by_tail(const struct memory *memory, const struct orde
                                   const struct ordered_slot *slot,
                                   const struct ordered_point *point) {
     size_t size = slot->key_size;
-    if (size > ORDERED_HEAD_BYTES && point->key.size > ORDERED_HEAD_BYTES) {
+    if (size > ORDERED_ABBREVIATED_BYTES && point->key.size > ORDERED_ABBREVIATED_BYTES) {
         struct slice tail = ordered_slot_tail(memory, node, slot);
-        size_t common = MIN(tail.size, point->key.size - ORDERED_HEAD_BYTES);
-        int order = memcmp(tail.data, point->key.data + ORDERED_HEAD_BYTES, common);
+        size_t common = MIN(tail.size, point->key.size - ORDERED_ABBREVIATED_BYTES);
+        int order = memcmp(tail.data, point->key.data + ORDERED_ABBREVIATED_BYTES, common);
         if (order != 0) return order < 0;
     }
     /* The common bytes are equal, so one key is a prefix of the other. */
@@ -90,22 +93,24 @@ bool ordered_slot_is_left_by_tail(const struct memory *memory, const struct orde
 /* Returns how many slots have a smaller abbreviated key. The binary search is branch-free, because
  * a branch would be mispredicted half of the time (Khuong and Morin, "Array Layouts for
  * Comparison-Based Searching", ACM JEA 2017). */
-static uint32_t heads_below(const struct ordered_node *node, uint64_t head) {
+static uint32_t count_abbreviated_below(const struct ordered_node *node, uint64_t abbreviated) {
     uint32_t low = 0;
-    bool is_behind_all = node->slot_count == 0 || node->slots[node->slot_count - 1].head < head;
+    bool is_behind_all =
+        node->slot_count == 0 || node->slots[node->slot_count - 1].abbreviated < abbreviated;
     if (is_behind_all) return node->slot_count; /* ascending inserts make this branch predictable */
     for (uint32_t count = node->slot_count; count > 1; count -= count / 2)
-        low += count / 2 & -(uint32_t)(node->slots[low + count / 2 - 1].head < head);
-    return low + (node->slots[low].head < head);
+        low += count / 2 & -(uint32_t)(node->slots[low + count / 2 - 1].abbreviated < abbreviated);
+    return low + (node->slots[low].abbreviated < abbreviated);
 }
 
 /* Searches the abbreviated keys first, and compares tails only among the slots that tie. */
 uint32_t ordered_node_search(const struct memory *memory, const struct ordered_node *node,
                              const struct ordered_point *point) {
     CHECK(node->slot_count <= ORDERED_ROOM_BYTES / ORDERED_SLOT_BYTES);
-    uint32_t low = heads_below(node, point->head_low), high = node->slot_count;
-    if (low == high || node->slots[low].head > point->head_high) return low;
-    if (low + 1 < high && node->slots[low + 1].head > point->head_high) high = low + 1;
+    uint32_t low = count_abbreviated_below(node, point->abbreviated_low), high = node->slot_count;
+    if (low == high || node->slots[low].abbreviated > point->abbreviated_high) return low;
+    if (low + 1 < high && node->slots[low + 1].abbreviated > point->abbreviated_high)
+        high = low + 1;
     while (low < high) {
         uint32_t middle = (low + high) / 2;
         if (ordered_slot_is_left(memory, node, &node->slots[middle], point))
@@ -122,10 +127,10 @@ uint32_t ordered_node_search_child(const struct memory *memory, const struct ord
     uint32_t at = ordered_node_search(memory, node, point);
     if (point->side != ORDERED_BEFORE || at == node->slot_count) return at;
     const struct ordered_slot *slot = &node->slots[at];
-    if (slot->head != point->head_low || slot->key_size != point->key.size) return at;
+    if (slot->abbreviated != point->abbreviated_low || slot->key_size != point->key.size) return at;
     struct slice tail = ordered_slot_tail(memory, node, slot);
-    bool is_equal =
-        tail.size == 0 || memcmp(tail.data, point->key.data + ORDERED_HEAD_BYTES, tail.size) == 0;
+    bool is_equal = tail.size == 0 ||
+                    memcmp(tail.data, point->key.data + ORDERED_ABBREVIATED_BYTES, tail.size) == 0;
     return is_equal ? at + 1 : at;
 }
 
@@ -186,13 +191,14 @@ void ordered_node_insert(struct ordered_node *node, uint32_t at,
     if (ORDERED_HEADER_BYTES + (node->slot_count + 1u) * ORDERED_SLOT_BYTES + heap_bytes >
         node->heap_from)
         ordered_node_compact(node);
-    struct ordered_slot slot = {ordered_head_of(entry->key, 0), entry->child,
+    struct ordered_slot slot = {ordered_abbreviate(entry->key, 0), entry->child,
                                 (uint16_t)entry->key.size, 0};
     node->slot_count++;
     if (entry->long_tail != MEMORY_NONE)
         slot.tail = ordered_node_push_heap(node, &entry->long_tail, sizeof(entry->long_tail));
     else if (heap_bytes > 0)
-        slot.tail = ordered_node_push_heap(node, entry->key.data + ORDERED_HEAD_BYTES, heap_bytes);
+        slot.tail =
+            ordered_node_push_heap(node, entry->key.data + ORDERED_ABBREVIATED_BYTES, heap_bytes);
     memmove(&node->slots[at + 1], &node->slots[at],
             (node->slot_count - 1u - at) * sizeof(struct ordered_slot));
     node->slots[at] = slot;
@@ -223,9 +229,10 @@ void ordered_node_cut(struct ordered_node *node, uint32_t count) {
 
 bool ordered_slot_equals(const struct memory *memory, const struct ordered_node *node,
                          const struct ordered_slot *slot, struct slice key) {
-    if (slot->key_size != key.size || slot->head != ordered_head_of(key, 0)) return false;
+    if (slot->key_size != key.size || slot->abbreviated != ordered_abbreviate(key, 0)) return false;
     struct slice tail = ordered_slot_tail(memory, node, slot);
-    return tail.size == 0 || memcmp(tail.data, key.data + ORDERED_HEAD_BYTES, tail.size) == 0;
+    return tail.size == 0 ||
+           memcmp(tail.data, key.data + ORDERED_ABBREVIATED_BYTES, tail.size) == 0;
 }
 
 uint32_t ordered_node_middle(const struct ordered_node *node) {

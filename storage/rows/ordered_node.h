@@ -10,7 +10,7 @@
 
 enum {
     ORDERED_NODE_BYTES = 1024,
-    ORDERED_HEAD_BYTES = 8,
+    ORDERED_ABBREVIATED_BYTES = 8,
     ORDERED_TAIL_INLINE_BYTES_MAX = 88,
     ORDERED_SLOT_BYTES = 16,
     ORDERED_ENTRY_BYTES_MAX = ORDERED_SLOT_BYTES + ORDERED_TAIL_INLINE_BYTES_MAX,
@@ -21,7 +21,7 @@ enum {
 };
 
 struct ordered_slot {
-    uint64_t head;
+    uint64_t abbreviated;
     uint32_t child; /* handle of the child node, or of the row in a leaf */
     uint16_t key_size;
     uint16_t tail; /* offset in the node of the tail, or of a long tail's handle; 0 if none */
@@ -54,7 +54,7 @@ struct ordered_entry {
 
 /* Returns the abbreviated key: the first 8 bytes as a big-endian number. A shorter key is padded
  * with `filler`. */
-uint64_t ordered_head_of(struct slice key, uint8_t filler);
+uint64_t ordered_abbreviate(struct slice key, uint8_t filler);
 /* Returns how many bytes of a node's heap a key of this size needs. */
 uint32_t ordered_tail_bytes(size_t key_size);
 bool ordered_tail_is_long(size_t key_size);
@@ -75,8 +75,8 @@ static inline bool ordered_slot_is_left(const struct memory *memory,
                                         const struct ordered_node *node,
                                         const struct ordered_slot *slot,
                                         const struct ordered_point *point) {
-    if (slot->head < point->head_low) return true;
-    if (slot->head > point->head_high) return false;
+    if (slot->abbreviated < point->abbreviated_low) return true;
+    if (slot->abbreviated > point->abbreviated_high) return false;
     return ordered_slot_is_left_by_tail(memory, node, slot, point);
 }
 /* Returns the number of slots that lie before the point. */

@@ -185,8 +185,8 @@ enum status outcome_low_watermark(struct outcomes *outcomes, uint32_t incarnatio
     return STATUS_OK;
 }
 
-bool outcome_low_watermark_is_news(const struct outcomes *outcomes, uint32_t incarnation,
-                                   uint64_t low_watermark, uint32_t exception_count) {
+bool outcome_low_watermark_is_newer(const struct outcomes *outcomes, uint32_t incarnation,
+                                    uint64_t low_watermark, uint32_t exception_count) {
     const struct outcome_daemon *daemon = map_find(&outcomes->by_daemon, incarnation);
     if (daemon == NULL) return low_watermark > 0;
     if (daemon->state != OUTCOME_DAEMON_LIVE) return false;

@@ -83,8 +83,8 @@ MUST_USE enum status outcome_low_watermark(struct outcomes *outcomes, uint32_t i
                                            uint64_t low_watermark, struct slice exceptions);
 /* Returns whether a low watermark is worth logging, because it is higher than the known one, or
  * equal with fewer exceptions. */
-bool outcome_low_watermark_is_news(const struct outcomes *outcomes, uint32_t incarnation,
-                                   uint64_t low_watermark, uint32_t exception_count);
+bool outcome_low_watermark_is_newer(const struct outcomes *outcomes, uint32_t incarnation,
+                                    uint64_t low_watermark, uint32_t exception_count);
 /* Returns whether the table has an entry for this incarnation and the incarnation has not ended. */
 bool outcome_knows_daemon(const struct outcomes *outcomes, uint32_t incarnation);
 /* Records that the controller has ended an incarnation that has no transaction left in this shard.

@@ -36,7 +36,7 @@ int range_end_compare(const struct range_end *a, const struct range_end *b) {
 
 /* Returns the position just after `key`. An interval contains the key if it starts before this
  * position and does not end before it. */
-static struct range_end behind_key(struct slice key) {
+static struct range_end after_key(struct slice key) {
     return (struct range_end){key, ORDERED_AFTER};
 }
 
@@ -46,15 +46,15 @@ static bool range_begins_before(const struct memory *memory, uint32_t range,
     return range_end_compare(&lower, place) < 0;
 }
 
-static bool range_ends_behind(const struct memory *memory, uint32_t range,
-                              const struct range_end *place) {
+static bool range_ends_after(const struct memory *memory, uint32_t range,
+                             const struct range_end *place) {
     struct range_end upper = range_upper(range_at(memory, range));
     return range_end_compare(&upper, place) >= 0;
 }
 
 /* ---- balancing ---- */
 
-static uint32_t range_weight(uint32_t range) {
+static uint32_t range_priority(uint32_t range) {
     CHECK(range != MEMORY_NONE);
     uint32_t mixed = (range ^ range >> 15) * 0x85ebca6bu;
     return (mixed ^ mixed >> 13) * 0xc2b2ae35u;
@@ -69,7 +69,7 @@ static void reach_update(const struct memory *memory, uint32_t range) {
         if (children[i] == MEMORY_NONE) continue;
         uint32_t other = range_at(memory, children[i])->reach;
         struct range_end upper = range_upper(range_at(memory, other));
-        if (!range_ends_behind(memory, node->reach, &upper)) node->reach = other;
+        if (!range_ends_after(memory, node->reach, &upper)) node->reach = other;
     }
 }
 
@@ -93,7 +93,7 @@ static void parent_set_child(const struct memory *memory, uint32_t *root, uint32
 }
 
 /* Rotates a node above its parent, which preserves the order of the tree. */
-static void turn_up(const struct memory *memory, uint32_t *root, uint32_t range) {
+static void rotate_up(const struct memory *memory, uint32_t *root, uint32_t range) {
     struct range *node = range_at(memory, range);
     uint32_t above = node->parent;
     struct range *parent = range_at(memory, above);
@@ -134,15 +134,15 @@ void range_tree_insert(const struct memory *memory, uint32_t *root, uint32_t ran
     }
     *link = range;
     reach_update_from(memory, range);
-    while (node->parent != MEMORY_NONE && range_weight(node->parent) < range_weight(range))
-        turn_up(memory, root, range);
+    while (node->parent != MEMORY_NONE && range_priority(node->parent) < range_priority(range))
+        rotate_up(memory, root, range);
 }
 
 void range_tree_remove(const struct memory *memory, uint32_t *root, uint32_t range) {
     struct range *node = range_at(memory, range);
     while (node->left != MEMORY_NONE && node->right != MEMORY_NONE) {
-        bool is_left = range_weight(node->left) > range_weight(node->right);
-        turn_up(memory, root, is_left ? node->left : node->right);
+        bool is_left = range_priority(node->left) > range_priority(node->right);
+        rotate_up(memory, root, is_left ? node->left : node->right);
     }
     parent_set_child(memory, root, range, node->left != MEMORY_NONE ? node->left : node->right);
     reach_update_from(memory, node->parent);
@@ -163,7 +163,7 @@ uint32_t range_tree_find(const struct memory *memory, uint32_t root, const struc
 
 static bool subtree_reaches(const struct memory *memory, uint32_t range,
                             const struct range_end *place) {
-    return range != MEMORY_NONE && range_ends_behind(memory, range_at(memory, range)->reach, place);
+    return range != MEMORY_NONE && range_ends_after(memory, range_at(memory, range)->reach, place);
 }
 
 /* Returns the subtree's first interval that contains `place`, or MEMORY_NONE. It never backtracks.
@@ -178,19 +178,19 @@ static uint32_t subtree_first(const struct memory *memory, uint32_t range,
             continue;
         }
         if (!range_begins_before(memory, range, place)) return MEMORY_NONE;
-        if (range_ends_behind(memory, range, place)) return range;
+        if (range_ends_after(memory, range, place)) return range;
         range = node->right;
     }
     return MEMORY_NONE;
 }
 
 uint32_t range_tree_first(const struct memory *memory, uint32_t root, struct slice key) {
-    struct range_end place = behind_key(key);
+    struct range_end place = after_key(key);
     return subtree_first(memory, root, &place);
 }
 
 uint32_t range_tree_next(const struct memory *memory, uint32_t range, struct slice key) {
-    struct range_end place = behind_key(key);
+    struct range_end place = after_key(key);
     while (range != MEMORY_NONE) {
         uint32_t right = range_at(memory, range)->right;
         if (subtree_reaches(memory, right, &place)) return subtree_first(memory, right, &place);
@@ -201,7 +201,7 @@ uint32_t range_tree_next(const struct memory *memory, uint32_t range, struct sli
             range = range_at(memory, range)->parent;
         }
         if (range == MEMORY_NONE || !range_begins_before(memory, range, &place)) break;
-        if (range_ends_behind(memory, range, &place)) return range;
+        if (range_ends_after(memory, range, &place)) return range;
     }
     return MEMORY_NONE;
 }

@@ -12,7 +12,7 @@ void request_queue_open(struct request_queue *queue, struct chunk_source *source
     pool_open(&queue->pool, source, sizeof(struct request), count_max);
     list_open(&queue->ready);
     list_open(&queue->all);
-    deadline_open(&queue->patience, source);
+    deadline_open(&queue->timeout, source);
     queue->next_id = 1;
 }
 
@@ -21,7 +21,7 @@ void request_queue_close(struct request_queue *queue) {
         struct request *request = CONTAINER_OF(link, struct request, all_link);
         arena_close(&request->request_arena);
     }
-    deadline_close(&queue->patience);
+    deadline_close(&queue->timeout);
     pool_abandon(&queue->pool);
 }
 
@@ -44,7 +44,7 @@ struct request *request_take(struct request_queue *queue, const struct message *
 void request_give(struct request_queue *queue, struct request *request) {
     CHECK(request->message != NULL);
     if (list_holds(&request->link)) list_remove(&request->link);
-    deadline_disarm(&queue->patience, &request->patience);
+    deadline_disarm(&queue->timeout, &request->timeout);
     list_remove(&request->all_link);
     arena_close(&request->request_arena);
     pool_give(&queue->pool, request);
@@ -59,20 +59,20 @@ void request_wait_in(struct list *list, struct request *request, enum request_wa
 
 void request_wait_until(struct request_queue *queue, struct request *request, uint64_t at_us) {
     CHECK(list_holds(&request->link) && request->wait == REQUEST_OUTCOME);
-    deadline_arm(&queue->patience, &request->patience, at_us);
+    deadline_arm(&queue->timeout, &request->timeout, at_us);
 }
 
 struct request *request_expire_next(struct request_queue *queue, uint64_t now_us) {
-    struct deadline *patience = deadline_pop(&queue->patience, now_us);
-    if (patience == NULL) return NULL;
-    struct request *request = CONTAINER_OF(patience, struct request, patience);
+    struct deadline *timeout = deadline_pop(&queue->timeout, now_us);
+    if (timeout == NULL) return NULL;
+    struct request *request = CONTAINER_OF(timeout, struct request, timeout);
     CHECK(request->wait == REQUEST_OUTCOME);
     return request;
 }
 
 void request_make_ready(struct request_queue *queue, struct request *request) {
     CHECK(request->wait != REQUEST_READY);
-    deadline_disarm(&queue->patience, &request->patience);
+    deadline_disarm(&queue->timeout, &request->timeout);
     request_wait_in(&queue->ready, request, REQUEST_READY);
 }
 

@@ -39,8 +39,8 @@ struct request {
     uint32_t writer_slot; /* the writer slot of its transaction, or WRITER_NONE */
     /* its short wait for a lock or for memory timed out; it must not wait again */
     bool is_last_try;
-    uint64_t since_us;        /* when it first waited for memory */
-    struct deadline patience; /* limits a wait in state REQUEST_OUTCOME */
+    uint64_t since_us;       /* when it first waited for memory */
+    struct deadline timeout; /* limits a wait in state REQUEST_OUTCOME */
     /* The writer slot of the transaction whose earlier request this one waited for (PARTICIPANT-2),
      * or WRITER_NONE. */
     uint32_t queued_slot;
@@ -49,9 +49,9 @@ struct request {
 struct request_queue {
     struct chunk_source *source;
     struct pool pool;
-    struct list ready;             /* requests that can run again, in order (REQUEST-QUEUE-2) */
-    struct list all;               /* all requests, oldest first */
-    struct deadline_heap patience; /* deadlines of the requests that wait for an outcome */
+    struct list ready;            /* requests that can run again, in order (REQUEST-QUEUE-2) */
+    struct list all;              /* all requests, oldest first */
+    struct deadline_heap timeout; /* deadlines of the requests that wait for an outcome */
     uint64_t next_id;
 };
 

@@ -19,10 +19,10 @@
 #include "base/hash.h"
 #include "wire/meta.h"
 
-#define BACKFILL_ALL     UINT32_MAX
-#define TABLES_AWAKE_MAX 1024 /* per shard; tables that are in use may exceed it */
-#define REST_LOOKS_MAX   64   /* tables that one eviction pass examines */
-#define WORK_TABLES_MAX  64   /* tables that one schema_work call advances */
+#define BACKFILL_ALL            UINT32_MAX
+#define TABLES_LOADED_MAX       1024 /* per shard; tables that are in use may exceed it */
+#define EVICTION_CANDIDATES_MAX 64   /* tables that one eviction pass examines */
+#define WORK_TABLES_MAX         64   /* tables that one schema_work call advances */
 
 void schema_open(struct shard_schema *schema, struct chunk_source *source, struct memory *memory,
                  struct fragments *fragments) {
@@ -30,7 +30,7 @@ void schema_open(struct shard_schema *schema, struct chunk_source *source, struc
     *schema = (struct shard_schema){.source = source, .memory = memory, .fragments = fragments};
     pool_open(&schema->pool, source, sizeof(struct shard_table), FRAGMENTS_MAX);
     map_open(&schema->tables, source);
-    list_open(&schema->awake);
+    list_open(&schema->loaded);
     list_open(&schema->working);
 }
 
@@ -42,23 +42,23 @@ static void table_forget_programs(struct shard_table *table) {
     table->programs = NULL;
 }
 
-static void table_rest(struct shard_schema *schema, struct shard_table *table) {
+static void table_unload(struct shard_schema *schema, struct shard_table *table) {
     if (table->layout == NULL) return;
     table_forget_programs(table);
-    if (table->fragment != NULL) fragment_rest(table->fragment);
+    if (table->fragment != NULL) fragment_unload_schema(table->fragment);
     table->layout = NULL;
     arena_close(&table->layout_arena);
-    list_remove(&table->awake_link);
-    schema->awake_count--;
+    list_remove(&table->loaded_link);
+    schema->loaded_count--;
 }
 
 struct slice schema_definition_of(const struct shard_schema *schema,
                                   const struct shard_table *table) {
-    CHECK(table->definition_cell != MEMORY_NONE);
-    return slice_of(memory_at(schema->memory, table->definition_cell), table->definition_bytes);
+    CHECK(table->definition_handle != MEMORY_NONE);
+    return slice_of(memory_at(schema->memory, table->definition_handle), table->definition_bytes);
 }
 
-static void table_wake(struct shard_schema *schema, struct shard_table *table) {
+static void table_load(struct shard_schema *schema, struct shard_table *table) {
     table->is_used = true;
     if (table->layout != NULL) return;
     struct table_definition *definition = NULL;
@@ -66,27 +66,28 @@ static void table_wake(struct shard_schema *schema, struct shard_table *table) {
         table_decode(schema_definition_of(schema, table), &table->layout_arena, &definition);
     CHECK(status == STATUS_OK); /* the same bytes were decoded when they were stored */
     table->layout = fragment_schema_make(definition, &table->layout_arena);
-    fragment_wake(table->fragment, table->layout);
-    list_push_last(&schema->awake, &table->awake_link);
-    schema->awake_count++;
+    fragment_load_schema(table->fragment, table->layout);
+    list_push_last(&schema->loaded, &table->loaded_link);
+    schema->loaded_count++;
 }
 
-static bool table_may_rest(const struct shard_table *table) {
+static bool table_may_unload(const struct shard_table *table) {
     return table->use_count == 0 && table->backfill_index_id == 0 &&
-           fragment_may_rest(table->fragment);
+           fragment_may_unload_schema(table->fragment);
 }
 
-void schema_rest(struct shard_schema *schema) {
-    for (uint32_t i = 0; i < REST_LOOKS_MAX && schema->awake_count > TABLES_AWAKE_MAX; i++) {
+void schema_evict(struct shard_schema *schema) {
+    for (uint32_t i = 0; i < EVICTION_CANDIDATES_MAX && schema->loaded_count > TABLES_LOADED_MAX;
+         i++) {
         struct shard_table *table =
-            CONTAINER_OF(list_first(&schema->awake), struct shard_table, awake_link);
-        if (!table->is_used && table_may_rest(table)) {
-            table_rest(schema, table);
+            CONTAINER_OF(list_first(&schema->loaded), struct shard_table, loaded_link);
+        if (!table->is_used && table_may_unload(table)) {
+            table_unload(schema, table);
             continue;
         }
         table->is_used = false;
-        list_remove(&table->awake_link);
-        list_push_last(&schema->awake, &table->awake_link);
+        list_remove(&table->loaded_link);
+        list_push_last(&schema->loaded, &table->loaded_link);
     }
 }
 
@@ -95,7 +96,7 @@ void schema_rest(struct shard_schema *schema) {
 static void table_free(struct shard_schema *schema, struct shard_table *table) {
     CHECK(table->fragment == NULL && table->layout == NULL);
     map_remove(&schema->tables, table->table_id);
-    memory_give(schema->memory, table->definition_cell, table->definition_bytes);
+    memory_give(schema->memory, table->definition_handle, table->definition_bytes);
     arena_close(&table->backfill_arena);
     pool_give(&schema->pool, table);
 }
@@ -104,8 +105,8 @@ void schema_close(struct shard_schema *schema) {
     uint64_t cursor = 0;
     struct shard_table *table;
     while ((table = map_next(&schema->tables, &cursor, NULL)) != NULL) {
-        table_rest(schema, table);
-        memory_give(schema->memory, table->definition_cell, table->definition_bytes);
+        table_unload(schema, table);
+        memory_give(schema->memory, table->definition_handle, table->definition_bytes);
         arena_close(&table->backfill_arena);
     }
     map_close(&schema->tables);
@@ -119,7 +120,7 @@ struct shard_table *schema_peek(const struct shard_schema *schema, uint32_t tabl
 
 struct shard_table *schema_find(struct shard_schema *schema, uint32_t table_id) {
     struct shard_table *table = schema_peek(schema, table_id);
-    if (table != NULL) table_wake(schema, table);
+    if (table != NULL) table_load(schema, table);
     return table;
 }
 
@@ -279,9 +280,10 @@ enum status schema_check(struct shard_schema *schema, const struct record_schema
 
 /* Copies an encoded definition into row memory and returns its handle. */
 static enum status definition_keep(struct shard_schema *schema, struct slice bytes,
-                                   uint32_t *cell_out) {
-    enum status status = memory_take(schema->memory, bytes.size, MEMORY_APPLY, cell_out);
-    if (status == STATUS_OK) memcpy(memory_at(schema->memory, *cell_out), bytes.data, bytes.size);
+                                   uint32_t *allocation_out) {
+    enum status status = memory_take(schema->memory, bytes.size, MEMORY_APPLY, allocation_out);
+    if (status == STATUS_OK)
+        memcpy(memory_at(schema->memory, *allocation_out), bytes.data, bytes.size);
     return status;
 }
 
@@ -290,19 +292,19 @@ enum status schema_restore(struct shard_schema *schema, uint32_t table_id, uint3
     if (map_find(&schema->tables, table_id) != NULL) return STATUS_DUPLICATE;
     struct table_definition *definition = NULL;
     struct arena scratch;
-    uint32_t cell = MEMORY_NONE;
+    uint32_t allocation = MEMORY_NONE;
     arena_open(&scratch, schema->source, 0);
     enum status status = schema_decode(table_id, definition_bytes, &scratch, &definition);
     struct fragment *fragment = NULL;
-    if (status == STATUS_OK) status = definition_keep(schema, definition_bytes, &cell);
+    if (status == STATUS_OK) status = definition_keep(schema, definition_bytes, &allocation);
     if (status == STATUS_OK) {
         /* no layouts: the table starts unloaded */
         const struct fragment_schema indexes = {.definition = definition};
         status = fragment_open(schema->fragments, &indexes, &fragment);
         if (status == STATUS_OK)
-            fragment_rest(fragment);
+            fragment_unload_schema(fragment);
         else
-            memory_give(schema->memory, cell, definition_bytes.size);
+            memory_give(schema->memory, allocation, definition_bytes.size);
     }
     arena_close(&scratch);
     if (status != STATUS_OK) return status;
@@ -311,7 +313,7 @@ enum status schema_restore(struct shard_schema *schema, uint32_t table_id, uint3
     table->table_id = table_id;
     table->version = table->previous = version;
     table->fragment = fragment;
-    table->definition_cell = cell;
+    table->definition_handle = allocation;
     table->definition_bytes = (uint32_t)definition_bytes.size;
     arena_open(&table->layout_arena, schema->source, 0);
     arena_open(&table->backfill_arena, schema->source, 0);
@@ -379,17 +381,17 @@ static enum status table_backfill_finish(struct shard_schema *schema, struct sha
 static enum status table_set_definition(struct shard_schema *schema, struct shard_table *table,
                                         const struct table_definition *definition,
                                         struct arena *arena, struct slice bytes) {
-    uint32_t cell;
-    enum status status = definition_keep(schema, bytes, &cell);
+    uint32_t allocation;
+    enum status status = definition_keep(schema, bytes, &allocation);
     if (status != STATUS_OK) return status;
     const struct fragment_schema *layout = fragment_schema_make(definition, arena);
     status = fragment_set_schema(table->fragment, layout);
     if (status != STATUS_OK) {
-        memory_give(schema->memory, cell, bytes.size);
+        memory_give(schema->memory, allocation, bytes.size);
         return status;
     }
-    memory_give(schema->memory, table->definition_cell, table->definition_bytes);
-    table->definition_cell = cell;
+    memory_give(schema->memory, table->definition_handle, table->definition_bytes);
+    table->definition_handle = allocation;
     table->definition_bytes = (uint32_t)bytes.size;
     table_forget_programs(table);
     arena_close(&table->layout_arena);
@@ -432,7 +434,7 @@ static void schema_drop(struct shard_schema *schema, struct shard_table *table) 
 enum status schema_apply(struct shard_schema *schema, const struct record_schema *change) {
     CHECK(change->table_id != 0);
     struct shard_table *table = schema_peek(schema, change->table_id);
-    if (table != NULL && change->schema_change != SCHEMA_DROP) table_wake(schema, table);
+    if (table != NULL && change->schema_change != SCHEMA_DROP) table_load(schema, table);
     schema->version_max = MAX(schema->version_max, change->version);
     switch ((enum schema_change)change->schema_change) {
     case SCHEMA_CREATE:
@@ -465,11 +467,11 @@ static bool table_work(struct shard_schema *schema, struct shard_table *table, u
         if (!fragment_drop(table->fragment, budget)) return true;
         table->fragment = NULL;
         table_work_end(schema, table);
-        table_rest(schema, table);
+        table_unload(schema, table);
         table_free(schema, table);
         return false;
     }
-    table_wake(schema, table);
+    table_load(schema, table);
     if (table_backfill_work(table, budget, MEMORY_GROW) != STATUS_END)
         return !table->is_backfill_stuck;
     table_backfill_end(schema, table);

@@ -46,13 +46,13 @@ struct shard_table {
     bool is_dropped; /* hidden from lookups; schema_work frees the fragment */
     bool is_used;    /* looked up since the last eviction pass */
     struct fragment *fragment; /* NULL after a dropped table's rows are freed */
-    uint32_t definition_cell,
+    uint32_t definition_handle,
         definition_bytes; /* handle and size of the encoded definition in row memory */
     const struct fragment_schema *layout; /* NULL while the table is unloaded (ROWS-SCHEMA-5) */
     struct arena layout_arena;
     /* the program cache in layout_arena, or NULL before first use */
     struct table_program *programs;
-    struct list_link awake_link;
+    struct list_link loaded_link;
     struct list_link work_link;    /* in shard_schema.working during a drop or a backfill */
     uint32_t backfill_index_id;    /* the index that is being backfilled, or 0 */
     bool is_backfill_stuck;        /* the backfill ran out of memory (ROWS-SCHEMA-4) */
@@ -69,9 +69,9 @@ struct shard_schema {
     struct fragments *fragments;
     struct pool pool;    /* allocates struct shard_table */
     struct map tables;   /* table id -> struct shard_table */
-    struct list awake;   /* the loaded tables, next eviction candidate first (ROWS-SCHEMA-5) */
+    struct list loaded;  /* the loaded tables, next eviction candidate first (ROWS-SCHEMA-5) */
     struct list working; /* tables with a running backfill, or dropped but not yet freed */
-    uint32_t awake_count, work_count;
+    uint32_t loaded_count, work_count;
     uint32_t version_max;                  /* the highest schema version applied so far */
     uint32_t dropped[SCHEMA_DROPPED_KEPT]; /* ring buffer of recently dropped table ids */
     uint32_t dropped_next;
@@ -129,7 +129,7 @@ bool schema_empty(struct shard_schema *schema, uint32_t budget);
 /* Unloads tables that were not looked up recently, while too many are loaded (ROWS-SCHEMA-5). It
  * uses the CLOCK (second chance) policy. Call it only between steps, when no request holds a
  * layout. */
-void schema_rest(struct shard_schema *schema);
+void schema_evict(struct shard_schema *schema);
 /* Returns the table with the lowest id at or above `table_id` that is not dropped, or NULL. It does
  * not load the table. */
 struct shard_table *schema_next(const struct shard_schema *schema, uint32_t table_id);

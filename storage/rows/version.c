@@ -288,8 +288,8 @@ static enum status writer_add_chunk(struct writers *writers, struct writer_slot 
     return STATUS_OK;
 }
 
-enum status writer_note(struct writers *writers, uint32_t slot, struct writer_entry entry,
-                        enum memory_need need) {
+enum status writer_push_entry(struct writers *writers, uint32_t slot, struct writer_entry entry,
+                              enum memory_need need) {
     struct writer_slot *writer = writer_at(writers, slot);
     CHECK(writer->state == WRITER_ACTIVE);
     CHECK(entry.row != MEMORY_NONE);
@@ -305,14 +305,14 @@ enum status writer_note(struct writers *writers, uint32_t slot, struct writer_en
     return STATUS_OK;
 }
 
-void writer_weigh(struct writers *writers, uint32_t slot, uint64_t bytes) {
+void writer_charge(struct writers *writers, uint32_t slot, uint64_t bytes) {
     writer_at(writers, slot)->bytes += bytes;
     writers->memory->undecided_bytes += bytes;
 }
 
 /* Accounts for one write leaving the write set. Entries do not record their size, so it subtracts
  * the average. */
-static void writer_lighten(struct writers *writers, struct writer_slot *writer) {
+static void writer_uncharge(struct writers *writers, struct writer_slot *writer) {
     CHECK(writer->write_count > 0);
     uint64_t share = writer->bytes / writer->write_count--;
     CHECK(writers->memory->undecided_bytes >= share);
@@ -341,7 +341,8 @@ static void writer_drop_chunk(struct writers *writers, struct writer_slot *write
     memory_give(writers->memory, handle, writer_chunk_bytes(chunk->room));
 }
 
-enum status writer_unnote(struct writers *writers, uint32_t slot, struct writer_entry *entry_out) {
+enum status writer_pop_entry(struct writers *writers, uint32_t slot,
+                             struct writer_entry *entry_out) {
     const struct writer_entry *newest = writer_newest(writers, slot);
     if (newest == NULL) return STATUS_NOT_FOUND;
     *entry_out = *newest;
@@ -349,7 +350,7 @@ enum status writer_unnote(struct writers *writers, uint32_t slot, struct writer_
     CHECK(writer->state == WRITER_ACTIVE || writer->state == WRITER_ABORTED);
     struct writer_chunk *chunk = chunk_at(writers, writer->chunk_last);
     chunk->count--;
-    writer_lighten(writers, writer);
+    writer_uncharge(writers, writer);
     if (chunk->count == 0) writer_drop_chunk(writers, writer);
     return STATUS_OK;
 }
@@ -383,7 +384,7 @@ enum status writer_take_oldest(struct writers *writers, uint32_t slot,
     struct writer_chunk *chunk = chunk_at(writers, handle);
     CHECK(writer->taken_count < chunk->count);
     *entry_out = chunk->entries[writer->taken_count++];
-    writer_lighten(writers, writer);
+    writer_uncharge(writers, writer);
     if (writer->taken_count < chunk->count) return STATUS_OK;
     writer->taken_count = 0;
     writer->chunk_first = chunk->newer;

@@ -120,14 +120,14 @@ void writer_decide_commit(struct writers *writers, uint32_t slot, uint64_t times
  * versions. */
 void writer_decide_abort(struct writers *writers, uint32_t slot);
 /* Appends an entry to the writer's write set. If this returns FULL, nothing has changed. */
-MUST_USE enum status writer_note(struct writers *writers, uint32_t slot, struct writer_entry entry,
-                                 enum memory_need need);
+MUST_USE enum status writer_push_entry(struct writers *writers, uint32_t slot,
+                                       struct writer_entry entry, enum memory_need need);
 /* Charges the memory of a write to the writer and to the store's undecided bytes (ROWS-MEMORY-6).
  */
-void writer_weigh(struct writers *writers, uint32_t slot, uint64_t bytes);
+void writer_charge(struct writers *writers, uint32_t slot, uint64_t bytes);
 /* Moves the newest entry of the write set into entry_out. Returns NOT_FOUND if the set is empty. */
-MUST_USE enum status writer_unnote(struct writers *writers, uint32_t slot,
-                                   struct writer_entry *entry_out);
+MUST_USE enum status writer_pop_entry(struct writers *writers, uint32_t slot,
+                                      struct writer_entry *entry_out);
 /* Returns the newest entry of the write set, or NULL if the set is empty. */
 const struct writer_entry *writer_newest(const struct writers *writers, uint32_t slot);
 /* ---- a row: anchor and versions ---- */

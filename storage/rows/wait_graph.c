@@ -22,14 +22,14 @@ enum {
     LOCKS_PER_WEIGHT = 128,
 };
 
-static const struct lock_claim *waiting_claim(const struct lock_table *table, uint32_t waiter) {
-    uint32_t claim = owner_at(table, waiter)->waiting;
-    CHECK(claim != MEMORY_NONE);
-    return claim_at(table, claim);
+static const struct lock_entry *waiting_entry(const struct lock_table *table, uint32_t waiter) {
+    uint32_t entry = owner_at(table, waiter)->waiting;
+    CHECK(entry != MEMORY_NONE);
+    return lock_entry_at(table, entry);
 }
 
 static uint32_t first_waiter(const struct lock_table *table, uint32_t lock) {
-    return claim_at(table, lock_at(table, lock)->waiting_first)->holding.owner;
+    return lock_entry_at(table, lock_at(table, lock)->waiting_first)->holding.owner;
 }
 
 static uint32_t owner_weight(const struct lock_owner *owner) {
@@ -39,15 +39,15 @@ static uint32_t owner_weight(const struct lock_owner *owner) {
 bool lock_wait_of(const struct lock_table *table, uint32_t number, struct lock_waiting *wait_out) {
     const struct lock_owner *owner = owner_at(table, number);
     if (owner->waiting == MEMORY_NONE) return false;
-    const struct lock_claim *claim = claim_at(table, owner->waiting);
+    const struct lock_entry *entry = lock_entry_at(table, owner->waiting);
     *wait_out = (struct lock_waiting){
         .wait_id = owner->wait_id,
         .since_us = owner->since_us,
         .weight = owner_weight(owner),
-        .queue = claim->upgrades != MEMORY_NONE ? owner->waiting : claim->lock,
+        .queue = entry->upgrades != MEMORY_NONE ? owner->waiting : entry->lock,
         /* Upgrades stand before all other waiters (LOCK-2). */
-        .is_first = claim->previous == MEMORY_NONE ||
-                    claim_at(table, claim->previous)->upgrades != MEMORY_NONE,
+        .is_first = entry->previous == MEMORY_NONE ||
+                    lock_entry_at(table, entry->previous)->upgrades != MEMORY_NONE,
     };
     return true;
 }
@@ -56,10 +56,10 @@ bool lock_holder_next(const struct lock_table *table, uint32_t waiter, uint32_t 
                       uint32_t *holder_out) {
     do {
         *cursor = *cursor == MEMORY_NONE
-                      ? lock_at(table, waiting_claim(table, waiter)->lock)->granted_first
-                      : claim_at(table, *cursor)->next;
+                      ? lock_at(table, waiting_entry(table, waiter)->lock)->granted_first
+                      : lock_entry_at(table, *cursor)->next;
         if (*cursor == MEMORY_NONE) return false;
-        *holder_out = claim_at(table, *cursor)->holding.owner;
+        *holder_out = lock_entry_at(table, *cursor)->holding.owner;
     } while (*holder_out == waiter);
     return true;
 }
@@ -77,10 +77,10 @@ static uint32_t mark_next(struct lock_table *table) {
 
 /* Returns false if this search has looked at the holders of the waiter's lock before. */
 static bool search_enter_lock(struct lock_table *table, uint32_t waiter, uint32_t mark) {
-    const struct lock_claim *claim = waiting_claim(table, waiter);
+    const struct lock_entry *entry = waiting_entry(table, waiter);
     /* an upgrade is a queue of its own (WAIT-GRAPH-1) */
-    if (claim->upgrades != MEMORY_NONE) return true;
-    struct lock_owner *first = owner_at(table, first_waiter(table, claim->lock));
+    if (entry->upgrades != MEMORY_NONE) return true;
+    struct lock_owner *first = owner_at(table, first_waiter(table, entry->lock));
     if (first->lock_mark == mark) return false;
     first->lock_mark = mark;
     return true;
@@ -119,10 +119,11 @@ static uint32_t better_victim(const struct lock_table *table, uint32_t first, ui
  * for shared holders only because an exclusive request is first in the queue, so that request
  * belongs to the cycle too. */
 static uint32_t victim_of_wait(const struct lock_table *table, uint32_t waiter) {
-    const struct lock_claim *claim = waiting_claim(table, waiter);
-    const struct lock_claim *holder = claim_at(table, lock_at(table, claim->lock)->granted_first);
-    if (claim->holding.mode != LOCK_SHARED || holder->holding.mode != LOCK_SHARED) return waiter;
-    return better_victim(table, waiter, first_waiter(table, claim->lock));
+    const struct lock_entry *entry = waiting_entry(table, waiter);
+    const struct lock_entry *holder =
+        lock_entry_at(table, lock_at(table, entry->lock)->granted_first);
+    if (entry->holding.mode != LOCK_SHARED || holder->holding.mode != LOCK_SHARED) return waiter;
+    return better_victim(table, waiter, first_waiter(table, entry->lock));
 }
 
 uint32_t lock_find_victim(struct lock_table *table, uint32_t requester) {

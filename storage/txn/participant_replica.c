@@ -471,7 +471,7 @@ uint64_t participant_deadline(const struct shard *shard) {
     uint64_t earliest = deadline_min(lock_deadline_next(shard->locks),
                                      deadline_earliest_us(&participants->finish_deadlines));
     earliest = deadline_min(earliest, memory_deadline(participants));
-    earliest = deadline_min(earliest, deadline_earliest_us(&participants->requests.patience));
+    earliest = deadline_min(earliest, deadline_earliest_us(&participants->requests.timeout));
     if (participants->floor_asked_us != 0)
         earliest = deadline_min(earliest, participants->floor_asked_us + FLOOR_RETRY_US);
     return earliest;

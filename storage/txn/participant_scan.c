@@ -243,7 +243,7 @@ static bool scan_leaves_for_later(struct position_scan *scan, const struct fragm
     bool is_of_one_key = row->entry.size == scan->range.lower.size + row->key.size;
     if (reader_left(&scan->reader) > 0 || !is_of_one_key)
         *left -= (uint32_t)MIN(*left, row->row.size / KEYS_BYTES_A_ROW);
-    return fragment_comes_again(scan->table->fragment, scan->ordinal, row, &ranges);
+    return fragment_row_recurs(scan->table->fragment, scan->ordinal, row, &ranges);
 }
 
 /* READ_ENTRY_SUFFICES. InnoDB locks only the entry of the secondary index here, which a change of

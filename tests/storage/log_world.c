@@ -358,7 +358,7 @@ static void shard_keep_old(struct world *world, struct world_shard *shard) {
     CHECK(shard->old_count < WORLD_OLD_MAX);
     uint64_t floor_lsn =
         redo_appended_lsn(world->redo); /* the note comes behind it, and behind OPENED */
-    if (world->redo->lane.state == LANE_SETTLING) floor_lsn += BATCH_SECTOR_BYTES;
+    if (world->redo->writer.state == REDO_SETTLING) floor_lsn += BATCH_SECTOR_BYTES;
     shard->old[shard->old_count++] = (struct world_old){.history = history_copy(&shard->history),
                                                         .synced = shard->synced,
                                                         .floor_lsn = floor_lsn,

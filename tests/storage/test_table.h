@@ -90,7 +90,7 @@ static inline void test_table_open(struct test_table *table, size_t region_bytes
 
 static inline void test_table_close(struct test_table *table) {
     fragments_close(table->fragments);
-    CHECK(table->region.memory.cell_count == 0);
+    CHECK(table->region.memory.allocation_count == 0);
     arena_close(&table->scratch);
     arena_close(&table->arena);
     region_close(&table->region);

@@ -73,14 +73,14 @@ Test(checkpoint, a_block_comes_back_and_any_changed_byte_is_seen, .init = setup,
     cr_assert_lt(size, items.size);
     struct slice sealed = slice_of(bytes, size), unpacked;
     cr_assert_eq(block_read_header(sealed, &back), STATUS_OK);
-    cr_assert(back.number == 8 && back.index == 3 && block_is_whole(&back, sealed));
+    cr_assert(back.number == 8 && back.index == 3 && block_is_intact(&back, sealed));
     cr_assert_eq(block_unpack(&back, sealed, compressor, &arena, &unpacked), STATUS_OK);
     cr_assert(slice_equal(unpacked, buffer_slice(&items)));
     for (size_t at = 0; at < size; at++) {
         bytes[at] ^= 1;
         bool whole = block_read_header(sealed, &back) == STATUS_OK &&
                      BLOCK_HEADER_BYTES + (size_t)back.stored_bytes <= size &&
-                     block_is_whole(&back, sealed);
+                     block_is_intact(&back, sealed);
         cr_assert_not(whole, "byte %zu", at);
         bytes[at] ^= 1;
     }

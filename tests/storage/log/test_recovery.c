@@ -118,7 +118,7 @@ static struct world *settled(uint64_t seed, uint64_t *appended) {
     return world;
 }
 
-Test(recovery, rot_in_the_log_is_reported_or_harmless, .timeout = 3600) {
+Test(recovery, bit_rot_in_the_log_is_reported_or_harmless, .timeout = 3600) {
     uint32_t reported = 0, harmless = 0;
     for (uint64_t seed = 1; seed <= seed_count(200); seed++) {
         uint64_t appended[WORLD_SHARDS];
@@ -149,7 +149,7 @@ Test(recovery, rot_in_the_log_is_reported_or_harmless, .timeout = 3600) {
     cr_assert(reported > 20 && harmless > 20, "%u %u", reported, harmless);
 }
 
-Test(recovery, a_rotten_checkpoint_gives_way_to_the_one_before) {
+Test(recovery, a_damaged_checkpoint_falls_back_to_the_previous_one) {
     for (uint64_t seed = 1; seed <= 30; seed++) {
         uint64_t appended[WORLD_SHARDS];
         struct world *world = settled(seed + 5000, appended);
@@ -206,7 +206,7 @@ Test(recovery, a_truncated_log_file_in_the_middle_is_damage) {
 
 /* A crash loses an unsynced batch but keeps the batches after it. The first batch after the restart
  * fits exactly into the gap, and recovery must still ignore the stale ones (REDO-BATCH-1). */
-Test(recovery, what_an_earlier_life_left_behind_the_end_stays_dead) {
+Test(recovery, stale_batches_of_an_earlier_epoch_are_never_replayed) {
     struct world *world = world_open(5, SEGMENT);
     world->disk->in_order = true;
     recover_whole(world, 5);

@@ -648,7 +648,7 @@ Test(fragment, a_full_memory_is_filled_emptied_and_filled_again) {
 
 /* A row that is too large for inline space is directly followed by another allocation. A version
  * there must not be mistaken for the row's inline version. */
-Test(fragment, a_version_in_the_next_cell_is_not_the_rows_own) {
+Test(fragment, an_adjacent_version_is_not_taken_for_the_inline_one) {
     static const uint8_t key_bytes[8]; /* makes the row's allocation the same size as a tombstone */
     struct test_table table;
     uint32_t row, versions[100], behind = 0;

@@ -61,11 +61,11 @@ Test(fragment_collect, a_collected_update_moves_back_into_its_row) {
     struct test_table table;
     test_table_open(&table, 4 << 20, 2);
     put(&table, 1, 1, 1);
-    uint64_t cells = table.region.memory.cell_count;
+    uint64_t cells = table.region.memory.allocation_count;
     for (uint64_t i = 2; i < 20; i++) {
         put(&table, i, 1, (int32_t)i);
         versions_after(&table, i, NULL, 0);
-        cr_assert_eq(table.region.memory.cell_count, cells);
+        cr_assert_eq(table.region.memory.allocation_count, cells);
     }
     test_table_close(&table);
 }

@@ -158,7 +158,7 @@ Test(fragment_inverted, a_row_comes_under_its_last_key_alone) {
         cr_assert_eq(batch.row_count, i < 2 ? 1u : 0u);
         const struct fragment_ranges rest = {ranges[i], reader_of(buffer_slice(&behind))};
         if (i == 2) continue;
-        cr_assert_eq(fragment_comes_again(table.fragment, TEST_INDEX_NOTE, &room[0], &rest), i == 0,
+        cr_assert_eq(fragment_row_recurs(table.fragment, TEST_INDEX_NOTE, &room[0], &rest), i == 0,
                      "range %u", i);
     }
     test_table_close(&table);
@@ -186,7 +186,7 @@ Test(fragment_inverted, a_row_that_does_not_fit_leaves_no_entry) {
 }
 
 /* Even for malformed key lists, removing a row must remove exactly the entries that it added. */
-Test(fragment_inverted, lists_that_are_none_do_no_harm) {
+Test(fragment_inverted, malformed_key_lists_do_no_harm) {
     struct test_table table;
     struct random random;
     random_open(&random, 5);

@@ -405,7 +405,7 @@ Test(lock, an_owner_can_say_what_it_holds_and_did_not_write) {
 
 /* An uncontended lock must take only 32 bytes, because a large transaction holds millions of them.
  */
-Test(lock, one_without_a_second_request_is_one_cell) {
+Test(lock, an_uncontended_lock_is_one_allocation) {
     struct locks locks;
     locks_open(&locks);
     uint64_t bytes = locks.region.memory.used_bytes;

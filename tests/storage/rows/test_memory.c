@@ -26,7 +26,7 @@ Test(memory, a_region_of_a_few_pages_is_refused) {
     cr_assert_eq(memory_open(&memory, bytes, sizeof(bytes), 0), STATUS_INVALID);
 }
 
-Test(memory, cells_are_aligned_and_do_not_overlap) {
+Test(memory, allocations_are_aligned_and_do_not_overlap) {
     struct region region;
     region_open(&region, 4 << 20, 0);
     uint32_t handles[1000];
@@ -42,7 +42,7 @@ Test(memory, cells_are_aligned_and_do_not_overlap) {
         memory_give(&region.memory, handles[i], 1 + i % 700);
     }
     cr_assert_eq(region.memory.used_bytes, 0);
-    cr_assert_eq(region.memory.cell_count, 0);
+    cr_assert_eq(region.memory.allocation_count, 0);
     region_close(&region);
 }
 
@@ -70,7 +70,7 @@ Test(memory, the_reserve_is_for_what_shrinks_and_its_rest_for_what_is_decided) {
     region_close(&region);
 }
 
-Test(memory, large_cells_are_runs_of_pages_that_come_back) {
+Test(memory, large_allocations_are_reusable_runs_of_pages) {
     struct region region;
     region_open(&region, 64 * MEMORY_PAGE_BYTES, 0);
     uint64_t before = memory_page_bytes_used(&region.memory);
@@ -85,7 +85,7 @@ Test(memory, large_cells_are_runs_of_pages_that_come_back) {
     memory_give(&region.memory, a, 1000000);
     memory_give(&region.memory, c, 500000);
     cr_assert_eq(memory_page_bytes_used(&region.memory), before);
-    cr_assert_eq(memory_take(&region.memory, MEMORY_CELL_BYTES_MAX + 1, MEMORY_GROW, &handle),
+    cr_assert_eq(memory_take(&region.memory, MEMORY_ALLOCATION_BYTES_MAX + 1, MEMORY_GROW, &handle),
                  STATUS_TOO_LARGE);
     region_close(&region);
 }

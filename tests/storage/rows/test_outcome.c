@@ -21,7 +21,7 @@ static struct slice pack(uint8_t *bytes, const uint64_t *numbers, uint32_t count
     return slice_of(bytes, 8 * (size_t)count);
 }
 
-Test(outcome, a_mark_passes_all_but_its_exceptions) {
+Test(outcome, a_low_watermark_passes_all_but_its_exceptions) {
     struct chunk_source chunks = region_chunks();
     struct outcomes outcomes;
     outcomes_open(&outcomes, &chunks);
@@ -41,7 +41,7 @@ Test(outcome, a_mark_passes_all_but_its_exceptions) {
     outcomes_close(&outcomes);
 }
 
-Test(outcome, a_lower_mark_changes_nothing_and_fewer_exceptions_are_news) {
+Test(outcome, a_lower_watermark_is_ignored_but_fewer_exceptions_count) {
     struct chunk_source chunks = region_chunks();
     struct outcomes outcomes;
     outcomes_open(&outcomes, &chunks);
@@ -49,9 +49,9 @@ Test(outcome, a_lower_mark_changes_nothing_and_fewer_exceptions_are_news) {
     uint8_t bytes[16];
     uint64_t open[1] = {3};
     cr_assert_eq(outcome_low_watermark(&outcomes, 7, 10, pack(bytes, open, 1)), STATUS_OK);
-    cr_assert_not(outcome_low_watermark_is_news(&outcomes, 7, 9, 0));
-    cr_assert_not(outcome_low_watermark_is_news(&outcomes, 7, 10, 1));
-    cr_assert(outcome_low_watermark_is_news(&outcomes, 7, 10, 0));
+    cr_assert_not(outcome_low_watermark_is_newer(&outcomes, 7, 9, 0));
+    cr_assert_not(outcome_low_watermark_is_newer(&outcomes, 7, 10, 1));
+    cr_assert(outcome_low_watermark_is_newer(&outcomes, 7, 10, 0));
     cr_assert_eq(outcome_low_watermark(&outcomes, 7, 5, SLICE_EMPTY), STATUS_OK);
     cr_assert_not_null(find(&outcomes, 3));
     cr_assert_eq(outcome_low_watermark(&outcomes, 7, 10, SLICE_EMPTY), STATUS_OK);
@@ -71,7 +71,7 @@ Test(outcome, malformed_exceptions_are_refused) {
     outcomes_close(&outcomes);
 }
 
-Test(outcome, an_ended_entry_gives_way_and_dies_with_the_term) {
+Test(outcome, an_ended_entry_is_replaceable_and_dropped_with_the_term) {
     struct chunk_source chunks = region_chunks();
     struct outcomes outcomes;
     outcomes_open(&outcomes, &chunks);
@@ -86,7 +86,7 @@ Test(outcome, an_ended_entry_gives_way_and_dies_with_the_term) {
     outcomes_close(&outcomes);
 }
 
-Test(outcome, of_an_ended_daemon_commits_stay_until_meta_lists_it_no_more) {
+Test(outcome, commits_of_an_ended_daemon_stay_until_it_is_forgotten) {
     struct chunk_source chunks = region_chunks();
     struct outcomes outcomes;
     outcomes_open(&outcomes, &chunks);

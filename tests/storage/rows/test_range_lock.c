@@ -113,10 +113,10 @@ Test(range_lock, a_scan_that_goes_on_keeps_one_range) {
     ranges_open(&ranges, 8 << 20);
     char at[] = "b", *letter = at;
     for (; *letter < 'y'; (*letter)++) lock_text(&ranges, 0, "a", at);
-    uint64_t after_one = ranges.region.memory.cell_count;
+    uint64_t after_one = ranges.region.memory.allocation_count;
     cr_assert(barred(&ranges, 1, "a") && barred(&ranges, 1, "x") && !barred(&ranges, 1, "y"));
     for (*letter = 'y'; *letter > 'b'; (*letter)--) lock_text(&ranges, 1, at, "z");
-    cr_assert_eq(ranges.region.memory.cell_count, after_one + 2, "a range and its gate");
+    cr_assert_eq(ranges.region.memory.allocation_count, after_one + 2, "a range and its gate");
     cr_assert(barred(&ranges, 0, "c") && barred(&ranges, 0, "z") && !barred(&ranges, 0, "b"));
     lock_text(&ranges, 0, "a", "c");
     cr_assert(barred(&ranges, 1, "x"), "a shorter one takes nothing away");

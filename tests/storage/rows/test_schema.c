@@ -53,7 +53,7 @@ static void catalog_open(struct catalog *catalog, size_t memory_bytes, uint32_t 
 static void catalog_close(struct catalog *catalog) {
     schema_close(&catalog->schema);
     fragments_close(catalog->schema.fragments);
-    cr_assert_eq(catalog->region.memory.cell_count, 0);
+    cr_assert_eq(catalog->region.memory.allocation_count, 0);
     arena_close(&catalog->scratch);
     arena_close(&catalog->arena);
     region_close(&catalog->region);
@@ -84,22 +84,22 @@ static enum status catalog_apply(struct catalog *catalog, enum schema_change cha
     return status == STATUS_OK ? schema_apply(&catalog->schema, &record) : status;
 }
 
-Test(schema, a_hundred_thousand_tables_at_rest_cost_a_kilobyte_each) {
+Test(schema, a_hundred_thousand_unloaded_tables_cost_a_kilobyte_each) {
     struct catalog catalog;
     catalog_open(&catalog, (size_t)160 << 20, FRAGMENTS_MAX);
     uint32_t count = 100000;
     for (uint32_t id = 1; id <= count; id++) {
         cr_assert_eq(catalog_apply(&catalog, SCHEMA_CREATE, id, id), STATUS_OK, "table %u", id);
-        schema_rest(&catalog.schema);
+        schema_evict(&catalog.schema);
     }
     cr_assert_leq(memory_page_bytes_used(&catalog.region.memory) / count, 1024);
-    cr_assert_leq(catalog.schema.awake_count, 2000);
+    cr_assert_leq(catalog.schema.loaded_count, 2000);
     for (uint32_t id = 1; id <= count; id += 7) {
         const struct shard_table *table = schema_find(&catalog.schema, id);
         cr_assert(table != NULL && table->layout->definition->id == id);
-        schema_rest(&catalog.schema);
+        schema_evict(&catalog.schema);
     }
-    cr_assert_leq(catalog.schema.awake_count, 2000);
+    cr_assert_leq(catalog.schema.loaded_count, 2000);
     catalog_close(&catalog);
 }
 
