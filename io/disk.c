@@ -30,6 +30,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <limits.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -139,9 +140,15 @@ static struct open_file *disk_place(struct disk *disk) {
     return place;
 }
 
-static void disk_sync_directory(struct disk *disk) {
-    if (fsync(disk->directory_fd) != 0)
-        die_unsynced(disk->directory, "cannot sync %s", disk->directory); /* IO-DISK-4 */
+/* Syncs the directory or subdirectory that contains the file `name`. */
+static void disk_sync_directory(struct disk *disk, const char *name) {
+    char copy[DISK_NAME_BYTES_MAX];
+    snprintf(copy, sizeof copy, "%s", name);
+    const char *parent = dirname(copy);
+    int fd = openat(disk->directory_fd, parent, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd < 0 || fsync(fd) != 0)
+        die_unsynced(disk->directory, "cannot sync %s/%s", disk->directory, parent); /* IO-DISK-4 */
+    close(fd);
 }
 
 static int disk_open_name(const struct disk *disk, const char *name, int flags) {
@@ -163,7 +170,7 @@ static struct open_file *disk_file(struct disk *disk, const char *name,
     file->fd = disk_open_name(disk, name, O_RDWR);
     if (file->fd < 0 && errno == ENOENT && creation == FILE_MAY_BE_CREATED) {
         file->fd = disk_open_name(disk, name, O_RDWR | O_CREAT);
-        if (file->fd >= 0) disk_sync_directory(disk); /* IO-DISK-2 */
+        if (file->fd >= 0) disk_sync_directory(disk, name); /* IO-DISK-2 */
     }
     if (file->fd < 0) return NULL;
     snprintf(file->name, sizeof file->name, "%s", name);
@@ -249,7 +256,7 @@ static enum status disk_publish(struct disk *disk, struct disk_job *job) {
     disk_forget_name(disk, job->name);
     if (renameat(disk->directory_fd, unpublished, disk->directory_fd, job->name) != 0)
         die_errno("cannot rename %s/%s", disk->directory, unpublished);
-    disk_sync_directory(disk);
+    disk_sync_directory(disk, job->name);
     return STATUS_OK;
 }
 
@@ -295,20 +302,30 @@ static void disk_list_add(struct disk_job *job, const char *name, uint64_t size)
     entry->size = size;
 }
 
-static enum status disk_list(struct disk *disk, struct disk_job *job) {
-    DIR *directory = opendir(disk->directory);
+/* Adds the regular files whose names start with `prefix`, which is empty or "subdirectory/". */
+static enum status disk_list_below(struct disk *disk, struct disk_job *job, const char *prefix) {
+    char path[PATH_MAX + DISK_NAME_BYTES_MAX + 1];
+    snprintf(path, sizeof path, "%s/%s", disk->directory, prefix);
+    DIR *directory = opendir(path);
     if (directory == NULL) return STATUS_CORRUPT;
     struct dirent *entry;
     while ((entry = readdir(directory)) != NULL) {
         struct stat stat_buffer;
-        if (!name_is_listed(entry->d_name)) continue;
-        if (fstatat(disk->directory_fd, entry->d_name, &stat_buffer, AT_SYMLINK_NOFOLLOW) != 0)
-            continue;
-        if (S_ISREG(stat_buffer.st_mode))
-            disk_list_add(job, entry->d_name, (uint64_t)stat_buffer.st_size);
+        snprintf(path, sizeof path, "%s%s", prefix, entry->d_name);
+        if (!name_is_listed(path)) continue;
+        if (fstatat(disk->directory_fd, path, &stat_buffer, AT_SYMLINK_NOFOLLOW) != 0) continue;
+        if (S_ISREG(stat_buffer.st_mode)) disk_list_add(job, path, (uint64_t)stat_buffer.st_size);
     }
     closedir(directory);
     return STATUS_OK;
+}
+
+static enum status disk_list(struct disk *disk, struct disk_job *job) {
+    char prefix[DISK_NAME_BYTES_MAX + 1];
+    enum status status = disk_list_below(disk, job, "");
+    if (status != STATUS_OK || job->name[0] == '\0') return status;
+    snprintf(prefix, sizeof prefix, "%s/", job->name);
+    return disk_list_below(disk, job, prefix);
 }
 
 static void disk_do(struct disk *disk, struct disk_job *job) {

@@ -3,8 +3,9 @@
  * Files that must not wait for each other have a disk each, in the same directory.
  *
  * fdatasync never blocks the loop (D2). A write or sync that fails ends the process (D3): nobody
- * goes on with a log that he cannot trust. Names are plain file names in the directory; a name that
- * ends in ".new" is not published yet and is never listed.
+ * goes on with a log that he cannot trust. A name is a file in the directory, or
+ * "subdirectory/file" in a subdirectory that the caller has created and checked. A name that ends
+ * in ".new" is not published yet and is never listed.
  */
 #ifndef IO_DISK_H
 #define IO_DISK_H
@@ -20,7 +21,7 @@ struct disk;
 #define DISK_NAME_BYTES_MAX 64
 
 enum disk_job_kind {
-    DISK_JOB_LIST,
+    DISK_JOB_LIST,       /* also lists the subdirectory `name`, unless `name` is empty */
     DISK_JOB_READ,       /* up to `size` bytes at `offset` */
     DISK_JOB_WRITE,      /* `bytes` at `offset`; creates the file, and then syncs the directory */
     DISK_JOB_WRITE_SYNC, /* and fdatasync */

@@ -95,8 +95,16 @@ static void file_distrust(const char *directory, int directory_fd, const char *n
     close(fd);
 }
 
-void directory_distrust(const char *directory) {
+static void files_distrust(const char *directory) {
     struct dirent *entry;
+    DIR *files = opendir(directory);
+    if (files == NULL) die_errno("cannot list %s", directory);
+    while ((entry = readdir(files)) != NULL) file_distrust(directory, dirfd(files), entry->d_name);
+    closedir(files);
+}
+
+void directory_distrust(const char *directory, const char *subdirectory) {
+    char path[PATH_MAX];
     int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0 || faccessat(fd, MARK, F_OK, 0) != 0) {
         if (fd >= 0) close(fd);
@@ -105,10 +113,12 @@ void directory_distrust(const char *directory) {
     log_warning("the last fsync in %s failed. Dropping the cached pages of its files, so that "
                 "recovery reads them from the disk.",
                 directory);
-    DIR *files = opendir(directory);
-    if (files == NULL) die_errno("cannot list %s", directory);
-    while ((entry = readdir(files)) != NULL) file_distrust(directory, fd, entry->d_name);
-    closedir(files);
+    files_distrust(directory);
+    if (subdirectory != NULL) {
+        snprintf(path, sizeof path, "%s/%s", directory, subdirectory);
+        if (!ownership_check_entry(path)) die("cannot use the directory %s", path);
+        if (file_exists(path)) files_distrust(path);
+    }
     if (unlinkat(fd, MARK, 0) != 0) die_errno("cannot remove %s/" MARK, directory);
     close(fd);
 }

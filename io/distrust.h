@@ -12,7 +12,8 @@
  * EXIT_UNSYNCED: nobody goes on with these files by himself. */
 _Noreturn void die_unsynced(const char *directory, const char *format, ...) PRINTF_LIKE(2, 3);
 /* Before anything in it is read. If it is marked, memory forgets all that it holds of the files, so
- * that the disk is asked. Ends the process if that is not to be had. */
-void directory_distrust(const char *directory);
+ * that the disk is asked. Ends the process if that is not to be had. The mark also covers the files
+ * of `subdirectory`, unless that is NULL. */
+void directory_distrust(const char *directory, const char *subdirectory);
 
 #endif

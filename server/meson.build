@@ -8,6 +8,7 @@ server_sources = files(
     'driver/liveness_monitor.c',
     'driver/peer_auth.c',
     'driver/peers.c',
+    'driver/redo_directory.c',
     'driver/config_store_jobs.c',
     'front/admission.c',
     'front/command.c',

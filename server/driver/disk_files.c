@@ -1,7 +1,7 @@
 /* disk_files.c: what a machine's numbered files are called on disk.
  *
- *     DISK_LOG         log-0-<number>                  number with 20 digits, so that names sort
- *     DISK_CHECKPOINT  checkpoint-0-<number>           written as <name>.new until PUBLISH
+ *     DISK_LOG         redo/0-<number>.redo     the number has 20 digits, so that names sort
+ *     DISK_CHECKPOINT  checkpoint-0-<number>    written as <name>.new until PUBLISH
  *
  * An operation becomes one job of io/disk.h, which carries the tag back. A commit waits for the log
  * alone, and a peer that catches up for what is read: so each of these has a thread of its own.
@@ -20,6 +20,7 @@
 #include <stdlib.h>
 
 #include "base/list.h"
+#include "server/driver/redo_directory.h"
 
 enum lane { LANE_READS, LANE_LOG, LANE_REST, LANE_COUNT };
 
@@ -39,23 +40,26 @@ struct file_job {
     struct disk_op op;
 };
 
-static const char *const kind_names[] = {[DISK_LOG] = "log", [DISK_CHECKPOINT] = "checkpoint"};
+static const struct {
+    const char *prefix, *suffix;
+} kind_names[] = {
+    [DISK_LOG] = {REDO_DIRECTORY "/0-", ".redo"},
+    [DISK_CHECKPOINT] = {"checkpoint-0-", ""},
+};
 
 void disk_file_name(const struct disk_file *file, char name_out[DISK_NAME_BYTES_MAX]) {
     CHECK(file->kind >= DISK_LOG && file->kind <= DISK_CHECKPOINT);
-    snprintf(name_out, DISK_NAME_BYTES_MAX, "%s-0-%020lu", kind_names[file->kind],
-             (unsigned long)file->number);
+    snprintf(name_out, DISK_NAME_BYTES_MAX, "%s%020lu%s", kind_names[file->kind].prefix,
+             (unsigned long)file->number, kind_names[file->kind].suffix);
 }
 
 enum status disk_file_parse(const char *name, struct disk_file *file_out) {
     for (int kind = DISK_LOG; kind <= DISK_CHECKPOINT; kind++) {
-        char canonical[DISK_NAME_BYTES_MAX], *end;
-        size_t size = strlen(kind_names[kind]);
-        if (strncmp(name, kind_names[kind], size) != 0 || name[size] != '-') continue;
+        char canonical[DISK_NAME_BYTES_MAX];
+        size_t size = strlen(kind_names[kind].prefix);
+        if (strncmp(name, kind_names[kind].prefix, size) != 0) continue;
         file_out->kind = (enum disk_file_kind)kind;
-        if (strtoul(name + size + 1, &end, 10) != 0) continue;
-        if (*end != '-') continue;
-        file_out->number = strtoul(end + 1, &end, 10);
+        file_out->number = strtoul(name + size, NULL, 10);
         disk_file_name(file_out, canonical);
         if (strcmp(canonical, name) == 0) return STATUS_OK;
     }
@@ -105,7 +109,8 @@ struct disk_files *disk_files_open(const struct disk_files_options *options) {
     files->options = *options;
     list_open(&files->idle);
     list_open(&files->made);
-    directory_distrust(options->directory);
+    directory_distrust(options->directory, REDO_DIRECTORY);
+    redo_directory_prepare(options->directory);
     for (int lane = 0; lane < LANE_COUNT; lane++)
         files->lanes[lane] = disk_open(options->loop, options->directory, options->liveness_page);
     return files;
@@ -167,7 +172,9 @@ void disk_files_submit(struct disk_files *files, const struct disk_op *op) {
     job->offset = op->offset;
     job->size = op->size;
     job->bytes = op->bytes;
-    if (op->kind != DISK_LIST) {
+    if (op->kind == DISK_LIST) {
+        snprintf(job->name, sizeof job->name, REDO_DIRECTORY);
+    } else {
         memcpy(job->name, name_of(files, &op->file), sizeof job->name);
         size_t size = strlen(job->name);
         if (op_is_before_publish(op)) snprintf(job->name + size, sizeof job->name - size, ".new");

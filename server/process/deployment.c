@@ -3,7 +3,7 @@
  *     DIR/cluster.conf  secret  tls/            once
  *     DIR/mysql.sock*                           of all SQL nodes, when there are several
  *     DIR/meta1/        pid  supervisor  tessera.log  peer.sock, meta.sqlite
- *     DIR/store1/       the same four, log-* checkpoint-*
+ *     DIR/store1/       the same four, redo/ checkpoint-*
  *     DIR/sql1/         the same four, mysql.sock           (embedded: meta.sqlite, store/ as well)
  */
 #include "server/process/deployment.h"

@@ -54,8 +54,21 @@ static int status_of_a_failed_sync(void) {
 
 Test(distrust, files_are_read_from_memory_as_long_as_syncs_succeed) {
     cr_assert_gt(pages_held(), 0);
-    directory_distrust(directory);
+    directory_distrust(directory, NULL);
     cr_assert_gt(pages_held(), 0);
+}
+
+Test(distrust, a_failed_sync_also_covers_the_subdirectory) {
+    char subdirectory[80], moved[sizeof path];
+    snprintf(subdirectory, sizeof subdirectory, "%s/redo", directory);
+    snprintf(moved, sizeof moved, "%s/log", subdirectory);
+    cr_assert_eq(directory_make(subdirectory), STATUS_OK);
+    cr_assert_eq(rename(path, moved), 0);
+    memcpy(path, moved, sizeof path);
+    cr_assert_eq(status_of_a_failed_sync(), EXIT_UNSYNCED);
+    cr_assert_gt(pages_held(), 0);
+    directory_distrust(directory, "redo");
+    cr_assert_eq(pages_held(), 0);
 }
 
 Test(distrust, after_a_failed_sync_memory_forgets_them_once) {
@@ -63,7 +76,7 @@ Test(distrust, after_a_failed_sync_memory_forgets_them_once) {
     cr_assert_eq(status_of_a_failed_sync(), EXIT_UNSYNCED);
     cr_assert(file_exists(mark));
     cr_assert_gt(pages_held(), 0);
-    directory_distrust(directory);
+    directory_distrust(directory, NULL);
     cr_assert_eq(pages_held(), 0);
     cr_assert_not(file_exists(mark));
     cr_assert_eq(file_read(path, FILE_BYTES, &bytes), STATUS_OK);

@@ -21,6 +21,7 @@ live_tests = {
     'failures/failover': ['extended', 'alone'],
     'failures/host_failure': ['alone'],
     'failures/recovery': ['extended'],
+    'failures/redo_directory': [],
     'failures/restart': [],
     'limits/account_memory': [],
     'limits/full_memory': [],

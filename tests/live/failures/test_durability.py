@@ -91,7 +91,7 @@ class Watch:
             trace.seek(self.seen)
             new = trace.read()
             self.seen = trace.tell()
-        return "/log-" in new
+        return "/redo/" in new
 
     def wait_for_rest(self, seconds):
         until = time.monotonic() + 60
@@ -112,7 +112,7 @@ class Watch:
             elif is_client and call in ("sendto", "write", "sendmsg", "writev") and span is not None:
                 spans.append(span)
                 span = None
-            elif span is not None and "/log-" in target:
+            elif span is not None and "/redo/" in target:
                 span.append((self.processes.get(thread), call))
         return spans
 

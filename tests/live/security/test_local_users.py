@@ -224,7 +224,7 @@ def test_links_and_fifos_in_the_data_directory_are_refused(machine):
     machine.tool(data, "down")
     plants = {"symbolic link": lambda path, _: os.symlink(machine.victim, path), "hard link": lambda path, _: os.link(machine.victim, path),
               "FIFO": lambda path, _: os.mkfifo(path)}
-    log = os.path.relpath(glob.glob(f"{data}/sql1/store/log-*")[0], data)
+    log = os.path.relpath(glob.glob(f"{data}/sql1/store/redo/*.redo")[0], data)
     for words, plant in plants.items():
         for name in ("cluster.conf", "secret", "up.lock", "tls/server-key.pem", "sql1/tessera.log", "sql1/pid", "sql1/supervisor",
                      "sql1/meta.sqlite", log):

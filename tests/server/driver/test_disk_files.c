@@ -19,10 +19,12 @@ Test(disk_files, a_name_is_read_back) {
 Test(disk_files, other_names_are_not_ours) {
     static const char *const names[] = {"pid",
                                         "log",
-                                        "log-0-1",
-                                        "log-0-00000000000000000001.new",
-                                        "log-00-00000000000000000001",
-                                        "log--00000000000000000001",
+                                        "redo/0-1.redo",
+                                        "redo/0-00000000000000000001.redo.new",
+                                        "redo/00-00000000000000000001.redo",
+                                        "redo/-00000000000000000001.redo",
+                                        "log-0-00000000000000000001",
+                                        "checkpoint-1-00000000000000000000",
                                         "meta.sqlite"};
     struct disk_file file;
     for (size_t i = 0; i < ARRAY_COUNT(names); i++)

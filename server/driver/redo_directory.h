@@ -1,0 +1,12 @@
+/* server/driver/redo_directory.h: creates a store's redo/ directory, and moves old logs into it. */
+#ifndef SERVER_DRIVER_REDO_DIRECTORY_H
+#define SERVER_DRIVER_REDO_DIRECTORY_H
+
+#define REDO_DIRECTORY "redo"
+
+/* Call this before the store reads its files. When it returns, `directory` has a safe and durable
+ * subdirectory redo/ that holds all files of the redo log. If that cannot be achieved without the
+ * risk of losing data, the process ends with a message that names the cause and the remedy. */
+void redo_directory_prepare(const char *directory);
+
+#endif
