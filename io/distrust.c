@@ -116,7 +116,8 @@ void directory_distrust(const char *directory, const char *subdirectory) {
     files_distrust(directory);
     if (subdirectory != NULL) {
         snprintf(path, sizeof path, "%s/%s", directory, subdirectory);
-        if (!ownership_check_entry(path)) die("cannot use the directory %s", path);
+        if (!ownership_check_entry(path))
+            die("cannot use the directory %s. Correct the problem in the previous line.", path);
         if (file_exists(path)) files_distrust(path);
     }
     if (unlinkat(fd, MARK, 0) != 0) die_errno("cannot remove %s/" MARK, directory);

@@ -112,7 +112,8 @@ void redo_directory_prepare(const char *directory) {
     char redo[PATH_MAX];
     struct dirent **logs;
     path_of(directory, REDO_DIRECTORY, redo);
-    if (!ownership_check_entries(directory)) die("cannot use the directory %s", directory);
+    if (!ownership_check_entries(directory))
+        die("cannot use the directory %s. Correct the problem in the previous line.", directory);
     int log_count = scandir(directory, &logs, is_old_log, alphasort);
     if (log_count < 0) die_errno("cannot list %s", directory);
     if (!file_exists(redo))
@@ -121,7 +122,8 @@ void redo_directory_prepare(const char *directory) {
         refuse_two_logs(directory, logs[0]->d_name, REDO_DIRECTORY); /* REDO-DIRECTORY-1 */
     /* This syncs step 4, also if an earlier process was killed right after that step. */
     directory_sync(directory);
-    if (!ownership_check_entries(redo)) die("cannot use the directory %s", redo);
+    if (!ownership_check_entries(redo))
+        die("cannot use the directory %s. Correct the problem in the previous line.", redo);
     for (int i = 0; i < log_count; i++) free(logs[i]);
     free(logs);
 }
