@@ -68,7 +68,7 @@ struct bound_column {
     const struct bound_table *table;
     uint32_t column; /* position in the table definition, or in a derived table's select list */
     uint32_t slot;
-    uint32_t foreign_key_count; /* number of expression nodes that read the column */
+    uint32_t reference_count; /* number of expression nodes that read the column */
     struct expr_name name;
     struct column_type type;
 };
@@ -91,7 +91,7 @@ struct bound_cte {
     struct bound_query *query;
     uint8_t is_recursive;
     uint8_t is_open; /* The CTE's query is being bound, so a reference to it now is recursive. */
-    uint32_t foreign_key_count;
+    uint32_t reference_count;
     uint32_t depth;             /* nesting depth of its query, counting the CTEs that it reads */
     const struct scope *around; /* the scope around its WITH clause; valid only during binding */
     const struct slice *column_names;
@@ -540,7 +540,8 @@ struct bound_statement {
     uint32_t call_count, definer_view_count;
     const struct table **temporaries; /* temporary tables that the statement reads or writes */
     uint32_t temporary_count;
-    /* This is cleared if the statement uses a user or system variable. Functions such as RAND() do not clear it. */
+    /* This is cleared if the statement uses a user or system variable. Functions such as RAND() do
+     * not clear it. */
     uint8_t is_deterministic;
     uint8_t has_routine;  /* Stored functions or triggers run other statements inside this one. */
     uint8_t has_triggers; /* A changed table has triggers for the kind of change that is made. */

@@ -168,7 +168,7 @@ static enum status bind_cte_table(struct binder *binder, const struct ast_table_
         }
         cte->is_recursive = 1;
     }
-    cte->foreign_key_count++;
+    cte->reference_count++;
     /* A query that uses the CTE inherits the CTE's outer references. */
     for (uint32_t i = 0; !cte->is_open && i < cte->query->outer_slot_count; i++)
         bind_note_outer(binder, cte->around, cte->query->outer_slots[i]);

@@ -334,10 +334,10 @@ static void store_recursive_arms(struct binder *binder, const struct bound_cte *
 }
 
 /* Checks an arm of a recursive CTE, from the first recursive arm on. The arm has named the CTE
- * `foreign_key_count` times. Each iteration sees only the rows of the previous one, so the refused
+ * `reference_count` times. Each iteration sees only the rows of the previous one, so the refused
  * forms would give wrong results. */
 static enum status check_recursive_arm(struct binder *binder, const struct bound_cte *cte,
-                                       const struct bound_arm *arm, uint32_t foreign_key_count) {
+                                       const struct bound_arm *arm, uint32_t reference_count) {
     const struct bound_select *select = arm->select;
     bool is_in_from = false;
     for (uint32_t i = 0; select != NULL && i < select->table_count; i++)
@@ -345,9 +345,9 @@ static enum status check_recursive_arm(struct binder *binder, const struct bound
     enum mysql_error error;
     if (arm->op != ARM_UNION)
         error = ER_CTE_RECURSIVE_REQUIRES_UNION;
-    else if (foreign_key_count == 0)
+    else if (reference_count == 0)
         error = ER_CTE_RECURSIVE_REQUIRES_NONRECURSIVE_FIRST;
-    else if (select != NULL && (foreign_key_count > 1 || !is_in_from))
+    else if (select != NULL && (reference_count > 1 || !is_in_from))
         error = ER_CTE_RECURSIVE_REQUIRES_SINGLE_REFERENCE;
     else if (select != NULL && (select->is_grouped || select->window_call_count > 0))
         error = ER_CTE_RECURSIVE_FORBIDS_AGGREGATION;
@@ -375,13 +375,13 @@ static enum status bind_set(struct binder *binder, const struct arms *arms) {
         if (status != STATUS_OK) return status;
         query->arms[i].op = ops[arm->op];
         query->arms[i].is_all = arm->is_all;
-        uint32_t count_before = cte != NULL ? cte->foreign_key_count : 0;
+        uint32_t count_before = cte != NULL ? cte->reference_count : 0;
         struct arms own = *arms;
         if (i + 1 == query->arm_count) own.locks = &arms->ast->locks;
         status = bind_arm(binder, &own, arm->body, &query->arms[i]);
         if (status == STATUS_OK && cte != NULL && cte->is_recursive)
             status = check_recursive_arm(binder, cte, &query->arms[i],
-                                         cte->foreign_key_count - count_before);
+                                         cte->reference_count - count_before);
         if (status != STATUS_OK) return status;
         if (cte == NULL || !cte->is_recursive) seed_count++;
     }

@@ -116,7 +116,7 @@ struct expr *bind_column_of(struct binder *binder, struct bound_table *table, ui
         table->columns[column] = bound;
     }
     struct expr *expr = expr_new(binder->arena, EXPR_COLUMN, 0);
-    bound->foreign_key_count++;
+    bound->reference_count++;
     expr->type = bound->type;
     expr->slot = bound->slot;
     expr->table = table;

@@ -202,13 +202,13 @@ static enum status check_unfiltered(struct dml_batch *batch, const struct write_
 enum status dml_write(struct dml_batch *batch, struct write_spec *spec) {
     struct execution *execution = batch->execution;
     spec->table = batch->table;
-    if (exec_refuses(execution)) return STATUS_INVALID;
+    if (exec_has_deferred_error(execution)) return STATUS_INVALID;
     enum status status = check_unfiltered(batch, spec);
     if (status != STATUS_OK) return status;
     status = batch_write(batch, spec, execution->eval->arena);
     bool is_passed_on =
         status == STATUS_OK || status == STATUS_DUPLICATE || status == STATUS_LOCK_NOWAIT;
-    return is_passed_on ? status : exec_refused(execution, status);
+    return is_passed_on ? status : exec_report_failure(execution, status);
 }
 
 static enum status batch_duplicate(struct dml_batch *batch, uint32_t at) {
@@ -239,7 +239,7 @@ static enum status piece_send(struct dml_batch *batch, uint32_t at, struct write
         batch->written += spec->count;
         return STATUS_OK;
     }
-    if (status != STATUS_DUPLICATE) return exec_refused(batch->execution, status);
+    if (status != STATUS_DUPLICATE) return exec_report_failure(batch->execution, status);
     *clean_out = txn_error(txn)->op;
     status = batch->redraw == NULL ? STATUS_END : batch->redraw(batch, at, txn_error(txn)->index);
     if (status == STATUS_OK) *clean_out = spec->count; /* the same again */
@@ -283,7 +283,7 @@ enum status dml_batch_send(struct dml_batch *batch, enum write_extent extent) {
     uint32_t at = 0, piece = most, clean = 0;
     bool was_refused = false;
     struct exec_copy *copy = batch->execution->context->copy;
-    if (exec_refuses(batch->execution)) return STATUS_INVALID;
+    if (exec_has_deferred_error(batch->execution)) return STATUS_INVALID;
     if (copy != NULL) return dml_copy_flush(batch, copy);
     while (at < batch->count) {
         struct write_spec spec = {.count = portion(batch, at, MIN(piece, batch->count - at)),

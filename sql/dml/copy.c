@@ -47,7 +47,7 @@ enum status dml_copy_flush(struct dml_batch *batch, struct exec_copy *copy) {
         status = piece_try(batch, copy);
         if (status != STATUS_ABORTED && status != STATUS_DEADLOCK) break;
     }
-    if (status != STATUS_OK) return exec_refused(batch->execution, status);
+    if (status != STATUS_OK) return exec_report_failure(batch->execution, status);
     copy->row_count += batch->count;
     batch->written += batch->count;
     batch->first_row += batch->count;

@@ -31,7 +31,7 @@ enum status insertion_raise_counter(struct insertion *insertion) {
     enum status status = cluster_sequence_raise(context->cluster, context->waiter, insertion->table,
                                                 insertion->counter.raise_to);
     insertion->counter.raise_to = 0;
-    return status == STATUS_OK ? STATUS_OK : exec_refused(insertion->execution, status);
+    return status == STATUS_OK ? STATUS_OK : exec_report_failure(insertion->execution, status);
 }
 
 /* How many rows a draw is for. As in InnoDB, a statement's first draw is for all rows of its VALUES
@@ -51,7 +51,7 @@ static enum status range_draw(struct insertion *insertion, enum sequence_kind ki
         cluster_sequence_next(context->cluster, context->waiter, &draw, &range_out->next);
     if (status == STATUS_OUT_OF_RANGE)
         return diagnostics_error(insertion->execution->eval->diagnostics, ER_AUTOINC_READ_FAILED);
-    if (status != STATUS_OK) return exec_refused(insertion->execution, status);
+    if (status != STATUS_OK) return exec_report_failure(insertion->execution, status);
     range_out->end = range_out->next + count;
     return STATUS_OK;
 }
@@ -331,7 +331,7 @@ enum status insertion_redraw(struct dml_batch *batch, uint32_t at, uint32_t inde
     enum status status = cluster_sequence_next(context->cluster, context->waiter, &draw,
                                                &insertion->counter.drawn.next);
     if (status == STATUS_OUT_OF_RANGE) return STATUS_END;
-    if (status != STATUS_OK) return exec_refused(insertion->execution, status);
+    if (status != STATUS_OK) return exec_report_failure(insertion->execution, status);
     insertion->counter.drawn.end = insertion->counter.drawn.next + draw.count;
     if (!generated_fits(insertion, insertion->counter.drawn.end - 1)) return STATUS_END;
     bool has_first = at == 0 && batch->first_row == 1;

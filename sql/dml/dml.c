@@ -16,7 +16,7 @@ enum status dml_statement(struct exec_context *context, struct exec_result *resu
     *result_out = (struct exec_result){0};
     enum status status = execution_open(&execution, context);
     if (status == STATUS_OK) status = run(&execution, result_out);
-    if (status == STATUS_OK && exec_refuses(&execution)) status = STATUS_INVALID;
+    if (status == STATUS_OK && exec_has_deferred_error(&execution)) status = STATUS_INVALID;
     execution_close(&execution);
     return status;
 }

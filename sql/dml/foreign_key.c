@@ -622,7 +622,7 @@ enum status dml_relations_filter(struct dml_relations *relations, struct row_wri
     }
     *count_io = kept;
     if (status == STATUS_OK || status == STATUS_LOCK_NOWAIT) return status;
-    return exec_refused(relations->execution, status);
+    return exec_report_failure(relations->execution, status);
 }
 
 bool dml_relations_are_own(const struct dml_relations *relations) {

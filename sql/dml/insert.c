@@ -206,7 +206,7 @@ enum status insertion_encode(struct insertion *insertion, struct slice *row_out)
     if (status == STATUS_OK)
         status = dml_encode(insertion->execution, table->layout, insertion->values,
                             row_arena(insertion), row_out);
-    return status == STATUS_OK ? STATUS_OK : exec_refused(insertion->execution, status);
+    return status == STATUS_OK ? STATUS_OK : exec_report_failure(insertion->execution, status);
 }
 
 /* The row gets its value when it is settled (ON-DUPLICATE-6). */
@@ -281,7 +281,8 @@ static enum status after_row(struct insertion *insertion) {
         return STATUS_OK;
     if (status != STATUS_OK) return status;
     dml_batch_forget(&insertion->batch);
-    if (insertion->plan->subquery_count == 0) exec_forget(insertion->execution); /* DML-INSERT-6 */
+    /* DML-INSERT-6 */
+    if (insertion->plan->subquery_count == 0) exec_free_temporaries(insertion->execution);
     return STATUS_OK;
 }
 
@@ -397,7 +398,7 @@ static enum status insert_selected(struct insertion *insertion) {
     while (status == STATUS_OK && (status = stage_step(root, execution)) == STATUS_OK) {
         status = insert_selected_row(insertion, query);
         if (status == STATUS_OK) status = after_row(insertion);
-        exec_forget(execution);
+        exec_free_temporaries(execution);
     }
     return status == STATUS_END ? STATUS_OK : status;
 }
@@ -450,7 +451,7 @@ static void insertion_open(struct insertion *insertion, struct execution *execut
         insertion->is_row_by_row = is_row_by_row(insertion);
     }
     if (execution->context->copy == NULL) return;
-    execution->eval->arena = exec_arena_open(execution); /* exec_forget empties it */
+    execution->eval->arena = exec_arena_open(execution); /* exec_free_temporaries empties it */
 }
 
 /* (DML-INSERT-1), (DML-INSERT-3) */

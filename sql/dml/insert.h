@@ -48,7 +48,7 @@ struct insertion {
     struct counter_state counter_before; /* the row at hand */
     struct dml_batch piece;              /* the writes of a piece (ON-DUPLICATE-1) */
     uint32_t piece_rows;                 /* of the next piece; 0: not decided yet */
-    struct aside settling;               /* ON-DUPLICATE-5 */
+    struct temporary_scope settling;     /* ON-DUPLICATE-5 */
     struct source_values *source;        /* NULL: no values of the query are saved */
     uint64_t deleted, updated, touched;  /* `touched` includes rows that stayed as they were */
 };

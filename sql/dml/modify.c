@@ -105,9 +105,9 @@ static enum status encode(struct execution *execution, struct dml_update *update
     if (generated != STATUS_OK) return generated;
     if (update->generated->all_count > 0)
         generated = dml_arrays_complete(table, update->values, execution->eval->arena);
-    if (generated != STATUS_OK) return exec_refused(execution, generated);
+    if (generated != STATUS_OK) return exec_report_failure(execution, generated);
     enum status status = dml_encode(execution, layout, update->values, update->arena, &update->row);
-    return status == STATUS_OK ? STATUS_OK : exec_refused(execution, status);
+    return status == STATUS_OK ? STATUS_OK : exec_report_failure(execution, status);
 }
 
 /* NOT NULL columns that were set to NULL, and are that still behind the BEFORE triggers. */
@@ -332,7 +332,7 @@ static enum status flush_target(struct modification *modification, uint32_t targ
     enum status status = STATUS_OK;
     if (raise_to > 0)
         status = cluster_sequence_raise(context->cluster, context->waiter, batch->table, raise_to);
-    if (status != STATUS_OK) return exec_refused(modification->execution, status);
+    if (status != STATUS_OK) return exec_report_failure(modification->execution, status);
     modification->raises_to[target] = 0;
     bool is_each = modification->plan->bound->is_ignore && batch->count > 1 &&
                    dml_has_triggers(modification->execution) && !dml_batch_is_inseparable(batch);
@@ -441,7 +441,7 @@ static bool is_awaited(const struct modification *modification, uint32_t target)
 static enum status flush_kept(struct modification *modification, uint32_t target) {
     enum status status;
     do {
-        exec_forget(modification->execution);
+        exec_free_temporaries(modification->execution);
         status = flush_target(modification, target);
     } while (status == STATUS_OK &&
              (status = dml_batch_resume(&modification->batches[target])) == STATUS_OK);
@@ -484,7 +484,7 @@ static enum status modify_rows(struct modification *modification) {
     while (status == STATUS_OK && (status = source_step(modification, root)) == STATUS_OK) {
         status = modify_row(modification);
         if (status == STATUS_OK) status = exec_yield(execution);
-        exec_forget(execution);
+        exec_free_temporaries(execution);
     }
     return status == STATUS_END ? flush_all(modification) : status;
 }
@@ -540,7 +540,7 @@ static enum status value_refused(struct modification *modification, enum status 
     const struct table_definition *table =
         modification->plan->bound->targets[0].table->base->definition;
     uint32_t column = txn_error(txn)->column;
-    if (column >= table->column_count) return exec_refused(execution, status);
+    if (column >= table->column_count) return exec_report_failure(execution, status);
     return dml_refused_value(execution, &table->columns[column], status);
 }
 
@@ -581,11 +581,11 @@ static enum status modify_pushed(struct modification *modification) {
     enum status status = change_spec_fill(execution, plan, &spec);
     if (status != STATUS_OK) return status == STATUS_END ? STATUS_OK : status;
     /* Strict mode may have refused a parameter or a bound, and the shard would commit at once. */
-    if (exec_refuses(execution)) return STATUS_INVALID;
+    if (exec_has_deferred_error(execution)) return STATUS_INVALID;
     struct change_result changed;
     status = txn_change(execution->context->txn, &spec, execution->arena, &changed);
     if (is_about_value(status)) return value_refused(modification, status);
-    if (status != STATUS_OK) return exec_refused(execution, status);
+    if (status != STATUS_OK) return exec_report_failure(execution, status);
     modification->matched = changed.matched;
     modification->changed = changed.changed;
     exec_count_read(execution, plan->path, spec.position_count);
@@ -639,7 +639,7 @@ enum status dml_modify(struct execution *execution, struct exec_result *result) 
     if (execution->context->plan->modify->bound->is_ignore) execution->eval->mode |= EVAL_IGNORE;
     enum status status = modify_pushed(&modification);
     if (status == STATUS_UNSUPPORTED) {
-        exec_forget(execution); /* long parameters */
+        exec_free_temporaries(execution); /* long parameters */
         status = modify_rows(&modification);
     }
     if (status == STATUS_OK) modification_result(&modification, result);

@@ -276,7 +276,7 @@ static enum status row_find(struct settling *row, struct conflict *conflict_out)
         conflict_find(&insertion->search, &row->proposal, row->index_from, conflict_out);
     if (status == STATUS_NOT_FOUND) return status;
     txn_end_attempt(txn_of(insertion));
-    return status == STATUS_OK ? STATUS_OK : exec_refused(insertion->execution, status);
+    return status == STATUS_OK ? STATUS_OK : exec_report_failure(insertion->execution, status);
 }
 
 /* The write of a row that is alone was refused. A generated value may have been inserted by a
@@ -284,7 +284,7 @@ static enum status row_find(struct settling *row, struct conflict *conflict_out)
 static enum status row_prepare_retry(struct settling *row, enum status refusal) {
     struct insertion *insertion = row->insertion;
     if (++row->try_count == TRIES_MAX)
-        return exec_refused(insertion->execution, STATUS_LOCK_TIMEOUT);
+        return exec_report_failure(insertion->execution, STATUS_LOCK_TIMEOUT);
     row->index_from = 0;
     if (refusal != STATUS_DUPLICATE || !row->proposal.is_counter_fresh) return STATUS_OK;
     uint32_t index = txn_error(txn_of(insertion))->index;
@@ -337,13 +337,13 @@ static enum status row_settle(struct settling *row, uint32_t at) {
     execution->eval->diagnostics->row_number = (uint32_t)insertion->row_at + 1;
     insertion->counter_before = insertion->counter;
     insertion_source_load(insertion, at);
-    exec_aside_clear(execution, &insertion->settling); /* ON-DUPLICATE-5 */
-    exec_aside_enter(execution, &insertion->settling);
+    exec_scope_clear(execution, &insertion->settling); /* ON-DUPLICATE-5 */
+    exec_scope_enter(execution, &insertion->settling);
     enum status status = row_decide(row);
     if (insertion->batch.written == written && insertion->search.use != CONFLICTS_UPDATED)
         insertion_give_back_counter(insertion);
     if (status == STATUS_OK) status = exec_yield(execution);
-    exec_aside_leave(execution, &insertion->settling);
+    exec_scope_leave(execution, &insertion->settling);
     return status;
 }
 
@@ -391,13 +391,13 @@ static enum status piece_load(struct insertion *insertion, uint32_t at, uint32_t
         const struct row_write *write = &insertion->batch.writes[at + i];
         proposals[i] = (struct proposal){write->row, write->needs_counter};
     }
-    exec_aside_clear(execution, &insertion->settling);
-    exec_aside_enter(execution, &insertion->settling);
+    exec_scope_clear(execution, &insertion->settling);
+    exec_scope_enter(execution, &insertion->settling);
     enum status status =
         conflict_batch_load(&insertion->search, proposals, count, insertion->piece.arena);
-    exec_aside_leave(execution, &insertion->settling);
+    exec_scope_leave(execution, &insertion->settling);
     if (status == STATUS_OK || status == STATUS_BUSY || status == STATUS_LOCK_NOWAIT) return status;
-    return exec_refused(execution, status);
+    return exec_report_failure(execution, status);
 }
 
 static enum status piece_try(struct insertion *insertion, uint32_t at, uint32_t count,
@@ -506,7 +506,7 @@ static enum status settle_some(struct insertion *insertion, uint32_t *at_io,
 enum status insertion_settle(struct insertion *insertion, enum write_extent extent) {
     struct dml_batch *batch = &insertion->batch;
     uint64_t row_count = insertion->row_at;
-    if (exec_refuses(insertion->execution)) return STATUS_INVALID;
+    if (exec_has_deferred_error(insertion->execution)) return STATUS_INVALID;
     enum status status = STATUS_OK;
     if (batch->count > 1 && insertion->piece_rows == 0) status = pieces_open(insertion);
     insertion_source_mark(insertion);

@@ -32,9 +32,9 @@ struct applied {
 struct apply_stage {
     struct stage stage;
     struct applied *items;
-    struct aside temporaries;  /* the subqueries' temporary values (APPLY-1) */
-    struct gatherer *gatherer; /* batches the subqueries' lookups, or NULL */
-    bool has_begun;            /* the subqueries that run before the input have run */
+    struct temporary_scope temporaries; /* the subqueries' temporary values (APPLY-1) */
+    struct gatherer *gatherer;          /* batches the subqueries' lookups, or NULL */
+    bool has_begun;                     /* the subqueries that run before the input have run */
 };
 
 /* ---- one run ---- */
@@ -50,7 +50,8 @@ static void result_fill(struct execution *execution, const struct bound_subquery
 
 /* Reports that a scalar subquery returned several rows. Under IGNORE that is a warning, and the
  * result is NULL. */
-static enum status tell_rows(struct execution *execution, const struct bound_subquery *subquery) {
+static enum status report_several_rows(struct execution *execution,
+                                       const struct bound_subquery *subquery) {
     struct diagnostics *diagnostics = execution->eval->diagnostics;
     if ((execution->eval->mode & EVAL_IGNORE) == 0)
         return diagnostics_error(diagnostics, ER_SUBQUERY_NO_1_ROW);
@@ -74,7 +75,7 @@ static enum status run_scalar(struct execution *execution, const struct bound_su
             &execution->slots[items[i].slot], arena, execution->context->waiter);
     }
     status = stage_step(root, execution);
-    if (status == STATUS_OK) return tell_rows(execution, subquery);
+    if (status == STATUS_OK) return report_several_rows(execution, subquery);
     return status == STATUS_END ? STATUS_OK : status;
 }
 
@@ -102,7 +103,7 @@ static enum status run_compared(struct execution *execution, const struct bound_
             return STATUS_OK;
         }
         if (truth < 0) is_unknown = true;
-        exec_forget(execution);
+        exec_free_temporaries(execution);
     }
     if (status != STATUS_END) return status;
     result_fill(execution, subquery, is_unknown ? value_null() : value_of_int(1 - decisive));
@@ -127,7 +128,7 @@ enum status exec_subquery(struct execution *execution, const struct bound_subque
     struct holds *held = NULL;
     exec_hold(execution, &held);
     enum status status = run(execution, subquery, root, execution->arena);
-    exec_let_go(&held);
+    exec_release_hold(&held);
     return status;
 }
 
@@ -158,8 +159,8 @@ static bool is_current(const struct applied *applied, const struct bound_subquer
 
 /* Switches to an empty arena for the subquery's temporary values (APPLY-1). */
 static void subquery_begin(struct apply_stage *self, struct execution *execution) {
-    exec_aside_clear(execution, &self->temporaries);
-    exec_aside_enter(execution, &self->temporaries);
+    exec_scope_clear(execution, &self->temporaries);
+    exec_scope_enter(execution, &self->temporaries);
 }
 
 static enum status root_begin(struct execution *execution, const struct plan_apply *plan,
@@ -188,7 +189,7 @@ static enum status apply_run(struct apply_stage *self, struct execution *executi
     applied->is_known = status == STATUS_OK;
     for (uint32_t i = 0; i < width_of(subquery); i++)
         applied->result[i] = execution->slots[subquery->slot + i];
-    exec_aside_leave(execution, &self->temporaries);
+    exec_scope_leave(execution, &self->temporaries);
     return status;
 }
 

@@ -21,10 +21,10 @@
 #include "sql/exec/block_join.h"
 
 enum block_step {
-    BLOCK_FILL,    /* read outer rows into the block */
-    BLOCK_INNER,   /* read the next inner row from the file */
-    BLOCK_MATCHES, /* return the matches of that inner row */
-    BLOCK_ALONE,   /* return the outer rows that found no match */
+    BLOCK_FILL,      /* read outer rows into the block */
+    BLOCK_INNER,     /* read the next inner row from the file */
+    BLOCK_MATCHES,   /* return the matches of that inner row */
+    BLOCK_UNMATCHED, /* return the outer rows that found no match */
     BLOCK_END,
 };
 
@@ -38,9 +38,9 @@ struct block_join {
     /* The block. Each row holds the keys and then the slots, and its note says whether it has
      * matched. */
     struct value_table outer;
-    uint32_t key_count;    /* 0 for a nested loop join */
-    struct value *values;  /* scratch space for the current row */
-    uint32_t match, alone; /* the next rows of the block in BLOCK_MATCHES and BLOCK_ALONE */
+    uint32_t key_count;        /* 0 for a nested loop join */
+    struct value *values;      /* scratch space for the current row */
+    uint32_t match, unmatched; /* the next rows of the block in BLOCK_MATCHES and BLOCK_UNMATCHED */
     bool is_outer_over;
 };
 
@@ -131,7 +131,7 @@ static enum status block_fill(struct block_join *join, struct execution *executi
         if (status == STATUS_OK) status = block_add(join, execution);
         if (status == STATUS_OK) status = exec_yield(execution);
         if (status != STATUS_OK) break;
-        exec_forget(execution);
+        exec_free_temporaries(execution);
     }
     if (status != STATUS_OK && status != STATUS_END) return status;
     slot_image_take(&join->left, execution->slots);
@@ -149,8 +149,8 @@ static enum status inner_take(struct block_join *join, struct execution *executi
     struct packed_row *row;
     enum status status = spill_read(execution, &join->reader, &row);
     if (status == STATUS_END) {
-        join->step = BLOCK_ALONE;
-        join->alone = 0;
+        join->step = BLOCK_UNMATCHED;
+        join->unmatched = 0;
         return STATUS_OK;
     }
     if (status != STATUS_OK) return status;
@@ -177,7 +177,7 @@ static enum status match_next(struct block_join *join, struct execution *executi
         join->match = join->key_count > 0
                           ? value_table_find_older(&join->outer, outer, join->values)
                           : outer + 1;
-        if (*has_matched(join, outer) && exec_join_asks(plan)) continue;
+        if (*has_matched(join, outer) && exec_join_is_semi_or_anti(plan)) continue;
         outer_load(join, execution, outer);
         bool passes;
         enum status status = exec_join_passes(execution, join->node, &passes);
@@ -188,16 +188,16 @@ static enum status match_next(struct block_join *join, struct execution *executi
         if (plan->kind != JOIN_ANTI) return STATUS_OK;
     }
     join->step = BLOCK_INNER;
-    exec_forget(execution); /* safe between matches (BLOCK-JOIN-3) */
+    exec_free_temporaries(execution); /* safe between matches (BLOCK-JOIN-3) */
     enum status status = exec_yield(execution);
     return status == STATUS_OK ? STATUS_END : status;
 }
 
 /* Loads the block's next unmatched row, with NULL in the inner slots. Returns STATUS_END when the
  * block is finished. */
-static enum status alone_next(struct block_join *join, struct execution *execution) {
-    while (exec_join_gives_alone(join->node->join) && join->alone < join->outer.count) {
-        uint32_t outer = join->alone++;
+static enum status unmatched_next(struct block_join *join, struct execution *execution) {
+    while (exec_join_returns_unmatched(join->node->join) && join->unmatched < join->outer.count) {
+        uint32_t outer = join->unmatched++;
         if (*has_matched(join, outer)) continue;
         outer_load(join, execution, outer);
         exec_null_slots(execution, join->node->inner);
@@ -224,8 +224,8 @@ enum status block_join_next(struct block_join *join, struct execution *execution
             status = match_next(join, execution);
             if (status != STATUS_END) return status;
             break;
-        case BLOCK_ALONE:
-            status = alone_next(join, execution);
+        case BLOCK_UNMATCHED:
+            status = unmatched_next(join, execution);
             if (status != STATUS_END) return status;
             break;
         case BLOCK_END: return STATUS_END;

@@ -92,7 +92,7 @@ static enum status keep_rows(struct derived_stage *self, struct execution *execu
             self->items[i] = execution->slots[query->items[i].slot];
         }
         status = keep_row(self, execution);
-        exec_forget(execution);
+        exec_free_temporaries(execution);
         if (status == STATUS_OK) status = exec_yield(execution);
         if (status != STATUS_OK) return status;
     }
@@ -206,7 +206,7 @@ struct stage *exec_derived_open(struct execution *execution, const struct plan_n
 
 /* ---- further references to a CTE ---- */
 
-struct again_stage {
+struct cte_reuse_stage {
     struct stage stage;
     struct derived_cursor cursor;
     bool is_started;
@@ -214,8 +214,8 @@ struct again_stage {
 
 /* The CTE's first reference may be in a part of the plan that has not run yet, so this opens and
  * materializes it if necessary. */
-static enum status again_next(struct stage *stage, struct execution *execution) {
-    struct again_stage *self = (struct again_stage *)stage;
+static enum status cte_reuse_next(struct stage *stage, struct execution *execution) {
+    struct cte_reuse_stage *self = (struct cte_reuse_stage *)stage;
     struct stage **owner = &execution->stages[stage->node->owner->number], *opened;
     enum status status = STATUS_OK;
     if (*owner == NULL) status = stage_open(execution, stage->node->owner, &opened);
@@ -227,16 +227,16 @@ static enum status again_next(struct stage *stage, struct execution *execution) 
     return row_next(rows, &self->cursor, execution, stage->node->table);
 }
 
-static void again_rewind(struct stage *stage, struct execution *execution) {
+static void cte_reuse_rewind(struct stage *stage, struct execution *execution) {
     (void)execution;
-    ((struct again_stage *)stage)->is_started = false;
+    ((struct cte_reuse_stage *)stage)->is_started = false;
 }
 
-struct stage *exec_again_open(struct execution *execution, const struct plan_node *node) {
+struct stage *exec_cte_reuse_open(struct execution *execution, const struct plan_node *node) {
     (void)node;
-    struct again_stage *self = arena_new(execution->arena, struct again_stage);
-    self->stage.next = again_next;
-    self->stage.rewind = again_rewind;
+    struct cte_reuse_stage *self = arena_new(execution->arena, struct cte_reuse_stage);
+    self->stage.next = cte_reuse_next;
+    self->stage.rewind = cte_reuse_rewind;
     return &self->stage;
 }
 
@@ -268,7 +268,7 @@ static void work_rewind(struct stage *stage, struct execution *execution) {
     ((struct work_stage *)stage)->is_started = false;
 }
 
-struct stage *exec_work_open(struct execution *execution, const struct plan_node *node) {
+struct stage *exec_cte_work_open(struct execution *execution, const struct plan_node *node) {
     (void)node;
     struct work_stage *self = arena_new(execution->arena, struct work_stage);
     self->stage.next = work_next;
@@ -323,20 +323,20 @@ static bool virtual_wants(void *to, const struct value *values, uint64_t known) 
     const struct virtual_target *target = to;
     const struct plan_node *node = target->stage->stage.node;
     struct execution *execution = target->execution;
-    struct diagnostics *heard = execution->eval->diagnostics, unheard;
+    struct diagnostics *original = execution->eval->diagnostics, discarded;
     bool is_wanted = true;
     for (uint32_t i = 0; i < MIN(node->table->column_count, 64u); i++)
         if (node->table->columns[i] != NULL && (known >> i & 1) != 0)
             execution->slots[node->table->columns[i]->slot] = values[i];
-    diagnostics_open(&unheard, execution->arena, 0);
-    execution->eval->diagnostics = &unheard;
+    diagnostics_open(&discarded, execution->arena, 0);
+    execution->eval->diagnostics = &discarded;
     for (uint32_t i = 0; i < node->above->filter.condition_count && is_wanted; i++) {
         const struct expr *condition = node->above->filter.conditions[i];
         int truth;
         if (!is_about(condition, node->table, known)) continue;
         is_wanted = expr_truth(condition, execution->eval, &truth) != STATUS_OK || truth > 0;
     }
-    execution->eval->diagnostics = heard;
+    execution->eval->diagnostics = original;
     return is_wanted;
 }
 
@@ -354,7 +354,7 @@ static enum status virtual_next(struct stage *stage, struct execution *execution
         for (uint32_t i = 0; i < MIN(node->table->column_count, 64u); i++)
             if (node->table->columns[i] != NULL) reader.columns |= (uint64_t)1 << i;
         enum status status = table->rows(table, &reader);
-        if (status != STATUS_OK) return exec_refused(execution, status);
+        if (status != STATUS_OK) return exec_report_failure(execution, status);
         self->is_made = true;
     }
     if (self->at == self->rows.count) return STATUS_END;
@@ -371,7 +371,7 @@ static enum status stream_next(struct stage *stage, struct execution *execution)
         self->row = arena_array(execution->arena, struct value, bound->column_count);
     enum status status = table->next(table, execution->eval->session, self->row);
     if (status == STATUS_END) return status;
-    if (status != STATUS_OK) return exec_refused(execution, status);
+    if (status != STATUS_OK) return exec_report_failure(execution, status);
     for (uint32_t i = 0; i < bound->column_count; i++) {
         if (bound->columns[i] != NULL) execution->slots[bound->columns[i]->slot] = self->row[i];
     }

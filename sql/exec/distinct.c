@@ -46,8 +46,8 @@ static enum status row_take(struct distinct_stage *self, struct execution *execu
     return STATUS_OK;
 }
 
-static enum status row_put_off(struct distinct_stage *self, struct execution *execution,
-                               uint64_t hash) {
+static enum status row_spill(struct distinct_stage *self, struct execution *execution,
+                             uint64_t hash) {
     const struct packed_row *row =
         row_pack(execution, execution->eval->arena, self->row, 1 + self->slot_count, hash);
     return partitions_add(&self->parts, execution, row);
@@ -81,11 +81,11 @@ static enum status next_new(struct distinct_stage *self, struct execution *execu
                 value_table_add(&self->seen, hash, items, self->seen.key_count);
                 return STATUS_OK;
             }
-            status = row_put_off(self, execution, hash);
+            status = row_spill(self, execution, hash);
         }
         if (status == STATUS_OK) status = exec_yield(execution);
         if (status != STATUS_OK) return status;
-        exec_forget(execution);
+        exec_free_temporaries(execution);
     }
 }
 
@@ -97,7 +97,7 @@ static enum status sort_rest(struct distinct_stage *self, struct execution *exec
     enum status status = STATUS_OK;
     while (status == STATUS_OK) {
         status = sorter_add(self->sorter, self->row);
-        exec_forget(execution);
+        exec_free_temporaries(execution);
         if (status == STATUS_OK) status = exec_yield(execution);
         if (status == STATUS_OK) status = next_new(self, execution);
     }

@@ -4,20 +4,23 @@
 
 #include "sql/exec/spill.h"
 
-struct different;
+struct distinct_spill;
 
 /* Returns NULL if the plan has no such aggregate. The notes of `groups` hold the aggregates'
  * states. That table and the result must live as long as the execution. */
-struct different *different_open(struct execution *execution, const struct plan_group *plan,
-                                 const struct value_table *groups);
+struct distinct_spill *distinct_spill_open(struct execution *execution,
+                                           const struct plan_group *plan,
+                                           const struct value_table *groups);
 /* Works like aggregate_add for the row in the slots, but may write the value to a spill file. The
  * aggregate must satisfy aggregate_can_defer_distinct. */
-MUST_USE enum status different_add(struct different *different, struct execution *execution,
-                                   uint32_t group, uint32_t aggregate);
+MUST_USE enum status distinct_spill_add(struct distinct_spill *distinct_spill,
+                                        struct execution *execution, uint32_t group,
+                                        uint32_t aggregate);
 /* Adds the spilled values to their aggregates, after the last input row. The object can then be
  * used again. */
-MUST_USE enum status different_finish(struct different *different, struct execution *execution);
+MUST_USE enum status distinct_spill_finish(struct distinct_spill *distinct_spill,
+                                           struct execution *execution);
 /* Discards the spilled values. */
-void different_reset(struct different *different, struct execution *execution);
+void distinct_spill_reset(struct distinct_spill *distinct_spill, struct execution *execution);
 
 #endif

@@ -23,17 +23,17 @@
 typedef struct stage *stage_maker(struct execution *execution, const struct plan_node *node);
 
 static stage_maker *const makers[] = {
-    [PLAN_ONCE] = exec_once_open,         [PLAN_NEVER] = exec_once_open,
-    [PLAN_SCAN] = exec_scan_open,         [PLAN_VALUES] = exec_values_open,
-    [PLAN_FILTER] = exec_filter_open,     [PLAN_APPLY] = exec_apply_open,
-    [PLAN_GROUP] = exec_group_open,       [PLAN_PROJECT] = exec_project_open,
-    [PLAN_DISTINCT] = exec_distinct_open, [PLAN_SORT] = exec_sort_open,
-    [PLAN_DERIVED] = exec_derived_open,   [PLAN_WORK] = exec_work_open,
-    [PLAN_VIRTUAL] = exec_virtual_open,   [PLAN_SET] = exec_set_open,
-    [PLAN_LIMIT] = exec_limit_open,       [PLAN_LOOKUP] = exec_lookup_open,
-    [PLAN_HASH] = exec_hash_open,         [PLAN_LOOP] = exec_loop_open,
-    [PLAN_AGAIN] = exec_again_open,       [PLAN_WINDOW] = exec_window_open,
-    [PLAN_JSON] = exec_json_table_open,   [PLAN_EACH] = exec_each_open,
+    [PLAN_ONCE] = exec_once_open,           [PLAN_NEVER] = exec_once_open,
+    [PLAN_SCAN] = exec_scan_open,           [PLAN_VALUES] = exec_values_open,
+    [PLAN_FILTER] = exec_filter_open,       [PLAN_APPLY] = exec_apply_open,
+    [PLAN_GROUP] = exec_group_open,         [PLAN_PROJECT] = exec_project_open,
+    [PLAN_DISTINCT] = exec_distinct_open,   [PLAN_SORT] = exec_sort_open,
+    [PLAN_DERIVED] = exec_derived_open,     [PLAN_CTE_WORK] = exec_cte_work_open,
+    [PLAN_VIRTUAL] = exec_virtual_open,     [PLAN_SET] = exec_set_open,
+    [PLAN_LIMIT] = exec_limit_open,         [PLAN_LOOKUP] = exec_lookup_open,
+    [PLAN_HASH] = exec_hash_open,           [PLAN_LOOP] = exec_loop_open,
+    [PLAN_CTE_REUSE] = exec_cte_reuse_open, [PLAN_WINDOW] = exec_window_open,
+    [PLAN_JSON] = exec_json_table_open,     [PLAN_LATERAL] = exec_lateral_open,
 };
 
 static enum status operator_open(struct execution *execution, const struct plan_node *node,
@@ -84,13 +84,13 @@ enum status stage_open(struct execution *execution, const struct plan_node *node
 
 /* Returns whether one row of the node's input can produce several output rows. */
 static bool may_multiply_rows(const struct plan_node *node) {
-    if (node->inner == NULL || exec_join_asks(node->join)) return false;
+    if (node->inner == NULL || exec_join_is_semi_or_anti(node->join)) return false;
     const struct access_path *path = node->kind == PLAN_LOOKUP ? node->inner->scan->path : NULL;
     return path == NULL || path->kind != ACCESS_POINT || !access_is_batched(path);
 }
 
 void exec_demand(struct stage *stage, uint64_t row_count) {
-    for (; stage != NULL && stage->node->is_hasty; stage = stage->input) {
+    for (; stage != NULL && stage->node->may_stop_early; stage = stage->input) {
         if (may_multiply_rows(stage->node)) row_count = 1;
         stage->demand = (uint32_t)MIN(row_count, (uint64_t)UINT32_MAX);
     }
@@ -108,16 +108,16 @@ static void stages_close(struct execution *execution) {
 
 static bool is_over_budget(const struct execution *execution);
 
-static enum status tell_budget(struct execution *execution) {
+static enum status report_over_budget(struct execution *execution) {
     return diagnostics_over_budget(execution->eval->diagnostics);
 }
 
 /* A scan returns STATUS_FULL for a row that exceeds the memory budget, so that status needs a check
  * of the budget. */
-enum status exec_refused(struct execution *execution, enum status status) {
+enum status exec_report_failure(struct execution *execution, enum status status) {
     bool is_budget =
         status == STATUS_FULL && execution->context != NULL && is_over_budget(execution);
-    if (is_budget) return tell_budget(execution);
+    if (is_budget) return report_over_budget(execution);
     if (status == STATUS_OUT_OF_RANGE && execution->context != NULL)
         exec_report_pushed_overflow(execution);
     return diagnostics_status(execution->eval->diagnostics, status);
@@ -134,12 +134,12 @@ static uint32_t turn_start(const struct plan *plan) {
 enum status exec_yield_slow(struct execution *execution) {
     struct waiter *waiter = execution->context->waiter;
     execution->since_yield = turn_start(execution->context->plan);
-    if (is_over_budget(execution)) return tell_budget(execution);
-    if (waiter->cancel != CANCEL_NOT) return exec_refused(execution, STATUS_CANCELLED);
+    if (is_over_budget(execution)) return report_over_budget(execution);
+    if (waiter->cancel != CANCEL_NOT) return exec_report_failure(execution, STATUS_CANCELLED);
     /* The waiter's clock advances only when the fiber is resumed, so this yields by row count and
      * not by time. */
     if (waiter_wait(waiter, WAIT_YIELD) == WAIT_CANCELLED) {
-        return exec_refused(execution, STATUS_CANCELLED);
+        return exec_report_failure(execution, STATUS_CANCELLED);
     }
     execution->paused_us = waiter->now_us;
     return STATUS_OK;
@@ -161,7 +161,7 @@ enum status exec_conditions(struct execution *execution, struct expr **condition
     /* A value that exceeded the budget was evaluated as NULL, so the result cannot be trusted. */
     bool is_over = arena_over_budget(arena);
     arena_release(arena, &mark);
-    return status == STATUS_OK && is_over ? tell_budget(execution) : status;
+    return status == STATUS_OK && is_over ? report_over_budget(execution) : status;
 }
 
 enum status exec_count(struct execution *execution, const struct expr *expr, uint64_t absent,
@@ -213,7 +213,7 @@ struct arena *exec_arena_open(struct execution *execution) {
     return &own->arena;
 }
 
-void exec_forget_slow(struct execution *execution) {
+void exec_free_temporaries_slow(struct execution *execution) {
     struct arena *arena = execution->eval->arena;
     size_t before = arena->used_bytes;
     if (execution->holds->count > 0)
@@ -227,7 +227,7 @@ void exec_forget_slow(struct execution *execution) {
     execution->forgotten_bytes = arena->used_bytes;
 }
 
-void exec_aside_clear(struct execution *execution, struct aside *aside) {
+void exec_scope_clear(struct execution *execution, struct temporary_scope *aside) {
     if (aside->arena == NULL) aside->arena = exec_arena_open(execution);
     arena_reset(aside->arena);
     /* A join that was stopped early still counts as a holder until it is rewound, so the floor must
@@ -235,14 +235,14 @@ void exec_aside_clear(struct execution *execution, struct aside *aside) {
     aside->holds.floor = arena_mark(aside->arena);
 }
 
-void exec_aside_enter(struct execution *execution, struct aside *aside) {
+void exec_scope_enter(struct execution *execution, struct temporary_scope *aside) {
     aside->outer_arena = execution->eval->arena;
     aside->outer_holds = execution->holds;
     execution->eval->arena = aside->arena;
     execution->holds = &aside->holds;
 }
 
-void exec_aside_leave(struct execution *execution, const struct aside *aside) {
+void exec_scope_leave(struct execution *execution, const struct temporary_scope *aside) {
     execution->eval->arena = aside->outer_arena;
     execution->holds = aside->outer_holds;
 }
@@ -294,8 +294,9 @@ static enum status send_row(struct execution *execution, const struct plan_query
     }
     struct result_sink *sink = execution->context->sink;
     enum status status = sink->row(sink, values, query->item_count);
-    if (status == STATUS_FULL) return tell_budget(execution); /* a sink that stores rows is full */
-    return status == STATUS_OK ? STATUS_OK : exec_refused(execution, status);
+    /* a sink that stores rows is full */
+    if (status == STATUS_FULL) return report_over_budget(execution);
+    return status == STATUS_OK ? STATUS_OK : exec_report_failure(execution, status);
 }
 
 /* Returns sql_select_limit, which applies only to queries without a LIMIT of their own. */
@@ -312,7 +313,7 @@ static enum status send_rows(struct execution *execution, struct stage *root,
         status = send_row(execution, query, values);
         if (status != STATUS_OK) return status;
         result->rows_sent++;
-        exec_forget(execution);
+        exec_free_temporaries(execution);
         status = exec_yield(execution);
         if (status != STATUS_OK) return status;
     }
@@ -338,7 +339,7 @@ static enum status hold_rows(struct execution *execution, struct stage *root,
         if (!txn_is_optimistic(context->txn) || held->arena->used_bytes > HELD_BYTES_MAX)
             return STATUS_OK;
         if (held->count == most) return STATUS_END;
-        exec_forget(execution);
+        exec_free_temporaries(execution);
         enum status status = exec_yield(execution);
         if (status == STATUS_OK) status = stage_step(root, execution);
         if (status != STATUS_OK) return status;

@@ -11,7 +11,8 @@
 struct stage;
 
 /* Protects the temporary values of rows that stay in the slots while other rows pass, such as the
- * outer row of a join. While `count` is not 0, exec_forget frees the arena only down to `floor`. */
+ * outer row of a join. While `count` is not 0, exec_free_temporaries frees the arena only down to
+ * `floor`. */
 struct holds {
     uint32_t count;
     struct arena_mark floor; /* the arena's position at the most recent exec_hold */
@@ -35,7 +36,7 @@ struct execution {
     uint32_t since_yield; /* rows since the last yield */
     uint64_t found_rows;  /* the result of SQL_CALC_FOUND_ROWS; UINT64_MAX if not counted */
     /* The position of the arena of temporary values after its last reset. Most rows allocate
-     * nothing, and exec_forget then returns at once. */
+     * nothing, and exec_free_temporaries then returns at once. */
     const uint8_t *forgotten_at;
     size_t forgotten_bytes;
 };
@@ -102,15 +103,15 @@ struct stage *exec_loose_scan_open(struct execution *execution, const struct pla
 struct stage *exec_once_open(struct execution *execution, const struct plan_node *node);
 struct stage *exec_virtual_open(struct execution *execution, const struct plan_node *node);
 struct stage *exec_derived_open(struct execution *execution, const struct plan_node *node);
-struct stage *exec_again_open(struct execution *execution, const struct plan_node *node);
-struct stage *exec_work_open(struct execution *execution, const struct plan_node *node);
+struct stage *exec_cte_reuse_open(struct execution *execution, const struct plan_node *node);
+struct stage *exec_cte_work_open(struct execution *execution, const struct plan_node *node);
 /* Wraps the stage of a node that has a one-time filter (plan_node.gate). */
 struct stage *exec_gate_open(struct execution *execution, struct stage *behind);
 struct stage *exec_values_open(struct execution *execution, const struct plan_node *node);
 struct stage *exec_lookup_open(struct execution *execution, const struct plan_node *node);
 struct stage *exec_hash_open(struct execution *execution, const struct plan_node *node);
 struct stage *exec_loop_open(struct execution *execution, const struct plan_node *node);
-struct stage *exec_each_open(struct execution *execution, const struct plan_node *node);
+struct stage *exec_lateral_open(struct execution *execution, const struct plan_node *node);
 struct stage *exec_json_table_open(struct execution *execution, const struct plan_node *node);
 struct stage *exec_filter_open(struct execution *execution, const struct plan_node *node);
 struct stage *exec_apply_open(struct execution *execution, const struct plan_node *node);
@@ -132,13 +133,13 @@ MUST_USE static inline enum status exec_yield(struct execution *execution) {
 }
 /* Reports a failure status, such as one from cluster/, as an error in the diagnostics. Returns the
  * status to pass up. */
-MUST_USE enum status exec_refused(struct execution *execution, enum status status);
+MUST_USE enum status exec_report_failure(struct execution *execution, enum status status);
 /* Reports ER_DATA_OUT_OF_RANGE (1690), naming the arithmetic that was pushed to the shards, if any.
  */
 void exec_report_pushed_overflow(struct execution *execution);
 /* Returns whether an expression has raised an error that strict mode defers (sql/expr/cast.c).
  * Callers check this before they write rows. */
-static inline bool exec_refuses(const struct execution *execution) {
+static inline bool exec_has_deferred_error(const struct execution *execution) {
     return execution->eval->diagnostics->error.number != 0;
 }
 /* Sets *passes_out to whether all conditions are true for the row in the slots. */
@@ -197,38 +198,38 @@ MUST_USE enum status exec_index_seek(struct execution *execution, const struct i
 /* Unpacks a row that a scan returned into the slots. */
 void exec_load_row(struct execution *execution, const struct plan_scan *plan, struct slice row);
 
-void exec_forget_slow(struct execution *execution);
+void exec_free_temporaries_slow(struct execution *execution);
 /* Frees the temporary values of the current row. The consumer of an operator's rows calls it after
  * each row. The values of a row under exec_hold stay. */
-static inline void exec_forget(struct execution *execution) {
+static inline void exec_free_temporaries(struct execution *execution) {
     struct arena *arena = execution->eval->arena;
     bool is_unused =
         arena->at == execution->forgotten_at && arena->used_bytes == execution->forgotten_bytes;
-    if (!is_unused && arena != execution->arena) exec_forget_slow(execution);
+    if (!is_unused && arena != execution->arena) exec_free_temporaries_slow(execution);
 }
-/* Protects the temporary values of the row in the slots until exec_let_go. *held_io belongs to the
- * caller, and is NULL while the caller holds no row. */
+/* Protects the temporary values of the row in the slots until exec_release_hold. *held_io belongs
+ * to the caller, and is NULL while the caller holds no row. */
 static inline void exec_hold(struct execution *execution, struct holds **held_io) {
     if (*held_io != NULL) return;
     *held_io = execution->holds;
     execution->holds->count++;
     execution->holds->floor = arena_mark(execution->eval->arena);
 }
-static inline void exec_let_go(struct holds **held_io) {
+static inline void exec_release_hold(struct holds **held_io) {
     if (*held_io != NULL) (*held_io)->count--;
     *held_io = NULL;
 }
 
 /* A separate arena of temporary values, for a subquery or lateral table that processes many rows
  * while one outer row stays. A zeroed struct is valid. */
-struct aside {
+struct temporary_scope {
     struct arena *arena, *outer_arena;
     struct holds holds, *outer_holds;
 };
-/* Frees the arena's contents. It must also be called before the first exec_aside_enter. */
-void exec_aside_clear(struct execution *execution, struct aside *aside);
-void exec_aside_enter(struct execution *execution, struct aside *aside);
-void exec_aside_leave(struct execution *execution, const struct aside *aside);
+/* Frees the arena's contents. It must also be called before the first exec_scope_enter. */
+void exec_scope_clear(struct execution *execution, struct temporary_scope *aside);
+void exec_scope_enter(struct execution *execution, struct temporary_scope *aside);
+void exec_scope_leave(struct execution *execution, const struct temporary_scope *aside);
 
 /* Opens an arena that is freed with the execution. An operator uses it for stored rows, and may
  * reset it earlier. */
@@ -272,12 +273,12 @@ void slot_image_restore(const struct slot_image *image, struct value *slots);
 
 /* Returns whether the join is a semi-join or anti-join, for which the first match of an outer row
  * is enough. */
-static inline bool exec_join_asks(const struct plan_join *join) {
+static inline bool exec_join_is_semi_or_anti(const struct plan_join *join) {
     return join->kind == JOIN_SEMI || join->kind == JOIN_ANTI;
 }
 /* Returns whether the join returns the outer rows that have no match, as a left join and an
  * anti-join do. */
-static inline bool exec_join_gives_alone(const struct plan_join *join) {
+static inline bool exec_join_returns_unmatched(const struct plan_join *join) {
     return join->kind == JOIN_LEFT || join->kind == JOIN_ANTI;
 }
 

@@ -90,7 +90,7 @@ static enum status scan_gather(struct gatherer *gatherer, struct execution *exec
     if (status != STATUS_OK) return status;
     status = lookup_result_take(found, &lookup_keys, outer_batch, open);
     scan_close(open);
-    if (status != STATUS_OK) return exec_refused(execution, status);
+    if (status != STATUS_OK) return exec_report_failure(execution, status);
     if (found->is_whole && scan->is_descending) reverse(found, lookup_keys.positions.count);
     return STATUS_OK;
 }

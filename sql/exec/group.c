@@ -22,7 +22,7 @@ struct group_stage {
     struct arena *arena; /* holds the groups that are in memory */
     struct partitions parts;
     /* spills the values of DISTINCT aggregates; NULL if there are none */
-    struct different *different;
+    struct distinct_spill *distinct_spill;
     /* The hash table of groups. For a rollup, the last key is the level, which is the number of
      * keys that are not rolled up. Each row's note holds the group's aggregate states. */
     struct value_table groups;
@@ -74,8 +74,8 @@ static enum status group_add(struct group_stage *self, struct execution *executi
     for (uint32_t i = 0; i < plan->aggregate_count && status == STATUS_OK; i++) {
         if (plan->partials != NULL)
             group_merge(states, plan, execution, i);
-        else if (self->different != NULL && aggregate_can_defer_distinct(&plan->aggregates[i]))
-            status = different_add(self->different, execution, group, i);
+        else if (self->distinct_spill != NULL && aggregate_can_defer_distinct(&plan->aggregates[i]))
+            status = distinct_spill_add(self->distinct_spill, execution, group, i);
         else
             status = aggregate_add(&plan->aggregates[i], &states[i], execution->eval);
     }
@@ -148,7 +148,7 @@ static enum status rollup_sort(struct group_stage *self, struct execution *execu
                                  .arena = self->arena,
                                  .waiter = self->waiter};
     for (uint32_t i = 0; i < count; i++) sort.items[i] = &self->groups.rows[i];
-    if (yielding_sort(&sort) != STATUS_OK) return exec_refused(execution, STATUS_CANCELLED);
+    if (yielding_sort(&sort) != STATUS_OK) return exec_report_failure(execution, STATUS_CANCELLED);
     self->order = arena_array(self->arena, uint32_t, count + 1);
     for (uint32_t i = 0; i < count; i++)
         self->order[i] = (uint32_t)((struct value *const *)sort.items[i] - self->groups.rows);
@@ -160,7 +160,7 @@ static enum status group_read(struct group_stage *self, struct execution *execut
     enum status status;
     while ((status = row_take(self, execution)) == STATUS_OK) {
         status = group_add_row(self, execution);
-        exec_forget(execution);
+        exec_free_temporaries(execution);
         if (status == STATUS_OK) status = exec_yield(execution);
         if (status != STATUS_OK) return status;
     }
@@ -172,7 +172,8 @@ static enum status group_read(struct group_stage *self, struct execution *execut
     status = plan->has_rollup ? rollup_sort(self, execution) : STATUS_OK;
     if (status != STATUS_OK) return status;
     self->is_read = true;
-    return self->different == NULL ? STATUS_OK : different_finish(self->different, execution);
+    return self->distinct_spill == NULL ? STATUS_OK
+                                        : distinct_spill_finish(self->distinct_spill, execution);
 }
 
 static void groups_forget(struct group_stage *self) {
@@ -225,7 +226,7 @@ static void group_rewind(struct stage *stage, struct execution *execution) {
     struct group_stage *self = (struct group_stage *)stage;
     groups_forget(self);
     partitions_reset(&self->parts, execution);
-    if (self->different != NULL) different_reset(self->different, execution);
+    if (self->distinct_spill != NULL) distinct_spill_reset(self->distinct_spill, execution);
     stage->input->rewind(stage->input, execution);
 }
 
@@ -241,7 +242,7 @@ struct stage *exec_group_open(struct execution *execution, const struct plan_nod
         self->collations[i] = node->group->keys[i]->type.collation;
     }
     self->collations[node->group->key_count] = COLLATION_BINARY; /* for the rollup level */
-    self->different = different_open(execution, node->group, &self->groups);
+    self->distinct_spill = distinct_spill_open(execution, node->group, &self->groups);
     self->stage.node = node;
     groups_forget(self);
     return &self->stage;

@@ -138,7 +138,7 @@ static enum status set_read(struct member_set *set, struct execution *execution,
     while ((status = stage_step(root, execution)) == STATUS_OK) {
         status = set_add(set, execution, ends);
         if (status != STATUS_OK) return status;
-        exec_forget(execution);
+        exec_free_temporaries(execution);
     }
     return status == STATUS_END ? STATUS_OK : status;
 }

@@ -81,7 +81,7 @@ static enum status inner_to_file(struct kept_join_stage *self, struct execution 
         inner_load(self, execution, row);
         status = block_join_keep(self->block, execution);
         if (status == STATUS_OK) status = exec_yield(execution);
-        exec_forget(execution);
+        exec_free_temporaries(execution);
     }
     inner_forget(self, execution);
     return status;
@@ -132,7 +132,7 @@ static enum status read_inner(struct kept_join_stage *self, struct execution *ex
     enum status status;
     while ((status = stage_step(self->stage.inner, execution)) == STATUS_OK) {
         status = keep_inner(self, execution);
-        exec_forget(execution);
+        exec_free_temporaries(execution);
         if (status == STATUS_OK) status = exec_yield(execution);
         if (status != STATUS_OK) return status;
     }
@@ -186,7 +186,7 @@ static enum status next_match(struct kept_join_stage *self, struct execution *ex
         if (status != STATUS_OK) return status;
         if (!passes) continue;
         self->has_matched = true;
-        if (exec_join_asks(join)) self->match = ROW_NONE;
+        if (exec_join_is_semi_or_anti(join)) self->match = ROW_NONE;
         if (join->kind != JOIN_ANTI) return STATUS_OK;
     }
     return STATUS_END;
@@ -206,12 +206,12 @@ static enum status kept_join_next(struct stage *stage, struct execution *executi
         }
         enum status status = next_match(self, execution);
         if (status != STATUS_END) return status;
-        exec_let_go(&self->outer);
-        if (!self->has_matched && exec_join_gives_alone(stage->node->join)) {
+        exec_release_hold(&self->outer);
+        if (!self->has_matched && exec_join_returns_unmatched(stage->node->join)) {
             exec_null_slots(execution, stage->node->inner);
             return STATUS_OK;
         }
-        exec_forget(execution);
+        exec_free_temporaries(execution);
         status = exec_yield(execution);
         if (status != STATUS_OK) return status;
     }
@@ -219,7 +219,7 @@ static enum status kept_join_next(struct stage *stage, struct execution *executi
 
 static void kept_join_rewind(struct stage *stage, struct execution *execution) {
     struct kept_join_stage *self = (struct kept_join_stage *)stage;
-    exec_let_go(&self->outer);
+    exec_release_hold(&self->outer);
     stage->input->rewind(stage->input, execution);
     if (plan_is_automatic_index(stage->node) && self->is_read) { /* keep the inner rows */
         if (self->block != NULL) block_join_rewind(self->block);

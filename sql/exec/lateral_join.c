@@ -11,33 +11,34 @@
  */
 #include "sql/exec/execution.h"
 
-struct each_stage {
+struct lateral_stage {
     struct stage stage;
-    struct aside temporaries; /* the inner side's temporary values, which are freed separately */
-    struct holds *outer;      /* the hold on the current outer row; NULL if there is none */
+    /* the inner side's temporary values, which are freed separately */
+    struct temporary_scope temporaries;
+    struct holds *outer; /* the hold on the current outer row; NULL if there is none */
     bool has_matched;
 };
 
-static enum status next_outer(struct each_stage *self, struct execution *execution) {
+static enum status next_outer(struct lateral_stage *self, struct execution *execution) {
     struct stage *inner = self->stage.inner;
     enum status status = stage_step(self->stage.input, execution);
     if (status != STATUS_OK) return status;
     self->has_matched = false;
     exec_hold(execution, &self->outer);
     inner->rewind(inner, execution);
-    exec_aside_clear(execution, &self->temporaries);
+    exec_scope_clear(execution, &self->temporaries);
     return STATUS_OK;
 }
 
-static enum status inner_step(struct each_stage *self, struct execution *execution) {
-    exec_aside_enter(execution, &self->temporaries);
+static enum status inner_step(struct lateral_stage *self, struct execution *execution) {
+    exec_scope_enter(execution, &self->temporaries);
     enum status status = stage_step(self->stage.inner, execution);
-    exec_aside_leave(execution, &self->temporaries);
+    exec_scope_leave(execution, &self->temporaries);
     return status;
 }
 
 /* Loads the inner side's next row that satisfies the join conditions. */
-static enum status next_match(struct each_stage *self, struct execution *execution) {
+static enum status next_match(struct lateral_stage *self, struct execution *execution) {
     enum status status;
     while ((status = inner_step(self, execution)) == STATUS_OK) {
         bool passes;
@@ -53,33 +54,33 @@ static enum status next_match(struct each_stage *self, struct execution *executi
     return status;
 }
 
-static enum status each_next(struct stage *stage, struct execution *execution) {
-    struct each_stage *self = (struct each_stage *)stage;
+static enum status lateral_next(struct stage *stage, struct execution *execution) {
+    struct lateral_stage *self = (struct lateral_stage *)stage;
     for (;;) {
         enum status status = self->outer != NULL ? STATUS_OK : next_outer(self, execution);
         if (status == STATUS_OK) status = next_match(self, execution);
         if (status != STATUS_END || self->outer == NULL) return status;
-        exec_let_go(&self->outer);
-        if (!self->has_matched && exec_join_gives_alone(stage->node->join)) {
+        exec_release_hold(&self->outer);
+        if (!self->has_matched && exec_join_returns_unmatched(stage->node->join)) {
             exec_null_slots(execution, stage->node->inner);
             return STATUS_OK;
         }
-        exec_forget(execution);
+        exec_free_temporaries(execution);
         status = exec_yield(execution);
         if (status != STATUS_OK) return status;
     }
 }
 
-static void each_rewind(struct stage *stage, struct execution *execution) {
-    exec_let_go(&((struct each_stage *)stage)->outer);
+static void lateral_rewind(struct stage *stage, struct execution *execution) {
+    exec_release_hold(&((struct lateral_stage *)stage)->outer);
     stage->input->rewind(stage->input, execution);
     stage->inner->rewind(stage->inner, execution);
 }
 
-struct stage *exec_each_open(struct execution *execution, const struct plan_node *node) {
+struct stage *exec_lateral_open(struct execution *execution, const struct plan_node *node) {
     (void)node;
-    struct each_stage *self = arena_new(execution->arena, struct each_stage);
-    self->stage.next = each_next;
-    self->stage.rewind = each_rewind;
+    struct lateral_stage *self = arena_new(execution->arena, struct lateral_stage);
+    self->stage.next = lateral_next;
+    self->stage.rewind = lateral_rewind;
     return &self->stage;
 }

@@ -71,7 +71,7 @@ static void close_scan(struct batch *batch) {
 }
 
 /* Opens a scan for the current outer row alone, unless its key cannot match any row. */
-static enum status ask_one(struct lookup_stage *self, struct execution *execution) {
+static enum status request_one(struct lookup_stage *self, struct execution *execution) {
     const struct plan_scan *plan = self->stage.node->inner->scan;
     struct arena *arena = self->batch.outer_batch.arena;
     struct access_positions positions;
@@ -104,7 +104,7 @@ static enum status begin_outer(struct lookup_stage *self, struct execution *exec
     ordered->at = 0;
     ordered->inner = (struct scan_batch){0};
     if (outer == self->batch.outer_batch.rows.count) return STATUS_OK;
-    if (ordered->is_one_by_one) return ask_one(self, execution);
+    if (ordered->is_one_by_one) return request_one(self, execution);
     ordered->inner = lookup_result_rows(&ordered->found, outer);
     return STATUS_OK;
 }
@@ -118,7 +118,7 @@ static enum status order_batch(struct lookup_stage *self, struct execution *exec
     enum status status = lookup_result_take(&ordered->found, &self->batch.lookup_keys, outer_batch,
                                             self->batch.scan);
     self->inner = ordered->found.taken;
-    if (status != STATUS_OK) return exec_refused(execution, status);
+    if (status != STATUS_OK) return exec_report_failure(execution, status);
     ordered->is_one_by_one = !ordered->found.is_whole;
     if (ordered->is_one_by_one && !self->stage.node->join->keeps_order) return STATUS_OK;
     if (self->releases_rows && !ordered->is_one_by_one) {
@@ -132,8 +132,8 @@ static enum status order_batch(struct lookup_stage *self, struct execution *exec
 
 /* Reads the next batch of outer rows and starts the scan for their keys. Returns STATUS_END if no
  * outer row is left. */
-static enum status ask_batch(struct lookup_stage *self, struct execution *execution,
-                             struct batch *batch) {
+static enum status request_batch(struct lookup_stage *self, struct execution *execution,
+                                 struct batch *batch) {
     const struct plan_scan *plan = self->stage.node->inner->scan;
     struct outer_batch *outer_batch = &batch->outer_batch;
     enum status status = outer_batch_read(outer_batch, execution, self->stage.input);
@@ -160,24 +160,24 @@ static enum status ask_batch(struct lookup_stage *self, struct execution *execut
 
 /* Returns whether the next batch may be prefetched (LOOKUP-5). It is not after a batch that was cut
  * short by its size in bytes, because that would double the memory. */
-static bool may_ask_ahead(const struct lookup_stage *self, const struct execution *execution) {
+static bool may_prefetch(const struct lookup_stage *self, const struct execution *execution) {
     const struct plan_node *node = self->stage.node;
     return self->batch.outer_batch.rows.count == self->batch.outer_batch.size_max &&
            exec_may_read_ahead(execution, node, node->inner->scan->bound);
 }
 
-static enum status ask_ahead(struct lookup_stage *self, struct execution *execution) {
+static enum status prefetch_batch(struct lookup_stage *self, struct execution *execution) {
     if (self->spare_arena == NULL) self->spare_arena = exec_arena_open(execution);
     self->ahead = (struct batch){.outer_batch = self->batch.outer_batch};
     self->ahead.outer_batch.arena = self->spare_arena;
-    enum status status = ask_batch(self, execution, &self->ahead);
+    enum status status = request_batch(self, execution, &self->ahead);
     self->has_ahead = status == STATUS_OK;
     self->batch.outer_batch.is_input_done = self->ahead.outer_batch.is_input_done;
     return status == STATUS_END ? STATUS_OK : status;
 }
 
 static enum status next_batch(struct lookup_stage *self, struct execution *execution) {
-    if (!self->has_ahead) return ask_batch(self, execution, &self->batch);
+    if (!self->has_ahead) return request_batch(self, execution, &self->batch);
     self->spare_arena = self->batch.outer_batch.arena;
     self->batch = self->ahead;
     self->ahead.scan = NULL;
@@ -191,7 +191,8 @@ static enum status start_batch(struct lookup_stage *self, struct execution *exec
     self->ordered = NULL;
     self->unjoined = NULL;
     enum status status = next_batch(self, execution);
-    if (status == STATUS_OK && may_ask_ahead(self, execution)) status = ask_ahead(self, execution);
+    if (status == STATUS_OK && may_prefetch(self, execution))
+        status = prefetch_batch(self, execution);
     if (status != STATUS_OK) return status;
     self->has_matched =
         arena_alloc_zeroed(batch->outer_batch.arena, batch->outer_batch.rows.count + 1);
@@ -220,7 +221,7 @@ static enum status next_inner(struct lookup_stage *self, struct execution *execu
                 close_scan(&self->batch);
                 break;
             }
-            if (status != STATUS_OK) return exec_refused(execution, status);
+            if (status != STATUS_OK) return exec_report_failure(execution, status);
         }
         const struct scan_row *row = &self->inner.rows[self->inner_at++];
         exec_load_row(execution, plan, row->bytes);
@@ -245,7 +246,7 @@ static enum status next_pair(struct lookup_stage *self, struct execution *execut
     for (;;) {
         while (self->pair_at < self->pair_end) {
             uint32_t outer = self->batch.lookup_keys.requests[self->pair_at++].outer;
-            if (self->has_matched[outer] && exec_join_asks(join)) continue;
+            if (self->has_matched[outer] && exec_join_is_semi_or_anti(join)) continue;
             row_store_load(&self->batch.outer_batch.rows, outer, execution->slots);
             bool passes;
             enum status status = exec_join_passes(execution, self->stage.node, &passes);
@@ -257,7 +258,7 @@ static enum status next_pair(struct lookup_stage *self, struct execution *execut
             if (self->pair_at < self->pair_end) exec_hold(execution, &self->held);
             return STATUS_OK;
         }
-        exec_let_go(&self->held);
+        exec_release_hold(&self->held);
         if (self->unjoined != NULL) scan_reject(self->batch.scan, self->unjoined);
         self->unjoined = NULL;
         enum status status = next_inner(self, execution);
@@ -267,7 +268,7 @@ static enum status next_pair(struct lookup_stage *self, struct execution *execut
 
 /* Loads the batch's next outer row without a match, with NULL in the inner slots (LOOKUP-2). */
 static enum status next_unmatched(struct lookup_stage *self, struct execution *execution) {
-    if (!exec_join_gives_alone(self->stage.node->join)) return STATUS_END;
+    if (!exec_join_returns_unmatched(self->stage.node->join)) return STATUS_END;
     while (self->unmatched_at < self->batch.outer_batch.rows.count &&
            self->has_matched[self->unmatched_at]) {
         self->unmatched_at++;
@@ -296,7 +297,8 @@ static enum status fetch_of_outer(struct lookup_stage *self, struct execution *e
     if (self->batch.scan == NULL) return STATUS_END;
     ordered->at = ordered->inner.count = 0;
     enum status status = scan_next(self->batch.scan, &ordered->inner);
-    return status == STATUS_OK || status == STATUS_END ? status : exec_refused(execution, status);
+    return status == STATUS_OK || status == STATUS_END ? status
+                                                       : exec_report_failure(execution, status);
 }
 
 /* Loads the next match of the current outer row. Returns STATUS_END if there is none. */
@@ -304,7 +306,7 @@ static enum status next_of_outer(struct lookup_stage *self, struct execution *ex
     struct ordered *ordered = self->ordered;
     const struct plan_join *join = self->stage.node->join;
     bool *has_matched = &self->has_matched[ordered->outer];
-    while (!(*has_matched && exec_join_asks(join))) {
+    while (!(*has_matched && exec_join_is_semi_or_anti(join))) {
         enum status status = fetch_of_outer(self, execution);
         if (status != STATUS_OK) return status;
         row_store_load(&self->batch.outer_batch.rows, ordered->outer, execution->slots);
@@ -329,7 +331,8 @@ static enum status next_in_order(struct lookup_stage *self, struct execution *ex
         uint32_t outer = ordered->outer;
         status = begin_outer(self, execution, outer + 1);
         if (status != STATUS_OK) return status;
-        if (self->has_matched[outer] || !exec_join_gives_alone(self->stage.node->join)) continue;
+        if (self->has_matched[outer] || !exec_join_returns_unmatched(self->stage.node->join))
+            continue;
         row_store_load(&self->batch.outer_batch.rows, outer, execution->slots);
         exec_null_slots(execution, self->stage.node->inner);
         return STATUS_OK;
@@ -367,7 +370,7 @@ static void lookup_close(struct stage *stage, struct execution *execution) {
 static void lookup_rewind(struct stage *stage, struct execution *execution) {
     struct lookup_stage *self = (struct lookup_stage *)stage;
     lookup_close(stage, execution);
-    exec_let_go(&self->held);
+    exec_release_hold(&self->held);
     outer_batch_rewind(&self->batch.outer_batch);
     self->has_batch = self->has_ahead = false;
     stage->input->rewind(stage->input, execution);

@@ -27,7 +27,7 @@ void outer_batch_open(struct outer_batch *outer_batch, struct execution *executi
     *outer_batch = (struct outer_batch){
         .arena = exec_arena_open(execution),
         .waiter = execution->context->waiter,
-        .size = node->is_hasty ? MIN(size_max, (uint32_t)OUTER_BATCH_FIRST) : size_max,
+        .size = node->may_stop_early ? MIN(size_max, (uint32_t)OUTER_BATCH_FIRST) : size_max,
         .size_max = size_max};
     slot_image_open(&outer_batch->left, execution->arena, node->input);
 }
@@ -65,7 +65,7 @@ enum status outer_batch_read(struct outer_batch *outer_batch, struct execution *
             outer_batch->sources[outer_batch->rows.count] = *input->source;
         if (status == STATUS_OK)
             row_store_add(&outer_batch->rows, execution->slots, execution->context->waiter);
-        exec_forget(execution);
+        exec_free_temporaries(execution);
         if (status == STATUS_OK) status = exec_yield(execution);
         if (status != STATUS_OK) return status;
     }
@@ -86,7 +86,7 @@ static uint64_t prefix_of(struct slice key) {
     return prefix;
 }
 
-static int wanted_order(const void *a, const void *b) {
+static int lookup_key_order(const void *a, const void *b) {
     const struct lookup_key *left = a, *right = b;
     if (left->prefix != right->prefix) return left->prefix < right->prefix ? -1 : 1;
     int order = slice_compare(left->position.lower, right->position.lower);
@@ -95,14 +95,14 @@ static int wanted_order(const void *a, const void *b) {
 
 static bool lookup_keys_are_sorted(const struct lookup_key *requests, uint32_t count) {
     for (uint32_t i = 1; i < count; i++)
-        if (wanted_order(&requests[i - 1], &requests[i]) > 0) return false;
+        if (lookup_key_order(&requests[i - 1], &requests[i]) > 0) return false;
     return true;
 }
 
 /* Sorts the keys by comparison, unless they are already sorted, as they often are. */
 static void lookup_keys_sort_compared(struct lookup_key *requests, uint32_t count) {
     if (!lookup_keys_are_sorted(requests, count))
-        qsort(requests, count, sizeof *requests, wanted_order);
+        qsort(requests, count, sizeof *requests, lookup_key_order);
 }
 
 /* Runs one stable pass of a radix sort, on the byte of the prefix at `shift`. */
@@ -161,7 +161,7 @@ static enum status collect_lookup_keys(struct lookup_keys *lookup_keys,
             lookup_keys->requests[lookup_keys->request_count++] =
                 (struct lookup_key){*position, prefix_of(position->lower), row};
         }
-        exec_forget(execution);
+        exec_free_temporaries(execution);
     }
     lookup_keys_sort(lookup_keys, outer_batch->arena);
     return STATUS_OK;

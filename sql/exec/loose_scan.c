@@ -173,7 +173,7 @@ static enum status round_begin(struct loose_stage *self, struct execution *execu
     if (!may_seek(self)) return read_begin(self, execution, LOOSE_REST);
     self->ranges = (struct access_list){.kind = ACCESS_RANGE};
     self->range_capacity = 0;
-    bool is_short = self->seek_count == 0 && self->stage.node->is_hasty;
+    bool is_short = self->seek_count == 0 && self->stage.node->may_stop_early;
     for (uint32_t left = is_short ? ROUND_SEEKS_FIRST : ROUND_SEEKS_MAX;
          left > 0 && may_seek(self) && self->ranges.count < ROUND_RANGES_MAX; left--) {
         enum status status = seek_prefix(self, execution);
@@ -221,7 +221,7 @@ static enum status batch_fetch(struct loose_stage *self, struct execution *execu
     enum status status = scan_next(self->scan, &self->batch);
     if (status == STATUS_OK) return STATUS_OK;
     loose_close(&self->stage, execution);
-    return status == STATUS_END ? STATUS_OK : exec_refused(execution, status);
+    return status == STATUS_END ? STATUS_OK : exec_report_failure(execution, status);
 }
 
 static enum status loose_next(struct stage *stage, struct execution *execution) {

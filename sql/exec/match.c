@@ -99,7 +99,7 @@ static enum status count_some(struct searching *searching, uint32_t from, uint32
         scan_close(scans[i]);
     }
     return status == STATUS_OK ? exec_yield(searching->execution)
-                               : exec_refused(searching->execution, status);
+                               : exec_report_failure(searching->execution, status);
 }
 
 static enum status count_terms(struct searching *searching, uint32_t from) {
@@ -114,7 +114,7 @@ static enum status weigh(struct searching *searching) {
     struct exec_context *context = searching->execution->context;
     enum status status =
         cluster_statistics_refresh(context->cluster, context->waiter, table_of(searching));
-    if (status != STATUS_OK) return exec_refused(searching->execution, status);
+    if (status != STATUS_OK) return exec_report_failure(searching->execution, status);
     const struct table_statistics *statistics =
         cluster_statistics(context->cluster, table_of(searching));
     match_weigh(searching->query, statistics == NULL ? 0 : statistics->rows);
@@ -160,7 +160,7 @@ static enum status judge_row(struct searching *searching, struct slice row,
     double rank;
     enum status status = match_rank(searching->execution->eval, searching->query, &own, &rank);
     if (status == STATUS_OK && rank != 0) best_add(best, own.list, rank, searching->arena);
-    exec_forget(searching->execution);
+    exec_free_temporaries(searching->execution);
     return status == STATUS_OK ? exec_yield(searching->execution) : status;
 }
 
@@ -171,14 +171,14 @@ static enum status find_best(struct searching *searching, struct best_rows *best
     access_of_search(searching->query, searching->arena, &list);
     if (list.count == 0) return STATUS_OK;
     enum status status = open_scan(searching, &list, SLICE_EMPTY, &scan);
-    if (status != STATUS_OK) return exec_refused(searching->execution, status);
+    if (status != STATUS_OK) return exec_report_failure(searching->execution, status);
     enum status judged = STATUS_OK;
     while (judged == STATUS_OK && (status = scan_next(scan, &batch)) == STATUS_OK)
         for (uint32_t i = 0; i < batch.count && judged == STATUS_OK; i++)
             judged = judge_row(searching, batch.rows[i].bytes, best);
     scan_close(scan);
     if (judged != STATUS_OK) return judged;
-    return status == STATUS_END ? STATUS_OK : exec_refused(searching->execution, status);
+    return status == STATUS_END ? STATUS_OK : exec_report_failure(searching->execution, status);
 }
 
 static enum status expand(struct searching *searching) {
@@ -221,7 +221,7 @@ static enum status open_search(struct searching *searching, const struct value *
     bool is_ranked = match->use_count > match->condition_count || match->expands;
     if (!is_ranked && searching->query->term_count == 1) return STATUS_OK;
     status = make_count_program(searching);
-    if (status != STATUS_OK) return exec_refused(searching->execution, status);
+    if (status != STATUS_OK) return exec_report_failure(searching->execution, status);
     status = count_terms(searching, 0);
     if (status == STATUS_OK && is_ranked) status = weigh(searching);
     return status == STATUS_OK && match->expands ? expand(searching) : status;

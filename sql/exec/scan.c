@@ -33,7 +33,7 @@ static enum status parameters_append(struct execution *execution, struct expr **
         size_t size = value.kind == VALUE_STRING || value.kind == VALUE_JSON ? value.size : 0;
         if (encoded->size + size > bytes_max) return STATUS_UNSUPPORTED;
         if (size > MIB && !arena_has_room(encoded->arena, encoded->size + size))
-            return exec_refused(execution, STATUS_FULL);
+            return exec_report_failure(execution, STATUS_FULL);
         value_encode_yielding(&value, execution->context->waiter, encoded);
     }
     return STATUS_OK;
@@ -96,7 +96,7 @@ void exec_count_read(struct execution *execution, const struct access_path *path
 bool exec_may_read_ahead(const struct execution *execution, const struct plan_node *node,
                          const struct bound_table *table) {
     const struct plan *plan = execution->context->plan;
-    return !node->is_hasty && table->lock_mode == LOCK_NONE && plan->kind == BOUND_QUERY &&
+    return !node->may_stop_early && table->lock_mode == LOCK_NONE && plan->kind == BOUND_QUERY &&
            !plan->bound->has_routine && !txn_reads_lock(execution->context->txn);
 }
 
@@ -147,7 +147,7 @@ enum status exec_scan_start(struct execution *execution, const struct plan_scan 
     if (status != STATUS_OK) return status;
     exec_count_read(execution, plan->path, spec.position_count);
     status = scan_open(execution->context->txn, &spec, run->arena, scan_out);
-    return status == STATUS_OK ? STATUS_OK : exec_refused(execution, status);
+    return status == STATUS_OK ? STATUS_OK : exec_report_failure(execution, status);
 }
 
 /* Takes the scan's rows from a prefetched batch, if exec/gather.c has one. Returns false if the
@@ -203,7 +203,7 @@ static enum status scan_fetch(struct scan_stage *self, struct execution *executi
     if (status == STATUS_OK) return STATUS_OK;
     self->is_done = true;
     self->batch.count = 0;
-    return status == STATUS_END ? STATUS_END : exec_refused(execution, status);
+    return status == STATUS_END ? STATUS_END : exec_report_failure(execution, status);
 }
 
 void exec_load_row(struct execution *execution, const struct plan_scan *plan, struct slice row) {
@@ -234,7 +234,7 @@ static enum status scan_stage_next(struct stage *stage, struct execution *execut
             self->source = (struct scan_source){self->is_open ? self->scan : NULL, *row};
         if (status != STATUS_OK || (passes && !is_preview)) return status;
         if (!passes && self->is_open) scan_reject(self->scan, row);
-        exec_forget(execution);
+        exec_free_temporaries(execution);
         status = exec_yield(execution);
         if (status != STATUS_OK) return status;
     }

@@ -149,7 +149,7 @@ static enum status count_rows(struct set_stage *self, struct execution *executio
     while ((status = row_take(self, execution, &arm)) == STATUS_OK) {
         status = arms_end(self, execution, arm);
         if (status == STATUS_OK) status = count_row(self, execution, arm);
-        exec_forget(execution);
+        exec_free_temporaries(execution);
         if (status == STATUS_OK) status = exec_yield(execution);
         if (status != STATUS_OK) return status;
     }

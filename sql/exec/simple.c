@@ -120,7 +120,7 @@ static enum status filter_next(struct stage *stage, struct execution *execution)
         if (status != STATUS_OK || passes) return status;
         if (stage->source != NULL && stage->source->scan != NULL)
             scan_reject(stage->source->scan, &stage->source->row);
-        exec_forget(execution);
+        exec_free_temporaries(execution);
         status = exec_yield(execution);
         if (status != STATUS_OK) return status;
     }
@@ -178,7 +178,7 @@ static enum status limit_start(struct limit_stage *self, struct execution *execu
         status = limit_step(self, execution, self->offset - self->seen);
         if (status != STATUS_OK) return status;
         self->seen++;
-        exec_forget(execution);
+        exec_free_temporaries(execution);
         status = exec_yield(execution);
     }
     return status;
@@ -189,7 +189,7 @@ static enum status limit_count_all(struct limit_stage *self, struct execution *e
     enum status status;
     while ((status = stage_step(self->stage.input, execution)) == STATUS_OK) {
         self->seen++;
-        exec_forget(execution);
+        exec_free_temporaries(execution);
         status = exec_yield(execution);
         if (status != STATUS_OK) return status;
     }

@@ -25,8 +25,9 @@ struct skipping {
 };
 
 /* Returns a path over the part of the index that follows the last value found. */
-static struct access_path path_behind(const struct skipping *skipping,
-                                      struct access_interval *interval, struct access_part *part) {
+static struct access_path path_after_last(const struct skipping *skipping,
+                                          struct access_interval *interval,
+                                          struct access_part *part) {
     struct access_path path = {.kind = ACCESS_FULL,
                                .table = skipping->plan->path->table,
                                .index = skipping->plan->path->index};
@@ -42,10 +43,10 @@ static struct access_path path_behind(const struct skipping *skipping,
     return path;
 }
 
-static enum status range_behind(const struct skipping *skipping, struct access_list *out) {
+static enum status range_after_last(const struct skipping *skipping, struct access_list *out) {
     struct access_interval interval;
     struct access_part part;
-    const struct access_path path = path_behind(skipping, &interval, &part);
+    const struct access_path path = path_after_last(skipping, &interval, &part);
     return access_find(&path, skipping->execution->eval, skipping->arena, out);
 }
 
@@ -75,19 +76,19 @@ enum status exec_index_seek(struct execution *execution, const struct index_seek
     struct scan *scan;
     struct scan_batch batch;
     enum status status = scan_open(execution->context->txn, &spec, seek->arena, &scan);
-    if (status != STATUS_OK) return exec_refused(execution, status);
+    if (status != STATUS_OK) return exec_report_failure(execution, status);
     status = scan_next(scan, &batch);
     for (uint32_t i = 0; status == STATUS_OK && i < count; i++)
         points[i] = point_of_part(seek, batch.rows[0].bytes, i);
     scan_close(scan);
     if (status == STATUS_OK) return exec_yield(execution);
-    return status == STATUS_END ? STATUS_END : exec_refused(execution, status);
+    return status == STATUS_END ? STATUS_END : exec_report_failure(execution, status);
 }
 
 /* Finds the next value of the first index part. Returns STATUS_END if there is none. */
 static enum status value_find(struct skipping *skipping) {
     struct access_list list;
-    enum status status = range_behind(skipping, &list);
+    enum status status = range_after_last(skipping, &list);
     if (status != STATUS_OK) return status;
     const struct index_seek seek = {skipping->plan->path, &list, skipping->arena};
     status = exec_index_seek(skipping->execution, &seek, 1, &skipping->intervals[skipping->count]);
@@ -109,7 +110,7 @@ static enum status ranges_of_values(const struct skipping *skipping, struct acce
 /* Appends one range for the rest of the index, after the last value found (EXEC-SKIP-1). */
 static enum status add_rest(const struct skipping *skipping, struct access_list *list) {
     struct access_list rest;
-    enum status status = range_behind(skipping, &rest);
+    enum status status = range_after_last(skipping, &rest);
     if (status != STATUS_OK || rest.count == 0) return status;
     struct access_position *items =
         arena_array(skipping->arena, struct access_position, list->count + rest.count);
@@ -124,7 +125,7 @@ enum status exec_skip_find(struct execution *execution, const struct plan_scan *
                            struct arena *arena, struct access_list *out) {
     struct skipping skipping = {.execution = execution, .plan = plan, .arena = arena};
     enum status status = STATUS_OK;
-    if (txn_reads_lock(execution->context->txn)) return range_behind(&skipping, out);
+    if (txn_reads_lock(execution->context->txn)) return range_after_last(&skipping, out);
     skipping.intervals = arena_array(arena, struct access_interval, VALUES_MAX);
     while (status == STATUS_OK && skipping.count < VALUES_MAX) status = value_find(&skipping);
     if (status != STATUS_OK && status != STATUS_END) return status;

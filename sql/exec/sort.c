@@ -111,7 +111,7 @@ static enum status sort_add_all(struct sort_stage *self, struct execution *execu
         status = sort_add(self, execution);
         if (status == STATUS_OK) status = exec_yield(execution);
         if (status != STATUS_OK) return status;
-        exec_forget(execution);
+        exec_free_temporaries(execution);
     }
     return status == STATUS_END ? STATUS_OK : status;
 }
@@ -120,13 +120,13 @@ static enum status sort_add_all(struct sort_stage *self, struct execution *execu
  * the scan has ended (SORT-1). */
 static enum status sort_add_on_trial(struct sort_stage *self, struct execution *execution,
                                      uint64_t keep, uint64_t *count_out) {
-    struct value *asked = &execution->slots[self->stage.node->sort.trial->slot];
+    struct value *scan_limit = &execution->slots[self->stage.node->sort.trial->slot];
     for (uint64_t count = MIN(keep, (uint64_t)UINT32_MAX) + TRIAL_ROWS_MORE;;
          count *= TRIAL_GROWTH) {
-        *asked = count < UINT32_MAX ? value_of_uint(count) : value_null();
+        *scan_limit = count < UINT32_MAX ? value_of_uint(count) : value_null();
         self->last_count = 0;
         enum status status = sort_add_all(self, execution, count_out);
-        if (status != STATUS_OK || value_is_null(asked)) return status;
+        if (status != STATUS_OK || value_is_null(scan_limit)) return status;
         if (*count_out - self->last_count >= keep) return STATUS_OK;
         sorter_reset(self->sorter, keep);
         self->stage.input->rewind(self->stage.input, execution);

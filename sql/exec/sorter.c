@@ -42,7 +42,7 @@ static_assert(UNHASHED_ROWS_MAX < PIECE_ROWS, "rows that may repeat are in one p
 
 /* The kind of value from which the abbreviated keys are made (SORTER-5). Only abbreviated keys of
  * the same kind can be compared. */
-enum head_use { HEAD_OPEN, HEAD_TEXTS, HEAD_INTEGERS, HEAD_NONE };
+enum key_kind { ABBREVIATE_UNDECIDED, ABBREVIATE_STRINGS, ABBREVIATE_INTEGERS, ABBREVIATE_NONE };
 
 /* A sorted run of rows, in memory or in a file. */
 struct run {
@@ -60,11 +60,11 @@ struct run_list {
 struct sorter {
     struct execution *execution;
     struct sorter_spec spec;
-    /* `arena` holds the rows, `other` is the spare for forget_worse, and `read_arena` holds the
+    /* `arena` holds the rows, `other` is the spare for keep_top_rows, and `read_arena` holds the
      * buffers of the file readers. */
     struct arena *arena, *other, *read_arena;
     struct abbreviated_item *rows, *spare; /* each item points to a struct packed_row */
-    enum head_use head_use;
+    enum key_kind key_kind;
     struct value_table seen; /* the keys of the rows in memory (SORTER-6); lives in `arena` */
     uint16_t *collations;    /* the collation of each sort key */
     struct arena *given_arena;
@@ -74,7 +74,7 @@ struct sorter {
     struct run_list memory_runs, file_runs;
     struct run **heap;
     uint32_t heap_count;
-    bool keeps_few; /* the sort works as a top-N sort (SORTER-4) */
+    bool is_top_n; /* the sort works as a top-N sort (SORTER-4) */
     bool is_finished;
 };
 
@@ -88,7 +88,7 @@ struct sorter *sorter_open(struct execution *execution, const struct sorter_spec
     sorter->execution = execution;
     sorter->spec = *spec;
     sorter->arena = exec_arena_open(execution);
-    sorter->keeps_few = spec->keep <= KEEP_FEW_MAX;
+    sorter->is_top_n = spec->keep <= KEEP_FEW_MAX;
     sorter->collations = arena_array(execution->arena, uint16_t, spec->key_count + 1);
     for (uint32_t i = 0; i < spec->key_count; i++) sorter->collations[i] = spec->keys[i].collation;
     seen_forget(sorter);
@@ -108,9 +108,9 @@ void sorter_reset(struct sorter *sorter, uint64_t keep) {
     if (sorter->other != NULL) arena_reset(sorter->other);
     if (sorter->read_arena != NULL) arena_reset(sorter->read_arena);
     seen_forget(sorter);
-    sorter->head_use = HEAD_OPEN;
+    sorter->key_kind = ABBREVIATE_UNDECIDED;
     sorter->spec.keep = keep;
-    sorter->keeps_few = keep <= KEEP_FEW_MAX;
+    sorter->is_top_n = keep <= KEEP_FEW_MAX;
     sorter->count = sorter->piece_start = sorter->added = sorter->given = 0;
     sorter->memory_runs.count = sorter->heap_count = 0;
     sorter->last_kept = NULL;
@@ -148,14 +148,14 @@ static int rows_compare(const struct sorter *sorter, const struct packed_row *a,
 }
 
 /* Shape fixed by struct full_key_order. */
-static int things_compare(const void *a, const void *b, void *sorter) {
+static int packed_rows_compare(const void *a, const void *b, void *sorter) {
     return keys_compare(sorter, ((const struct packed_row *)a)->values,
                         ((const struct packed_row *)b)->values);
 }
 
 /* ---- abbreviated keys (SORTER-5) ---- */
 
-static uint64_t head_of_text(const struct sorter *sorter, const struct value *key) {
+static uint64_t abbreviate_string(const struct sorter *sorter, const struct value *key) {
     struct work_budget work_budget = {.waiter = sorter->execution->context->waiter};
     return collation_abbreviated_key(sorter->collations[0], value_slice(key),
                                      key->size < COLLATION_BYTES_SHORT ? NULL : &work_budget);
@@ -163,32 +163,33 @@ static uint64_t head_of_text(const struct sorter *sorter, const struct value *ke
 
 /* Returns the abbreviated key of an integer. Signed and unsigned values together need 65 bits, so
  * the lowest bit is dropped. */
-static uint64_t head_of_integer(const struct value *key) {
+static uint64_t abbreviate_integer(const struct value *key) {
     const uint64_t half = UINT64_C(1) << 63;
     if (key->kind == VALUE_INT && key->i < 0) return (key->u ^ half) >> 1;
     return (half >> 1) + (key->u >> 1);
 }
 
-static enum head_use head_use_of(const struct value *key) {
-    if (key->kind == VALUE_STRING) return HEAD_TEXTS;
-    return key->kind == VALUE_INT || key->kind == VALUE_UINT ? HEAD_INTEGERS : HEAD_NONE;
+static enum key_kind key_kind_of(const struct value *key) {
+    if (key->kind == VALUE_STRING) return ABBREVIATE_STRINGS;
+    return key->kind == VALUE_INT || key->kind == VALUE_UINT ? ABBREVIATE_INTEGERS
+                                                             : ABBREVIATE_NONE;
 }
 
 /* Returns the abbreviated key for a row's first sort key. NULL sorts before all other values. */
-static uint64_t head_make(struct sorter *sorter, const struct value *key) {
-    if (sorter->spec.key_count == 0 || sorter->head_use == HEAD_NONE) return 0;
+static uint64_t abbreviate(struct sorter *sorter, const struct value *key) {
+    if (sorter->spec.key_count == 0 || sorter->key_kind == ABBREVIATE_NONE) return 0;
     uint64_t head = 0;
     if (key->kind != VALUE_NULL) {
-        enum head_use use = head_use_of(key);
-        if (sorter->head_use == HEAD_OPEN) sorter->head_use = use;
+        enum key_kind use = key_kind_of(key);
+        if (sorter->key_kind == ABBREVIATE_UNDECIDED) sorter->key_kind = use;
         /* The keys are of mixed kinds, or of a kind without abbreviation. Clear the abbreviated
          * keys of the earlier rows and stop using them. */
-        if (sorter->head_use != use || use == HEAD_NONE) {
+        if (sorter->key_kind != use || use == ABBREVIATE_NONE) {
             for (uint64_t i = 0; i < sorter->count; i++) sorter->rows[i].head = 0;
-            sorter->head_use = HEAD_NONE;
+            sorter->key_kind = ABBREVIATE_NONE;
         }
-        if (sorter->head_use == HEAD_NONE) return 0;
-        head = use == HEAD_TEXTS ? head_of_text(sorter, key) : head_of_integer(key);
+        if (sorter->key_kind == ABBREVIATE_NONE) return 0;
+        head = use == ABBREVIATE_STRINGS ? abbreviate_string(sorter, key) : abbreviate_integer(key);
     }
     return sorter->spec.keys[0].is_descending ? ~head : head;
 }
@@ -214,7 +215,8 @@ static uint64_t repeats_drop(struct sorter *sorter, struct abbreviated_item *row
     uint64_t kept = MIN(count, (uint64_t)1);
     for (uint64_t i = 1; i < count; i++) {
         const struct abbreviated_item *last = &rows[kept - 1];
-        if (last->head != rows[i].head || things_compare(last->item, rows[i].item, sorter) != 0)
+        if (last->head != rows[i].head ||
+            packed_rows_compare(last->item, rows[i].item, sorter) != 0)
             rows[kept++] = rows[i];
     }
     return kept;
@@ -235,7 +237,8 @@ static struct run *run_add(struct sorter *sorter, struct run_list *list) {
 static void rest_sort(struct sorter *sorter) {
     struct abbreviated_item *rest = sorter->rows + sorter->piece_start;
     uint64_t count = sorter->count - sorter->piece_start;
-    abbreviated_sort(rest, sorter->spare, count, &(struct full_key_order){things_compare, sorter});
+    abbreviated_sort(rest, sorter->spare, count,
+                     &(struct full_key_order){packed_rows_compare, sorter});
     if (sorter->spec.repeats == SORTER_FIRST)
         sorter->count = sorter->piece_start + repeats_drop(sorter, rest, count);
 }
@@ -377,7 +380,7 @@ static enum status memory_write(struct sorter *sorter) {
 
 /* Sorts the rows and keeps only the first spec.keep (SORTER-4). These are copied to another arena,
  * so that the memory of the dropped rows is freed. */
-static void forget_worse(struct sorter *sorter) {
+static void keep_top_rows(struct sorter *sorter) {
     if (sorter->other == NULL) sorter->other = exec_arena_open(sorter->execution);
     CHECK(sorter->piece_start == 0);
     rest_sort(sorter);
@@ -418,14 +421,14 @@ static void rows_grow(struct sorter *sorter) {
 /* Spills, cuts or sorts the rows in memory, if the row just added makes that necessary. */
 static enum status rows_settle(struct sorter *sorter) {
     bool is_full = exec_is_full(sorter->execution, sorter->arena);
-    if (is_full && sorter->keeps_few) { /* even the first N rows do not fit */
-        sorter->keeps_few = false;
+    if (is_full && sorter->is_top_n) { /* even the first N rows do not fit */
+        sorter->is_top_n = false;
         sorter->last_kept = NULL;
     }
     if (is_full) return memory_write(sorter);
     uint64_t unsorted = sorter->count - sorter->piece_start;
-    if (sorter->keeps_few) {
-        if (unsorted >= 2 * sorter->spec.keep + KEEP_MORE) forget_worse(sorter);
+    if (sorter->is_top_n) {
+        if (unsorted >= 2 * sorter->spec.keep + KEEP_MORE) keep_top_rows(sorter);
     } else if (unsorted == PIECE_ROWS) {
         piece_sort(sorter);
     }
@@ -440,7 +443,7 @@ enum status sorter_add(struct sorter *sorter, const struct value *values) {
     uint64_t hash = is_hashed ? value_table_hash(&sorter->seen, values) : 0;
     if (is_hashed && value_table_find(&sorter->seen, hash, values) != ROW_NONE) return STATUS_OK;
     if (sorter->count == sorter->capacity) rows_grow(sorter);
-    uint64_t head = head_make(sorter, &values[0]);
+    uint64_t head = abbreviate(sorter, &values[0]);
     struct packed_row *row =
         row_pack(sorter->execution, sorter->arena, values, sorter->spec.value_count, tag);
     sorter->rows[sorter->count++] = (struct abbreviated_item){head, row};

@@ -76,9 +76,9 @@ struct packed_row *row_pack(struct execution *execution, struct arena *arena,
     for (uint32_t i = 0; i < count; i++) {
         row->values[i] = values[i];
         if (!has_bytes(&values[i]) && !is_large_decimal(&values[i])) continue;
-        uint32_t twin = value_first_alias(values, i);
-        row->values[i].bytes = twin < i ? row->values[twin].bytes : tail;
-        if (twin < i) continue;
+        uint32_t alias = value_first_alias(values, i);
+        row->values[i].bytes = alias < i ? row->values[alias].bytes : tail;
+        if (alias < i) continue;
         tail_write(execution->context->waiter, &values[i], tail);
         tail += tail_size(&values[i]);
     }
@@ -88,7 +88,7 @@ struct packed_row *row_pack(struct execution *execution, struct arena *arena,
 
 /* Corrects the pointers of a row that was moved. The first pointer always pointed to the start of
  * the bytes, which gives the distance. */
-static void row_mend(struct packed_row *row) {
+static void row_fix_pointers(struct packed_row *row) {
     const uint8_t *tail = (const uint8_t *)(row->values + row->value_count), *before = NULL;
     for (uint32_t i = 0; i < row->value_count; i++) {
         struct value *value = &row->values[i];
@@ -104,7 +104,7 @@ struct packed_row *row_pack_copy(struct execution *execution, struct arena *aren
                                  const struct packed_row *row) {
     struct packed_row *copy = arena_alloc(arena, row->size);
     yielding_copy(execution->context->waiter, (uint8_t *)copy, slice_of(row, row->size));
-    row_mend(copy);
+    row_fix_pointers(copy);
     return copy;
 }
 
@@ -124,7 +124,7 @@ static enum status spill_failed(struct execution *execution, enum status status)
     if (status == STATUS_FULL) {
         return diagnostics_error(execution->eval->diagnostics, ER_TEMP_FILE_WRITE_FAILURE);
     }
-    return exec_refused(execution, status);
+    return exec_report_failure(execution, status);
 }
 
 enum status spill_open(struct execution *execution, struct arena *arena, struct spill **out) {
@@ -234,7 +234,7 @@ enum status spill_read(struct execution *execution, struct spill_reader *reader,
     struct packed_row *row = (struct packed_row *)(void *)(reader->block + reader->from);
     reader->from += row->size;
     waiter_count(execution->context->waiter, work_of_copy(row->size));
-    row_mend(row);
+    row_fix_pointers(row);
     *row_out = row;
     return STATUS_OK;
 }

@@ -210,8 +210,8 @@ static enum status peers_look(struct window_stage *self, struct execution *execu
 }
 
 /* Computes NTILE, CUME_DIST or PERCENT_RANK, which need the size of the whole partition. */
-static enum status share(struct window_stage *self, struct execution *execution,
-                         struct window_function *function) {
+static enum status compute_from_count(struct window_stage *self, struct execution *execution,
+                                      struct window_function *function) {
     uint64_t count;
     enum status status = STATUS_OK;
     if (kind_of(function) == WINDOW_KIND_CUME_DIST) status = peers_look(self, execution);
@@ -246,7 +246,7 @@ static enum status function_compute(struct window_stage *self, struct execution 
         break;
     case WINDOW_KIND_PERCENT_RANK:
     case WINDOW_KIND_CUME_DIST:
-    case WINDOW_KIND_NTILE: return share(self, execution, function);
+    case WINDOW_KIND_NTILE: return compute_from_count(self, execution, function);
     case WINDOW_KIND_LAG:
     case WINDOW_KIND_LEAD: return neighbour(self, execution, function);
     case WINDOW_KIND_FIRST_VALUE:
@@ -304,7 +304,7 @@ static enum status partition_begin(struct window_stage *self, struct execution *
 static enum status place_move(struct window_stage *self, struct execution *execution) {
     struct window_place *place = &self->place;
     uint64_t peers = window_row_peers(place->row);
-    enum status status = window_rows_settle(self->rows, execution);
+    enum status status = window_rows_trim(self->rows, execution);
     if (status == STATUS_OK)
         status = window_row(self->rows, execution, &self->here, ++place->number, &place->row);
     bool is_first =

@@ -33,14 +33,14 @@ void window_rows_reset(struct window_rows *rows, struct execution *execution);
 MUST_USE enum status window_rows_next(struct window_rows *rows, struct execution *execution);
 /* Frees the rows before all cursors, if that is worthwhile. It may move the others, so it
  * invalidates all row pointers. */
-MUST_USE enum status window_rows_settle(struct window_rows *rows, struct execution *execution);
+MUST_USE enum status window_rows_trim(struct window_rows *rows, struct execution *execution);
 
 /* Reads the input until the partition has more than `number` rows or ends. Sets *count_out to the
  * number of rows read so far. */
 MUST_USE enum status window_rows_reach(struct window_rows *rows, struct execution *execution,
                                        uint64_t number, uint64_t *count_out);
 /* Moves the cursor to row `number` and returns that row, or NULL if the partition is shorter. The
- * row is valid until the cursor moves or window_rows_settle is called. */
+ * row is valid until the cursor moves or window_rows_trim is called. */
 MUST_USE enum status window_row(struct window_rows *rows, struct execution *execution,
                                 struct window_cursor *cursor, uint64_t number,
                                 const struct packed_row **row_out);

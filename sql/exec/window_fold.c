@@ -58,7 +58,7 @@ struct window_fold {
 
 /* Returns whether the aggregate is kept as partial results. A JSON aggregate over a sliding frame
  * is not (WINDOW-FOLD-3). */
-static bool is_united(const struct window_fold *fold, const struct bound_aggregate *aggregate) {
+static bool is_combinable(const struct window_fold *fold, const struct bound_aggregate *aggregate) {
     enum aggregate_kind kind = aggregate_kind_of(aggregate);
     bool is_document = kind == AGGREGATE_KIND_JSON_ARRAY || kind == AGGREGATE_KIND_JSON_OBJECT;
     return !fold->slides || !is_document;
@@ -134,15 +134,15 @@ static enum status row_add(struct window_fold *fold, struct window_cursor *curso
     CHECK(row != NULL);
     window_row_load(fold->rows, execution, row);
     for (uint32_t i = 0; i < fold->width && status == STATUS_OK; i++) {
-        if (is_united(fold, fold->aggregates[i]))
+        if (is_combinable(fold, fold->aggregates[i]))
             status = aggregate_add(fold->aggregates[i], &states[i], execution->eval);
     }
-    exec_forget(execution);
+    exec_free_temporaries(execution);
     return status;
 }
 
-static enum status states_unite(const struct window_fold *fold, struct aggregate_state *states,
-                                const struct aggregate_state *more) {
+static enum status states_combine(const struct window_fold *fold, struct aggregate_state *states,
+                                  const struct aggregate_state *more) {
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < fold->width && status == STATUS_OK; i++) {
         status =
@@ -179,7 +179,7 @@ static enum status piece_add(struct window_fold *fold) {
     struct aggregate_state *piece = states_copy(fold, fold->tail, pieces->arena);
     pieces->items[pieces->first + pieces->count++] = piece;
     tail_forget(fold, fold->to);
-    return states_unite(fold, pieces->rest, piece);
+    return states_combine(fold, pieces->rest, piece);
 }
 
 /* Makes all pieces "older" ones, by combining each with those after it, from last to first. */
@@ -190,7 +190,7 @@ static enum status pieces_age(struct window_fold *fold) {
     enum status status = STATUS_OK;
     for (uint32_t i = pieces->count; i > 0 && status == STATUS_OK; i--) {
         items[i - 1] = states_copy(fold, items[i - 1], pieces->other);
-        if (i < pieces->count) status = states_unite(fold, items[i - 1], items[i]);
+        if (i < pieces->count) status = states_combine(fold, items[i - 1], items[i]);
         if (status == STATUS_OK) status = exec_yield(fold->execution);
     }
     pieces->arena = pieces->other;
@@ -222,7 +222,7 @@ static enum status head_make(struct window_fold *fold, uint64_t to) {
         status = row_add(fold, &fold->again, row, states);
     }
     for (uint64_t row = to - 1; row > fold->head_first && status == STATUS_OK; row--) {
-        status = states_unite(fold, head_at(fold, row - 1), head_at(fold, row));
+        status = states_combine(fold, head_at(fold, row - 1), head_at(fold, row));
     }
     return status;
 }
@@ -291,7 +291,7 @@ static enum status add_in_order(struct window_fold *fold, const struct bound_agg
 
 static bool is_added_in_order(const struct window_fold *fold,
                               const struct bound_aggregate *aggregate) {
-    if (!is_united(fold, aggregate)) return true;
+    if (!is_combinable(fold, aggregate)) return true;
     bool is_small = fold->slides && fold->to - fold->from <= ORDERED_ROWS;
     return is_small && aggregate->type.kind == COLUMN_DOUBLE && fold->from < fold->to &&
            window_row_kept(fold->rows, fold->from) != NULL &&

@@ -16,7 +16,8 @@
 
 /* ---- offsets ---- */
 
-static enum status tell_illegal(struct execution *execution, const struct bound_window *window) {
+static enum status report_illegal_frame(struct execution *execution,
+                                        const struct bound_window *window) {
     return diagnostics_error(execution->eval->diagnostics, ER_WINDOW_FRAME_ILLEGAL, window->name);
 }
 
@@ -34,14 +35,15 @@ static enum status distance_open(struct execution *execution, const struct bound
     if (status != STATUS_OK) return status;
     if (edge->has_unit) {
         bool is_illegal = value_is_null(&value) || is_negative_interval(edge, &value);
-        return is_illegal ? tell_illegal(execution, window) : STATUS_OK;
+        return is_illegal ? report_illegal_frame(execution, window) : STATUS_OK;
     }
     const struct value zero = value_of_int(0);
     int order = -1;
     if (!value_is_number(&value) || value_compare(&value, &zero, &order) != STATUS_OK || order < 0)
-        return tell_illegal(execution, window);
+        return report_illegal_frame(execution, window);
     if (window->unit == AST_FRAME_RANGE) return STATUS_OK;
-    if (value.kind != VALUE_INT && value.kind != VALUE_UINT) return tell_illegal(execution, window);
+    if (value.kind != VALUE_INT && value.kind != VALUE_UINT)
+        return report_illegal_frame(execution, window);
     *rows_out = value.u;
     return STATUS_OK;
 }
@@ -168,7 +170,7 @@ static uint64_t row_before(uint64_t number, uint64_t distance) {
     return number > distance ? number - distance : 0;
 }
 
-static uint64_t row_behind(uint64_t number, uint64_t distance) {
+static uint64_t row_after(uint64_t number, uint64_t distance) {
     return distance > UINT64_MAX - 1 - number ? UINT64_MAX - 1 : number + distance;
 }
 
@@ -181,7 +183,7 @@ static enum status edge_to_group(struct window_frame *frame, struct execution *e
     uint8_t kind = is_start ? frame->window->start.kind : frame->window->end.kind;
     uint64_t distance = is_start ? frame->start_rows : frame->end_rows;
     uint64_t group = window_row_peers(place->row) + (is_start ? 0 : 1);
-    group = kind == AST_BOUND_PRECEDING ? row_before(group, distance) : row_behind(group, distance);
+    group = kind == AST_BOUND_PRECEDING ? row_before(group, distance) : row_after(group, distance);
     struct window_cursor *cursor = is_start ? &frame->start : &frame->end;
     for (uint64_t *edge = is_start ? &frame->from : &frame->to;; ++*edge) {
         const struct packed_row *row;
@@ -207,7 +209,7 @@ static enum status start_move(struct window_frame *frame, struct execution *exec
         return edge_to_limit(frame, execution, rows, place, SIDE_START);
     bool is_before = window->start.kind == AST_BOUND_PRECEDING;
     frame->from = is_before ? row_before(place->number, frame->start_rows)
-                            : row_behind(place->number, frame->start_rows);
+                            : row_after(place->number, frame->start_rows);
     return STATUS_OK;
 }
 
@@ -223,7 +225,7 @@ static enum status end_move(struct window_frame *frame, struct execution *execut
     if (window->unit != AST_FRAME_ROWS && window->end.kind == AST_BOUND_CURRENT_ROW)
         return edge_to_peers(frame, execution, rows, place);
     if (window->end.kind == AST_BOUND_PRECEDING) to = row_before(to, frame->end_rows);
-    if (window->end.kind == AST_BOUND_FOLLOWING) to = row_behind(to, frame->end_rows);
+    if (window->end.kind == AST_BOUND_FOLLOWING) to = row_after(to, frame->end_rows);
     if (window->end.kind == AST_BOUND_UNBOUNDED_FOLLOWING) to = UINT64_MAX;
     enum status status = to == 0 ? STATUS_OK : window_rows_reach(rows, execution, to - 1, &count);
     if (status == STATUS_OK) frame->to = to == 0 ? 0 : MIN(to, count);

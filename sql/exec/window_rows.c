@@ -16,8 +16,8 @@
 
 #include "row/text/collation.h"
 
-#define SETTLE_BYTES ((size_t)256 * 1024)
-#define ROWS_FIRST   64
+#define TRIM_BYTES ((size_t)256 * 1024)
+#define ROWS_FIRST 64
 
 struct window_key {
     uint32_t place; /* the key's position in a packed row */
@@ -33,7 +33,7 @@ struct window_rows {
     uint32_t partition_count, order_count;
     struct window_cursor *cursors;
     struct arena *arena, *other; /* the rows in memory, and the spare arena (WINDOW-ROWS-1) */
-    size_t settle_at;
+    size_t trim_at;
     struct packed_row **items; /* the rows in memory, numbered from `first` to first + kept */
     uint64_t first, kept, capacity;
     uint64_t count; /* rows of the partition that have been read */
@@ -82,7 +82,7 @@ struct window_rows *window_rows_open(struct execution *execution, const struct p
     rows->other = exec_arena_open(execution);
     rows->pending_arena = exec_arena_open(execution);
     rows->values = arena_array(execution->arena, struct value, node->input->slot_count + 1);
-    rows->settle_at = SETTLE_BYTES;
+    rows->trim_at = TRIM_BYTES;
     rows->is_whole = true;
     return rows;
 }
@@ -96,7 +96,7 @@ static void partition_forget(struct window_rows *rows, struct execution *executi
     if (rows->spill != NULL) spill_close(execution, rows->spill);
     rows->spill = NULL;
     arena_reset(rows->arena);
-    rows->settle_at = SETTLE_BYTES;
+    rows->trim_at = TRIM_BYTES;
     rows->first = rows->kept = rows->count = 0;
     rows->last = NULL;
     for (struct window_cursor *cursor = rows->cursors; cursor != NULL; cursor = cursor->next) {
@@ -196,7 +196,7 @@ static enum status input_read(struct window_rows *rows, struct execution *execut
             row_pack(execution, rows->pending_arena, rows->values, rows->input_node->slot_count, 0);
         rows->is_whole = true;
     }
-    exec_forget(execution);
+    exec_free_temporaries(execution);
     return status == STATUS_OK ? exec_yield(execution) : status;
 }
 
@@ -238,9 +238,9 @@ static uint64_t first_wanted(const struct window_rows *rows) {
     return MAX(first, rows->first);
 }
 
-enum status window_rows_settle(struct window_rows *rows, struct execution *execution) {
+enum status window_rows_trim(struct window_rows *rows, struct execution *execution) {
     enum status status = STATUS_OK;
-    if (rows->arena->used_bytes < rows->settle_at || rows->spill != NULL) return status;
+    if (rows->arena->used_bytes < rows->trim_at || rows->spill != NULL) return status;
     uint64_t wanted = first_wanted(rows), gone = wanted - rows->first;
     if (gone * 2 >= rows->kept && rows->last != NULL) {
         bool keeps_last = gone < rows->kept;
@@ -257,7 +257,7 @@ enum status window_rows_settle(struct window_rows *rows, struct execution *execu
         rows->arena = rows->other;
         rows->other = emptied;
     }
-    rows->settle_at = MAX(SETTLE_BYTES, 2 * rows->arena->used_bytes);
+    rows->trim_at = MAX(TRIM_BYTES, 2 * rows->arena->used_bytes);
     return status;
 }
 

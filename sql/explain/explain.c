@@ -203,13 +203,13 @@ static void print_line(struct tree *tree, const struct plan_node *node) {
     case PLAN_SCAN: print_scan(tree, node->scan); return;
     case PLAN_VIRTUAL: print_table(tree, "Table scan on", node->table); return;
     case PLAN_DERIVED: print_table(tree, "Materialize", node->table); return;
-    case PLAN_WORK: print_table(tree, "Scan new records on", node->table); return;
-    case PLAN_AGAIN: print_table(tree, "Table scan on", node->table); return;
+    case PLAN_CTE_WORK: print_table(tree, "Scan new records on", node->table); return;
+    case PLAN_CTE_REUSE: print_table(tree, "Table scan on", node->table); return;
     case PLAN_JSON: print_table(tree, "Materialize table function", node->table); return;
     case PLAN_VALUES: buffer_printf(&tree->out, "Rows of VALUES"); return;
     case PLAN_LOOKUP:
     case PLAN_HASH:
-    case PLAN_EACH:
+    case PLAN_LATERAL:
     case PLAN_LOOP: print_join(tree, node); return;
     case PLAN_FILTER:
         buffer_printf(&tree->out, "Filter: ");
@@ -278,7 +278,7 @@ static void print_node(struct tree *tree, const struct plan_node *node, uint32_t
         print_node(tree, node->query->root, depth + 1);
         if (node->step != NULL) print_node(tree, node->step->root, depth + 1);
     }
-    if (node->kind >= PLAN_LOOKUP && node->kind <= PLAN_EACH)
+    if (node->kind >= PLAN_LOOKUP && node->kind <= PLAN_LATERAL)
         print_node(tree, node->join->apply, depth + 1);
     for (uint32_t i = 0; node->kind == PLAN_APPLY && i < node->apply.count; i++) {
         print_node(tree, node->apply.items[i].plan->root, depth + 1);
@@ -332,7 +332,7 @@ enum status explain_plan(struct exec_context *context, enum explain_format forma
     case EXPLAIN_TREE: status = explain_tree(&execution, result_out); break;
     case EXPLAIN_JSON: status = explain_json(&execution, result_out); break;
     }
-    return status == STATUS_OK ? STATUS_OK : exec_refused(&execution, status);
+    return status == STATUS_OK ? STATUS_OK : exec_report_failure(&execution, status);
 }
 
 enum status explain_partitions(struct execution *execution, const struct plan_scan *scan,

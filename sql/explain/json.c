@@ -179,7 +179,7 @@ static void print_attached(struct report *report, const struct plan_node *node,
 
 static bool is_table(const struct plan_node *node) {
     return node->kind == PLAN_SCAN || node->kind == PLAN_VIRTUAL || node->kind == PLAN_DERIVED ||
-           node->kind == PLAN_WORK || node->kind == PLAN_AGAIN || node->kind == PLAN_JSON;
+           node->kind == PLAN_CTE_WORK || node->kind == PLAN_CTE_REUSE || node->kind == PLAN_JSON;
 }
 
 /* Prints one table. `join` is the join whose inner side the table is, or NULL. */
@@ -192,7 +192,7 @@ static void print_table(struct report *report, const struct plan_node *node,
         print_scan(report, node, join != NULL ? SIDE_INNER : SIDE_OUTER);
     else
         print_made(report, node);
-    if (join != NULL && join->kind != PLAN_LOOKUP && join->kind != PLAN_EACH)
+    if (join != NULL && join->kind != PLAN_LOOKUP && join->kind != PLAN_LATERAL)
         put_text(report, "using_join_buffer",
                  join->kind == PLAN_HASH ? SLICE_LITERAL("hash join")
                                          : SLICE_LITERAL("Block Nested Loop"));
@@ -205,7 +205,7 @@ static void print_table(struct report *report, const struct plan_node *node,
 /* ---- operators ---- */
 
 static bool is_join(const struct plan_node *node) {
-    return node->kind >= PLAN_LOOKUP && node->kind <= PLAN_EACH;
+    return node->kind >= PLAN_LOOKUP && node->kind <= PLAN_LATERAL;
 }
 
 /* Prints the tables of a join as a flat list, outer sides first. */
@@ -308,7 +308,7 @@ static void print_rows(struct report *report, const struct plan_node *node) {
     case PLAN_LOOKUP:
     case PLAN_HASH:
     case PLAN_LOOP:
-    case PLAN_EACH:
+    case PLAN_LATERAL:
         begin(report, "nested_loop", '[');
         print_joined(report, node);
         end(report, ']');

@@ -105,7 +105,8 @@ static enum status send_table(struct table_list *list, const struct plan_node *n
         if (node->scan->is_grouped) extra_add(&extra, "Using pushed aggregates");
         if (node->scan->is_top) extra_add(&extra, "Using pushed limit");
     } else if (node->kind == PLAN_VIRTUAL || node->kind == PLAN_DERIVED ||
-               node->kind == PLAN_WORK || node->kind == PLAN_AGAIN || node->kind == PLAN_JSON) {
+               node->kind == PLAN_CTE_WORK || node->kind == PLAN_CTE_REUSE ||
+               node->kind == PLAN_JSON) {
         values[2] = explain_text(node->table->alias);
         values[4] = explain_text(SLICE_LITERAL("ALL"));
         values[9] = value_of_uint((uint64_t)node->rows);
@@ -128,7 +129,7 @@ static enum status send_table(struct table_list *list, const struct plan_node *n
 
 /* Adds the note ER_WINDOW_FUNCTION_IGNORES_FRAME (3599) for each function that ignores its window's
  * frame, as MySQL's EXPLAIN does. */
-static void tell_ignored_frames(struct execution *execution, const struct plan_window *window) {
+static void note_ignored_frames(struct execution *execution, const struct plan_window *window) {
     for (uint32_t i = 0; i < window->call_count; i++) {
         const struct bound_window_call *call = window->calls[i];
         const struct function *function = call->function.function;
@@ -160,7 +161,7 @@ static enum status send_nodes(struct table_list *list, const struct plan_node *n
     if (node->kind == PLAN_SORT) list->has_sort = true;
     if (node->kind == PLAN_WINDOW) {
         list->has_window = true;
-        tell_ignored_frames(list->execution, node->window);
+        note_ignored_frames(list->execution, node->window);
     }
     if (node->kind == PLAN_GROUP && node->group->key_count > 0) list->has_group = true;
     if (node->kind == PLAN_SET) {

@@ -56,19 +56,19 @@ static double rows_of_prefix(const struct access_path *path, const struct access
 
 static void path_estimate(struct access_path *path, const struct access_input *input) {
     const struct table_statistics *statistics = input->statistics;
-    double rows = ROWS_SUPPOSED, distinct = ROWS_SUPPOSED / 10;
+    double rows = ASSUMED_TABLE_ROWS, distinct = ASSUMED_TABLE_ROWS / 10;
     if (statistics != NULL && statistics->rows > 0) {
         rows = (double)statistics->rows;
         distinct = (double)MAX(statistics->distinct[path->index], (uint64_t)1);
     }
     bool is_empty = statistics != NULL && statistics->rows == 0;
     path->rows = is_empty ? 1 : rows_read(path, rows, distinct);
-    double scale = MAX(1.0, ROWS_SUPPOSED / rows), selectivity;
+    double scale = MAX(1.0, ASSUMED_TABLE_ROWS / rows), selectivity;
     path->weight = rows_read(path, rows * scale, distinct * scale);
     path->is_sampled = !is_empty && access_selectivity(path, input, &selectivity);
     bool is_prefix = path->part_count > 0 && path->used_columns == path->part_count &&
                      path->part_count < path->table->definition->indexes[path->index].part_count;
-    if (!path->is_sampled && is_prefix && rows > ROWS_SUPPOSED)
+    if (!path->is_sampled && is_prefix && rows > ASSUMED_TABLE_ROWS)
         path->rows = path->weight = MAX(path->rows, rows_of_prefix(path, input));
     if (!path->is_sampled) return;
     /* The sample of keys is too coarse to count the rows of a single value unless that value is
@@ -144,8 +144,8 @@ struct access_path *access_from_part(const struct access_input *input, uint32_t 
 static void array_estimate(struct access_path *path, const struct access_input *input) {
     const struct index_definition *index = &path->table->definition->indexes[path->index];
     const struct table_statistics *statistics = input->statistics;
-    double rows = statistics == NULL ? ROWS_SUPPOSED : MAX(1.0, (double)statistics->rows);
-    double scale = MAX(1.0, ROWS_SUPPOSED / rows), left = rows * scale;
+    double rows = statistics == NULL ? ASSUMED_TABLE_ROWS : MAX(1.0, (double)statistics->rows);
+    double scale = MAX(1.0, ASSUMED_TABLE_ROWS / rows), left = rows * scale;
     for (uint32_t i = 0; i < path->used_columns; i++) {
         double values = index->kind == INDEX_UNIQUE ? rows * scale : ELEMENT_SELECTIVITY;
         if ((index->parts[i].flags & INDEX_PART_ARRAY) == 0)
@@ -251,7 +251,7 @@ static struct access_path *path_of_match(const struct access_input *input, uint3
     const struct expr *match = access_find_match(input, column, &at);
     if (match == NULL) return NULL;
     const struct table_statistics *statistics = input->statistics;
-    double rows = statistics == NULL ? ROWS_SUPPOSED : (double)statistics->rows;
+    double rows = statistics == NULL ? ASSUMED_TABLE_ROWS : (double)statistics->rows;
     struct access_path *path = arena_new(input->arena, struct access_path);
     *path = (struct access_path){.kind = ACCESS_RANGE,
                                  .table = table,
@@ -260,7 +260,7 @@ static struct access_path *path_of_match(const struct access_input *input, uint3
                                  .match_above =
                                      match != input->conjuncts[at] ? input->conjuncts[at] : NULL,
                                  .rows = MAX(1.0, rows / MATCH_SELECTIVITY),
-                                 .weight = MAX(rows, ROWS_SUPPOSED) / MATCH_SELECTIVITY};
+                                 .weight = MAX(rows, ASSUMED_TABLE_ROWS) / MATCH_SELECTIVITY};
     path_slots(path, input);
     return path;
 }
@@ -336,7 +336,7 @@ static double path_cost(const struct access_path *path, const struct access_inpu
 
 static void note_weighed(const struct access_input *input, const struct access_path *path) {
     struct access_ranges *weighed = input->weighed;
-    bool is_large = path->is_sampled && (double)input->statistics->rows > ROWS_SUPPOSED;
+    bool is_large = path->is_sampled && (double)input->statistics->rows > ASSUMED_TABLE_ROWS;
     if (weighed == NULL || !is_large || weighed->count == ACCESS_RANGES_MAX) return;
     weighed->items[weighed->count++] = path;
 }
@@ -364,7 +364,7 @@ struct access_path *access_best(const struct access_input *input) {
     return whole != NULL && !reads_columns(input->table) ? whole : access_of_index(input, 0);
 }
 
-struct access_path *access_behind_first(const struct access_input *input, uint32_t index) {
+struct access_path *access_for_skip_scan(const struct access_input *input, uint32_t index) {
     const struct index_definition *definition = &input->base->definition->indexes[index];
     bool is_usable = access_allows_index(input, index) && definition->part_count > 1 &&
                      !index_has_key_list(definition);

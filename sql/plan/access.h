@@ -19,7 +19,7 @@
 
 #include "sql/bind/bound.h"
 
-#define ROWS_SUPPOSED        1000.0 /* assumed size of a table that has no statistics */
+#define ASSUMED_TABLE_ROWS   1000.0 /* assumed size of a table that has no statistics */
 #define ACCESS_INTERVALS_MAX 131072 /* per index part; a longer list stays a filter */
 #define ACCESS_ARMS_MAX      16384  /* arms of an OR of ANDs that can become key ranges */
 #define ACCESS_POSITIONS_MAX 131072 /* a path that would have more keys uses fewer index parts */
@@ -85,8 +85,8 @@ struct access_path {
     uint8_t skips; /* A skip scan: exec/skip.c enumerates the values of the first index part. */
     /* `rows` was estimated from the actual bounds and a sample of the index's keys. */
     uint8_t is_sampled;
-    /* The estimate scaled up to a table of at least ROWS_SUPPOSED rows. Paths are compared by this
-     * figure, because a cached plan stays in use while a small table grows. */
+    /* The estimate scaled up to a table of at least ASSUMED_TABLE_ROWS rows. Paths are compared by
+     * this figure, because a cached plan stays in use while a small table grows. */
     double weight;
     /* The slots of outer rows that the bounds read, as a bit set of slot_words words. It lives in
      * the arena `sets`, so it is valid only during planning. */
@@ -145,7 +145,7 @@ struct access_path *access_of_index(const struct access_input *input, uint32_t i
 struct access_path *access_best(const struct access_input *input);
 /* Returns the path for a skip scan, with intervals for the parts after the first one. Returns NULL
  * if no conjunct restricts the second part. */
-struct access_path *access_behind_first(const struct access_input *input, uint32_t index);
+struct access_path *access_for_skip_scan(const struct access_input *input, uint32_t index);
 /* Returns a path with intervals for the index parts from `first` on. The caller fills in the
  * earlier parts. */
 struct access_path *access_from_part(const struct access_input *input, uint32_t index,

@@ -193,7 +193,8 @@ static bool find_optional(const struct access_input *input, const struct expr *a
                           struct found *found) {
     bool is_constant = (arm->flags & EXPR_STATEMENT_CONSTANT) != 0 &&
                        (arm->flags & (EXPR_WAITS | EXPR_HAS_SUBQUERY)) == 0;
-    bool is_large = input->statistics != NULL && (double)input->statistics->rows > ROWS_SUPPOSED;
+    bool is_large =
+        input->statistics != NULL && (double)input->statistics->rows > ASSUMED_TABLE_ROWS;
     if (!is_constant || !is_large) return false;
     found_add(found, input, (struct access_interval){.only_if = arm});
     found->is_optional = true;
@@ -203,7 +204,8 @@ static bool find_optional(const struct access_input *input, const struct expr *a
 /* Adds the two ranges below `low` and above `high`, for <> and NOT BETWEEN (ACCESS-INTERVAL-6). */
 static bool find_outside(const struct access_input *input, const struct expr *low,
                          const struct expr *high, struct found *found) {
-    bool is_large = input->statistics != NULL && (double)input->statistics->rows > ROWS_SUPPOSED;
+    bool is_large =
+        input->statistics != NULL && (double)input->statistics->rows > ASSUMED_TABLE_ROWS;
     bool are_constant = (low->flags & high->flags & EXPR_STATEMENT_CONSTANT) != 0 &&
                         is_known(low, input) && is_known(high, input);
     if (!is_large || !are_constant || input->table->lock_mode != LOCK_NONE) return false;

@@ -62,19 +62,19 @@ struct bound {
 
 /* Clamps and truncates a TIMESTAMP bound to a value that the column can hold. The ordinary
  * conversion would turn a value that is out of range into zero. */
-static struct bound bound_of_timestamp(int64_t asked_us, uint8_t scale) {
-    int64_t us = MIN(MAX(asked_us, (int64_t)0), (int64_t)TIMESTAMP_US_MAX), unit = 1;
+static struct bound bound_of_timestamp(int64_t original_us, uint8_t scale) {
+    int64_t us = MIN(MAX(original_us, (int64_t)0), (int64_t)TIMESTAMP_US_MAX), unit = 1;
     for (uint32_t i = scale; i < FSP_MAX; i++) unit *= 10;
     us -= us % unit;
     return (struct bound){.value = value_of_temporal(VALUE_TIMESTAMP, us, scale),
-                          .moved = (us > asked_us) - (us < asked_us)};
+                          .moved = (us > original_us) - (us < original_us)};
 }
 
 /* Clamps a bound to a value that a YEAR or BIT column can hold. The ordinary conversion would turn
  * 24 into the year 2024, and -1 into the largest BIT value. */
-static struct value near_number(const struct value *asked, const struct column_type *type) {
+static struct value near_number(const struct value *original, const struct column_type *type) {
     struct value near = column_type_zero(type);
-    enum status status = value_to_uint(asked, &near.u);
+    enum status status = value_to_uint(original, &near.u);
     (void)status; /* a value out of range is clamped */
     if (type->kind == COLUMN_BIT)
         near.u = MIN(near.u, UINT64_MAX >> (64 - type->length));
@@ -87,20 +87,20 @@ static struct value near_number(const struct value *asked, const struct column_t
  * the conversion moved it (ACCESS-POSITIONS-2). */
 static enum status bound_eval(struct maker *maker, const struct expr *expr, uint32_t part,
                               struct bound *out) {
-    struct value asked;
-    enum status status = expr_eval(expr, maker->context, &asked);
+    struct value original;
+    enum status status = expr_eval(expr, maker->context, &original);
     if (status != STATUS_OK) return status;
-    *out = (struct bound){.is_null = value_is_null(&asked)};
+    *out = (struct bound){.is_null = value_is_null(&original)};
     if (out->is_null) return STATUS_OK;
     const struct column_type *type = &part_column(maker, part)->type;
     struct convert_options options = {.temporal_flags = BOUND_TEMPORAL_FLAGS,
                                       .now_epoch_us = maker->context->now_epoch_us};
-    if (value_fits(&asked, type)) {
-        out->value = asked;
+    if (value_fits(&original, type)) {
+        out->value = original;
         return STATUS_OK;
     }
-    if (asked.kind == VALUE_TIMESTAMP && type->kind == COLUMN_TIMESTAMP) {
-        *out = bound_of_timestamp(asked.i, type->scale);
+    if (original.kind == VALUE_TIMESTAMP && type->kind == COLUMN_TIMESTAMP) {
+        *out = bound_of_timestamp(original.i, type->scale);
         return STATUS_OK;
     }
     struct column_type wide = *type;
@@ -108,15 +108,15 @@ static enum status bound_eval(struct maker *maker, const struct expr *expr, uint
     if (column_kind_is_string(type->kind)) wide.length = UINT32_MAX;
     if (type->kind == COLUMN_BINARY) wide.kind = COLUMN_VARBINARY; /* and must not be padded */
     if (type->kind == COLUMN_YEAR || type->kind == COLUMN_BIT)
-        out->value = near_number(&asked, type);
+        out->value = near_number(&original, type);
     else
-        status = value_convert(&asked, &wide, &options, maker->arena, &out->value);
+        status = value_convert(&original, &wide, &options, maker->arena, &out->value);
     if (type->kind == COLUMN_ENUM) { /* a non-member may equal the empty error value */
         if (out->value.kind != VALUE_ENUM) out->value = column_type_zero(type);
         return STATUS_OK;
     }
     if (status == STATUS_INVALID) out->is_null = true;
-    if (!out->is_null && value_compare(&out->value, &asked, &out->moved) != STATUS_OK)
+    if (!out->is_null && value_compare(&out->value, &original, &out->moved) != STATUS_OK)
         out->moved = 0;
     return STATUS_OK;
 }

@@ -23,12 +23,12 @@
 #include "sql/plan/cost.h"
 #include "sql/plan/join.h"
 
-#define COST_BROUGHT  16.0 /* fetching and hashing a row, relative to filtering it in a shard */
+#define COST_FETCHED  16.0 /* fetching and hashing a row, relative to filtering it in a shard */
 #define ROWS_OF_A_KEY 10.0 /* assumed rows per key where there are no statistics */
 
 /* Returns whether the scan runs repeatedly and its rows may be kept between the runs
  * (AUTOMATIC-INDEX-1). */
-static bool is_asked(const struct planner *planner, const struct scan_goal *all) {
+static bool is_eligible(const struct planner *planner, const struct scan_goal *all) {
     if (planner->gathering == NULL || planner->gathering->runs <= 1) return false;
     for (uint32_t i = 0; i < all->conjunct_count; i++)
         if ((all->conjuncts[i]->flags & EXPR_NOT_DETERMINISTIC) != 0) return false;
@@ -46,7 +46,7 @@ static bool is_all_of(struct planner *planner, const struct expr *expr, const ui
 static bool is_some_of(struct planner *planner, const struct expr *expr, const uint64_t *own) {
     uint64_t *read = slots_new(planner);
     expr_slots(expr, read);
-    return slots_meet(planner, own, read);
+    return slots_intersect(planner, own, read);
 }
 
 /* Returns the side of an equality that reads only this table, provided that the other side does not
@@ -62,7 +62,7 @@ static const struct expr *key_of(struct planner *planner, const struct expr *con
 }
 
 static double rows_of(const struct table_statistics *statistics) {
-    return statistics == NULL ? ROWS_SUPPOSED : MAX(1.0, (double)statistics->rows);
+    return statistics == NULL ? ASSUMED_TABLE_ROWS : MAX(1.0, (double)statistics->rows);
 }
 
 /* Estimates the rows that one run of the subquery finds. Returns 0 if there is no equality to hash
@@ -89,13 +89,13 @@ static double rows_of_a_run(struct planner *planner, const struct bound_table *t
 static bool pays(struct planner *planner, const struct scan_goal *all, double found) {
     if (found == 0 || all->table->base->definition->partitioning != NULL) return false;
     const struct access_path *path = plan_path_best(planner, all);
-    bool is_by_outer = slots_meet(planner, path->slots, all->known);
+    bool is_by_outer = slots_intersect(planner, path->slots, all->known);
     bool is_narrow =
         path->kind == ACCESS_POINT || path->match != NULL ||
-        (is_by_outer && (access_is_batched(path) || path->rows < found * COST_BROUGHT));
+        (is_by_outer && (access_is_batched(path) || path->rows < found * COST_FETCHED));
     double brought = is_by_outer ? rows_of(plan_statistics(planner, all->table->base)) : path->rows;
     return !is_narrow && planner->gathering->runs * (COST_REQUEST + path->rows) >
-                             COST_REQUEST + brought * COST_BROUGHT;
+                             COST_REQUEST + brought * COST_FETCHED;
 }
 
 /* A table's conditions, split into those that read only the table and those that the hash join
@@ -135,7 +135,7 @@ static struct plan_node *index_over(struct planner *planner, struct plan_node *r
 enum status plan_automatic_index(struct planner *planner, const struct scan_goal *all,
                                  struct plan_node **out) {
     *out = NULL;
-    if (!is_asked(planner, all)) return STATUS_OK;
+    if (!is_eligible(planner, all)) return STATUS_OK;
     struct division division = division_of(planner, all);
     double found = rows_of_a_run(planner, all->table, division.join, division.own);
     if (!pays(planner, all, found)) return STATUS_OK;
@@ -153,8 +153,8 @@ struct plan_node *plan_automatic_index_of_kept(struct planner *planner, struct p
                                   .conjuncts = filter->filter.conditions,
                                   .conjunct_count = filter->filter.condition_count};
     bool is_made_once =
-        kept->kind == PLAN_AGAIN || (kept->kind == PLAN_DERIVED && !kept->is_correlated);
-    if (!is_made_once || !is_asked(planner, &all)) return filter;
+        kept->kind == PLAN_CTE_REUSE || (kept->kind == PLAN_DERIVED && !kept->is_correlated);
+    if (!is_made_once || !is_eligible(planner, &all)) return filter;
     struct division division = division_of(planner, &all);
     for (uint32_t i = 0; i < division.join->condition_count; i++) {
         if (key_of(planner, division.join->conditions[i], division.own) == NULL) continue;

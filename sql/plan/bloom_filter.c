@@ -43,7 +43,7 @@ static struct plan_scan *scan_below(const struct plan_node *node, const struct b
         case PLAN_LOOKUP:
         case PLAN_HASH:
         case PLAN_LOOP:
-        case PLAN_EACH: {
+        case PLAN_LATERAL: {
             struct plan_scan *scan = scan_of_inner(node, table);
             if (scan != NULL) return scan;
             break;
@@ -60,7 +60,7 @@ static struct plan_scan *scan_below(const struct plan_node *node, const struct b
 static double values_of(struct planner *planner, const struct expr *column) {
     const struct table *table = column->table->base;
     const struct table_statistics *statistics = plan_statistics(planner, table);
-    double rows = statistics == NULL ? ROWS_SUPPOSED : (double)statistics->rows;
+    double rows = statistics == NULL ? ASSUMED_TABLE_ROWS : (double)statistics->rows;
     return distinct_values(table, statistics, column->column, MAX(rows, 1.0));
 }
 
@@ -69,10 +69,10 @@ static double values_of(struct planner *planner, const struct expr *column) {
 static bool pays(struct planner *planner, const struct plan_scan *scan, const struct expr *outer,
                  const struct expr *inner, double keys) {
     bool is_column = inner->kind == EXPR_COLUMN && inner->table->kind == BOUND_BASE;
-    if (scan->path->rows <= ROWS_SUPPOSED || keys > BLOOM_FILTER_KEYS_MAX) return false;
+    if (scan->path->rows <= ASSUMED_TABLE_ROWS || keys > BLOOM_FILTER_KEYS_MAX) return false;
     double values = values_of(planner, outer);
     if (is_column) values = MIN(values, values_of(planner, inner));
-    return keys * OUTWEIGHS < values;
+    return keys * COST_MARGIN < values;
 }
 
 /* Returns whether both keys are integers of the same signedness and the outer one is a base table's
@@ -119,9 +119,9 @@ static bool bloom_filter_push(struct planner *planner, struct plan_scan *scan, u
 
 void plan_push_bloom_filters(struct planner *planner, struct plan_node *node) {
     struct plan_join *join = node->join;
-    bool is_asked = node->kind == PLAN_HASH && rule_is_on(planner, RULE_JOIN_BLOOM_FILTERS) &&
-                    (join->kind == JOIN_INNER || join->kind == JOIN_SEMI);
-    if (!is_asked) return;
+    bool is_eligible = node->kind == PLAN_HASH && rule_is_on(planner, RULE_JOIN_BLOOM_FILTERS) &&
+                       (join->kind == JOIN_INNER || join->kind == JOIN_SEMI);
+    if (!is_eligible) return;
     join->bloom_filter_slots = arena_array(planner->arena, uint32_t, join->key_count);
     for (uint32_t i = 0; i < join->key_count; i++) {
         const struct expr *outer = join->outer_keys[i], *inner = join->inner_keys[i];

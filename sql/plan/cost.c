@@ -10,7 +10,7 @@ struct lookup_cost cost_lookup(const struct access_path *path) {
 }
 
 double cost_hash(double outer_rows, double inner_rows, double inner_cost) {
-    return COST_REQUEST + inner_cost + outer_rows * COST_HASHED + inner_rows * COST_KEPT;
+    return COST_REQUEST + inner_cost + outer_rows * COST_HASH_PROBE + inner_rows * COST_HASH_BUILD;
 }
 
 double cost_loop(double outer_rows, double inner_rows, double inner_cost) {
@@ -74,9 +74,9 @@ double distinct_values(const struct table *table, const struct table_statistics 
     return MIN(most, distinct_in_sample(table, statistics, column, rows));
 }
 
-bool distinct_is_open(const struct table *table, const struct table_statistics *statistics,
-                      uint32_t column) {
-    if (statistics == NULL || (double)statistics->rows <= DISTINCT_OPEN_MIN) return false;
+bool distinct_is_unknown(const struct table *table, const struct table_statistics *statistics,
+                         uint32_t column) {
+    if (statistics == NULL || (double)statistics->rows <= DISTINCT_UNKNOWN_MIN) return false;
     for (uint32_t i = 0; i < table->definition->index_count; i++)
         if (is_alone_in(&table->definition->indexes[i], column)) return false;
     double rows = (double)statistics->rows;

@@ -9,14 +9,14 @@
 
 #include "sql/plan/access.h"
 
-#define COST_REQUEST 150.0 /* one round trip to the storage nodes */
-#define COST_KEY     6.0   /* looking up one of many keys in a request */
-#define COST_RUN     10.0  /* one run of a subquery whose rows are already fetched */
-#define COST_HASHED  1.0   /* probing a hash table with one row */
-#define COST_KEPT    1.5   /* inserting one row into a hash table */
-#define COST_WIDER   0.3   /* added for each further table that such a row has columns of */
-#define COST_PAIR    0.3   /* comparing two rows in a nested loop */
-#define COST_LOCKED  10.0  /* locking a row that may not be needed, which blocks others */
+#define COST_REQUEST    150.0 /* one round trip to the storage nodes */
+#define COST_KEY        6.0   /* looking up one of many keys in a request */
+#define COST_RUN        10.0  /* one run of a subquery whose rows are already fetched */
+#define COST_HASH_PROBE 1.0   /* probing a hash table with one row */
+#define COST_HASH_BUILD 1.5   /* inserting one row into a hash table */
+#define COST_WIDER      0.3   /* added for each further table that such a row has columns of */
+#define COST_PAIR       0.3   /* comparing two rows in a nested loop */
+#define COST_LOCKED     10.0  /* locking a row that may not be needed, which blocks others */
 
 #define SAMPLE_ROWS_FEW 16 /* a sample with fewer rows is ignored */
 
@@ -26,7 +26,7 @@
 /* The safety margin for switching between strategies, such as one full read and one lookup per
  * outer row. The alternative must be cheaper by this factor, because the number of outer rows is
  * only a rough estimate. */
-#define OUTWEIGHS 2
+#define COST_MARGIN 2
 
 /* The cost of an index lookup join: `once` for the whole join, plus `each` for every outer row. */
 struct lookup_cost {
@@ -42,12 +42,12 @@ double cost_loop(double outer_rows, double inner_rows, double inner_cost);
  * on the column if there is one, and otherwise the sampled rows. */
 double distinct_values(const struct table *table, const struct table_statistics *statistics,
                        uint32_t column, double rows);
-/* distinct_is_open returns true if no index counts the column's values and no value occurs twice in
- * the sample. distinct_values is then only an upper bound, and the true number is probably at least
- * DISTINCT_OPEN_MIN. */
-#define DISTINCT_OPEN_MIN 500.0
-bool distinct_is_open(const struct table *table, const struct table_statistics *statistics,
-                      uint32_t column);
+/* distinct_is_unknown returns true if no index counts the column's values and no value occurs twice
+ * in the sample. distinct_values is then only an upper bound, and the true number is probably at
+ * least DISTINCT_UNKNOWN_MIN. */
+#define DISTINCT_UNKNOWN_MIN 500.0
+bool distinct_is_unknown(const struct table *table, const struct table_statistics *statistics,
+                         uint32_t column);
 bool column_is_unique(const struct table *table, uint32_t column);
 /* Returns a fixed guess of the fraction of rows that satisfy a condition, based only on its
  * operator. */

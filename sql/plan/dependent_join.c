@@ -24,7 +24,7 @@ static bool has_subquery(const struct planner *planner, const struct bound_from 
  * because planning marks subqueries as placed, and that cannot be undone if the plan is rejected.
  */
 static bool may_depend(const struct planner *planner, const struct join_relation *relation) {
-    return relation->kind == JOIN_LEFT && !relation->is_of_each &&
+    return relation->kind == JOIN_LEFT && !relation->reads_outer_row &&
            relation->from->kind == FROM_JOIN && rule_is_on(planner, RULE_DEPENDENT_JOINS) &&
            !plan_locks_rows(planner, relation->from) && !has_subquery(planner, relation->from);
 }
@@ -35,7 +35,7 @@ enum status join_dependent(struct planner *planner, const struct join_relation *
     *out = NULL;
     if (!may_depend(planner, relation)) return STATUS_OK;
     const double whole = join_table_rows(planner, relation->from), runs = MAX(1.0, outer->rows);
-    if (runs * COST_REQUEST * OUTWEIGHS >= whole || !plan_may_try_alternative(planner))
+    if (runs * COST_REQUEST * COST_MARGIN >= whole || !plan_may_try_alternative(planner))
         return STATUS_OK;
     struct conditions on = *relation->on;
     on.items = arena_array(planner->arena, struct condition_pending, on.capacity + 1);
@@ -52,7 +52,7 @@ enum status join_dependent(struct planner *planner, const struct join_relation *
     plan_repeat_end(planner);
     if (status != STATUS_OK) return status;
     double each = (planner->scan_count - scan_count) * COST_REQUEST + inner->cost;
-    if (runs * each * OUTWEIGHS >= whole) {
+    if (runs * each * COST_MARGIN >= whole) {
         planner->rules_used = rules_used;
         return STATUS_OK;
     }

@@ -151,21 +151,21 @@ static enum status plan_kept_rows(struct planner *planner, struct conditions *co
     const struct bound_table *table = node->table;
     const struct bound_cte *cte = table->kind == BOUND_CTE ? table->cte : NULL;
     if (cte != NULL && cte->is_recursive) return plan_recursive(planner, cte, known, node);
-    struct inside inside;
-    plan_inside_take(planner, table, conditions, &inside);
+    struct pushdown pushdown;
+    plan_pushdown_take(planner, table, conditions, &pushdown);
     const struct bound_query *query = cte != NULL ? cte->query : table->query;
-    bool is_own = cte == NULL || cte->foreign_key_count == 1;
-    const bool minds_order =
-        conditions->block == NULL || plan_minds_order(planner, conditions->block);
-    if (is_own && !minds_order && !plan_assigns_variables(query))
+    bool is_own = cte == NULL || cte->reference_count == 1;
+    const bool depends_on_order =
+        conditions->block == NULL || plan_depends_on_order(planner, conditions->block);
+    if (is_own && !depends_on_order && !plan_assigns_variables(query))
         query = plan_without_order(planner, query);
-    query = plan_inside_below(planner, query, &inside);
-    if (is_own && inside.count == 0 && is_limited_around(planner, conditions, query))
+    query = plan_pushdown_into_query(planner, query, &pushdown);
+    if (is_own && pushdown.count == 0 && is_limited_around(planner, conditions, query))
         return plan_first_kept_rows(planner, query, known, node);
-    if (minds_order && conditions->block != NULL && conditions->block->table_count == 1)
+    if (depends_on_order && conditions->block != NULL && conditions->block->table_count == 1)
         query = plan_with_implicit_order(planner, query);
     enum status status = plan_query_make(planner, query, known, &node->query);
-    if (status == STATUS_OK) plan_inside_filter(planner, &inside, node->query);
+    if (status == STATUS_OK) plan_pushdown_filter(planner, &pushdown, node->query);
     return status;
 }
 
@@ -176,7 +176,9 @@ enum status plan_derived(struct planner *planner, struct bound_table *table,
     const struct plan_node *open = is_cte ? open_cte(planner, table->cte) : NULL;
     const struct plan_node *kept = is_cte ? planned_cte(planner, table->cte) : NULL;
     const struct plan_node *owner = open != NULL ? open : kept;
-    enum plan_kind kind = open != NULL ? PLAN_WORK : kept != NULL ? PLAN_AGAIN : PLAN_DERIVED;
+    enum plan_kind kind = open != NULL   ? PLAN_CTE_WORK
+                          : kept != NULL ? PLAN_CTE_REUSE
+                                         : PLAN_DERIVED;
     struct plan_node *node = node_new(planner, kind, NULL);
     *out = node;
     node->table = table;

@@ -58,7 +58,7 @@ void plan_gather(struct planner *planner, struct plan_node *node) {
     bool may_gather = gathering != NULL && gathering->rows != NULL && planner->modify == NULL &&
                       scan->bound->lock_mode == LOCK_NONE && scan->row_slot == UINT32_MAX &&
                       plan_path_is_gathered(scan->path) &&
-                      slots_meet(planner, gathering->rows, scan->path->slots) &&
+                      slots_intersect(planner, gathering->rows, scan->path->slots) &&
                       slots_contain(planner, gathering->known, scan->path->slots) &&
                       parameters_are_known(planner, scan);
     if (!may_gather || !rule_is_on(planner, RULE_GATHERED_KEYS)) return;

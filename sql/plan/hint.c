@@ -12,7 +12,7 @@ static uint64_t relations_of_table(struct planner *planner, struct join_relation
     uint64_t *slots = slots_new(planner), found = 0;
     join_slots_of_from(planner, &from, slots);
     for (uint32_t i = 0; i < relations->count; i++)
-        if (slots_meet(planner, slots, relations->items[i].slots)) found |= BIT(i);
+        if (slots_intersect(planner, slots, relations->items[i].slots)) found |= BIT(i);
     return found;
 }
 
@@ -49,8 +49,8 @@ static void order_apply(struct planner *planner, struct join_relations *relation
     if (order->kind == ORDER_LAST) put_after(relations, first, others);
 }
 
-void join_keep_orders(struct planner *planner, const struct bound_select *select,
-                      struct join_relations *relations) {
+void join_apply_order_hints(struct planner *planner, const struct bound_select *select,
+                            struct join_relations *relations) {
     uint64_t after[JOIN_RELATIONS_MAX];
     for (uint32_t i = 0; i < select->join_order_count; i++) {
         for (uint32_t k = 0; k < relations->count; k++) after[k] = relations->items[k].after;

@@ -37,7 +37,7 @@ static struct scan_goal want_of(struct planner *planner, const struct scan_goal 
     struct scan_goal want = *all;
     want.conjuncts = NULL;
     want.conjunct_count = 0;
-    expr_conjuncts(plan_logic_of(planner, EXPR_OR, arms, arm_count), planner->arena,
+    expr_conjuncts(plan_make_logic(planner, EXPR_OR, arms, arm_count), planner->arena,
                    &want.conjuncts, &want.conjunct_count);
     struct expr **list =
         arena_array(planner->arena, struct expr *, want.conjunct_count + all->conjunct_count);
@@ -91,9 +91,9 @@ static bool pays(struct planner *planner, const struct scan_goal *all, uint32_t 
         part->want = want_of(planner, all, conjunct, part->arms, part->count);
         const struct access_path *path = plan_path_best(planner, &part->want);
         if (path->kind == ACCESS_FULL) return false;
-        cost += COST_REQUEST + path->weight * (COST_KEY + COST_HASHED);
+        cost += COST_REQUEST + path->weight * (COST_KEY + COST_HASH_PROBE);
     }
-    return cost * OUTWEIGHS < rows;
+    return cost * COST_MARGIN < rows;
 }
 
 /* ---- the operators ---- */
@@ -184,7 +184,7 @@ static enum status merge_make(struct planner *planner, const struct scan_goal *a
 enum status plan_index_merge(struct planner *planner, const struct scan_goal *all,
                              struct plan_node **out) {
     const struct table_statistics *statistics = plan_statistics(planner, all->table->base);
-    bool is_large = statistics != NULL && (double)statistics->rows > ROWS_SUPPOSED;
+    bool is_large = statistics != NULL && (double)statistics->rows > ASSUMED_TABLE_ROWS;
     *out = NULL;
     bool is_on = rule_is_on(planner, RULE_INDEX_MERGE) &&
                  (all->table->rules_off & HINT_RULE_INDEX_MERGE) == 0;
@@ -194,7 +194,7 @@ enum status plan_index_merge(struct planner *planner, const struct scan_goal *al
         struct parts parts;
         if (all->conjuncts[i]->kind != EXPR_OR) continue;
         if (best == NULL) best = plan_path_best(planner, all);
-        if (best->weight < 2 * COST_REQUEST * OUTWEIGHS) return STATUS_OK;
+        if (best->weight < 2 * COST_REQUEST * COST_MARGIN) return STATUS_OK;
         bool is_better = parts_find(planner, all, i, &parts) &&
                          pays(planner, all, i, &parts, best->weight) &&
                          columns_complete(planner, all->table);

@@ -64,8 +64,8 @@ enum status join_relation_add(struct planner *planner, struct join_relations *re
     uint64_t *read = slots_new(planner);
     slots_read_by(planner, relation->from, read);
     for (uint32_t i = 0; i + 1 < relations->count; i++) {
-        if (!slots_meet(planner, read, relations->items[i].slots)) continue;
-        relation->is_of_each = true;
+        if (!slots_intersect(planner, read, relations->items[i].slots)) continue;
+        relation->reads_outer_row = true;
         relation->after |= (uint64_t)1 << i;
     }
     return STATUS_OK;
@@ -84,7 +84,7 @@ const struct bound_from *join_from_merged(struct planner *planner, const struct 
         if (merged == NULL) break;
         for (uint32_t i = 0; i < merged->where_count; i++)
             conditions_add(planner, conditions, merged->where[i]);
-        plan_imply(planner, merged, conditions);
+        plan_factor_ors(planner, merged, conditions);
         subqueries_adopt(planner, merged);
         from = merged->from;
     }
@@ -93,8 +93,8 @@ const struct bound_from *join_from_merged(struct planner *planner, const struct 
 
 /* Returns whether a condition rejects rows in which all columns of `side` are NULL, so that the
  * outer join can become an inner join (PLAN-JOIN-2). */
-static bool refuses_missing(struct planner *planner, const struct conditions *conditions,
-                            const struct bound_from *side) {
+static bool rejects_null_extension(struct planner *planner, const struct conditions *conditions,
+                                   const struct bound_from *side) {
     uint64_t *slots = slots_new(planner);
     join_slots_of_from(planner, side, slots);
     bool refuses = false;
@@ -115,7 +115,7 @@ static uint64_t relations_before(struct planner *planner, const struct join_rela
     for (uint32_t k = 0; k < on->count; k++) {
         has_subquery |= (on->items[k].expr->flags & EXPR_HAS_SUBQUERY) != 0;
         for (uint32_t i = first; i < relations->count; i++)
-            if (slots_meet(planner, on->items[k].slots, relations->items[i].slots))
+            if (slots_intersect(planner, on->items[k].slots, relations->items[i].slots))
                 read |= (uint64_t)1 << i;
     }
     return has_subquery || read == 0 ? all : read;
@@ -146,7 +146,7 @@ static enum status relations_collect(struct planner *planner, const struct bound
     from = join_from_merged(planner, from, where);
     if (from->kind == FROM_TABLE)
         return join_relation_add(planner, relations, &(struct join_relation){.from = from});
-    if (from->join == BOUND_LEFT && !refuses_missing(planner, where, from->right))
+    if (from->join == BOUND_LEFT && !rejects_null_extension(planner, where, from->right))
         return relations_of_outer_join(planner, from, where, relations);
     if (from->join == BOUND_STRAIGHT) relations->is_straight = true;
     on_conditions(planner, from, where);
@@ -177,7 +177,7 @@ static void conjuncts_about(struct planner *planner, const struct conditions *co
     for (uint32_t i = 0; i < conditions->count; i++) {
         const struct condition_pending *item = &conditions->items[i];
         bool is_about = !item->is_used && !item->is_for_whole_rows &&
-                        slots_meet(planner, item->slots, own) &&
+                        slots_intersect(planner, item->slots, own) &&
                         slots_contain(planner, have, item->slots);
         if (is_about) want->conjuncts[want->conjunct_count++] = item->expr;
     }
@@ -260,7 +260,7 @@ static enum status join_lookup(struct planner *planner, struct bound_table *tabl
     path->covered = 0;
     /* Record the table's own ranges, because with other values it may be better to read this table
      * first. */
-    if (own.conjunct_count > 0) (void)plan_path_weighed(planner, &own);
+    if (own.conjunct_count > 0) (void)plan_path_recorded(planner, &own);
     struct plan_scan *scan;
     enum status status = plan_scan_with(planner, &own, path, &scan);
     if (status != STATUS_OK) return status;
@@ -319,9 +319,9 @@ struct plan_node *join_kept(struct planner *planner, struct plan_node *outer,
 }
 
 /* Returns a lateral join, whose inner side reads the outer row and so runs again for each one. */
-static struct plan_node *join_each(struct planner *planner, struct plan_node *outer,
-                                   struct plan_node *inner, struct plan_join *join) {
-    struct plan_node *node = node_new(planner, PLAN_EACH, outer);
+static struct plan_node *join_lateral(struct planner *planner, struct plan_node *outer,
+                                      struct plan_node *inner, struct plan_join *join) {
+    struct plan_node *node = node_new(planner, PLAN_LATERAL, outer);
     node->join = join;
     join_finish(planner, node, inner);
     node->rows = outer->rows * inner->rows;
@@ -363,8 +363,8 @@ struct joining {
     struct plan_node *node; /* the plan so far; NULL before the first relation */
 };
 
-static enum status join_found(struct joining *joining, const struct join_relation *relation,
-                              struct conditions *conditions) {
+static enum status join_by_lookup(struct joining *joining, const struct join_relation *relation,
+                                  struct conditions *conditions) {
     return join_lookup(joining->planner, join_relation_table(relation), conditions, joining->known,
                        &joining->node);
 }
@@ -383,7 +383,7 @@ static enum status relation_rows(const struct joining *joining,
     struct planner *planner = joining->planner;
     *out = relation->node;
     if (relation->node != NULL) return STATUS_OK;
-    if (!relation->is_of_each)
+    if (!relation->reads_outer_row)
         return from_rows(planner, relation->from, conditions, joining->known, out);
     uint64_t *have = node_slots(planner, joining->node);
     slots_add(planner, have, joining->known);
@@ -417,14 +417,14 @@ static enum status join_read(struct joining *joining, const struct join_relation
     struct planner *planner = joining->planner;
     struct plan_node *inner;
     enum status status = join_dependent(planner, relation, joining->node, joining->known, &inner);
-    const bool is_of_each = relation->is_of_each || inner != NULL;
+    const bool reads_outer_row = relation->reads_outer_row || inner != NULL;
     if (status == STATUS_OK && inner == NULL)
         status = relation_rows(joining, relation, conditions, &inner);
     if (status != STATUS_OK) return status;
     struct plan_join *join = join_new(planner, JOIN_INNER);
     join_conditions(joining, inner, conditions, join);
-    joining->node = is_of_each ? join_each(planner, joining->node, inner, join)
-                               : join_kept(planner, joining->node, inner, join, NULL);
+    joining->node = reads_outer_row ? join_lateral(planner, joining->node, inner, join)
+                                    : join_kept(planner, joining->node, inner, join, NULL);
     if (joining->node->kind == PLAN_HASH && takes_no_hash(relation))
         joining->node->kind = PLAN_LOOP;
     return STATUS_OK;
@@ -432,14 +432,14 @@ static enum status join_read(struct joining *joining, const struct join_relation
 
 /* Lets the lookups of a semi-join or anti-join stop at the first row of each key. This is correct
  * only if every row with the key satisfies the join conditions. */
-static void join_ask_for_one(struct plan_node *node) {
+static void join_limit_to_first_match(struct plan_node *node) {
     const struct plan_join *join = node->join;
     uint32_t open_count = 0; /* conditions that can differ between rows with the same key */
     for (uint32_t i = 0; i < join->condition_count; i++)
         open_count += (join->conditions[i]->flags & EXPR_STATEMENT_CONSTANT) == 0;
-    bool is_asked = node->kind == PLAN_LOOKUP && join->kind != JOIN_LEFT && join->apply == NULL &&
-                    open_count == join->decided_count;
-    if (!is_asked) return;
+    bool is_eligible = node->kind == PLAN_LOOKUP && join->kind != JOIN_LEFT &&
+                       join->apply == NULL && open_count == join->decided_count;
+    if (!is_eligible) return;
     struct plan_scan *scan = node->inner->scan;
     scan->is_one_enough = scan->filter_count == 0 && scan->bound->lock_mode == LOCK_NONE;
 }
@@ -456,7 +456,7 @@ static enum status join_outer(struct joining *joining, const struct join_relatio
     enum status status = plan_apply_make(planner, &want, &joining->node);
     if (status != STATUS_OK) return status;
     double outer_rows = joining->node->rows;
-    status = step->is_lookup ? join_found(joining, relation, relation->on)
+    status = step->is_lookup ? join_by_lookup(joining, relation, relation->on)
                              : join_read(joining, relation, relation->on);
     if (status != STATUS_OK) return status;
     struct plan_node *node = joining->node;
@@ -464,7 +464,7 @@ static enum status join_outer(struct joining *joining, const struct join_relatio
     node->rows = relation->kind == JOIN_LEFT ? MAX(node->rows, outer_rows) : outer_rows;
     status = join_take_rest(planner, relation->on, joining->known, node);
     if (relation->kind == JOIN_LEFT || status != STATUS_OK) return status;
-    join_ask_for_one(node);
+    join_limit_to_first_match(node);
     node->slots = node->input->slots; /* a semi-join or anti-join returns no inner columns */
     node->slot_count = node->input->slot_count;
     return STATUS_OK;
@@ -473,7 +473,7 @@ static enum status join_outer(struct joining *joining, const struct join_relatio
 static enum status join_relation(struct joining *joining, const struct join_relation *relation,
                                  const struct join_step *step) {
     if (relation->on != NULL) return join_outer(joining, relation, step);
-    if (step->is_lookup) return join_found(joining, relation, joining->where);
+    if (step->is_lookup) return join_by_lookup(joining, relation, joining->where);
     if (joining->node != NULL) return join_read(joining, relation, joining->where);
     return relation_rows(joining, relation, joining->where, &joining->node);
 }
@@ -484,7 +484,7 @@ static enum status relations_plan(struct planner *planner, struct join_relations
                                   struct conditions *where, const uint64_t *known) {
     for (uint32_t i = 0; i < relations->count; i++) {
         struct join_relation *relation = &relations->items[i];
-        bool is_later = relation->on != NULL || relation->is_of_each;
+        bool is_later = relation->on != NULL || relation->reads_outer_row;
         if (is_later || relation->node != NULL || join_relation_table(relation) != NULL) continue;
         enum status status =
             plan_table(planner, relation->from->table, where, known, &relation->node);
@@ -535,8 +535,8 @@ static enum status join_steps(struct joining *joining, const struct join_relatio
 }
 
 /* Requests the missing statistics of all tables at once, so that the waits for them overlap. */
-static void relations_ask_statistics(const struct planner *planner,
-                                     const struct join_relations *relations) {
+static void relations_request_statistics(const struct planner *planner,
+                                         const struct join_relations *relations) {
     const struct plan_input *input = planner->input;
     if (input->statistics_request == NULL || relations->count < 2) return;
     for (uint32_t i = 0; i < relations->count; i++) {
@@ -552,23 +552,24 @@ enum status plan_from(struct planner *planner, const struct bound_from *from,
     struct join_step steps[JOIN_RELATIONS_MAX];
     struct plan_gate gate = {0};
     enum status status = relations_collect(planner, from, conditions, &relations);
-    if (status == STATUS_OK) relations_ask_statistics(planner, &relations);
+    if (status == STATUS_OK) relations_request_statistics(planner, &relations);
     if (status == STATUS_OK && conditions->block != NULL) {
-        plan_carry_constants(planner, conditions);
+        plan_propagate_constants(planner, conditions);
         plan_gate_take(planner, conditions, known, &gate);
     }
-    if (status == STATUS_OK && conditions->block != NULL) join_equalities(planner, conditions);
     if (status == STATUS_OK && conditions->block != NULL)
-        status = join_members(planner, conditions, known, &relations);
+        join_propagate_equalities(planner, conditions);
     if (status == STATUS_OK && conditions->block != NULL)
-        status = join_questions(planner, conditions, known, &relations);
+        status = join_add_in_subqueries(planner, conditions, known, &relations);
+    if (status == STATUS_OK && conditions->block != NULL)
+        status = join_add_semijoins(planner, conditions, known, &relations);
     if (status == STATUS_OK) status = relations_plan(planner, &relations, conditions, known);
     if (status == STATUS_OK && conditions->block != NULL)
-        status = join_groups(planner, conditions, known, &relations);
+        status = join_decorrelate_aggregates(planner, conditions, known, &relations);
     if (status != STATUS_OK) return status;
     if (conditions->block != NULL && conditions->block->is_distinct)
         join_for_distinct(planner, conditions, known, &relations);
-    if (conditions->block != NULL) join_keep_orders(planner, conditions->block, &relations);
+    if (conditions->block != NULL) join_apply_order_hints(planner, conditions->block, &relations);
     plan_first_rows_relations(planner, conditions, &relations);
     if (conditions->block != NULL && relations.count > 1 &&
         !planner->input->bound->is_deterministic)
@@ -580,7 +581,7 @@ enum status plan_from(struct planner *planner, const struct bound_from *from,
     if (conditions->has_leader && planner->has_order)
         joining.node = plan_first_rows(planner, joining.node, conditions);
     if (plan_wants_first_groups(planner, conditions) &&
-        plan_may_try(planner, conditions, &relations) &&
+        plan_may_run_trials(planner, conditions, &relations) &&
         (conditions->has_leader || (relations.count == 1 && conditions->block->is_grouped)))
         plan_first_groups_scan(planner, joining.node);
     *out = plan_gate_close(planner, joining.node, &gate);

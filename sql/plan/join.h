@@ -26,7 +26,7 @@ struct join_relation {
     uint64_t after;
     /* Its rows are computed anew for each row of the relations in `after`, as for JSON_TABLE and
      * LATERAL. */
-    bool is_of_each;
+    bool reads_outer_row;
 };
 struct join_relations {
     struct join_relation *items;
@@ -84,13 +84,14 @@ MUST_USE enum status join_materialized(struct planner *planner, const struct joi
                                        enum plan_join_kind kind, bool *is_joined_out);
 /* Sets condition->is_probed if running the IN subquery for each row costs less than `whole`, the
  * plan that computes all of its values (rewrite/in_to_exists.c). */
-MUST_USE enum status join_weigh_probe(struct planner *planner, const struct join_outer_side *side,
-                                      const struct plan_query *whole,
-                                      struct condition_pending *condition);
+MUST_USE enum status join_consider_probe(struct planner *planner,
+                                         const struct join_outer_side *side,
+                                         const struct plan_query *whole,
+                                         struct condition_pending *condition);
 /* Returns the subquery's block if it is simple enough to become a join (EXISTS-TO-SEMIJOIN-1), or
  * else NULL. */
-const struct bound_select *join_block_asked(struct planner *planner,
-                                            const struct bound_subquery *subquery);
+const struct bound_select *join_semijoin_block(struct planner *planner,
+                                               const struct bound_subquery *subquery);
 /* Turns joins that only filter the rows of a DISTINCT into semi-joins (rewrite/distinct_join.c). */
 void join_for_distinct(struct planner *planner, struct conditions *where, const uint64_t *known,
                        struct join_relations *relations);
@@ -104,14 +105,14 @@ bool join_on_reads(struct planner *planner, const struct bound_from *from, const
 uint64_t join_relations_read(const struct planner *planner, const struct join_relations *relations,
                              const struct conditions *on);
 /* Returns a DISTINCT node over the items, whose slots `input` fills. */
-struct plan_node *join_different_values(struct planner *planner, struct plan_node *input,
-                                        const struct bound_item *items, uint32_t count);
+struct plan_node *join_distinct_values(struct planner *planner, struct plan_node *input,
+                                       const struct bound_item *items, uint32_t count);
 /* Returns whether some join order satisfies the `after` constraints of all relations. */
 bool join_has_order(const struct join_relations *relations);
 
 /* Adds the constraints of the block's join order hints to the relations (plan/hint.c). */
-void join_keep_orders(struct planner *planner, const struct bound_select *select,
-                      struct join_relations *relations);
+void join_apply_order_hints(struct planner *planner, const struct bound_select *select,
+                            struct join_relations *relations);
 /* Sets relations->late to the outer joins that can run after ORDER BY .. LIMIT
  * (rewrite/first_rows.c). */
 void plan_first_rows_relations(struct planner *planner, const struct conditions *where,
@@ -122,8 +123,8 @@ uint64_t plan_first_rows_leaders(struct planner *planner, const struct condition
                                  const uint64_t *known, const struct join_relations *relations);
 /* Returns whether the join may be run several times, each time with more rows of its driving table
  * (FIRST-ROWS-4). */
-bool plan_may_try(const struct planner *planner, const struct conditions *where,
-                  const struct join_relations *relations);
+bool plan_may_run_trials(const struct planner *planner, const struct conditions *where,
+                         const struct join_relations *relations);
 /* Adds the slots of all tables in `from` to `set`. A merged view contributes the slots of its
  * underlying tables. */
 void join_slots_of_from(const struct planner *planner, const struct bound_from *from,
@@ -136,18 +137,20 @@ MUST_USE enum status join_relation_add(struct planner *planner, struct join_rela
                                        const struct join_relation *relation);
 /* Turns conditions of the form `x IN (SELECT ..)` into relations of the join
  * (sql/plan/rewrite/in_to_semijoin.c). */
-MUST_USE enum status join_members(struct planner *planner, struct conditions *where,
-                                  const uint64_t *known, struct join_relations *relations);
+MUST_USE enum status join_add_in_subqueries(struct planner *planner, struct conditions *where,
+                                            const uint64_t *known,
+                                            struct join_relations *relations);
 /* Turns correlated EXISTS, NOT EXISTS and IN conditions into semi-joins and anti-joins
  * (sql/plan/rewrite/exists_to_semijoin.c). */
-MUST_USE enum status join_questions(struct planner *planner, struct conditions *where,
-                                    const uint64_t *known, struct join_relations *relations);
+MUST_USE enum status join_add_semijoins(struct planner *planner, struct conditions *where,
+                                        const uint64_t *known, struct join_relations *relations);
 /* Adds the equalities that follow from others (sql/plan/rewrite/equality_propagation.c). */
-void join_equalities(struct planner *planner, struct conditions *where);
+void join_propagate_equalities(struct planner *planner, struct conditions *where);
 /* Turns correlated scalar subqueries that compute an aggregate into joins with a grouped table
  * (sql/plan/rewrite/decorrelate_aggregate.c). */
-MUST_USE enum status join_groups(struct planner *planner, struct conditions *where,
-                                 const uint64_t *known, struct join_relations *relations);
+MUST_USE enum status join_decorrelate_aggregates(struct planner *planner, struct conditions *where,
+                                                 const uint64_t *known,
+                                                 struct join_relations *relations);
 /* Returns whether at most one distinct value of `inner` can equal the operand, so that a join
  * cannot duplicate rows (IN-TO-SEMIJOIN-2). */
 bool join_equals_one(const struct expr *comparison, const struct expr *inner,

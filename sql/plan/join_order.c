@@ -1,10 +1,10 @@
 /* plan/join_order.c: cost-based choice of the join order and of each join's method.
  *
- * For up to RELATIONS_TRIED relations (plan/join.h) the search is dynamic programming: the best
- * plan for each set of relations is built from the best plans for its subsets (Selinger et al.,
- * "Access Path Selection in a Relational Database Management System", SIGMOD 1979). Unlike System
- * R, it keeps one plan per set and no "interesting orders". For more relations a greedy search adds
- * the cheapest next relation, and is repeated from several starting relations.
+ * For up to EXHAUSTIVE_RELATIONS_MAX relations (plan/join.h) the search is dynamic programming: the
+ * best plan for each set of relations is built from the best plans for its subsets (Selinger et
+ * al., "Access Path Selection in a Relational Database Management System", SIGMOD 1979). Unlike
+ * System R, it keeps one plan per set and no "interesting orders". For more relations a greedy
+ * search adds the cheapest next relation, and is repeated from several starting relations.
  *
  *   (JOIN-ORDER-1) A relation that no condition connects to the plan so far is postponed as long as
  *       a connected one remains. This avoids Cartesian products that the statement does not
@@ -27,26 +27,25 @@
  * The estimated size of a join is the product of its relations' sizes and its conditions'
  * selectivity. Conditions are usually correlated, so only the most selective one counts in full.
  * Equal columns form an equivalence class that counts once: after a.x = b.x and b.x = c.x, the
- * condition a.x = c.x removes no more rows.
- */
+ * condition a.x = c.x removes no more rows. */
 #include <math.h>
 
 #include "base/work_budget.h"
 #include "sql/plan/cost.h"
 #include "sql/plan/join.h"
 
-#define RELATIONS_TRIED  10
-#define BEGINNINGS_MAX   8
-#define LOOKUPS_MAX      80 /* lookup estimates cached per relation */
-#define NEIGHBOURS_MAX   4  /* most relations whose columns are combined into one lookup key */
-#define FOREIGN_KEYS_MAX 16
-#define NO_CLASS         64
-#define ROWS_OF_UNKNOWN  1000.0
-#define ROWS_FEW         100.0
-#define ROWS_OF_EACH     10.0    /* assumed rows of a LATERAL table per outer row */
-#define ROWS_FIRST       20.0    /* assumed rows under a LIMIT */
-#define LEADER_COST_MIN  10000.0 /* a cheaper join, a few milliseconds, needs no driving table */
-#define LEADER_GAIN_MIN  4       /* a margin, since the matching rows may all be at the far end */
+#define EXHAUSTIVE_RELATIONS_MAX 10
+#define GREEDY_STARTS_MAX        8
+#define LOOKUPS_MAX              80 /* lookup estimates cached per relation */
+#define NEIGHBOURS_MAX           4 /* most relations whose columns are combined into one lookup key */
+#define FOREIGN_KEYS_MAX         16
+#define NO_CLASS                 64
+#define ROWS_OF_UNKNOWN          1000.0
+#define ROWS_FEW                 100.0
+#define LATERAL_ROWS             10.0 /* assumed rows of a LATERAL table per outer row */
+#define ROWS_FIRST               20.0 /* assumed rows under a LIMIT */
+#define LEADER_COST_MIN          10000.0 /* a cheaper join, a few milliseconds, needs no driving table */
+#define LEADER_GAIN_MIN          4 /* a margin, since the matching rows may all be at the far end */
 
 /* Every step of the search visits all edges, so their number is limited. Further conditions are
  * ignored in the estimates. */
@@ -80,7 +79,7 @@ struct found_lookup {
     struct lookup_cost cost;
 };
 
-struct relation_facts {
+struct relation_estimate {
     double rows, cost;   /* estimates for reading the relation by itself */
     uint64_t neighbours; /* relations that share a condition with this one */
     struct found_lookup *lookups;
@@ -92,7 +91,7 @@ struct search {
     const struct join_relations *relations;
     const struct conditions *where;
     const uint64_t *known;
-    struct relation_facts *facts;
+    struct relation_estimate *facts;
     struct edge *edges;
     uint32_t edge_count;
     struct foreign_key foreign_keys[FOREIGN_KEYS_MAX];
@@ -123,7 +122,7 @@ static uint64_t relations_read(const struct search *search, const uint64_t *slot
     uint64_t relations = 0;
     search_count(search, (uint64_t)search->relations->count * search->planner->slot_words);
     for (uint32_t i = 0; i < search->relations->count; i++)
-        if (slots_meet(search->planner, slots, search->relations->items[i].slots))
+        if (slots_intersect(search->planner, slots, search->relations->items[i].slots))
             relations |= BIT(i);
     return relations;
 }
@@ -145,7 +144,7 @@ static double side_values(const struct search *search, const struct expr *side) 
     if (side->kind != EXPR_COLUMN || side->table->kind != BOUND_BASE) return 10;
     const struct table *table = side->table->base;
     const struct table_statistics *statistics = plan_statistics(search->planner, table);
-    double rows = statistics == NULL ? ROWS_SUPPOSED : (double)statistics->rows;
+    double rows = statistics == NULL ? ASSUMED_TABLE_ROWS : (double)statistics->rows;
     return distinct_values(table, statistics, side->column, MAX(rows, 1.0));
 }
 
@@ -157,18 +156,18 @@ static bool refers_to(const struct search *search, const struct expr *side,
                        key->kind == EXPR_COLUMN && key->table->kind == BOUND_BASE;
     if (!are_columns || !column_is_unique(key->table->base, key->column)) return false;
     const struct table *table = side->table->base;
-    return distinct_is_open(table, plan_statistics(search->planner, table), side->column);
+    return distinct_is_unknown(table, plan_statistics(search->planner, table), side->column);
 }
 
 static double equality_selectivity(const struct search *search, const struct expr *left,
                                    const struct expr *right) {
     double left_values = side_values(search, left), right_values = side_values(search, right);
-    if (refers_to(search, left, right)) left_values = MIN(left_values, DISTINCT_OPEN_MIN);
-    if (refers_to(search, right, left)) right_values = MIN(right_values, DISTINCT_OPEN_MIN);
+    if (refers_to(search, left, right)) left_values = MIN(left_values, DISTINCT_UNKNOWN_MIN);
+    if (refers_to(search, right, left)) right_values = MIN(right_values, DISTINCT_UNKNOWN_MIN);
     return 1 / MAX(left_values, right_values);
 }
 
-static bool shares_column(const struct edge *a, const struct edge *b) {
+static bool have_common_column(const struct edge *a, const struct edge *b) {
     return a->left_slot == b->left_slot || a->left_slot == b->right_slot ||
            a->right_slot == b->left_slot || a->right_slot == b->right_slot;
 }
@@ -181,7 +180,7 @@ static void edge_class(struct search *search, struct edge *edge, const struct ex
     edge->right_slot = equality->args[1]->slot;
     for (uint32_t i = 0; i < place; i++) {
         const struct edge *other = &search->edges[i];
-        if (other->class == NO_CLASS || !shares_column(edge, other) || other->class == class)
+        if (other->class == NO_CLASS || !have_common_column(edge, other) || other->class == class)
             continue;
         uint32_t old = other->class;
         if (class == NO_CLASS) class = old;
@@ -282,7 +281,7 @@ static const struct conditions *conditions_of(const struct search *search, uint3
 }
 
 static void facts_of_table(struct search *search, uint32_t relation, struct bound_table *table) {
-    struct relation_facts *facts = &search->facts[relation];
+    struct relation_estimate *facts = &search->facts[relation];
     struct scan_goal want;
     search_count(search, (uint64_t)conditions_of(search, relation)->count * WORK_PER_ITEM);
     const struct access_path *path = join_access_path(
@@ -299,18 +298,18 @@ static void facts_of_table(struct search *search, uint32_t relation, struct boun
 static void facts_find(struct search *search) {
     for (uint32_t i = 0; i < search->relations->count; i++) {
         const struct join_relation *relation = &search->relations->items[i];
-        struct relation_facts *facts = &search->facts[i];
+        struct relation_estimate *facts = &search->facts[i];
         struct bound_table *table = join_relation_table(relation);
         if (table != NULL)
             facts_of_table(search, i, table);
-        else if (relation->is_of_each)
-            *facts = (struct relation_facts){
-                .rows = ROWS_OF_EACH, .cost = ROWS_OF_EACH, .neighbours = relation->after};
+        else if (relation->reads_outer_row)
+            *facts = (struct relation_estimate){
+                .rows = LATERAL_ROWS, .cost = LATERAL_ROWS, .neighbours = relation->after};
         else if (relation->node != NULL)
-            *facts =
-                (struct relation_facts){.rows = relation->node->rows, .cost = relation->node->cost};
+            *facts = (struct relation_estimate){.rows = relation->node->rows,
+                                                .cost = relation->node->cost};
         else
-            *facts = (struct relation_facts){.rows = ROWS_OF_UNKNOWN, .cost = ROWS_OF_UNKNOWN};
+            *facts = (struct relation_estimate){.rows = ROWS_OF_UNKNOWN, .cost = ROWS_OF_UNKNOWN};
     }
 }
 
@@ -330,7 +329,7 @@ static struct found_lookup lookup_try(struct search *search, uint32_t relation,
     struct scan_goal want;
     const struct access_path *path =
         join_access_path(planner, conditions_of(search, relation), table, have, &want);
-    found.is_possible = path->kind != ACCESS_FULL && slots_meet(planner, path->slots, outer);
+    found.is_possible = path->kind != ACCESS_FULL && slots_intersect(planner, path->slots, outer);
     found.is_constant = path->kind != ACCESS_FULL && !found.is_possible;
     if (path->kind != ACCESS_FULL) found.cost = cost_lookup(path);
     const enum plan_join_kind kind = search->relations->items[relation].kind;
@@ -344,7 +343,7 @@ static struct found_lookup lookup_try(struct search *search, uint32_t relation,
 static const struct found_lookup *lookup_by(struct search *search, uint32_t relation,
                                             uint64_t relations) {
     static const struct found_lookup none = {.is_possible = false};
-    struct relation_facts *facts = &search->facts[relation];
+    struct relation_estimate *facts = &search->facts[relation];
     for (uint32_t i = 0; i < facts->lookup_count; i++)
         if (facts->lookups[i].relations == relations) return &facts->lookups[i];
     search_count(search, (uint64_t)conditions_of(search, relation)->count * WORK_PER_ITEM);
@@ -447,7 +446,7 @@ static double rows_left(enum plan_join_kind kind, double outer, double pairs) {
 
 static struct join_path join_path_extend(struct search *search, uint64_t set,
                                          const struct join_path *join_path, uint32_t relation) {
-    const struct relation_facts *facts = &search->facts[relation];
+    const struct relation_estimate *facts = &search->facts[relation];
     uint32_t owner = search->relations->items[relation].on != NULL ? relation : UINT32_MAX;
     struct pairing pairing = pairing_of(search, set, BIT(relation), owner);
     struct join_path next = {.last = {.relation = (uint8_t)relation}, .is_found = true};
@@ -487,7 +486,7 @@ static uint64_t candidates(const struct search *search, uint64_t set) {
 }
 
 static struct join_path join_path_begin(const struct search *search, uint32_t relation) {
-    const struct relation_facts *facts = &search->facts[relation];
+    const struct relation_estimate *facts = &search->facts[relation];
     return (struct join_path){.rows = facts->rows,
                               .cost = COST_REQUEST + facts->cost,
                               .last = {.relation = (uint8_t)relation},
@@ -495,11 +494,12 @@ static struct join_path join_path_begin(const struct search *search, uint32_t re
 }
 
 /* Returns the relations that may be part of the inner side of a bushy join. */
-static uint64_t relations_apart(const struct search *search) {
+static uint64_t relations_for_bushy_join(const struct search *search) {
     uint64_t apart = 0;
     for (uint32_t i = 0; i < search->relations->count; i++) {
         const struct join_relation *relation = &search->relations->items[i];
-        if (relation->on == NULL && !relation->is_of_each && relation->after == 0) apart |= BIT(i);
+        if (relation->on == NULL && !relation->reads_outer_row && relation->after == 0)
+            apart |= BIT(i);
     }
     return rule_is_on(search->planner, RULE_BUSHY_JOINS) ? apart : 0;
 }
@@ -550,9 +550,9 @@ static uint32_t steps_fill(const struct join_path *join_paths, uint64_t set,
 }
 
 /* Finds the best join order by dynamic programming over all subsets of the relations. */
-static struct join_path search_all(struct search *search, struct join_step *steps) {
+static struct join_path search_exhaustive(struct search *search, struct join_step *steps) {
     uint32_t count = search->relations->count;
-    uint64_t all = BIT(count) - 1, apart = relations_apart(search);
+    uint64_t all = BIT(count) - 1, apart = relations_for_bushy_join(search);
     struct join_path *join_paths =
         arena_alloc_zeroed(search->planner->arena, (all + 1) * sizeof *join_paths);
     for (uint64_t next = candidates(search, 0); next != 0; next &= next - 1)
@@ -606,11 +606,11 @@ static uint64_t fewest_rows(const struct search *search, uint64_t relations) {
     return best;
 }
 
-static struct join_path search_some(struct search *search, struct join_step *steps) {
+static struct join_path search_greedy(struct search *search, struct join_step *steps) {
     uint64_t beginnings = candidates(search, 0);
     struct join_step tried[JOIN_RELATIONS_MAX];
     struct join_path best = {.cost = INFINITY};
-    for (uint32_t i = 0; i < BEGINNINGS_MAX && beginnings != 0; i++) {
+    for (uint32_t i = 0; i < GREEDY_STARTS_MAX && beginnings != 0; i++) {
         uint64_t first = fewest_rows(search, beginnings);
         beginnings &= ~first;
         struct join_path join_path = search_from(search, (uint32_t)__builtin_ctzll(first), tried);
@@ -622,7 +622,7 @@ static struct join_path search_some(struct search *search, struct join_step *ste
 }
 
 /* Keeps the order of the SQL text, for STRAIGHT_JOIN, and chooses only the join methods. */
-static struct join_path search_none(struct search *search, struct join_step *steps) {
+static struct join_path search_straight(struct search *search, struct join_step *steps) {
     struct join_path join_path = join_path_begin(search, 0);
     steps[0] = join_path.last;
     steps[0].rows = join_path.rows;
@@ -646,19 +646,19 @@ static struct search search_open(struct planner *planner, const struct join_rela
 }
 
 static struct join_path search_best(struct search *search, struct join_step *steps) {
-    if (search->relations->is_straight) return search_none(search, steps);
-    return search->relations->count <= RELATIONS_TRIED ? search_all(search, steps)
-                                                       : search_some(search, steps);
+    if (search->relations->is_straight) return search_straight(search, steps);
+    return search->relations->count <= EXHAUSTIVE_RELATIONS_MAX ? search_exhaustive(search, steps)
+                                                                : search_greedy(search, steps);
 }
 
 /* Searches again with one of `leaders` as the driving table under a LIMIT (JOIN-ORDER-6). Returns
  * true if it replaced `steps` with that plan. */
-static bool search_led(struct search *search, uint64_t leaders, const struct join_path *whole,
-                       struct join_step *steps) {
+static bool search_with_leader(struct search *search, uint64_t leaders,
+                               const struct join_path *whole, struct join_step *steps) {
     uint32_t leader = (leaders & BIT(steps[0].relation)) != 0 ? steps[0].relation
                                                               : (uint32_t)__builtin_ctzll(leaders);
     if (search->relations->is_straight && leader != 0) return false;
-    struct relation_facts *facts = &search->facts[leader];
+    struct relation_estimate *facts = &search->facts[leader];
     const double selectivity = MIN(1.0, ROWS_FIRST / whole->rows);
     facts->rows = MAX(1.0, facts->rows * selectivity);
     facts->cost *= selectivity;
@@ -681,7 +681,7 @@ void join_order_find(struct planner *planner, const struct join_relations *relat
     bool is_much = (whole.cost > LEADER_COST_MIN || search.needs_leader) &&
                    (BIT(relations->count) - 1 - relations->late) != BIT(steps_out[0].relation);
     uint64_t leaders = is_much ? plan_first_rows_leaders(planner, where, known, relations) : 0;
-    where->has_leader = leaders != 0 && search_led(&search, leaders, &whole, steps_out);
+    where->has_leader = leaders != 0 && search_with_leader(&search, leaders, &whole, steps_out);
     if (where->has_leader) rule_fired(planner, RULE_EARLY_LIMIT);
     plan_release(planner, &mark);
 }

@@ -18,8 +18,9 @@
 #include "sql/plan/cost.h"
 #include "sql/plan/private.h"
 
-#define NEEDS_MAX  16
-#define COST_SEEK  (OUTWEIGHS * COST_REQUEST) /* a seek goes to all shards, and seeks are serial */
+#define NEEDS_MAX 16
+/* a seek goes to all shards, and seeks are serial */
+#define COST_SEEK  (COST_MARGIN * COST_REQUEST)
 #define SEEKS_MIN  64
 #define ROWS_AHEAD 8.0 /* matching rows returned per range: one from each shard */
 
@@ -216,7 +217,7 @@ static bool candidate_make(struct planner *planner, const struct needs *needs, u
 static bool may_be_loose(struct planner *planner, const struct plan_node *node) {
     if (node->kind != PLAN_SCAN || !plan_scan_may_change(planner, node->scan)) return false;
     const struct table_statistics *statistics = plan_statistics(planner, node->scan->bound->base);
-    return statistics != NULL && (double)statistics->rows > ROWS_SUPPOSED &&
+    return statistics != NULL && (double)statistics->rows > ASSUMED_TABLE_ROWS &&
            rule_is_on(planner, RULE_LOOSE_INDEX_SCAN);
 }
 

@@ -229,7 +229,7 @@ static bool order_has_item(const struct bound_query *query, const struct bound_i
 
 /* Returns whether DISTINCT and ORDER BY compare exactly the same values, so that the sort can
  * remove the duplicates. */
-static bool sort_tells_distinct(const struct plan_node *root, const struct bound_query *query) {
+static bool sort_can_deduplicate(const struct plan_node *root, const struct bound_query *query) {
     if (root->kind != PLAN_DISTINCT || query->order_count != root->project.count) return false;
     if (query->order_count > PLAN_KEYS_COMPARED_MAX) return false;
     for (uint32_t i = 0; i < root->project.count; i++) {
@@ -248,7 +248,7 @@ static bool counts_found_rows(const struct bound_query *query, const struct boun
 static struct plan_node *sort_make(struct planner *planner, struct plan_node *root,
                                    const struct bound_query *query,
                                    const struct bound_select *select) {
-    bool is_distinct = sort_tells_distinct(root, query);
+    bool is_distinct = sort_can_deduplicate(root, query);
     bool counts_all = counts_found_rows(query, select);
     struct plan_node *sort = node_new(planner, PLAN_SORT, is_distinct ? root->input : root);
     sort->sort.order = query->order;
@@ -261,14 +261,14 @@ static struct plan_node *sort_make(struct planner *planner, struct plan_node *ro
     return sort;
 }
 
-void plan_mark_hasty(struct plan_node *node) {
+void plan_mark_may_stop_early(struct plan_node *node) {
     for (; node != NULL; node = node->input) {
         bool reads_all = node->kind == PLAN_SORT || node->kind == PLAN_GROUP ||
                          node->kind == PLAN_WINDOW || node->kind == PLAN_DERIVED;
         if (reads_all) return;
-        node->is_hasty = 1;
+        node->may_stop_early = 1;
         for (uint32_t i = 0; node->kind == PLAN_SET && i < node->set.arm_count; i++)
-            plan_mark_hasty(node->set.arms[i].plan->root);
+            plan_mark_may_stop_early(node->set.arms[i].plan->root);
     }
 }
 
@@ -340,7 +340,7 @@ struct plan_node *plan_sort_and_limit(struct planner *planner, struct plan_node 
     limit->limit.limit = query->limit;
     limit->limit.offset = query->offset;
     limit->limit.counts_all = counts_all;
-    if (!counts_all) plan_mark_hasty(limit);
+    if (!counts_all) plan_mark_may_stop_early(limit);
     return limit;
 }
 

@@ -42,7 +42,7 @@ bool slots_contain(const struct planner *planner, const uint64_t *set, const uin
     return true;
 }
 
-bool slots_meet(const struct planner *planner, const uint64_t *a, const uint64_t *b) {
+bool slots_intersect(const struct planner *planner, const uint64_t *a, const uint64_t *b) {
     for (uint32_t i = 0; i < planner->slot_words; i++) {
         if ((a[i] & b[i]) != 0) return true;
     }
@@ -293,7 +293,7 @@ static void plan_grouping(struct planner *planner, const struct bound_select *se
     if (group->has_level) slots_set(slots, group->level_slot);
     node_set_slots(planner, grouped, slots);
     grouped->rows = group->key_count == 0 ? 1 : MAX(1.0, (*node)->rows / 10);
-    if (!plan_read_ends(planner, grouped) && !plan_loose_groups(planner, grouped))
+    if (!plan_min_max(planner, grouped) && !plan_loose_groups(planner, grouped))
         plan_push_group(planner, grouped);
     *node = plan_groups_for_variables(planner, select, grouped);
 }
@@ -347,7 +347,7 @@ static enum status plan_block_rows(struct planner *planner, const struct bound_s
         enum status status = plan_yield(planner);
         if (status != STATUS_OK) return status;
     }
-    plan_imply(planner, select, &where);
+    plan_factor_ors(planner, select, &where);
     struct plan_node *first = NULL, *node;
     struct apply_want want = {.place = APPLY_FIRST, .have = known, .conditions = &where};
     enum status status = STATUS_OK;
@@ -512,8 +512,8 @@ static enum status plan_query_parts(struct planner *planner, const struct bound_
     struct first_groups *outer_groups = planner->first_groups;
     planner->first_groups = plan_first_groups_begin(planner, query);
     plan_first_rows_begin(planner, query);
-    enum status status = plan_has_items_in_turn(query)
-                             ? plan_items_in_turn(planner, query, known, out)
+    enum status status = plan_has_sequential_items(query)
+                             ? plan_sequential_items(planner, query, known, out)
                              : plan_sorted(planner, query, known, out);
     planner->wants_first_rows = outer_wants_first_rows;
     planner->has_order = outer_has_order;

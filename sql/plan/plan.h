@@ -21,19 +21,19 @@
 #include "sql/plan/rule.h"
 
 enum plan_kind {
-    PLAN_ONCE,    /* one row without columns, as for SELECT 1 */
-    PLAN_NEVER,   /* no rows, as for WHERE FALSE */
-    PLAN_SCAN,    /* rows of a base table */
-    PLAN_VIRTUAL, /* rows of a virtual table */
-    PLAN_DERIVED, /* materializes a derived table or CTE; recursive if it has a `step` */
-    PLAN_WORK,    /* in the step of a recursive CTE, the rows of the previous iteration */
-    PLAN_AGAIN,   /* a further reference to a CTE, which reads the rows of its DERIVED node */
-    PLAN_JSON,    /* rows of a JSON_TABLE */
-    PLAN_VALUES,  /* VALUES ROW(..), .. */
-    PLAN_LOOKUP,  /* index lookup join, with one request for a batch of outer rows */
-    PLAN_HASH,    /* hash join, which builds its table from the inner side */
-    PLAN_LOOP,    /* nested loop join over stored inner rows */
-    PLAN_EACH,    /* lateral join, which runs its inner side again for each outer row */
+    PLAN_ONCE,      /* one row without columns, as for SELECT 1 */
+    PLAN_NEVER,     /* no rows, as for WHERE FALSE */
+    PLAN_SCAN,      /* rows of a base table */
+    PLAN_VIRTUAL,   /* rows of a virtual table */
+    PLAN_DERIVED,   /* materializes a derived table or CTE; recursive if it has a `step` */
+    PLAN_CTE_WORK,  /* in the step of a recursive CTE, the rows of the previous iteration */
+    PLAN_CTE_REUSE, /* a further reference to a CTE, which reads the rows of its DERIVED node */
+    PLAN_JSON,      /* rows of a JSON_TABLE */
+    PLAN_VALUES,    /* VALUES ROW(..), .. */
+    PLAN_LOOKUP,    /* index lookup join, with one request for a batch of outer rows */
+    PLAN_HASH,      /* hash join, which builds its table from the inner side */
+    PLAN_LOOP,      /* nested loop join over stored inner rows */
+    PLAN_LATERAL,   /* lateral join, which runs its inner side again for each outer row */
     PLAN_FILTER,
     PLAN_APPLY,   /* runs subqueries for each row and stores their results in slots */
     PLAN_GROUP,   /* hash aggregation */
@@ -214,8 +214,8 @@ struct plan_node {
     struct plan_node *input, *inner; /* `inner` is the right side of a join */
     uint32_t *slots;                 /* the slots that the node and its inputs fill (SQL-PLAN-1) */
     uint32_t slot_count;
-    double rows, cost; /* estimates (SQL-PLAN-2) */
-    uint8_t is_hasty;  /* its consumer may stop early, so it starts with small batches */
+    double rows, cost;      /* estimates (SQL-PLAN-2) */
+    uint8_t may_stop_early; /* its consumer may stop early, so it starts with small batches */
     struct plan_gate gate;
     union {
         struct plan_scan *scan; /* SCAN, and the inner side of LOOKUP */
@@ -328,7 +328,7 @@ struct plan_change {
 struct plan_size {
     const struct table *table;
     uint64_t rows;
-    uint8_t is_known; /* false if there were no statistics and ROWS_SUPPOSED was assumed */
+    uint8_t is_known; /* false if there were no statistics and ASSUMED_TABLE_ROWS was assumed */
 };
 
 /* What one execution adds to MySQL's status counters, such as Select_scan (plan/reads.c). All are 0
@@ -406,6 +406,7 @@ MUST_USE enum status plan_statement(const struct plan_input *input, struct plan 
 bool plan_is_outgrown(const struct plan *plan, const struct plan_input *input);
 /* Computes the size classes of the plan's ranges, patterns and LIMIT for the values in `input`. If
  * they differ from plan->classes, another plan may be better. */
-void plan_weigh(const struct plan *plan, const struct plan_input *input, struct slice *classes_out);
+void plan_classify(const struct plan *plan, const struct plan_input *input,
+                   struct slice *classes_out);
 
 #endif

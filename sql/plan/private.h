@@ -175,7 +175,7 @@ MUST_USE enum status plan_yield(struct planner *planner);
 
 uint64_t *slots_new(struct planner *planner);
 bool slots_contain(const struct planner *planner, const uint64_t *set, const uint64_t *part);
-bool slots_meet(const struct planner *planner, const uint64_t *a, const uint64_t *b);
+bool slots_intersect(const struct planner *planner, const uint64_t *a, const uint64_t *b);
 void slots_add(const struct planner *planner, uint64_t *set, const uint64_t *more);
 void slots_set(uint64_t *set, uint32_t slot);
 void slots_of_table(const struct bound_table *table, uint64_t *set);
@@ -220,15 +220,15 @@ uint64_t *plan_subquery_reads(struct planner *planner, const struct bound_subque
 
 /* Adds conditions that the ORs of WHERE imply: those common to all arms, and those about a single
  * table (sql/plan/rewrite/or_factoring.c). */
-void plan_imply(struct planner *planner, const struct bound_select *select,
-                struct conditions *conditions);
+void plan_factor_ors(struct planner *planner, const struct bound_select *select,
+                     struct conditions *conditions);
 
 /* Returns the AND or the OR of the parts, as `kind` says. */
-struct expr *plan_logic_of(struct planner *planner, enum expr_kind kind, struct expr **parts,
-                           uint32_t count);
+struct expr *plan_make_logic(struct planner *planner, enum expr_kind kind, struct expr **parts,
+                             uint32_t count);
 
 /* Returns the expression `value IS NULL`. */
-struct expr *plan_is_null_of(struct planner *planner, struct expr *value);
+struct expr *plan_make_is_null(struct planner *planner, struct expr *value);
 
 /* Returns whether the condition cannot be true when all of these slots are NULL
  * (rewrite/null_rejected.c). */
@@ -238,7 +238,7 @@ bool plan_is_null_with(const struct expr *expr, const uint64_t *slots);
 
 /* Constant propagation: where a condition says that a column equals a constant, substitutes the
  * constant in the other conditions (rewrite/constant.c). */
-void plan_carry_constants(struct planner *planner, struct conditions *where);
+void plan_propagate_constants(struct planner *planner, struct conditions *where);
 /* Moves the conditions that read only `known` from `where` into the one-time filter `gate`. */
 void plan_gate_take(struct planner *planner, struct conditions *where, const uint64_t *known,
                     struct plan_gate *gate);
@@ -286,20 +286,21 @@ MUST_USE enum status plan_derived(struct planner *planner, struct bound_table *t
 
 /* Conditions on a derived table that are pushed into its query
  * (sql/plan/rewrite/derived_pushdown.c). */
-struct inside {
+struct pushdown {
     struct expr **conditions;
     uint32_t count;
 };
-void plan_inside_take(struct planner *planner, const struct bound_table *table,
-                      struct conditions *conditions, struct inside *inside);
+void plan_pushdown_take(struct planner *planner, const struct bound_table *table,
+                        struct conditions *conditions, struct pushdown *pushdown);
 /* Returns the query with as many of the conditions as possible added to its WHERE. The others stay
- * in `inside`. */
-const struct bound_query *plan_inside_below(struct planner *planner,
-                                            const struct bound_query *query, struct inside *inside);
-/* Puts a FILTER for the conditions that remain in `inside` at the top of the derived table's plan.
- */
-void plan_inside_filter(struct planner *planner, const struct inside *inside,
-                        struct plan_query *plan);
+ * in `pushdown`. */
+const struct bound_query *plan_pushdown_into_query(struct planner *planner,
+                                                   const struct bound_query *query,
+                                                   struct pushdown *pushdown);
+/* Puts a FILTER for the conditions that remain in `pushdown` at the top of the derived table's
+ * plan. */
+void plan_pushdown_filter(struct planner *planner, const struct pushdown *pushdown,
+                          struct plan_query *plan);
 
 /* Plans an UPDATE or DELETE (plan/modify.c). */
 MUST_USE enum status plan_modify(struct planner *planner, const struct bound_modify *bound,
@@ -386,9 +387,9 @@ MUST_USE enum status plan_select(struct planner *planner, const struct bound_sel
 
 bool plan_assigns_variables(const struct bound_query *query);
 /* Returns whether the query's select list has subqueries that must run between its other items. */
-bool plan_has_items_in_turn(const struct bound_query *query);
-MUST_USE enum status plan_items_in_turn(struct planner *planner, const struct bound_query *query,
-                                        const uint64_t *known, struct plan_query **out);
+bool plan_has_sequential_items(const struct bound_query *query);
+MUST_USE enum status plan_sequential_items(struct planner *planner, const struct bound_query *query,
+                                           const uint64_t *known, struct plan_query **out);
 /* Removes the items that must be computed after ORDER BY and LIMIT from `root`, and returns a
  * PROJECT for them that has no input yet. Returns NULL if there are none. */
 struct plan_node *plan_late_items(struct planner *planner, struct plan_node *root,
@@ -421,7 +422,7 @@ bool plan_distinct_is_needless(struct planner *planner, const struct bound_selec
 const struct bound_query *plan_without_order(struct planner *planner,
                                              const struct bound_query *query);
 /* Returns whether the block's result depends on the order in which its tables return their rows. */
-bool plan_minds_order(const struct planner *planner, const struct bound_select *select);
+bool plan_depends_on_order(const struct planner *planner, const struct bound_select *select);
 
 /* ---- plan/scan.c ---- */
 
@@ -450,7 +451,7 @@ const struct plan_partitions *plan_partitions_of(struct planner *planner,
 struct access_path *plan_path_best(struct planner *planner, const struct scan_goal *want);
 /* Returns the best access path like plan_path_best, and also records that the plan depends on the
  * sizes of the ranges that were compared. */
-struct access_path *plan_path_weighed(struct planner *planner, const struct scan_goal *want);
+struct access_path *plan_path_recorded(struct planner *planner, const struct scan_goal *want);
 /* Stores in the plan the values that its choices depended on, and their size classes
  * (plan/range.c). */
 void plan_keep_ranges(struct planner *planner, struct plan *plan);
@@ -492,7 +493,7 @@ MUST_USE enum status plan_scan_push(struct planner *planner, struct plan_scan *s
 
 /* Makes MIN and MAX over a single scan read only the ends of indexes (sql/plan/rewrite/min_max.c).
  * Returns false if no index is suitable. */
-bool plan_read_ends(struct planner *planner, struct plan_node *grouped);
+bool plan_min_max(struct planner *planner, struct plan_node *grouped);
 
 /* Makes the scan below a GROUP or DISTINCT a loose index scan if that costs less
  * (plan/loose_scan.c). */
@@ -539,7 +540,7 @@ bool plan_scan_in_order(struct planner *planner, struct plan_scan *scan,
                         const struct bound_query *query, const struct bound_select *select);
 /* Marks the node, and the nodes that stream rows into it, as likely to be stopped early. They then
  * start with small batches. */
-void plan_mark_hasty(struct plan_node *node);
+void plan_mark_may_stop_early(struct plan_node *node);
 /* Returns the scan that alone determines the order of the block's rows, or NULL. */
 struct plan_scan *plan_ordering_scan(struct plan_node *root, const struct bound_select *select);
 /* plan_path_order returns whether the path is ordered by `column` after its first *part index

@@ -9,16 +9,15 @@
  * cache keeps one plan for each combination of their size classes. Each class covers a quarter of
  * the selectivity of the one before.
  *
- *   (RANGE-1) A range gets a class only if its table has more than ROWS_SUPPOSED rows and there was
- *       a real choice. A single range of the primary key is read the same way at any size. So is a
- *       range that covers all conditions of a one-table statement without LIMIT, because it costs
- *       at most a fifth more than the best path.
+ *   (RANGE-1) A range gets a class only if its table has more than ASSUMED_TABLE_ROWS rows and
+ *       there was a real choice. A single range of the primary key is read the same way at any
+ *       size. So is a range that covers all conditions of a one-table statement without LIMIT,
+ *       because it costs at most a fifth more than the best path.
  *   (RANGE-2) The pattern of a LIKE over long strings has a class too. A pattern that may be very
  *       slow is evaluated in the SQL daemon, which can yield, and not in the shards.
  *   (RANGE-3) If the selectivity of a table's conditions decided for or against a skip scan
  *       (plan/skip.c), that selectivity has a class. The ranges of a skip scan are known only at
- *       execution.
- */
+ *       execution. */
 #include <math.h>
 
 #include "sql/plan/private.h"
@@ -102,9 +101,9 @@ static bool selectivity_of_positions(const struct access_path *path,
 
 bool access_selectivity(const struct access_path *path, const struct access_input *input,
                         double *selectivity_out) {
-    bool is_asked = path->kind == ACCESS_RANGE && path->arm_count == 0 && input->eval != NULL &&
-                    input->statistics != NULL && has_values(path, input);
-    if (!is_asked) return false;
+    bool is_eligible = path->kind == ACCESS_RANGE && path->arm_count == 0 && input->eval != NULL &&
+                       input->statistics != NULL && has_values(path, input);
+    if (!is_eligible) return false;
     struct arena_mark mark = arena_mark(input->sets);
     bool is_known = selectivity_of_positions(path, input->statistics, input->eval, input->sets,
                                              selectivity_out);
@@ -137,8 +136,8 @@ static uint8_t class_of_skipping(const struct plan *plan, const struct plan_inpu
     return class_of(plan_selectivity(&planner, &want, 0));
 }
 
-void plan_weigh(const struct plan *plan, const struct plan_input *input,
-                struct slice *classes_out) {
+void plan_classify(const struct plan *plan, const struct plan_input *input,
+                   struct slice *classes_out) {
     uint8_t *classes = arena_alloc(input->arena, plan->class_count);
     for (uint32_t i = 0; i < plan->patterns.count; i++) /* one class per LIKE pattern (RANGE-2) */
         classes[plan->range_count + i] = expr_pattern_is_slow(plan->patterns.items[i], input->eval);
@@ -187,6 +186,6 @@ void plan_keep_ranges(struct planner *planner, struct plan *plan) {
     plan->ranges = arena_array(planner->arena, const struct access_path *, plan->range_count);
     memcpy(plan->ranges, ranges->items, plan->range_count * sizeof *plan->ranges);
     plan->classes = arena_alloc_zeroed(planner->arena, plan->class_count);
-    plan_weigh(plan, planner->input, &classes);
+    plan_classify(plan, planner->input, &classes);
     memcpy(plan->classes, classes.data, classes.size);
 }

@@ -55,7 +55,7 @@ static void note_node(const struct plan_node *node, enum place place, struct pla
     reads->kept_tables += keeps_table(node);
     note_parts(node, reads);
     if (node->kind == PLAN_SCAN) note_scan(node->scan->path, place, reads);
-    if (node->kind == PLAN_VIRTUAL || node->kind == PLAN_DERIVED || node->kind == PLAN_AGAIN)
+    if (node->kind == PLAN_VIRTUAL || node->kind == PLAN_DERIVED || node->kind == PLAN_CTE_REUSE)
         note_whole(place, reads);
     if (node->input != NULL) note_node(node->input, place, reads);
     if (node->inner != NULL && node->kind != PLAN_LOOKUP)

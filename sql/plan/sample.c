@@ -21,7 +21,7 @@ struct sample {
     struct slice rows[SAMPLE_ROWS_ALL];
     uint32_t row_count;
     struct eval_context eval;
-    struct diagnostics unheard;
+    struct diagnostics discarded;
     struct expr **conditions;
     uint32_t condition_count;
     uint64_t *read; /* the slots that the conditions read */
@@ -113,14 +113,14 @@ static bool sample_open(struct sample *sample, struct planner *planner,
                         const struct bound_table *table, uint32_t condition_max) {
     const struct table_statistics *statistics = plan_statistics(planner, table->base);
     *sample = (struct sample){.planner = planner};
-    bool is_asked = statistics != NULL && planner->input->eval != NULL &&
-                    rule_is_on(planner, RULE_CONDITION_FANOUT);
-    if (is_asked) sample->row_count = statistics_rows(statistics, table->base, sample->rows);
+    bool is_eligible = statistics != NULL && planner->input->eval != NULL &&
+                       rule_is_on(planner, RULE_CONDITION_FANOUT);
+    if (is_eligible) sample->row_count = statistics_rows(statistics, table->base, sample->rows);
     if (sample->row_count < SAMPLE_ROWS_FEW) return false;
     sample->eval = *planner->input->eval;
     sample->eval.arena = planner->sets;
-    sample->eval.diagnostics = &sample->unheard;
-    diagnostics_open(&sample->unheard, planner->sets, 0);
+    sample->eval.diagnostics = &sample->discarded;
+    diagnostics_open(&sample->discarded, planner->sets, 0);
     sample->eval.slots =
         arena_alloc_zeroed(planner->sets, planner->slot_words * 64 * sizeof(struct value));
     sample->conditions = arena_array(planner->sets, struct expr *, condition_max + 1);

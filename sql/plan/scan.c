@@ -28,7 +28,7 @@ struct access_path *plan_path_best(struct planner *planner, const struct scan_go
     return access_best(&input);
 }
 
-struct access_path *plan_path_weighed(struct planner *planner, const struct scan_goal *want) {
+struct access_path *plan_path_recorded(struct planner *planner, const struct scan_goal *want) {
     struct access_input input = plan_access_input(planner, want);
     input.weighed = &planner->ranges;
     return access_best(&input);
@@ -462,7 +462,7 @@ enum status plan_scan_with(struct planner *planner, const struct scan_goal *want
 
 enum status plan_scan_make(struct planner *planner, const struct scan_goal *want,
                            struct plan_scan **out) {
-    struct access_path *path = plan_path_weighed(planner, want);
+    struct access_path *path = plan_path_recorded(planner, want);
     struct access_path *skipping = plan_skip(planner, want, path);
     return plan_scan_with(planner, want, skipping != NULL ? skipping : path, out);
 }

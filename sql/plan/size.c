@@ -15,10 +15,10 @@ static void size_remember(struct planner *planner, const struct table *table,
     for (uint32_t i = 0; i < planner->size_count; i++)
         if (planner->sizes[i].table == table) return;
     CHECK(planner->size_count < planner->input->bound->table_count);
-    planner->sizes[planner->size_count++] =
-        (struct plan_size){.table = table,
-                           .rows = statistics != NULL ? statistics->rows : (uint64_t)ROWS_SUPPOSED,
-                           .is_known = statistics != NULL};
+    planner->sizes[planner->size_count++] = (struct plan_size){
+        .table = table,
+        .rows = statistics != NULL ? statistics->rows : (uint64_t)ASSUMED_TABLE_ROWS,
+        .is_known = statistics != NULL};
 }
 
 const struct table_statistics *plan_statistics(struct planner *planner, const struct table *table) {

@@ -52,18 +52,18 @@ struct access_path *plan_skip(struct planner *planner, const struct scan_goal *w
                               const struct access_path *best) {
     const struct table *table = want->table->base;
     const struct table_statistics *statistics = plan_statistics(planner, table);
-    bool is_asked = statistics != NULL && !planner->wants_first_rows &&
-                    (double)statistics->rows > ROWS_SUPPOSED && want->conjunct_count > 0 &&
-                    want->table->lock_mode == LOCK_NONE && planner->modify == NULL &&
-                    rule_is_on(planner, RULE_SKIP_SCAN) &&
-                    (want->table->rules_off & HINT_RULE_SKIP_SCAN) == 0;
-    if (!is_asked || best->rows < 2 * COST_REQUEST * OUTWEIGHS) return NULL;
+    bool is_eligible = statistics != NULL && !planner->wants_first_rows &&
+                       (double)statistics->rows > ASSUMED_TABLE_ROWS && want->conjunct_count > 0 &&
+                       want->table->lock_mode == LOCK_NONE && planner->modify == NULL &&
+                       rule_is_on(planner, RULE_SKIP_SCAN) &&
+                       (want->table->rules_off & HINT_RULE_SKIP_SCAN) == 0;
+    if (!is_eligible || best->rows < 2 * COST_REQUEST * COST_MARGIN) return NULL;
     const struct access_input input = plan_access_input(planner, want);
     struct access_path *found = NULL;
-    double cost = best->rows / OUTWEIGHS;
+    double cost = best->rows / COST_MARGIN;
     bool is_possible = false;
     for (uint32_t i = 0; i < table->definition->index_count; i++) {
-        struct access_path *path = access_behind_first(&input, i);
+        struct access_path *path = access_for_skip_scan(&input, i);
         double own = path == NULL ? INFINITY : cost_skipping(planner, want, path);
         is_possible |= own < INFINITY;
         if (own >= cost) continue;

@@ -132,7 +132,7 @@ enum status plan_apply_item(struct planner *planner, const struct plan_node *inp
     plan_gather_begin(planner, &gathering, input, known);
     enum status status = plan_query_make(planner, query, known, &item->plan);
     plan_gather_end(planner, item);
-    if (status == STATUS_OK) plan_mark_hasty(item->plan->root);
+    if (status == STATUS_OK) plan_mark_may_stop_early(item->plan->root);
     return status;
 }
 

@@ -61,7 +61,7 @@ static bool is_in_items(const struct bound_select *select, const struct bound_su
     return false;
 }
 
-bool plan_has_items_in_turn(const struct bound_query *query) {
+bool plan_has_sequential_items(const struct bound_query *query) {
     const struct bound_select *select = query->arm_count == 1 ? query->arms[0].select : NULL;
     if (select == NULL || select->row_subquery_count == 0) return false;
     if (select->is_grouped || select->is_distinct || select->having_count > 0 ||
@@ -197,10 +197,10 @@ static bool order_needs_items(const struct bound_query *query, const struct plan
     return false;
 }
 
-#define SUBQUERIES_IN_TURN_MAX 64 /* each one makes the operator tree deeper */
+#define SEQUENTIAL_SUBQUERIES_MAX 64 /* each one makes the operator tree deeper */
 
-enum status plan_items_in_turn(struct planner *planner, const struct bound_query *query,
-                               const uint64_t *known, struct plan_query **out) {
+enum status plan_sequential_items(struct planner *planner, const struct bound_query *query,
+                                  const uint64_t *known, struct plan_query **out) {
     const struct bound_select *select = query->arms[0].select;
     struct bound_select *rows = arena_new(planner->arena, struct bound_select);
     *rows = *select;
@@ -210,8 +210,8 @@ enum status plan_items_in_turn(struct planner *planner, const struct bound_query
     for (uint32_t i = 0; i < select->row_subquery_count; i++)
         if (!is_in_items(select, select->row_subqueries[i]))
             rows->row_subqueries[rows->row_subquery_count++] = select->row_subqueries[i];
-    if (select->row_subquery_count - rows->row_subquery_count > SUBQUERIES_IN_TURN_MAX)
-        return diagnostics_unsupported_count(planner->input->diagnostics, SUBQUERIES_IN_TURN_MAX,
+    if (select->row_subquery_count - rows->row_subquery_count > SEQUENTIAL_SUBQUERIES_MAX)
+        return diagnostics_unsupported_count(planner->input->diagnostics, SEQUENTIAL_SUBQUERIES_MAX,
                                              "subqueries in a select list that uses variables");
     struct plan_node *items;
     enum status status = plan_select(planner, rows, known, &items);
@@ -236,7 +236,7 @@ enum status plan_items_in_turn(struct planner *planner, const struct bound_query
 static const struct bound_query *derived_query(const struct join_relation *relation) {
     bool is_derived = relation->on == NULL && relation->from != NULL &&
                       relation->from->kind == FROM_TABLE &&
-                      relation->from->table->kind == BOUND_DERIVED && !relation->is_of_each;
+                      relation->from->table->kind == BOUND_DERIVED && !relation->reads_outer_row;
     return is_derived ? relation->from->table->query : NULL;
 }
 

@@ -340,7 +340,7 @@ static struct plan_entry *entry_for_values(struct session *session, const struct
         .arena = arena, .statistics = statistics_of, .statistics_context = session};
     struct slice classes;
     planning_values(session, query, &input);
-    plan_weigh(entry->plan, &input, &classes);
+    plan_classify(entry->plan, &input, &classes);
     if (memcmp(classes.data, entry->plan->classes, classes.size) == 0) return entry;
     plan_cache_give(session->server->plans, entry);
     struct buffer other = buffer_of(arena);

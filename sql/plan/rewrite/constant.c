@@ -136,7 +136,7 @@ static bool may_change(const struct condition_pending *condition) {
            (expr->flags & EXPR_HAS_SUBQUERY) == 0;
 }
 
-void plan_carry_constants(struct planner *planner, struct conditions *where) {
+void plan_propagate_constants(struct planner *planner, struct conditions *where) {
     const struct expr *column;
     struct expr *constant;
     if (where->count < 2 || where->count > CONDITIONS_MAX) return;

@@ -47,7 +47,7 @@ static bool is_null_of_nothing(struct planner *planner, const struct bound_selec
     return plan_is_null_with(select->items[0].expr, slots);
 }
 
-static const struct bound_select *aggregate_asked(struct planner *planner,
+static const struct bound_select *aggregate_block(struct planner *planner,
                                                   const struct bound_subquery *subquery) {
     const struct bound_query *query = subquery->query;
     bool is_one = subquery->kind == SUBQUERY_SCALAR && subquery->is_correlated &&
@@ -77,7 +77,7 @@ static struct expr *key_of(struct planner *planner, const struct grouping *group
         struct expr *key = condition->args[i], *other = condition->args[1 - i];
         bool is_key = key->kind == EXPR_COLUMN && key->type.kind != COLUMN_TIMESTAMP &&
                       slots_contain(planner, grouping->inner, slots_of(planner, key)) &&
-                      !slots_meet(planner, grouping->inner, slots_of(planner, other)) &&
+                      !slots_intersect(planner, grouping->inner, slots_of(planner, other)) &&
                       join_equals_one(condition, key, other);
         if (is_key) return key;
     }
@@ -90,7 +90,7 @@ static bool reads_outside(struct planner *planner, const struct grouping *groupi
     uint64_t *outer = slots_new(planner);
     for (uint32_t i = 0; i < grouping->subquery->outer_slot_count; i++)
         slots_set(outer, grouping->subquery->outer_slots[i]);
-    return slots_meet(planner, outer, slots_of(planner, expr));
+    return slots_intersect(planner, outer, slots_of(planner, expr));
 }
 
 static bool from_reads_outside(struct planner *planner, const struct grouping *grouping,
@@ -115,7 +115,7 @@ static bool aggregates_read_outside(struct planner *planner, const struct groupi
  * subquery cannot be decorrelated. */
 static bool grouping_find(struct planner *planner, const struct bound_subquery *subquery,
                           struct grouping *out) {
-    const struct bound_select *select = aggregate_asked(planner, subquery);
+    const struct bound_select *select = aggregate_block(planner, subquery);
     if (select == NULL) return false;
     uint32_t count = select->where_count + 1;
     *out = (struct grouping){.subquery = subquery,
@@ -165,7 +165,7 @@ static struct bound_query *grouped_query(struct planner *planner, const struct g
 }
 
 /* Returns whether a condition of WHERE rejects the row when the subquery's result is NULL. */
-static bool refuses_null(struct planner *planner, const struct conditions *where,
+static bool rejects_null(struct planner *planner, const struct conditions *where,
                          const struct bound_subquery *subquery) {
     uint64_t *slots = slots_new(planner);
     slots_set(slots, subquery->slot);
@@ -175,7 +175,7 @@ static bool refuses_null(struct planner *planner, const struct conditions *where
 }
 
 /* Estimates the cost of running the subquery for one outer row. */
-static double cost_of_asking(struct planner *planner, const struct grouping *grouping) {
+static double cost_per_outer_row(struct planner *planner, const struct grouping *grouping) {
     const struct bound_select *select = grouping->select;
     const struct bound_from *from = select->from;
     if (from->kind != FROM_TABLE || from->table->kind != BOUND_BASE) return COST_REQUEST;
@@ -201,13 +201,13 @@ static enum status grouping_join(struct planner *planner, const struct grouping 
     enum status status = plan_query_make(planner, grouped_query(planner, grouping), known, &plan);
     if (status != STATUS_OK) return status;
     double cost = plan->root->cost + plan->root->rows;
-    double each = cost_of_asking(planner, grouping);
+    double each = cost_per_outer_row(planner, grouping);
     /* Batched runs stay cheap even if the LIMIT is reached late, so only for them is the LIMIT
      * taken into account. */
     if (each < COST_REQUEST)
         outer_rows =
             MIN(outer_rows, ROWS_PER_MATCH * join_rows_wanted(planner, relations, where, known));
-    if (outer_rows * each < OUTWEIGHS * cost) return STATUS_OK;
+    if (outer_rows * each < COST_MARGIN * cost) return STATUS_OK;
     rule_fired(planner, RULE_SUBQUERY_TO_DERIVED);
     subquery_place(planner, grouping->subquery);
     for (uint32_t i = 0; i < grouping->key_count; i++)
@@ -217,15 +217,15 @@ static enum status grouping_join(struct planner *planner, const struct grouping 
     return join_relation_add(planner, relations, &relation);
 }
 
-enum status join_groups(struct planner *planner, struct conditions *where, const uint64_t *known,
-                        struct join_relations *relations) {
+enum status join_decorrelate_aggregates(struct planner *planner, struct conditions *where,
+                                        const uint64_t *known, struct join_relations *relations) {
     const struct subqueries_pending *pending = planner->subqueries;
     bool is_on =
         pending != NULL && planner->modify == NULL && rule_is_on(planner, RULE_SUBQUERY_TO_DERIVED);
     for (uint32_t i = 0; is_on && i < pending->count && relations->count < JOIN_RELATIONS_MAX;
          i++) {
         struct grouping grouping;
-        bool may_join = !pending->is_placed[i] && refuses_null(planner, where, pending->items[i]) &&
+        bool may_join = !pending->is_placed[i] && rejects_null(planner, where, pending->items[i]) &&
                         grouping_find(planner, pending->items[i], &grouping);
         if (!may_join) continue;
         enum status status = grouping_join(planner, &grouping, where, known, relations);

@@ -28,20 +28,20 @@ static bool takes_conditions(const struct planner *planner, const struct bound_t
     if (table->kind == BOUND_CTE) {
         const struct bound_cte *cte = table->cte;
         query = cte->query;
-        is_own = !cte->is_recursive && !cte->is_open && cte->foreign_key_count == 1;
+        is_own = !cte->is_recursive && !cte->is_open && cte->reference_count == 1;
     }
     return is_own && query->limit == NULL && query->offset == NULL &&
            (table->rules_off & HINT_RULE_CONDITION_PUSHDOWN) == 0 &&
            rule_is_on(planner, RULE_DERIVED_CONDITION_PUSHDOWN);
 }
 
-void plan_inside_take(struct planner *planner, const struct bound_table *table,
-                      struct conditions *conditions, struct inside *inside) {
-    *inside = (struct inside){0};
+void plan_pushdown_take(struct planner *planner, const struct bound_table *table,
+                        struct conditions *conditions, struct pushdown *pushdown) {
+    *pushdown = (struct pushdown){0};
     if (!takes_conditions(planner, table)) return;
     uint64_t *own = slots_new(planner), *none = slots_new(planner);
     slots_of_table(table, own);
-    inside->conditions = arena_array(planner->arena, struct expr *, conditions->count + 1);
+    pushdown->conditions = arena_array(planner->arena, struct expr *, conditions->count + 1);
     for (uint32_t i = 0; i < conditions->count; i++) {
         struct condition_pending *item = &conditions->items[i];
         bool is_about_it = !item->is_used && !item->is_for_whole_rows &&
@@ -49,27 +49,27 @@ void plan_inside_take(struct planner *planner, const struct bound_table *table,
                            !slots_contain(planner, none, item->slots);
         if (!is_about_it) continue;
         item->is_used = true;
-        inside->conditions[inside->count++] = item->expr;
+        pushdown->conditions[pushdown->count++] = item->expr;
     }
-    if (inside->count > 0) rule_fired(planner, RULE_DERIVED_CONDITION_PUSHDOWN);
+    if (pushdown->count > 0) rule_fired(planner, RULE_DERIVED_CONDITION_PUSHDOWN);
 }
 
 /* ---- into a block ---- */
 
 /* Returns whether the expression could give different results for column values that compare equal,
  * such as 'a' and 'A' (DERIVED-PUSHDOWN-3). */
-static bool tells_equals_apart(const struct expr *expr, const struct expr *parent) {
+static bool distinguishes_equal_values(const struct expr *expr, const struct expr *parent) {
     if (expr->kind == EXPR_COLUMN) {
         bool has_equals = column_kind_is_text(expr->type.kind) || expr->type.kind == COLUMN_JSON;
         bool is_compared =
             parent != NULL && (parent->kind == EXPR_COMPARE || parent->kind == EXPR_IN ||
                                parent->kind == EXPR_BETWEEN);
-        bool is_asked = parent != NULL && parent->kind == EXPR_IS_NULL;
-        return has_equals && !is_asked &&
+        bool is_eligible = parent != NULL && parent->kind == EXPR_IS_NULL;
+        return has_equals && !is_eligible &&
                !(is_compared && parent->collation == expr->type.collation);
     }
     for (uint32_t i = 0; i < expr->arg_count; i++)
-        if (tells_equals_apart(expr->args[i], expr)) return true;
+        if (distinguishes_equal_values(expr->args[i], expr)) return true;
     return false;
 }
 
@@ -135,28 +135,28 @@ static bool block_takes(const struct bound_select *select) {
 /* The state of pushing conditions into a query and its arms. */
 struct pushing {
     struct planner *planner;
-    const struct inside *inside;
-    bool makes_classes; /* an enclosing set operation merges equal rows (DERIVED-PUSHDOWN-3) */
+    const struct pushdown *pushdown;
+    bool merges_equal_rows; /* an enclosing set operation merges equal rows (DERIVED-PUSHDOWN-3) */
 };
 
 /* Returns a copy of the block with the conditions added to its WHERE. Sets left[i] for each
  * condition that cannot be added. */
 static const struct bound_select *block_with(const struct pushing *pushing,
                                              const struct bound_select *select, bool *left) {
-    const struct inside *inside = pushing->inside;
+    const struct pushdown *pushdown = pushing->pushdown;
     struct planner *planner = pushing->planner;
-    bool makes_classes = pushing->makes_classes || select->is_grouped || select->is_distinct ||
-                         select->window_call_count > 0;
+    bool merges_equal_rows = pushing->merges_equal_rows || select->is_grouped ||
+                             select->is_distinct || select->window_call_count > 0;
     struct bound_select *narrower = arena_new(planner->arena, struct bound_select);
     *narrower = *select;
     narrower->where =
-        arena_array(planner->arena, struct expr *, select->where_count + inside->count);
+        arena_array(planner->arena, struct expr *, select->where_count + pushdown->count);
     if (select->where_count > 0)
         memcpy(narrower->where, select->where, select->where_count * sizeof *select->where);
-    for (uint32_t i = 0; i < inside->count; i++) {
+    for (uint32_t i = 0; i < pushdown->count; i++) {
         struct expr *below = NULL;
-        if (!makes_classes || !tells_equals_apart(inside->conditions[i], NULL))
-            below = condition_below(planner, select, inside->conditions[i]);
+        if (!merges_equal_rows || !distinguishes_equal_values(pushdown->conditions[i], NULL))
+            below = condition_below(planner, select, pushdown->conditions[i]);
         if (below != NULL)
             narrower->where[narrower->where_count++] = below;
         else
@@ -165,7 +165,7 @@ static const struct bound_select *block_with(const struct pushing *pushing,
     return narrower;
 }
 
-static bool makes_one_of_equals(const struct bound_query *query) {
+static bool removes_duplicates(const struct bound_query *query) {
     for (uint32_t i = 1; i < query->arm_count; i++)
         if (!query->arms[i].is_all || query->arms[i].op != ARM_UNION) return true;
     return false;
@@ -181,7 +181,7 @@ static const struct bound_query *query_with(const struct pushing *pushing,
                                             const struct bound_query *query, bool *left) {
     struct planner *planner = pushing->planner;
     struct pushing own = *pushing;
-    own.makes_classes |= makes_one_of_equals(query);
+    own.merges_equal_rows |= removes_duplicates(query);
     struct bound_query *copy = arena_new(planner->arena, struct bound_query);
     *copy = *query;
     copy->arms = arena_array(planner->arena, struct bound_arm, query->arm_count);
@@ -193,21 +193,22 @@ static const struct bound_query *query_with(const struct pushing *pushing,
         else if (arm->query != NULL && query_takes(arm->query))
             arm->query = (struct bound_query *)(uintptr_t)query_with(&own, arm->query, left);
         else
-            memset(left, true, pushing->inside->count * sizeof *left);
+            memset(left, true, pushing->pushdown->count * sizeof *left);
     }
     return copy;
 }
 
-const struct bound_query *
-plan_inside_below(struct planner *planner, const struct bound_query *query, struct inside *inside) {
-    if (inside->count == 0 || !query_takes(query)) return query;
-    const struct pushing pushing = {.planner = planner, .inside = inside};
-    bool *left = arena_alloc_zeroed(planner->arena, inside->count * sizeof *left);
+const struct bound_query *plan_pushdown_into_query(struct planner *planner,
+                                                   const struct bound_query *query,
+                                                   struct pushdown *pushdown) {
+    if (pushdown->count == 0 || !query_takes(query)) return query;
+    const struct pushing pushing = {.planner = planner, .pushdown = pushdown};
+    bool *left = arena_alloc_zeroed(planner->arena, pushdown->count * sizeof *left);
     query = query_with(&pushing, query, left);
     uint32_t kept = 0;
-    for (uint32_t i = 0; i < inside->count; i++)
-        if (left[i]) inside->conditions[kept++] = inside->conditions[i];
-    inside->count = kept;
+    for (uint32_t i = 0; i < pushdown->count; i++)
+        if (left[i]) pushdown->conditions[kept++] = pushdown->conditions[i];
+    pushdown->count = kept;
     return query;
 }
 
@@ -229,14 +230,15 @@ static struct expr *condition_above(struct planner *planner, const struct bound_
     return copy;
 }
 
-void plan_inside_filter(struct planner *planner, const struct inside *inside,
-                        struct plan_query *plan) {
-    if (inside->count == 0) return;
+void plan_pushdown_filter(struct planner *planner, const struct pushdown *pushdown,
+                          struct plan_query *plan) {
+    if (pushdown->count == 0) return;
     struct plan_node *filter = node_new(planner, PLAN_FILTER, plan->root);
-    filter->filter.conditions = arena_array(planner->arena, struct expr *, inside->count);
-    filter->filter.condition_count = inside->count;
-    for (uint32_t i = 0; i < inside->count; i++) {
-        filter->filter.conditions[i] = condition_above(planner, plan->bound, inside->conditions[i]);
+    filter->filter.conditions = arena_array(planner->arena, struct expr *, pushdown->count);
+    filter->filter.condition_count = pushdown->count;
+    for (uint32_t i = 0; i < pushdown->count; i++) {
+        filter->filter.conditions[i] =
+            condition_above(planner, plan->bound, pushdown->conditions[i]);
     }
     filter->rows = MAX(1.0, plan->root->rows / 3);
     plan->root = filter;

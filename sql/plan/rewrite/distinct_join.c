@@ -12,7 +12,7 @@
 static bool conditions_read(const struct planner *planner, const struct conditions *conditions,
                             const uint64_t *slots) {
     for (uint32_t i = 0; conditions != NULL && i < conditions->count; i++)
-        if (slots_meet(planner, conditions->items[i].slots, slots)) return true;
+        if (slots_intersect(planner, conditions->items[i].slots, slots)) return true;
     return false;
 }
 
@@ -36,7 +36,7 @@ static bool only_filters(struct planner *planner, const struct bound_select *sel
             return false;
         expr_slots(select->items[i].expr, read);
     }
-    return is_own && !slots_meet(planner, read, relation->slots);
+    return is_own && !slots_intersect(planner, read, relation->slots);
 }
 
 /* Makes the relation a semi-join, and undoes that unless the estimated cost falls clearly. */
@@ -49,7 +49,7 @@ static void semijoin_try(struct planner *planner, struct conditions *where, cons
         struct condition_pending *item = &rest.items[i];
         *item = where->items[i];
         if (item->is_for_whole_rows) return;
-        if (item->is_used || !slots_meet(planner, item->slots, relation->slots)) continue;
+        if (item->is_used || !slots_intersect(planner, item->slots, relation->slots)) continue;
         conditions_add(planner, on, item->expr);
         item->is_used = true;
     }
@@ -57,8 +57,8 @@ static void semijoin_try(struct planner *planner, struct conditions *where, cons
     relation->kind = JOIN_SEMI;
     relation->on = on;
     relation->after = join_relations_read(planner, relations, on) & ~BIT(place);
-    bool is_better = cost > COST_REQUEST + ROWS_SUPPOSED && join_has_order(relations) &&
-                     join_estimate(planner, relations, &rest, known).cost * OUTWEIGHS < cost;
+    bool is_better = cost > COST_REQUEST + ASSUMED_TABLE_ROWS && join_has_order(relations) &&
+                     join_estimate(planner, relations, &rest, known).cost * COST_MARGIN < cost;
     if (!is_better) {
         *relation = before;
         return;

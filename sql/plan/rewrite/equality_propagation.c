@@ -87,7 +87,7 @@ static bool is_of_columns(const struct expr *equality) {
            is_same_type(equality->args[0], equality->args[1]);
 }
 
-void join_equalities(struct planner *planner, struct conditions *where) {
+void join_propagate_equalities(struct planner *planner, struct conditions *where) {
     uint32_t equalities = 0;
     if (!rule_is_on(planner, RULE_EQUALITY_PROPAGATION)) return;
     for (uint32_t i = 0; i < where->count; i++) equalities += is_equality(&where->items[i]);

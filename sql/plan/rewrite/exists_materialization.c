@@ -32,7 +32,7 @@ struct materialization {
 static bool reads(struct planner *planner, const struct expr *expr, const uint64_t *slots) {
     uint64_t *read = slots_new(planner);
     expr_slots(expr, read);
-    return slots_meet(planner, read, slots);
+    return slots_intersect(planner, read, slots);
 }
 
 /* Returns the block joined with the tables and conditions of the EXISTS that is its condition
@@ -82,8 +82,8 @@ block_flattened(struct planner *planner, const struct bound_select *select, cons
         const struct bound_subquery *nested =
             select->where[i]->kind == EXPR_SLOT ? select->where[i]->subquery : NULL;
         bool is_wanted = nested != NULL && nested->kind == SUBQUERY_EXISTS &&
-                         slots_meet(planner, outer, plan_subquery_reads(planner, nested));
-        const struct bound_select *inner = is_wanted ? join_block_asked(planner, nested) : NULL;
+                         slots_intersect(planner, outer, plan_subquery_reads(planner, nested));
+        const struct bound_select *inner = is_wanted ? join_semijoin_block(planner, nested) : NULL;
         if (inner != NULL && has_base_tables(inner) && !plan_locks_rows(planner, inner->from) &&
             select->table_count + inner->table_count <= FLATTENED_TABLES_MAX)
             select = block_joined(planner, select, i);
@@ -104,7 +104,8 @@ static bool conditions_divide(struct planner *planner, const uint64_t *known,
     const struct bound_select *select = block_flattened(planner, written, outer);
     if (join_on_reads(planner, select->from, outer)) return false;
     for (uint32_t i = 0; i < select->row_subquery_count; i++)
-        if (slots_meet(planner, outer, plan_subquery_reads(planner, select->row_subqueries[i])))
+        if (slots_intersect(planner, outer,
+                            plan_subquery_reads(planner, select->row_subqueries[i])))
             return false;
     struct bound_select *block = own->block = arena_new(planner->arena, struct bound_select);
     *block = *select;
@@ -181,7 +182,7 @@ static enum status join_as_values(struct planner *planner, const struct join_out
     for (uint32_t i = 0; i < own->on->count; i++)
         conditions_add(planner, side->where, own->on->items[i].expr);
     struct join_relation relation = {
-        .node = join_different_values(planner, own->rows, keys, own->on->count)};
+        .node = join_distinct_values(planner, own->rows, keys, own->on->count)};
     relation.slots = node_slots(planner, relation.node);
     return join_relation_add(planner, side->relations, &relation);
 }
@@ -228,9 +229,9 @@ enum status join_materialized(struct planner *planner, const struct join_outer_s
     const bool is_batched = select->from->kind == FROM_TABLE && select->row_subquery_count == 0;
     const struct join_estimate outer =
         join_estimate(planner, side->relations, side->where, side->known);
-    const bool may_lead = kind == JOIN_SEMI && outer.cost > COST_REQUEST + ROWS_SUPPOSED;
+    const bool may_lead = kind == JOIN_SEMI && outer.cost > COST_REQUEST + ASSUMED_TABLE_ROWS;
     struct materialization own = {.subquery = subquery};
-    if (!may_lead && (locks || is_batched || outer.rows <= OUTWEIGHS)) return STATUS_OK;
+    if (!may_lead && (locks || is_batched || outer.rows <= COST_MARGIN)) return STATUS_OK;
     if (!conditions_divide(planner, side->known, &own) || !plan_may_try_alternative(planner))
         return STATUS_OK;
     const uint64_t rules_used = planner->rules_used;
@@ -239,9 +240,9 @@ enum status join_materialized(struct planner *planner, const struct join_outer_s
     double wanted = join_rows_wanted(planner, side->relations, side->where, side->known);
     double selectivity = MIN(1.0, wanted / MAX(1.0, MIN(outer.rows, own.rows->rows)));
     double asking = selectivity * outer.rows * (is_batched ? COST_KEY : COST_REQUEST);
-    double making = COST_REQUEST + own.rows->cost + own.rows->rows * COST_KEPT;
+    double making = COST_REQUEST + own.rows->cost + own.rows->rows * COST_HASH_BUILD;
     const struct bound_item *keys = may_lead ? keys_of(planner, &own) : NULL;
-    bool leads = keys != NULL && OUTWEIGHS * (making + own.rows->rows * COST_KEY) <
+    bool leads = keys != NULL && COST_MARGIN * (making + own.rows->rows * COST_KEY) <
                                      selectivity * outer.cost + asking;
     *is_joined_out = leads || (!locks && !is_batched && making < asking && has_equality(own.on));
     if (!*is_joined_out) {

@@ -21,25 +21,25 @@
 #include "sql/plan/cost.h"
 #include "sql/plan/join.h"
 
-struct question {
+struct candidate {
     const struct bound_subquery *subquery;
     bool is_negated, is_probed;
 };
 
-static struct question question_of(const struct condition_pending *condition) {
+static struct candidate candidate_of(const struct condition_pending *condition) {
     const struct expr *expr = condition->expr;
     if (expr->kind == EXPR_IS_TRUE && (expr->flags & EXPR_IS_NEGATED) == 0) expr = expr->args[0];
-    struct question question = {.is_negated = expr->kind == EXPR_NOT,
-                                .is_probed = condition->is_probed};
-    if (question.is_negated) expr = expr->args[0];
-    if (!condition->is_used && expr->kind == EXPR_SLOT) question.subquery = expr->subquery;
-    return question;
+    struct candidate candidate = {.is_negated = expr->kind == EXPR_NOT,
+                                  .is_probed = condition->is_probed};
+    if (candidate.is_negated) expr = expr->args[0];
+    if (!condition->is_used && expr->kind == EXPR_SLOT) candidate.subquery = expr->subquery;
+    return candidate;
 }
 
 static bool reads(struct planner *planner, const struct expr *expr, const uint64_t *slots) {
     uint64_t *read = slots_new(planner);
     expr_slots(expr, read);
-    return slots_meet(planner, read, slots);
+    return slots_intersect(planner, read, slots);
 }
 
 /* Returns whether the table's rows are the same for every outer row. */
@@ -72,8 +72,8 @@ static bool is_own_from(struct planner *planner, const struct bound_from *from,
            is_own_from(planner, from->right, outer);
 }
 
-const struct bound_select *join_block_asked(struct planner *planner,
-                                            const struct bound_subquery *subquery) {
+const struct bound_select *join_semijoin_block(struct planner *planner,
+                                               const struct bound_subquery *subquery) {
     const struct bound_query *query = subquery->query;
     if (query->arm_count != 1 || query->offset != NULL) return NULL;
     if (query->limit != NULL && subquery->kind != SUBQUERY_EXISTS) return NULL;
@@ -104,15 +104,15 @@ static bool has_no_null(const struct bound_subquery *subquery) {
     return true;
 }
 
-static bool may_join(struct planner *planner, const struct question *question) {
-    if (question->subquery == NULL || !subquery_is_pending(planner, question->subquery))
+static bool may_join(struct planner *planner, const struct candidate *candidate) {
+    if (candidate->subquery == NULL || !subquery_is_pending(planner, candidate->subquery))
         return false;
-    if (!question->subquery->is_correlated && !question->is_probed) return false;
-    if (join_block_asked(planner, question->subquery) == NULL) return false;
-    if (waits_for_subquery(question->subquery)) return false;
-    if (question->subquery->kind == SUBQUERY_EXISTS) return true;
-    return question->subquery->kind == SUBQUERY_IN &&
-           (!question->is_negated || has_no_null(question->subquery));
+    if (!candidate->subquery->is_correlated && !candidate->is_probed) return false;
+    if (join_semijoin_block(planner, candidate->subquery) == NULL) return false;
+    if (waits_for_subquery(candidate->subquery)) return false;
+    if (candidate->subquery->kind == SUBQUERY_EXISTS) return true;
+    return candidate->subquery->kind == SUBQUERY_IN &&
+           (!candidate->is_negated || has_no_null(candidate->subquery));
 }
 
 struct expr *join_compared(struct planner *planner, const struct bound_select *select,
@@ -134,7 +134,8 @@ uint64_t join_relations_read(const struct planner *planner, const struct join_re
     for (uint32_t i = 0; i < relations->count; i++) {
         all |= BIT(i);
         for (uint32_t k = 0; k < on->count; k++)
-            if (slots_meet(planner, on->items[k].slots, relations->items[i].slots)) read |= BIT(i);
+            if (slots_intersect(planner, on->items[k].slots, relations->items[i].slots))
+                read |= BIT(i);
     }
     return read != 0 ? read : all;
 }
@@ -146,15 +147,15 @@ static const struct bound_from *from_needed(struct planner *planner, const struc
         uint64_t *slots = slots_new(planner);
         join_slots_of_from(planner, from->right, slots);
         for (uint32_t i = 0; i < on->count; i++)
-            if (slots_meet(planner, on->items[i].slots, slots)) return from;
+            if (slots_intersect(planner, on->items[i].slots, slots)) return from;
         from = from->left;
     }
     return from;
 }
 
-static struct join_relation relation_of(struct planner *planner, const struct question *question,
+static struct join_relation relation_of(struct planner *planner, const struct candidate *candidate,
                                         const struct join_relations *relations) {
-    const struct bound_subquery *subquery = question->subquery;
+    const struct bound_subquery *subquery = candidate->subquery;
     const struct bound_select *select = subquery->query->arms[0].select;
     struct conditions *on = arena_new(planner->arena, struct conditions);
     plan_merge(planner, select);
@@ -164,7 +165,7 @@ static struct join_relation relation_of(struct planner *planner, const struct qu
         conditions_add(planner, on, join_compared(planner, select, subquery->comparisons[i]));
     if (subquery->query->limit != NULL) /* LIMIT 0 acts as a false condition */
         conditions_add(planner, on, subquery->query->limit);
-    struct join_relation relation = {.kind = question->is_negated ? JOIN_ANTI : JOIN_SEMI,
+    struct join_relation relation = {.kind = candidate->is_negated ? JOIN_ANTI : JOIN_SEMI,
                                      .on = on};
     relation.from = join_from_merged(planner, from_needed(planner, select->from, on), on);
     relation.after = join_relations_read(planner, relations, on);
@@ -178,7 +179,7 @@ double join_table_rows(struct planner *planner, const struct bound_from *from) {
     if (merged != NULL) return join_table_rows(planner, merged->from);
     if (from->table->kind != BOUND_BASE) return 0; /* computed once in either plan */
     const struct table_statistics *statistics = plan_statistics(planner, from->table->base);
-    return statistics == NULL ? ROWS_SUPPOSED : (double)statistics->rows;
+    return statistics == NULL ? ASSUMED_TABLE_ROWS : (double)statistics->rows;
 }
 
 /* Returns whether reading the subquery's tables once costs less than running it for each outer row
@@ -188,18 +189,18 @@ static bool is_worth_reading(struct planner *planner, const struct join_relation
                              const struct join_relations *relations) {
     if (relation->from->kind == FROM_TABLE) return true;
     double rows = join_table_rows(planner, relation->from);
-    return join_estimate(planner, relations, where, known).rows * COST_REQUEST > OUTWEIGHS * rows;
+    return join_estimate(planner, relations, where, known).rows * COST_REQUEST > COST_MARGIN * rows;
 }
 
 static enum status join_first_match(struct planner *planner, const struct join_outer_side *side,
-                                    const struct question *question, bool *is_joined_out) {
-    const struct bound_select *select = question->subquery->query->arms[0].select;
+                                    const struct candidate *candidate, bool *is_joined_out) {
+    const struct bound_select *select = candidate->subquery->query->arms[0].select;
     bool is_allowed =
         rule_is_on(planner, RULE_FIRSTMATCH) && (select->semijoins_off & SEMIJOIN_FIRSTMATCH) == 0;
     if (!is_allowed || select->row_subquery_count > 0) return STATUS_OK;
-    if (question->is_probed && select->from->kind != FROM_TABLE) return STATUS_OK;
+    if (candidate->is_probed && select->from->kind != FROM_TABLE) return STATUS_OK;
     const struct subqueries_pending before = *planner->subqueries;
-    const struct join_relation relation = relation_of(planner, question, side->relations);
+    const struct join_relation relation = relation_of(planner, candidate, side->relations);
     bool has_subqueries = planner->subqueries->count > before.count; /* from a merged view */
     if (has_subqueries ||
         !is_worth_reading(planner, &relation, side->where, side->known, side->relations)) {
@@ -211,23 +212,23 @@ static enum status join_first_match(struct planner *planner, const struct join_o
     return join_relation_add(planner, side->relations, &relation);
 }
 
-enum status join_questions(struct planner *planner, struct conditions *where, const uint64_t *known,
-                           struct join_relations *relations) {
+enum status join_add_semijoins(struct planner *planner, struct conditions *where,
+                               const uint64_t *known, struct join_relations *relations) {
     const struct join_outer_side side = {where, known, relations};
     if (!rule_is_on(planner, RULE_SEMIJOIN)) return STATUS_OK;
     for (uint32_t i = 0; i < where->count && relations->count < JOIN_RELATIONS_MAX; i++) {
-        const struct question question = question_of(&where->items[i]);
-        if (!may_join(planner, &question)) continue;
+        const struct candidate candidate = candidate_of(&where->items[i]);
+        if (!may_join(planner, &candidate)) continue;
         bool is_joined = false;
         enum status status = STATUS_OK;
-        if (!question.is_probed)
-            status = join_materialized(planner, &side, question.subquery,
-                                       question.is_negated ? JOIN_ANTI : JOIN_SEMI, &is_joined);
+        if (!candidate.is_probed)
+            status = join_materialized(planner, &side, candidate.subquery,
+                                       candidate.is_negated ? JOIN_ANTI : JOIN_SEMI, &is_joined);
         if (status == STATUS_OK && !is_joined)
-            status = join_first_match(planner, &side, &question, &is_joined);
+            status = join_first_match(planner, &side, &candidate, &is_joined);
         if (status != STATUS_OK) return status;
         if (!is_joined) continue;
-        subquery_place(planner, question.subquery);
+        subquery_place(planner, candidate.subquery);
         where->items[i].is_used = true;
     }
     return STATUS_OK;

@@ -105,7 +105,7 @@ static bool order_reads(struct planner *planner, const uint64_t *set) {
         uint64_t *read = slots_new(planner);
         if (expr == NULL) return true;
         expr_slots(expr, read);
-        if (slots_meet(planner, read, set)) return true;
+        if (slots_intersect(planner, read, set)) return true;
     }
     return false;
 }
@@ -117,7 +117,8 @@ static bool is_of_limited(const struct planner *planner, const struct conditions
 static bool is_awaited(struct planner *planner, const struct join_relation *relation,
                        const struct conditions *where) {
     for (uint32_t i = 0; i < where->count; i++)
-        if (!where->items[i].is_used && slots_meet(planner, where->items[i].slots, relation->slots))
+        if (!where->items[i].is_used &&
+            slots_intersect(planner, where->items[i].slots, relation->slots))
             return true;
     return order_reads(planner, relation->slots);
 }
@@ -155,8 +156,8 @@ static bool is_repeatable(const struct conditions *conditions, uint8_t later) {
     return true;
 }
 
-bool plan_may_try(const struct planner *planner, const struct conditions *where,
-                  const struct join_relations *relations) {
+bool plan_may_run_trials(const struct planner *planner, const struct conditions *where,
+                         const struct join_relations *relations) {
     const uint8_t later = plan_wants_first_groups(planner, where) ? 0 : EXPR_HAS_SUBQUERY;
     for (uint32_t i = 0; i < relations->count; i++) {
         const struct bound_table *table = join_relation_table(&relations->items[i]);
@@ -213,7 +214,7 @@ uint64_t plan_first_rows_leaders(struct planner *planner, const struct condition
                                  const uint64_t *known, const struct join_relations *relations) {
     bool is_limited = is_of_limited(planner, where) || plan_wants_first_groups(planner, where);
     if (!is_limited) return 0;
-    if (!plan_may_try(planner, where, relations) &&
+    if (!plan_may_run_trials(planner, where, relations) &&
         !plan_locks_first_rows(planner, where, relations))
         return 0;
     return relations_in_order(planner, where, known, relations);
@@ -233,7 +234,7 @@ const struct bound_column *plan_trial_scan(struct planner *planner, struct plan_
     const struct bound_column *count = plan_slot_new(planner, first->scan->bound, &type);
     if (count == NULL || !plan_scan_in_order(planner, first->scan, query, query->arms[0].select))
         return NULL;
-    first->is_hasty = 1;
+    first->may_stop_early = 1;
     return first->scan->trial = count;
 }
 
@@ -245,7 +246,7 @@ static struct plan_node *limit_make(struct planner *planner, struct plan_node *n
     limit->limit.limit = query->limit;
     limit->limit.offset = query->offset;
     limit->limit.keeps_offset = 1;
-    plan_mark_hasty(limit);
+    plan_mark_may_stop_early(limit);
     bool is_pushed =
         node->kind == PLAN_SCAN && !node->scan->is_gathered && node->scan->filter_count == 0;
     if (!is_pushed) return limit;

@@ -39,8 +39,8 @@ static struct expr *condition_of(struct planner *planner, const struct bound_sub
     const struct bound_select *select = subquery->query->arms[0].select;
     struct expr *arms[2] = {join_compared(planner, select, subquery->comparisons[column])};
     if (use == TRUE_OR_NOT || (arms[0]->flags & EXPR_NULLABLE) == 0) return arms[0];
-    arms[1] = plan_is_null_of(planner, arms[0]->args[1]);
-    return plan_logic_of(planner, EXPR_OR, arms, 2);
+    arms[1] = plan_make_is_null(planner, arms[0]->args[1]);
+    return plan_make_logic(planner, EXPR_OR, arms, 2);
 }
 
 static struct bound_subquery *narrowed(struct planner *planner,
@@ -81,7 +81,8 @@ static enum status probe_plan(struct planner *planner, const struct plan_node *i
 }
 
 static bool is_large(const struct plan_query *whole, double runs) {
-    return whole->root->cost > ROWS_SUPPOSED && runs * COST_KEY * OUTWEIGHS < whole->root->cost;
+    return whole->root->cost > ASSUMED_TABLE_ROWS &&
+           runs * COST_KEY * COST_MARGIN < whole->root->cost;
 }
 
 /* Estimates the number of distinct values that the subquery returns. */
@@ -95,8 +96,9 @@ static double values_of(struct planner *planner, const struct plan_query *whole)
                                      MAX(1.0, (double)statistics->rows)));
 }
 
-enum status join_weigh_probe(struct planner *planner, const struct join_outer_side *side,
-                             const struct plan_query *whole, struct condition_pending *condition) {
+enum status join_consider_probe(struct planner *planner, const struct join_outer_side *side,
+                                const struct plan_query *whole,
+                                struct condition_pending *condition) {
     const struct bound_subquery *subquery = condition->expr->subquery;
     if (!is_large(whole, 1) || !may_narrow(planner, subquery, TRUE_OR_NOT) ||
         plan_locks_rows(planner, side->where->block->from))
@@ -124,7 +126,7 @@ enum status join_weigh_probe(struct planner *planner, const struct join_outer_si
         cost =
             COST_KEY + (is_decided ? MIN(scan->path->rows, FIRST_MATCH_ROWS) : cost - COST_REQUEST);
     }
-    condition->is_probed = runs * cost * OUTWEIGHS < whole->root->cost;
+    condition->is_probed = runs * cost * COST_MARGIN < whole->root->cost;
     if (condition->is_probed) rule_fired(planner, RULE_IN_TO_EXISTS);
     return STATUS_OK;
 }
@@ -155,7 +157,7 @@ enum status plan_in_item(struct planner *planner, const struct apply_want *want,
     struct plan_apply probe = {.subquery = narrowed(planner, item->subquery, use)};
     double cost;
     status = probe_plan(planner, want->input, known, &probe, &cost);
-    if (status != STATUS_OK || runs * cost * OUTWEIGHS >= item->plan->root->cost) return status;
+    if (status != STATUS_OK || runs * cost * COST_MARGIN >= item->plan->root->cost) return status;
     *item = probe;
     rule_fired(planner, RULE_IN_TO_EXISTS);
     return STATUS_OK;

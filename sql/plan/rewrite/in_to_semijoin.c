@@ -56,8 +56,8 @@ static const struct bound_subquery *subquery_of(const struct condition_pending *
     return is_member ? subquery : NULL;
 }
 
-struct plan_node *join_different_values(struct planner *planner, struct plan_node *input,
-                                        const struct bound_item *items, uint32_t count) {
+struct plan_node *join_distinct_values(struct planner *planner, struct plan_node *input,
+                                       const struct bound_item *items, uint32_t count) {
     struct plan_node *distinct = node_new(planner, PLAN_DISTINCT, input);
     distinct->project.items = items;
     distinct->project.count = count;
@@ -75,12 +75,12 @@ static bool keeps_order(struct planner *planner, const struct join_relations *re
     const struct bound_table *table = join_relation_table(&relations->items[0]);
     if (table == NULL) return true;
     const struct table_statistics *statistics = plan_statistics(planner, table->base);
-    double rows = statistics == NULL ? ROWS_SUPPOSED : (double)statistics->rows;
-    return plan->root->rows < VALUES_FEW * MAX(rows, ROWS_SUPPOSED);
+    double rows = statistics == NULL ? ASSUMED_TABLE_ROWS : (double)statistics->rows;
+    return plan->root->rows < VALUES_FEW * MAX(rows, ASSUMED_TABLE_ROWS);
 }
 
-enum status join_members(struct planner *planner, struct conditions *where, const uint64_t *known,
-                         struct join_relations *relations) {
+enum status join_add_in_subqueries(struct planner *planner, struct conditions *where,
+                                   const uint64_t *known, struct join_relations *relations) {
     uint32_t count = where->count; /* the loop appends new conditions */
     if (!rule_is_on(planner, RULE_SEMIJOIN) || !rule_is_on(planner, RULE_MATERIALIZATION))
         return STATUS_OK;
@@ -91,7 +91,8 @@ enum status join_members(struct planner *planner, struct conditions *where, cons
         const struct bound_query *query = plan_without_order(planner, subquery->query);
         enum status status = plan_query_make(planner, query, known, &plan);
         const struct join_outer_side side = {where, known, relations};
-        if (status == STATUS_OK) status = join_weigh_probe(planner, &side, plan, &where->items[i]);
+        if (status == STATUS_OK)
+            status = join_consider_probe(planner, &side, plan, &where->items[i]);
         if (status != STATUS_OK) return status;
         if (where->items[i].is_probed || !keeps_order(planner, relations, plan)) continue;
         subquery_place(planner, subquery);
@@ -100,7 +101,7 @@ enum status join_members(struct planner *planner, struct conditions *where, cons
         for (uint32_t k = 0; k < subquery->column_count; k++)
             conditions_add(planner, where, subquery->comparisons[k]);
         struct join_relation relation = {
-            .node = join_different_values(planner, plan->root, plan->items, plan->item_count)};
+            .node = join_distinct_values(planner, plan->root, plan->items, plan->item_count)};
         relation.slots = node_slots(planner, relation.node);
         status = join_relation_add(planner, relations, &relation);
         if (status != STATUS_OK) return status;

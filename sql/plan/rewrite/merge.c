@@ -133,7 +133,7 @@ static struct expr *unless_missing(struct planner *planner, const struct bound_s
     struct expr *non_null_item = item_never_null(planner, select);
     if (non_null_item == NULL) return NULL;
     struct expr *choice = expr_new(planner->arena, EXPR_CASE, 3);
-    choice->args[0] = plan_is_null_of(planner, non_null_item);
+    choice->args[0] = plan_make_is_null(planner, non_null_item);
     choice->args[0]->flags |= EXPR_IS_NEGATED;
     choice->args[1] = value;
     choice->args[2] = expr_constant(planner->arena, value_null(), &value->type);
@@ -149,7 +149,7 @@ static struct expr *unless_missing(struct planner *planner, const struct bound_s
 static const struct bound_query *query_of(const struct bound_table *table) {
     if (table->kind == BOUND_DERIVED && !table->is_lateral) return table->query;
     bool is_named_once = table->kind == BOUND_CTE && !table->cte->is_recursive &&
-                         !table->cte->is_open && table->cte->foreign_key_count == 1;
+                         !table->cte->is_open && table->cte->reference_count == 1;
     return is_named_once ? table->cte->query : NULL;
 }
 
@@ -174,7 +174,7 @@ static const struct bound_select *plain_block(struct planner *planner,
                                               const struct bound_table *table) {
     const struct bound_query *query = query_of(table);
     if (query == NULL || query->arm_count != 1 || query->is_correlated) return NULL;
-    if (!plan_minds_order(planner, outer)) query = plan_without_order(planner, query);
+    if (!plan_depends_on_order(planner, outer)) query = plan_without_order(planner, query);
     if (query->order_count > 0 || query->limit != NULL || query->offset != NULL) return NULL;
     const struct bound_select *select = query->arms[0].select;
     if (select == NULL || select->from == NULL || select->options != 0) return NULL;
@@ -216,10 +216,10 @@ static bool is_read_early(struct planner *planner, const struct bound_select *ou
     uint64_t *own = slots_new(planner), *read = slots_new(planner);
     slots_of_table(table, own);
     slots_of_laterals(outer, read);
-    if (slots_meet(planner, own, read)) return true;
+    if (slots_intersect(planner, own, read)) return true;
     bool has_on = has_join(outer->from, BOUND_LEFT);
     for (uint32_t i = 0; has_on && i < outer->row_subquery_count; i++)
-        if (slots_meet(planner, own, plan_subquery_reads(planner, outer->row_subqueries[i])))
+        if (slots_intersect(planner, own, plan_subquery_reads(planner, outer->row_subqueries[i])))
             return true;
     return false;
 }
@@ -294,7 +294,7 @@ static void merge_table(struct planner *planner, const struct bound_select *oute
             value = unless_missing(planner, select, value);
         if (value == NULL) return;
         expr_measure(value);
-        node_count += (uint64_t)(value->size - 1) * column->foreign_key_count;
+        node_count += (uint64_t)(value->size - 1) * column->reference_count;
         /* too large (MERGE-5) */
         if (value->depth > MERGED_DEPTH_MAX || node_count > MERGED_NODES_MAX) return;
         merged->columns[i] = value;

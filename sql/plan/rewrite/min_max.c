@@ -129,7 +129,7 @@ static struct plan_node *node_of_end(struct planner *planner, const struct plan_
     }
     struct plan_node *limit = node_new(planner, PLAN_LIMIT, node);
     limit->limit.limit = one;
-    plan_mark_hasty(limit);
+    plan_mark_may_stop_early(limit);
     return limit;
 }
 
@@ -155,7 +155,7 @@ static struct plan_node *node_of_ends(struct planner *planner, const struct plan
     return node;
 }
 
-bool plan_read_ends(struct planner *planner, struct plan_node *grouped) {
+bool plan_min_max(struct planner *planner, struct plan_node *grouped) {
     if (!rule_is_on(planner, RULE_INDEX_ENDS) || !may_read_ends(grouped)) return false;
     const struct plan_group *group = grouped->group;
     uint32_t count = group->aggregate_count, scan_count = planner->scan_count;

@@ -10,7 +10,7 @@
 #include "sql/expr/node.h"
 #include "sql/plan/private.h"
 
-struct expr *plan_is_null_of(struct planner *planner, struct expr *value) {
+struct expr *plan_make_is_null(struct planner *planner, struct expr *value) {
     struct expr *test = expr_new(planner->arena, EXPR_IS_NULL, 1);
     test->args[0] = value;
     test->type = column_type_bigint(0);

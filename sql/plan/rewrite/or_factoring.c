@@ -50,8 +50,8 @@ static void add_common(struct planner *planner, const struct disjunction *any,
     }
 }
 
-struct expr *plan_logic_of(struct planner *planner, enum expr_kind kind, struct expr **parts,
-                           uint32_t count) {
+struct expr *plan_make_logic(struct planner *planner, enum expr_kind kind, struct expr **parts,
+                             uint32_t count) {
     if (count == 1) return parts[0];
     struct expr *expr = expr_new(planner->arena, kind, count);
     memcpy(expr->args, parts, count * sizeof *parts);
@@ -69,11 +69,11 @@ static struct expr *arm_about(struct planner *planner, const struct arm *arm,
     for (uint32_t i = 0; i < arm->count; i++) {
         uint64_t *read = slots_new(planner);
         expr_slots(arm->parts[i], read);
-        bool is_about = may_repeat(arm->parts[i]) && slots_meet(planner, slots, read) &&
+        bool is_about = may_repeat(arm->parts[i]) && slots_intersect(planner, slots, read) &&
                         slots_contain(planner, slots, read);
         if (is_about) parts[count++] = arm->parts[i];
     }
-    return count > 0 ? plan_logic_of(planner, EXPR_AND, parts, count) : NULL;
+    return count > 0 ? plan_make_logic(planner, EXPR_AND, parts, count) : NULL;
 }
 
 static void add_about(struct planner *planner, const struct disjunction *any,
@@ -85,11 +85,11 @@ static void add_about(struct planner *planner, const struct disjunction *any,
         parts[i] = arm_about(planner, &any->arms[i], slots);
         if (parts[i] == NULL) return;
     }
-    conditions_add(planner, conditions, plan_logic_of(planner, EXPR_OR, parts, any->count));
+    conditions_add(planner, conditions, plan_make_logic(planner, EXPR_OR, parts, any->count));
 }
 
-static void imply_of(struct planner *planner, const struct bound_select *select, struct expr *expr,
-                     struct conditions *conditions) {
+static void factor_or(struct planner *planner, const struct bound_select *select, struct expr *expr,
+                      struct conditions *conditions) {
     if (expr->kind != EXPR_OR || expr->arg_count > ARMS_MAX) return;
     struct disjunction *any = arena_new(planner->arena, struct disjunction);
     any->count = expr->arg_count;
@@ -100,11 +100,11 @@ static void imply_of(struct planner *planner, const struct bound_select *select,
         add_about(planner, any, select->tables[i], conditions);
 }
 
-void plan_imply(struct planner *planner, const struct bound_select *select,
-                struct conditions *conditions) {
+void plan_factor_ors(struct planner *planner, const struct bound_select *select,
+                     struct conditions *conditions) {
     if (select->table_count < 2 || !rule_is_on(planner, RULE_IMPLIED_CONDITIONS)) return;
     uint32_t before = conditions->count;
     for (uint32_t i = 0; i < select->where_count; i++)
-        imply_of(planner, select, select->where[i], conditions);
+        factor_or(planner, select, select->where[i], conditions);
     if (conditions->count > before) rule_fired(planner, RULE_IMPLIED_CONDITIONS);
 }

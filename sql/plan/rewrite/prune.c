@@ -108,7 +108,7 @@ static void note_operator(struct pruning *pruning, const struct plan_node *node)
     case PLAN_LOOKUP:
     case PLAN_HASH: /* its keys are among the conditions */
     case PLAN_LOOP:
-    case PLAN_EACH:
+    case PLAN_LATERAL:
         note_exprs(pruning, node->join->conditions, node->join->condition_count);
         note_node(pruning, node->join->apply);
         return;
@@ -126,7 +126,7 @@ static void note_operator(struct pruning *pruning, const struct plan_node *node)
     case PLAN_PROJECT:
     case PLAN_DISTINCT: note_items(pruning, node->project.items, node->project.count); return;
     case PLAN_SORT: note_order(pruning, node->sort.order, node->sort.order_count); return;
-    case PLAN_AGAIN: note_node(pruning, (struct plan_node *)(uintptr_t)node->owner); return;
+    case PLAN_CTE_REUSE: note_node(pruning, (struct plan_node *)(uintptr_t)node->owner); return;
     case PLAN_VIRTUAL:
     case PLAN_JSON:
     case PLAN_VALUES:
@@ -134,7 +134,7 @@ static void note_operator(struct pruning *pruning, const struct plan_node *node)
     case PLAN_ONCE:
     case PLAN_NEVER:
     case PLAN_DERIVED:
-    case PLAN_WORK:
+    case PLAN_CTE_WORK:
     case PLAN_LIMIT: return;
     }
 }

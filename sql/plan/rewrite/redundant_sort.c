@@ -45,17 +45,17 @@ static bool has_whole_key(struct planner *planner, const struct bound_select *se
 
 /* Returns whether the select list contains a unique key of every table in `from`
  * (REDUNDANT-SORT-1). */
-static bool tells_rows_apart(struct planner *planner, const struct bound_select *select,
-                             const struct bound_from *from) {
+static bool selects_unique_rows(struct planner *planner, const struct bound_select *select,
+                                const struct bound_from *from) {
     if (from->kind == FROM_JOIN)
-        return tells_rows_apart(planner, select, from->left) &&
-               tells_rows_apart(planner, select, from->right);
+        return selects_unique_rows(planner, select, from->left) &&
+               selects_unique_rows(planner, select, from->right);
     const struct bound_select *merged = plan_merged_select(planner, from->table);
-    if (merged != NULL) return tells_rows_apart(planner, select, merged->from);
+    if (merged != NULL) return selects_unique_rows(planner, select, merged->from);
     return from->table->kind == BOUND_BASE && has_whole_key(planner, select, from->table);
 }
 
-static bool tells_groups_apart(const struct bound_select *select) {
+static bool selects_all_group_keys(const struct bound_select *select) {
     if (select->group_count > PLAN_KEYS_COMPARED_MAX) return false;
     for (uint32_t i = 0; i < select->group_count; i++) {
         uint32_t item = 0;
@@ -68,8 +68,8 @@ static bool tells_groups_apart(const struct bound_select *select) {
 
 bool plan_distinct_is_needless(struct planner *planner, const struct bound_select *select) {
     if (!rule_is_on(planner, RULE_NEEDLESS_DISTINCT) || select->from == NULL) return false;
-    bool is_needless = select->is_grouped ? tells_groups_apart(select)
-                                          : tells_rows_apart(planner, select, select->from);
+    bool is_needless = select->is_grouped ? selects_all_group_keys(select)
+                                          : selects_unique_rows(planner, select, select->from);
     if (is_needless) rule_fired(planner, RULE_NEEDLESS_DISTINCT);
     return is_needless;
 }
@@ -88,7 +88,7 @@ const struct bound_query *plan_without_order(struct planner *planner,
     return copy;
 }
 
-static bool minds_order(const struct bound_aggregate *aggregate) {
+static bool depends_on_order(const struct bound_aggregate *aggregate) {
     switch (aggregate_kind_of(aggregate)) {
     case AGGREGATE_KIND_ANY_VALUE:
     case AGGREGATE_KIND_GROUP_CONCAT:
@@ -98,10 +98,10 @@ static bool minds_order(const struct bound_aggregate *aggregate) {
     }
 }
 
-bool plan_minds_order(const struct planner *planner, const struct bound_select *select) {
+bool plan_depends_on_order(const struct planner *planner, const struct bound_select *select) {
     if (!select->is_grouped && !select->is_distinct && !planner->has_order) return true;
     for (uint32_t i = 0; i < select->aggregate_count; i++)
-        if (minds_order(&select->aggregates[i])) return true;
+        if (depends_on_order(&select->aggregates[i])) return true;
     for (uint32_t i = 0; i < select->item_count + select->hidden_item_count; i++)
         if ((select->items[i].expr->flags & EXPR_NOT_DETERMINISTIC) != 0) return true;
     for (uint32_t i = 0; i < select->where_count; i++)
