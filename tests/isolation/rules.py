@@ -69,8 +69,10 @@ class Divergence:
         ours, theirs = (set(re.findall(r"\((\d+),", "".join(outcomes.values()))) for outcomes in (self.actual, self.expected))
         return ours - theirs
 
-    def deadlocks_on_mysql(self, case):
-        return DEADLOCK in self.play_on_mysql(case).outcomes.values()
+    def deadlocks_on_mysql(self, numbers):
+        """Returns whether MySQL deadlocks if these steps are sent in place of those up to the divergence."""
+        variation = ending_after(self, [self.case.steps[number] for number in numbers])
+        return DEADLOCK in self.play_on_mysql(variation).outcomes.values()
 
     def sent_by(self, connection):
         steps = (self.case.steps[event.step] for event in self.mysql.events[:self.at + 1])
@@ -494,14 +496,13 @@ def is_deadlock_of_timing(divergence):
     # Upserts of one key queue at a gap lock on MySQL, and they must queue on Tessera too. So a wait for a gap lock is
     # not enough. MySQL has to show the deadlock when one statement of the gap lock's holder is left out.
     holders = {wait.holder for wait in earlier.waits}
-    causes = [number for number, step in enumerate(case.steps) if step.connection in holders and not step.is_control]
-    if no_gap_locks(earlier) and any(divergence.deadlocks_on_mysql(case.without_steps({number})) for number in causes):
+    sent = [event.step for event in divergence.mysql.events[:at + 1]]
+    causes = [number for number in sent if case.steps[number].connection in holders and not case.steps[number].is_control]
+    if no_gap_locks(earlier) and any(divergence.deadlocks_on_mysql([i for i in sent if i != cause]) for cause in causes):
         return "no-gap-locks"
     blocked = divergence.mysql.blocked_after(at)
-    sent = [event.step for event in divergence.mysql.events[:at + 1]]
     for late in blocked if len(blocked) > 1 and divergence.steps <= blocked else ():
-        order = [*(number for number in sent if number != late), late, *(i for i in range(len(case.steps)) if i not in sent)]
-        if divergence.deadlocks_on_mysql(dataclasses.replace(case, steps=tuple(case.steps[number] for number in order))):
+        if divergence.deadlocks_on_mysql([*(number for number in sent if number != late), late]):
             return "wake-order"
     return "wake-order" if deadlocks_in_other_wake_order(divergence) else None
 
