@@ -115,8 +115,8 @@ static void print_scan(struct tree *tree, const struct plan_scan *scan) {
         if (program_has_filter(program)) buffer_printf(&tree->out, ", with pushed condition");
         if (program_has_groups(program)) buffer_printf(&tree->out, ", with pushed aggregates");
     }
-    if (scan->bloom_filter_count > 0) buffer_printf(&tree->out, ", with keys of the join");
-    if (scan->is_gathered) buffer_printf(&tree->out, ", for many rows together");
+    if (scan->bloom_filter_count > 0) buffer_printf(&tree->out, ", with Bloom filter");
+    if (scan->is_gathered) buffer_printf(&tree->out, ", batched over outer rows");
     if (scan->is_top) buffer_printf(&tree->out, ", with pushed order and limit");
     if (scan->limit != NULL) buffer_printf(&tree->out, ", with pushed limit");
     if (scan->filter_count > 0) {
@@ -170,7 +170,7 @@ static void print_order(struct tree *tree, const struct plan_node *node) {
         if (node->sort.order[i].is_descending) buffer_printf(&tree->out, " DESC");
     }
     if (node->sort.limit != NULL) buffer_printf(&tree->out, ", limit input to the first rows");
-    if (node->sort.trial != NULL) buffer_printf(&tree->out, ", from the first of an ordered scan");
+    if (node->sort.trial != NULL) buffer_printf(&tree->out, ", retried with a growing scan limit");
 }
 
 static void print_window(struct tree *tree, const struct plan_node *node) {
@@ -267,7 +267,7 @@ static void print_node(struct tree *tree, const struct plan_node *node, uint32_t
     print_indent(tree, depth);
     print_line(tree, node);
     if (node->gate.count > 0) {
-        buffer_printf(&tree->out, ", if: ");
+        buffer_printf(&tree->out, ", one-time filter: ");
         print_list(tree, node->gate.conditions, node->gate.count, " and ");
     }
     buffer_printf(&tree->out, "  (rows=%.0f)", node->rows);

@@ -65,9 +65,11 @@ static const struct plan_case trees[] = {
     {"SELECT * FROM a WHERE 1 = 0", {"Zero rows", "Rules: constant_conditions"}, "scan"},
     {"SELECT * FROM a JOIN b ON a.x = 5 WHERE a.x + 1 = 7", {"Zero rows"}, "scan"},
     {"SELECT * FROM a WHERE 1 + 1 = 2 AND id = 1", {"Single-row index lookup"}, "if:"},
-    {"SELECT * FROM a WHERE 10 / 4 = 2.5", {"Table scan on a, if: "}, "pushed"},
-    {"SELECT COUNT(*) FROM a WHERE NOW() > 0", {"pushed aggregates, if: "}, "Filter"},
-    {"SELECT MAX(id) FROM a WHERE NOW() > 0", {"(reverse), with pushed limit, if: "}, "Filter"},
+    {"SELECT * FROM a WHERE 10 / 4 = 2.5", {"Table scan on a, one-time filter: "}, "pushed"},
+    {"SELECT COUNT(*) FROM a WHERE NOW() > 0", {"pushed aggregates, one-time filter: "}, "Filter"},
+    {"SELECT MAX(id) FROM a WHERE NOW() > 0",
+     {"(reverse), with pushed limit, one-time filter: "},
+     "Filter"},
     {"SELECT * FROM a WHERE id = 5 AND x > id - 2",
      {"Single-row index", "constant_prop"},
      "Filter"},
@@ -299,7 +301,7 @@ Test(plan, conditions_without_an_index_are_tried_on_a_sample) {
 
 Test(plan, a_hash_join_tells_the_other_scan_its_keys) {
     static const char *const with[] = {"Hash inner join", "Table scan on b, with pushed",
-                                       "with keys of the join", "\nRules: join_sieves"};
+                                       "with Bloom filter", "\nRules: join_bloom_filters"};
     static const char *const without[] = {"Table scan on b  ("};
     const char *text = "SELECT COUNT(*), SUM(b.id) FROM b JOIN c ON c.v = b.v WHERE c.id < 40";
     const char *explained = arena_printf(&world->arena, "EXPLAIN FORMAT=TREE %s", text);

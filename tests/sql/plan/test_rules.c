@@ -40,7 +40,7 @@ static const struct rule_case cases[] = {
     {RULE_EARLY_LIMIT,
      "SELECT a.id FROM many a JOIN many b ON b.id = a.w WHERE b.id + a.v = 714 ORDER BY a.id DESC "
      "LIMIT 2",
-     {"from the first of an ordered scan", "Batched key lookup"},
+     {"retried with a growing scan limit", "Batched key lookup"},
      "Hash",
      "707\n357"},
     {RULE_AUTOMATIC_INDEX,
@@ -93,15 +93,15 @@ static const struct rule_case cases[] = {
      "1|350\n2|350"},
     {RULE_GATHERED_KEYS,
      "SELECT id, (SELECT SUM(n) FROM half WHERE m_id = few.id) FROM few WHERE id IN (2, 7, 40)",
-     {"Index lookup on half using m_id, for many rows together"},
+     {"Index lookup on half using m_id, batched over outer rows"},
      "with pushed aggregates",
      "2|4\n7|0\n40|3"},
     {RULE_GATHERED_KEYS,
      "SELECT id, (SELECT n FROM half WHERE m_id >= 0 AND m_id = few.id ORDER BY id DESC LIMIT 1) "
      "x, EXISTS (SELECT * "
      "FROM half h WHERE h.id = few.id) y FROM few WHERE id IN (39, 3, 40) ORDER BY id",
-     {"(reverse), with pushed condition, for many rows together",
-      "PRIMARY, for many rows together"},
+     {"(reverse), with pushed condition, batched over outer rows",
+      "PRIMARY, batched over outer rows"},
      "with pushed limit",
      "3|6|0\n39|1|0\n40|3|1"},
     {RULE_SKIP_SCAN,
