@@ -1,9 +1,9 @@
 /* exec/derived.c: operators for derived tables, common table expressions and virtual tables.
  *
- *     DERIVED    materializes a query's rows and returns them in the table's slots
- *     WORK       in the step of a recursive CTE, returns the rows of the previous iteration
- *     AGAIN      a further reference to a CTE, which reads the rows of its DERIVED node
- *     VIRTUAL    rows that the session generates, such as those of information_schema
+ *   DERIVED     materializes a query's rows and returns them in the table's slots
+ *   CTE_WORK    in the step of a recursive CTE, returns the rows of the previous iteration
+ *   CTE_REUSE   a further reference to a CTE, which reads the rows of its DERIVED node
+ *   VIRTUAL     rows that the session generates, such as those of information_schema
  *
  * For a recursive CTE, DERIVED runs the seed and then repeats the step over the rows of the
  * previous iteration, until an iteration adds no row or the LIMIT is reached (semi-naive
@@ -36,7 +36,7 @@ struct derived_stage {
     struct value_table seen;
     struct value *items;
     uint32_t *places;              /* 0, 1, 2, .., so that `rows` copies all of `items` */
-    uint64_t round_from, round_to; /* the rows of the previous iteration, which WORK reads */
+    uint64_t round_from, round_to; /* the rows of the previous iteration, for CTE_WORK */
     uint64_t rows_max, first;      /* a recursive CTE's LIMIT plus OFFSET, and its OFFSET */
     struct derived_cursor cursor;
     bool is_made;

@@ -18,7 +18,7 @@
  *       then sorted and cut to the limit, and later rows that sort after the last kept one are
  *       rejected at once.
  *   (SORTER-5) Each row is stored with an abbreviated key, a 64-bit prefix of its first sort key
- *       (base/head_sort.h). So most comparisons are between two integers.
+ *       (base/abbreviated_sort.h). So most comparisons are between two integers.
  *   (SORTER-6) With SORTER_FIRST, duplicates are dropped when a piece is sorted and when file runs
  *       are merged. Once memory holds more than a few rows, a hash table rejects duplicates as they
  *       are added, so that no two pieces share a key.

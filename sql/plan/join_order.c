@@ -37,14 +37,14 @@
 #define EXHAUSTIVE_RELATIONS_MAX 10
 #define GREEDY_STARTS_MAX        8
 #define LOOKUPS_MAX              80 /* lookup estimates cached per relation */
-#define NEIGHBOURS_MAX           4 /* most relations whose columns are combined into one lookup key */
+#define NEIGHBOURS_MAX           4  /* most relations that one lookup key may combine */
 #define FOREIGN_KEYS_MAX         16
 #define NO_CLASS                 64
 #define ROWS_OF_UNKNOWN          1000.0
 #define ROWS_FEW                 100.0
-#define LATERAL_ROWS             10.0 /* assumed rows of a LATERAL table per outer row */
-#define ROWS_FIRST               20.0 /* assumed rows under a LIMIT */
-#define LEADER_COST_MIN          10000.0 /* a cheaper join, a few milliseconds, needs no driving table */
+#define LATERAL_ROWS             10.0    /* assumed rows of a LATERAL table per outer row */
+#define ROWS_FIRST               20.0    /* assumed rows under a LIMIT */
+#define LEADER_COST_MIN          10000.0 /* a cheaper join needs no driving table */
 #define LEADER_GAIN_MIN          4 /* a margin, since the matching rows may all be at the far end */
 
 /* Every step of the search visits all edges, so their number is limited. Further conditions are

@@ -278,9 +278,9 @@ struct plan_node {
     struct expr *step_limit, *step_offset; /* LIMIT and OFFSET of a recursive CTE, or NULL */
     uint8_t is_distinct;                   /* the recursive CTE uses UNION DISTINCT */
     uint8_t is_correlated;                 /* DERIVED: reads slots of other tables or blocks */
-    const struct plan_node *owner; /* for WORK and AGAIN, the DERIVED node that has the rows */
-    uint32_t depth;                /* height of the operator tree below it, within the same query */
-    uint32_t number;               /* index of the operator's state in an execution */
+    const struct plan_node *owner;         /* for CTE_WORK and CTE_REUSE, the DERIVED node */
+    uint32_t depth;  /* height of the operator tree below it, within the same query */
+    uint32_t number; /* index of the operator's state in an execution */
 };
 
 static inline bool plan_is_automatic_index(const struct plan_node *node) {
