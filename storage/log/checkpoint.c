@@ -226,7 +226,8 @@ void checkpoint_begin(struct checkpoint *checkpoint, const struct checkpoint_sou
     machine_move(&checkpoint->machine, SCANNING);
     checkpoint->source = *source;
     checkpoint->number++;
-    checkpoint->start_lsn = redo_replay_lsn(checkpoint->options.redo); /* CHECKPOINT-1 */
+    /* Take the start of the replay before any item is scanned (CHECKPOINT-1). */
+    checkpoint->start_lsn = redo_replay_lsn(checkpoint->options.redo);
     checkpoint->last_begin_lsn = redo_appended_lsn(checkpoint->options.redo);
     checkpoint->bytes = checkpoint->unsynced_bytes = 0;
     checkpoint->block_index = 0;
@@ -260,7 +261,8 @@ static void write_block(struct checkpoint *checkpoint, enum block_place place,
         block_seal(&block, checkpoint->compressor, buffer_slice(&checkpoint->items), slot->bytes);
     CHECK(size <= slot->capacity);
     checkpoint->unsynced_bytes += size;
-    bool syncs = checkpoint->unsynced_bytes >= /* CHECKPOINT-4 */
+    /* Sync every few blocks, so that no large sync delays the log's syncs (CHECKPOINT-4). */
+    bool syncs = checkpoint->unsynced_bytes >=
                  (uint64_t)checkpoint->options.block_bytes * CHECKPOINT_SYNC_BLOCKS;
     if (syncs) checkpoint->unsynced_bytes = 0;
     struct disk_op op = {.kind = syncs ? DISK_WRITE_SYNC : DISK_WRITE,
@@ -418,7 +420,9 @@ void checkpoint_step(struct checkpoint *checkpoint, const struct event *event,
         disk_tag_owner(event->disk_done.tag) == DISK_TAG_CHECKPOINT) {
         on_done(checkpoint, &event->disk_done, out);
     }
-    if (event->kind == EVENT_DEADLINE && checkpoint->machine.state == SCANNING && /* CHECKPOINT-5 */
+    /* Only a deadline makes a block, so that completed writes do not delay requests (CHECKPOINT-5).
+     */
+    if (event->kind == EVENT_DEADLINE && checkpoint->machine.state == SCANNING &&
         free_slot(checkpoint) != NULL && checkpoint->next_us <= event->now_us) {
         scan(checkpoint, event->now_us, out);
     }

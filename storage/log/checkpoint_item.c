@@ -72,7 +72,8 @@ enum status item_next(struct slice *items, struct item *item_out) {
     struct slice body = reader_slice(&reader);
     if (reader.failed) return STATUS_CORRUPT;
     struct reader body_reader = reader_of(body);
-    if (!item_body_decode(&body_reader, item_out)) return STATUS_CORRUPT; /* CHECKPOINT-ITEM-1 */
+    /* an unknown kind is never skipped (CHECKPOINT-ITEM-1) */
+    if (!item_body_decode(&body_reader, item_out)) return STATUS_CORRUPT;
     if (body_reader.failed || reader_left(&body_reader) != 0) return STATUS_CORRUPT;
     if (!item_is_sound(item_out)) return STATUS_CORRUPT;
     CHECK(reader_left(&reader) < items->size);

@@ -68,7 +68,7 @@ static struct log_tail_chunk *chunk_add(struct log_tail *tail, size_t record_byt
 
 void log_tail_append(struct log_tail *tail, struct slice record) {
     CHECK(record.size >= RECORD_HEADER_BYTES);
-    CHECK(load_le64(record.data + 16) == tail->last + 1); /* LOG-TAIL-1 */
+    CHECK(load_le64(record.data + 16) == tail->last + 1); /* positions have no gaps (LOG-TAIL-1) */
     struct log_tail_chunk *chunk = tail->newest;
     if (chunk == NULL || chunk->size - chunk->used < record.size)
         chunk = chunk_add(tail, record.size);

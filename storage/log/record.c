@@ -154,7 +154,7 @@ size_t record_size(const struct record *record) {
 void record_encode(struct writer *writer, const struct record *record) {
     size_t size = record_size(record);
     CHECK(size <= RECORD_BYTES_MAX);
-    CHECK(record_is_sound(record)); /* RECORD-2 */
+    CHECK(record_is_sound(record)); /* record_decode must accept the result (RECORD-2) */
     uint8_t *start = writer->at;
     writer_u32(writer, (uint32_t)size);
     writer_u32(writer, 0);
@@ -212,7 +212,8 @@ enum status record_next(struct slice *stream, struct slice *bytes_out, struct re
     CHECK(stream != NULL);
     if (stream->size == 0) return STATUS_END;
     size_t size = record_frame(*stream);
-    if (size == 0 || size > stream->size) return STATUS_CORRUPT; /* RECORD-4 */
+    /* never read past the input (RECORD-4) */
+    if (size == 0 || size > stream->size) return STATUS_CORRUPT;
     struct slice bytes = slice_part(*stream, 0, size);
     enum status status = record_decode(bytes, record_out);
     if (status != STATUS_OK) return status;
@@ -251,6 +252,6 @@ void record_op_append(struct buffer *ops, const struct record_op *op) {
 bool record_op_next(struct reader *ops, struct record_op *op_out) {
     CHECK(op_out != NULL);
     bool found = op_read(ops, op_out);
-    CHECK(!ops->failed); /* RECORD-3 */
+    CHECK(!ops->failed); /* the list was validated during decoding (RECORD-3) */
     return found;
 }

@@ -203,7 +203,7 @@ void recovery_on_block(struct recovery *recovery, const struct disk_done *done,
     if (recovery_lacks_room(status)) {
         recovery_refuse(recovery, status);
     } else if (status == STATUS_CORRUPT || (status == STATUS_END && at_end)) {
-        load_failed(recovery, out); /* RECOVERY-LOAD-1 */
+        load_failed(recovery, out); /* the file is damaged or truncated (RECOVERY-LOAD-1) */
     } else if (status == STATUS_END) {
         load_read(recovery, out);
     } else {

@@ -48,7 +48,7 @@ static void search_read(struct recovery *recovery, struct effects *out) {
         recovery->search_file++;
     }
     if (recovery->search_file == recovery->file_count) {
-        recovery_log_done(recovery, out); /* RECOVERY-REPLAY-3 */
+        recovery_log_done(recovery, out); /* nothing proves damage (RECOVERY-REPLAY-3) */
         return;
     }
     uint32_t segment_bytes = recovery->options.redo->map.segment_bytes;
@@ -68,7 +68,8 @@ static void search_read(struct recovery *recovery, struct effects *out) {
 
 static void search(struct recovery *recovery, struct effects *out) {
     CHECK(recovery->machine.state == RECOVERY_REPLAYING);
-    if (recovery->tail.end_lsn > recovery->end_lsn) { /* RECOVERY-REPLAY-2 */
+    /* The checkpoint proves that more of the log was durable (RECOVERY-REPLAY-2). */
+    if (recovery->tail.end_lsn > recovery->end_lsn) {
         recovery_damaged(recovery,
                          "the redo log is damaged: it ends before the end of the checkpoint");
         return;

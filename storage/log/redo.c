@@ -223,7 +223,8 @@ bool redo_has_room(const struct redo *redo) {
     return redo->fills[redo->filling].size < fill_limit(redo);
 }
 
-static void slot_must_sync(struct redo_slot *slot, uint64_t position) { /* REDO-5 */
+/* Marks a SCHEMA record's position as one that counts as stored only once it is synced (REDO-5). */
+static void slot_must_sync(struct redo_slot *slot, uint64_t position) {
     if (slot->synced >= slot->strict_last) slot->strict_first = position;
     slot->strict_last = position;
 }
@@ -405,9 +406,10 @@ static struct redo_segment *redo_place_batch(struct redo *redo, uint64_t bytes, 
         uint64_t end = redo->append_lsn + bytes - segment->number * segment_bytes;
         bool overlaps = redo->extending_to != 0 && redo->extending_number == segment->number &&
                         end > segment->file_bytes;
-        return overlaps ? NULL : segment; /* REDO-SPACE-1 */
+        return overlaps ? NULL : segment; /* wait for the preallocation (REDO-SPACE-1) */
     }
-    if (segment != NULL && redo->written_lsn > redo->synced_lsn) { /* REDO-1 */
+    /* Sync the old segment before the next one begins (REDO-1). */
+    if (segment != NULL && redo->written_lsn > redo->synced_lsn) {
         if (redo->syncing_lsn != 0) return NULL;
         redo_sync(redo, REDO_TAG_SYNC, out);
         machine_move(&redo->writer, REDO_SWITCHING);
@@ -485,7 +487,7 @@ static void redo_write(struct redo *redo, struct effects *out) {
 static void redo_flush_now(struct redo *redo, struct effects *out) {
     if (redo_is_writing(redo)) return; /* the completion of that write flushes again (D2) */
     if (redo->syncing_lsn != 0 && redo->now_us >= redo->unsynced_us + REDO_SYNC_US)
-        return; /* REDO-6 */
+        return; /* the background sync is overdue, so wait for it (REDO-6) */
     if (redo->fills[redo->filling].record_count > 0) {
         redo_write(redo, out);
     } else if (redo->is_sync_wanted) {
@@ -520,7 +522,8 @@ static void redo_on_written(struct redo *redo) {
         struct redo_slot *slot = &redo->slots[i];
         CHECK(slot->writing <= slot->appended);
         slot->written = MAX(slot->written, slot->writing);
-        if (synced || redo->options.skip_sync) slot->synced = slot->written; /* REDO-2 */
+        /* this write was also a sync (REDO-2) */
+        if (synced || redo->options.skip_sync) slot->synced = slot->written;
     }
     fill_done(redo, &redo->fills[1 - redo->filling]);
     machine_move(&redo->writer, REDO_IDLE);
@@ -531,7 +534,8 @@ static void redo_on_background_synced(struct redo *redo) {
     redo->synced_lsn = MAX(redo->synced_lsn, redo->syncing_lsn);
     for (uint32_t i = 0; i < redo->slot_count; i++) {
         struct redo_slot *slot = &redo->slots[i];
-        slot->synced = MAX(slot->synced, slot->syncing); /* REDO-2 */
+        /* the position when the sync began (REDO-2) */
+        slot->synced = MAX(slot->synced, slot->syncing);
         CHECK(slot->synced <= slot->written);
     }
     redo->syncing_lsn = 0;
@@ -649,7 +653,8 @@ uint64_t redo_kept_position(const struct redo *redo, uint16_t shard) {
     if (slot == NULL) return 0;
     CHECK(slot->synced <= slot->written && slot->written <= slot->appended);
     if (slot->durability == DURABILITY_SYNC) return slot->synced;
-    if (slot->synced >= slot->strict_last) return slot->written; /* REDO-5 */
+    /* no SCHEMA record is waiting for a sync (REDO-5) */
+    if (slot->synced >= slot->strict_last) return slot->written;
     return MAX(slot->synced, MIN(slot->written, slot->strict_first - 1));
 }
 uint64_t redo_applied_position(const struct redo *redo, uint16_t shard) {

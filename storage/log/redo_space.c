@@ -17,7 +17,8 @@ struct slice redo_space_take(struct redo_segment *segment, uint64_t offset, uint
     uint64_t end = offset + size, rest = -end % REDO_PAGE_BYTES;
     segment->file_bytes = MAX(segment->file_bytes, end);
     bool enters_page = size + rest >= REDO_PAGE_BYTES;
-    size_t zeros = enters_page ? MIN(rest, segment->file_bytes - end) : 0; /* REDO-SPACE-2 */
+    /* Fill a new page, so that the kernel need not read it first (REDO-SPACE-2). */
+    size_t zeros = enters_page ? MIN(rest, segment->file_bytes - end) : 0;
     memset(batch + size, 0, zeros);
     return slice_of(batch, size + zeros);
 }

@@ -152,7 +152,8 @@ enum status redo_recovered_record(struct redo *redo, const struct redo_place *pl
     struct redo_slot *slot;
     enum status status = slot_add(redo, record->shard, &slot);
     if (status != STATUS_OK) return status;
-    if (place->batch_lsn < slot->replay_lsn) return STATUS_END; /* REDO-START-2 */
+    /* This shard's replay begins at a later batch (REDO-START-2). */
+    if (place->batch_lsn < slot->replay_lsn) return STATUS_END;
     if (slot->is_floor_ahead && place->follows == slot->floor_lsn) {
         bool is_floor = record->kind == RECORD_RESET && record->reset.number == slot->floor_number;
         if (!is_floor) return STATUS_END;
@@ -179,7 +180,8 @@ bool redo_recovered_is_whole(const struct redo *redo) {
     CHECK(redo->writer.state == REDO_RECOVERING);
     for (uint32_t i = 0; i < redo->slot_count; i++) {
         const struct redo_slot *slot = &redo->slots[i];
-        if (slot->appended < MAX(slot->applied, slot->reach)) return false; /* REDO-START-1 */
+        /* The log must reach at least as far as the checkpoint (REDO-START-1). */
+        if (slot->appended < MAX(slot->applied, slot->reach)) return false;
     }
     return true;
 }
@@ -204,7 +206,8 @@ void redo_start(struct redo *redo, uint64_t lsn, uint32_t epoch, struct effects 
         slot->applied = MAX(slot->applied, slot->reach);
         if (slot->readable_from == 0) slot->readable_from = slot->appended + 1;
         slot->writing = slot->written = slot->appended;
-        slot->syncing = slot->synced = slot->noted = 0; /* REDO-START-3 */
+        /* replayed records may be unsynced (REDO-START-3) */
+        slot->syncing = slot->synced = slot->noted = 0;
     }
     redo_settle(redo, out);
 }

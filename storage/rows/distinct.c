@@ -18,7 +18,7 @@ void distinct_add(struct distinct *distinct, uint64_t hash) {
     if (count == DISTINCT_KEPT && hash >= distinct->smallest[count - 1]) return;
     uint32_t at = count;
     while (at > 0 && distinct->smallest[at - 1] > hash) at--;
-    if (at > 0 && distinct->smallest[at - 1] == hash) return; /* ROWS-DISTINCT-1 */
+    if (at > 0 && distinct->smallest[at - 1] == hash) return; /* a repeated key (ROWS-DISTINCT-1) */
     if (count < DISTINCT_KEPT) count = ++distinct->count;
     memmove(&distinct->smallest[at + 1], &distinct->smallest[at],
             (count - 1 - at) * sizeof(distinct->smallest[0]));

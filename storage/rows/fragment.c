@@ -412,7 +412,8 @@ static enum status write_take(struct fragment *fragment, const struct fragment_w
     /* freed when the transaction ends */
     enum memory_need note_need = MAX(parts->need, MEMORY_SHRINK);
     const struct memory *memory = fragment_memory(fragment);
-    bool may_write = parts->need != MEMORY_GROW || memory_has_share(memory); /* ROWS-MEMORY-6 */
+    /* Leave room for what the other primaries will replicate to this node (ROWS-MEMORY-6). */
+    bool may_write = parts->need != MEMORY_GROW || memory_has_share(memory);
     enum status status = may_write ? STATUS_OK : STATUS_FULL;
     if (parts->is_new_row && status == STATUS_OK)
         status = row_make(fragment, &write->key, write->row.size, parts->need, &parts->row);

@@ -206,8 +206,8 @@ MUST_USE bool fragment_commit(struct fragments *fragments, uint32_t writer, uint
  * After writer_decide_abort, pass 0 to roll back everything. */
 MUST_USE bool fragment_undo(struct fragments *fragments, uint32_t writer, uint32_t statement,
                             uint32_t budget);
-/* Whether the next write that fragment_undo would remove is an insert into a vacant key. If so, it
- * returns that key's table and hash. */
+/* Returns whether the next write that fragment_undo would remove is an insert into a key without a
+ * row. If so, it stores that key's table and hash. */
 bool fragment_undo_vacates(const struct fragments *fragments, uint32_t writer, uint32_t statement,
                            uint32_t *table_id_out, uint64_t *key_hash_out);
 

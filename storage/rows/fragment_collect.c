@@ -309,7 +309,8 @@ static uint32_t collect_entry(struct fragments *fragments, uint32_t handle,
     uint32_t row = entry->row;
     struct row_anchor *anchor = row_at(fragments->memory, row);
     uint32_t flag = entry->is_parked ? ROW_PARKED : ROW_QUEUED;
-    CHECK((anchor->inline_units & flag) != 0); /* FRAGMENT-COLLECT-1 */
+    /* the row records that it is queued (FRAGMENT-COLLECT-1) */
+    CHECK((anchor->inline_units & flag) != 0);
     row_clear_flag(anchor, flag);
     struct leftover leftover = collect_row(fragment, row, horizon);
     if (!leftover.is_gone) row_move_version_inline(fragment, row);

@@ -106,7 +106,8 @@ static void commit_entry(struct fragments *fragments, uint32_t writer,
                          const struct writer_entry *entry) {
     struct version *newest = entry_newest(fragments, writer, entry);
     struct fragment *fragment = entry_fragment(fragments, entry);
-    if (version_statement(newest) != entry->statement) { /* FRAGMENT-COMMIT-1 */
+    /* A later statement overwrote this write, so its version can go (FRAGMENT-COMMIT-1). */
+    if (version_statement(newest) != entry->statement) {
         if (entry->garbage != MEMORY_NONE) garbage_give(fragments, entry->garbage);
         commit_drop_lower(fragment, entry->row);
         return;
@@ -123,7 +124,7 @@ static void commit_entry(struct fragments *fragments, uint32_t writer,
         return;
     }
     const struct version *below = version_at(fragments->memory, older);
-    CHECK(version_timestamp(below) <= slot->timestamp); /* VERSION-1 */
+    CHECK(version_timestamp(below) <= slot->timestamp); /* timestamps never decrease (VERSION-1) */
     CHECK(entry->garbage != MEMORY_NONE);
     fragments->garbage.bytes += version_bytes(below);
     garbage_note(fragment, entry->row, slot->timestamp, entry->garbage);
@@ -146,7 +147,8 @@ bool fragment_commit(struct fragments *fragments, uint32_t writer, uint32_t budg
 static void undo_entry(struct fragments *fragments, uint32_t writer,
                        const struct writer_entry *entry) {
     struct version *newest = entry_newest(fragments, writer, entry);
-    CHECK(version_statement(newest) == entry->statement); /* FRAGMENT-COMMIT-2 */
+    /* rollback goes from newest to oldest (FRAGMENT-COMMIT-2) */
+    CHECK(version_statement(newest) == entry->statement);
     struct fragment *fragment = entry_fragment(fragments, entry);
     struct row_anchor *anchor = row_at(fragments->memory, entry->row);
     int32_t live = row_live(fragment, entry->row);

@@ -161,7 +161,7 @@ static void index_remove(struct fragment *fragment, uint32_t index, struct slice
     CHECK(index > 0);
     enum status status = ordered_index_remove(&fragment->indexes[index].tree, key);
     bool must_be_there = fragment->schema->definition->indexes[index].state == INDEX_PUBLIC;
-    if (must_be_there) CHECK(status == STATUS_OK); /* FRAGMENT-1 */
+    if (must_be_there) CHECK(status == STATUS_OK); /* a public index has every key (FRAGMENT-1) */
 }
 
 static bool keys_equal(const struct fragment *fragment, uint32_t index, const struct version *a,
@@ -247,7 +247,8 @@ static bool row_carries_key(const struct fragment *fragment, uint32_t index, uin
     for (uint32_t at = row_at(memory, row)->newest; at != MEMORY_NONE;) {
         const struct version *other = version_at(memory, at);
         at = version_older(other);
-        if (other == version && is_first_with_key) return false; /* FRAGMENT-INDEX-3 */
+        /* The version added this entry, so no older one has the key (FRAGMENT-INDEX-3). */
+        if (other == version && is_first_with_key) return false;
         fragment->owner->compared_count++;
         if (other == version || !version_key(fragment, index, other, other_key)) continue;
         if (slice_equal(buffer_slice(other_key), key)) return true;

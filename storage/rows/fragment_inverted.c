@@ -84,7 +84,8 @@ enum status inverted_add(struct fragment *fragment, uint32_t index, const struct
     if (row->below != NULL) below = inverted_keys_of(fragment, index, row->below);
     bool has_known = inverted_keys_next(&below, &known);
     while (inverted_keys_next(&keys, &key)) {
-        if (keys_reach(&below, key, &known, &has_known)) continue; /* FRAGMENT-INVERTED-1 */
+        /* The older version has added this key already (FRAGMENT-INVERTED-1). */
+        if (keys_reach(&below, key, &known, &has_known)) continue;
         inverted_entry(key, primary, entry);
         enum status status = ordered_index_insert(&fragment->indexes[index].tree,
                                                   buffer_slice(entry), row->row, need);
@@ -141,7 +142,8 @@ void inverted_remove(struct fragment *fragment, uint32_t index, const struct inv
         inverted_entry(key, primary, entry);
         enum status status =
             ordered_index_remove(&fragment->indexes[index].tree, buffer_slice(entry));
-        CHECK(status == STATUS_OK || removal == INVERTED_SOME); /* FRAGMENT-1 */
+        /* a complete index has every key (FRAGMENT-1) */
+        CHECK(status == STATUS_OK || removal == INVERTED_SOME);
     }
 }
 

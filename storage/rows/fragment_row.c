@@ -133,7 +133,7 @@ void row_remove(struct fragment *fragment, uint32_t row) {
     CHECK((anchor->inline_units & (ROW_INLINE_USED | ROW_QUEUED | ROW_PARKED)) == 0);
     hash_index_remove(&fragment->hash, hash_bytes(row_key(anchor)), row);
     enum status status = ordered_index_remove(&fragment->indexes[0].tree, row_key(anchor));
-    CHECK(status == STATUS_OK); /* FRAGMENT-ROW-1 */
+    CHECK(status == STATUS_OK); /* every row is in the primary index (FRAGMENT-ROW-1) */
     fragment_retire(fragment, row, row_allocation_bytes(anchor));
 }
 

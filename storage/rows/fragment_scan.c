@@ -160,7 +160,8 @@ static bool scan_visit(const struct fragment_scan *scan, struct fragment_batch *
     const struct fragment *fragment = scan->fragment;
     CHECK(row != MEMORY_NONE);
     const struct row_anchor *anchor = row_at(fragment_memory(fragment), row);
-    if (anchor_is_part(anchor) && !scan->has_parts) return true; /* FRAGMENT-ROW-2 */
+    /* Parts of long values are not rows of the table (FRAGMENT-ROW-2). */
+    if (anchor_is_part(anchor) && !scan->has_parts) return true;
     const struct version *newest = version_at(fragment_memory(fragment), anchor->newest);
     if (version_is_settled(newest, &scan->view)) {
         const struct version_read seen = {.version = newest,

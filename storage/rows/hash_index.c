@@ -17,8 +17,8 @@
  * takes 32 KiB at a billion rows.
  *
  *   (HASH-INDEX-1) A hash's group is given by its bits 32 and up, modulo 2^(level + 1), minus
- *       2^level if that group does not exist yet. The tag is bits 24 to 31. The low bits choose the
- *       shard, so they vary too little within a fragment.
+ *       2^level if that group does not exist yet. The tag is bits 24 to 31. The topmost bits choose
+ *       the shard (key_bucket), so they vary least within a fragment and are used last.
  *   (HASH-INDEX-2) A split never allocates overflow groups, because those of the old group suffice
  *       for both new chains.
  *   (HASH-INDEX-3) When memory is short, groups are not split. Overflow chains then grow longer,
@@ -60,7 +60,8 @@ static uint8_t tag_of(uint64_t hash) {
     return tag != 0 ? tag : 1;
 }
 
-static uint32_t group_of(const struct row_hash_index *index, uint64_t hash) { /* HASH-INDEX-1 */
+/* Returns the number of the group that holds the entries with this hash (HASH-INDEX-1). */
+static uint32_t group_of(const struct row_hash_index *index, uint64_t hash) {
     uint32_t half = 1u << index->level;
     uint32_t group = (uint32_t)(hash >> 32) & (2 * half - 1);
     return group < index->group_count ? group : group & (half - 1);
@@ -286,7 +287,8 @@ static void split_append(struct split *split, uint32_t side, uint8_t tag, uint32
     struct hash_group *tail = split->tails[side];
     uint32_t place = group_empty_place(tail);
     if (place == GROUP_ENTRIES) {
-        CHECK(split->spare != MEMORY_NONE); /* HASH-INDEX-2 */
+        /* the old chain's groups always suffice (HASH-INDEX-2) */
+        CHECK(split->spare != MEMORY_NONE);
         tail->overflow = split->spare;
         tail = memory_at(split->index->memory, tail->overflow);
         split->spare = tail->overflow;
@@ -311,7 +313,7 @@ static void split_group(struct split *split, const struct hash_group *old, uint3
     }
 }
 
-/* Splits the next group of this round. */
+/* Splits the next group of this linear hashing round into itself and a new last group. */
 static void hash_index_split(struct row_hash_index *index) {
     uint32_t new_group = index->group_count, old_group = new_group - (1u << index->level);
     CHECK(old_group < 1u << index->level);

@@ -249,7 +249,8 @@ static enum status lock_entry_make(struct lock_table *table, uint32_t lock,
 void lock_add_holder(struct lock_table *table, uint32_t entry) {
     struct lock_entry *granted = lock_entry_at(table, entry);
     struct lock *lock = lock_at(table, granted->lock);
-    CHECK(lock->granted_count == 0 || granted->holding.mode == LOCK_SHARED); /* LOCK-1 */
+    /* Only shared holders can coexist (LOCK-1). */
+    CHECK(lock->granted_count == 0 || granted->holding.mode == LOCK_SHARED);
     granted->previous = MEMORY_NONE;
     granted->next = lock->granted_first;
     if (granted->next != MEMORY_NONE) lock_entry_at(table, granted->next)->previous = entry;
@@ -349,7 +350,8 @@ static bool is_refused_at_once(const struct lock_table *table, uint32_t lock,
 
 enum lock_outcome lock_acquire(struct lock_table *table, const struct lock_request *wanted) {
     CHECK(wanted->mode == LOCK_SHARED || wanted->mode == LOCK_EXCLUSIVE);
-    CHECK(owner_at(table, wanted->owner)->waiting == MEMORY_NONE); /* LOCK-3 */
+    /* an owner waits for one lock at most (LOCK-3) */
+    CHECK(owner_at(table, wanted->owner)->waiting == MEMORY_NONE);
     uint32_t lock = lock_find(table, wanted->name), entry;
     if (lock == MEMORY_NONE)
         return lock_make(table, wanted, &lock) == STATUS_OK ? LOCK_GRANTED : LOCK_FULL;
@@ -359,7 +361,8 @@ enum lock_outcome lock_acquire(struct lock_table *table, const struct lock_reque
     if (lock_expand(table, wanted, &lock) != STATUS_OK) return LOCK_FULL;
     struct lock_entry probe = {.lock = lock,
                                .holding = {.owner = wanted->owner, .mode = (uint8_t)wanted->mode}};
-    bool is_next = lock_at(table, lock)->waiting_first == MEMORY_NONE; /* LOCK-2 */
+    /* A new request must not overtake waiting ones (LOCK-2). */
+    bool is_next = lock_at(table, lock)->waiting_first == MEMORY_NONE;
     if (!is_next || !granted_admit(table, &probe))
         return acquire_wait(table, lock, MEMORY_NONE, wanted);
     if (lock_entry_make(table, lock, wanted, &entry) != STATUS_OK) return LOCK_FULL;

@@ -14,7 +14,7 @@ enum holding_origin {
     HOLDING_NEW,       /* requested once */
     HOLDING_REQUESTED, /* requested again, so another request may rely on it */
     HOLDING_UNCLAIMED, /* granted after a wait; the resumed request has not asked again yet */
-    HOLDING_UPGRADED,  /* it was shared until a tentative request made it exclusive */
+    HOLDING_UPGRADED,  /* the lock was shared until a tentative request upgraded it */
 };
 
 /* The owner's side of a held lock. It is the second half of both struct lock_entry and an inline
@@ -26,7 +26,7 @@ struct lock_holding {
     uint8_t origin : 2;      /* enum holding_origin */
     uint8_t round_tag : 6;   /* a hash of the lock round that acquired it, or 0 */
     uint8_t is_written : 1;  /* set by lock_note_written */
-    uint8_t was_shared : 1;  /* it became exclusive by an upgrade */
+    uint8_t was_shared : 1;  /* the lock became exclusive by an upgrade */
     uint8_t is_inline;
 };
 
@@ -137,7 +137,8 @@ static inline uint32_t *bucket_of(const struct lock_table *table, struct lock_na
     CHECK(table->moved_count <= table->old.count);
     if (table->old.count > 0) {
         uint32_t *bucket = bucket_in(&table->old, name);
-        if (bucket - table->old.array >= table->moved_count) return bucket; /* LOCK-6 */
+        /* not rehashed yet (LOCK-6) */
+        if (bucket - table->old.array >= table->moved_count) return bucket;
     }
     return bucket_in(&table->buckets, name);
 }

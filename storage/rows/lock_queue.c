@@ -59,7 +59,7 @@ static void waiting_remove(struct lock_table *table, uint32_t entry) {
 
 void lock_queue_wait(struct lock_table *table, uint32_t entry, const struct lock_request *wanted) {
     struct lock_owner *owner = owner_at(table, wanted->owner);
-    CHECK(owner->waiting == MEMORY_NONE && !owner->has_grant); /* LOCK-3 */
+    CHECK(owner->waiting == MEMORY_NONE && !owner->has_grant); /* one wait at a time (LOCK-3) */
     waiting_insert(table, entry);
     owner->waiting = entry;
     owner->wait_id = ++table->wait_id_last;

@@ -132,7 +132,8 @@ static uint32_t hole_pages(const struct memory *memory) {
 
 bool memory_has_pages(const struct memory *memory, uint32_t page_count, enum memory_need need) {
     CHECK(memory->page_free_count < memory->page_count);
-    uint32_t kept = memory->kept_page_count[need]; /* ROWS-MEMORY-1 */
+    /* the reserve that this need must leave (ROWS-MEMORY-1) */
+    uint32_t kept = memory->kept_page_count[need];
     if (need == MEMORY_GROW) kept -= MIN(hole_pages(memory), kept / HOLES_PART);
     uint32_t free_count = memory->page_free_count + memory->page_empty_count;
     return free_count >= kept && free_count - kept >= page_count;
@@ -261,7 +262,8 @@ static enum status list_add_page(struct memory *memory, uint32_t list, enum memo
     page_mark_taken(memory, page);
     memory->page_free_hint = page + 1;
     memory->pages[page] = (struct memory_page){.list = (uint16_t)list};
-    sanitize_poison(page_address(memory, page), MEMORY_PAGE_BYTES); /* ROWS-MEMORY-3 */
+    /* until its slots are allocated (ROWS-MEMORY-3) */
+    sanitize_poison(page_address(memory, page), MEMORY_PAGE_BYTES);
     partial_insert(memory, list, page);
     return STATUS_OK;
 }
@@ -335,7 +337,8 @@ enum status memory_take(struct memory *memory, size_t size, enum memory_need nee
     if (size > SLOT_BYTES_MAX) return memory_take_run(memory, size, need, handle_out);
     uint32_t class_number = class_of(size);
     uint32_t list =
-        need == MEMORY_SHRINK ? MEMORY_CLASS_MAX + class_number : class_number; /* ROWS-MEMORY-5 */
+        /* Short-lived allocations use separate pages (ROWS-MEMORY-5). */
+        need == MEMORY_SHRINK ? MEMORY_CLASS_MAX + class_number : class_number;
     if (memory->partial[list] == 0 && list_add_page(memory, list, need) != STATUS_OK) {
         list = list_with_hole(memory, list);
         if (list == LIST_RUN) return STATUS_FULL;
@@ -399,7 +402,7 @@ void memory_give(struct memory *memory, uint32_t handle, size_t size) {
     if (entry->used_count > 0) return;
     bool is_only = memory->partial[entry->list] == page && entry->next == 0;
     if (is_only)
-        memory->page_empty_count++; /* ROWS-MEMORY-4 */
+        memory->page_empty_count++; /* the class keeps its only page (ROWS-MEMORY-4) */
     else
         class_give_page(memory, page);
 }

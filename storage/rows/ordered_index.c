@@ -142,7 +142,9 @@ static enum status leaf_split(struct ordered_index *index, struct ordered_node *
     struct ordered_point point = ordered_point_of(key, ORDERED_BEFORE);
     bool is_append = node->next == MEMORY_NONE &&
                      ordered_node_search(index->memory, node, &point) == node->slot_count;
-    uint32_t from = is_append ? node->slot_count : ordered_node_middle(node); /* ORDERED-INDEX-4 */
+    /* An append starts an empty leaf, so that ascending keys fill leaves completely
+     * (ORDERED-INDEX-4). */
+    uint32_t from = is_append ? node->slot_count : ordered_node_middle(node);
     struct slice left =
         ordered_slot_copy_key(index->memory, node, &node->slots[from - 1], left_bytes);
     struct slice right = key;
@@ -602,7 +604,8 @@ void ordered_index_verify(const struct ordered_index *index) {
     struct slice last = SLICE_EMPTY;
     uint32_t leaf = MEMORY_NONE;
     for (bool more = ordered_seek_first(index, &cursor); more; more = ordered_next(&cursor)) {
-        if (count > 0) CHECK(slot_is_above(index, &cursor, last)); /* ORDERED-INDEX-1 */
+        /* keys ascend strictly (ORDERED-INDEX-1) */
+        if (count > 0) CHECK(slot_is_above(index, &cursor, last));
         if (cursor.leaf != leaf) leaf_count++;
         leaf = cursor.leaf;
         last =

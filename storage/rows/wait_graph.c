@@ -97,7 +97,8 @@ static uint32_t search_cycle(struct lock_table *table, uint32_t requester) {
         if (!search_enter_lock(table, waiter, mark)) continue;
         while (lock_holder_next(table, waiter, &cursor, &holder)) {
             if (holder == requester) return waiter;
-            if (++table->visit_count == visit_end) return OWNER_NONE; /* WAIT-GRAPH-2 */
+            /* Give up, and leave the search to the system shard's detector (WAIT-GRAPH-2). */
+            if (++table->visit_count == visit_end) return OWNER_NONE;
             struct lock_owner *owner = owner_at(table, holder);
             if (owner->waiting == MEMORY_NONE || owner->mark == mark) continue;
             owner->mark = mark;
