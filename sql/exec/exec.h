@@ -61,10 +61,10 @@ struct exec_context {
     uint8_t is_autocommit;     /* a statement of one request may commit in that request */
     uint8_t may_restart;      /* the sink must see no row while the statement is optimistic (X16) */
     uint8_t statement_extent; /* the statement is the whole transaction */
-    uint64_t row_limit;       /* sql_select_limit */
-    uint64_t cte_rounds_max;  /* cte_max_recursion_depth */
-    uint64_t safe_updates;    /* sql_safe_updates */
-    uint8_t checks_foreign_keys; /* foreign_key_checks */
+    uint64_t row_limit;       /* the variable sql_select_limit */
+    uint64_t cte_rounds_max;  /* the variable cte_max_recursion_depth */
+    uint64_t safe_updates;    /* the variable sql_safe_updates */
+    uint8_t checks_foreign_keys; /* the variable foreign_key_checks */
     /* Returns whether the account has any privilege on the table. Error messages reveal details of
      * other tables only if it has. */
     bool (*may_see)(void *session, const struct table_definition *table);
@@ -86,11 +86,11 @@ struct exec_context {
  * LAST_INSERT_ID(). */
 struct exec_result {
     uint64_t affected_rows, found_rows;
-    uint64_t last_insert_id; /* for the OK packet */
+    uint64_t last_insert_id; /* the insert id that the OK packet reports */
     uint64_t generated_id;   /* the first generated id, for LAST_INSERT_ID(); 0 if none */
     uint8_t has_rows;        /* a result set was started, which the session must end */
     uint64_t rows_sent;
-    struct slice info; /* "Records: 3  Duplicates: 0  Warnings: 0" */
+    struct slice info; /* the OK packet's text, such as "Records: 3 Duplicates: 0 Warnings: 0" */
 };
 /* Runs a query and sends its columns and rows to context->sink. The caller ends the result set.
  * Errors are reported in the diagnostics. INSERT, UPDATE and DELETE are run by sql/dml/dml.h. */

@@ -165,8 +165,8 @@ struct scan_run {
     const struct access_positions *positions; /* the keys or ranges to read; at least one */
     enum scan_order order;
     struct arena *arena;  /* must live until the scan is closed */
-    bool reads_ahead;     /* see exec_may_read_ahead */
-    bool locks_on_demand; /* see exec_demand */
+    bool reads_ahead;     /* the scan may prefetch rows (exec_may_read_ahead) */
+    bool locks_on_demand; /* lock only as many rows as the consumer needs (exec_demand) */
     bool rejects_rows;    /* a later condition may reject its rows, and calls scan_reject */
     bool takes_previews;  /* the caller handles scan_batch.ends_with_preview */
 };

@@ -194,7 +194,8 @@ static void edge_add(struct search *search, const struct condition_pending *cond
                      uint32_t owner) {
     const struct expr *expr = condition->expr;
     if (condition->is_used || condition->is_for_whole_rows) return;
-    if (waiter_must_stop(search->planner->input->waiter)) return; /* The plan will not be used. */
+    /* The statement was killed, so the plan will not be used. */
+    if (waiter_must_stop(search->planner->input->waiter)) return;
     uint64_t relations = relations_read(search, condition->slots);
     if ((relations & (relations - 1)) == 0) return;
     for (uint32_t i = 0; i < search->relations->count; i++)

@@ -220,7 +220,7 @@ struct plan_node {
     union {
         struct plan_scan *scan; /* SCAN, and the inner side of LOOKUP */
         struct {
-            const struct bound_table *table; /* VIRTUAL, DERIVED, JSON */
+            const struct bound_table *table; /* the table of a VIRTUAL, DERIVED or JSON node */
             const struct plan_node *above;   /* VIRTUAL: the FILTER on its rows, or NULL */
         };
         struct plan_join *join;
@@ -255,7 +255,7 @@ struct plan_node {
         } sort;
         struct {
             struct expr *limit, *offset;
-            uint8_t counts_all;   /* SQL_CALC_FOUND_ROWS */
+            uint8_t counts_all;   /* count the rows after the LIMIT too (SQL_CALC_FOUND_ROWS) */
             uint8_t keeps_offset; /* also return the OFFSET rows, which a LIMIT above skips */
         } limit;
         struct {
@@ -320,7 +320,7 @@ struct plan_change {
     struct slice program;
     struct expr **parameters;
     uint32_t parameter_count;
-    struct expr *limit; /* or NULL */
+    struct expr *limit; /* NULL unless this is a loose index scan */
 };
 
 /* The size that a table had at planning. The plan is made again when the size has changed a lot

@@ -69,9 +69,11 @@ struct planner {
      * values to the shards as parameters. */
     uint64_t *filled;
 };
+/* Returns whether optimizer_switch and tessera_switch allow the rule. */
 static inline bool rule_is_on(const struct planner *planner, enum plan_rule rule) {
     return (planner->input->rules_off >> rule & 1) == 0;
 }
+/* Records that the rule changed the plan, so that EXPLAIN lists it. */
 static inline void rule_fired(struct planner *planner, enum plan_rule rule) {
     planner->rules_used |= (uint64_t)1 << rule;
 }
@@ -133,14 +135,15 @@ bool subquery_is_pending(const struct planner *planner, const struct bound_subqu
 bool subqueries_wait(const struct planner *planner);
 /* Adds the slots that receive the subquery's result to `set`. */
 void slots_of_result(const struct bound_subquery *subquery, uint64_t *set);
+/* Marks a pending subquery as placed, so that no later APPLY runs it. */
 void subquery_place(const struct planner *planner, const struct bound_subquery *subquery);
 enum apply_place {
-    APPLY_FIRST, /* once, before the input */
+    APPLY_FIRST, /* once, before the first row of the input is read */
     APPLY_ROWS, /* for each input row, or without an input whenever the owner of the node runs it */
 };
 struct apply_want {
     enum apply_place place;
-    struct plan_node *input; /* or NULL */
+    struct plan_node *input; /* NULL outside a subquery that runs repeatedly */
     const uint64_t *have;    /* the slots that the subqueries may read; NULL allows all */
     /* place only subqueries that these read; NULL places all */
     const struct conditions *conditions;
@@ -173,18 +176,24 @@ static inline void plan_release(const struct planner *planner, const struct plan
  * hold a pointer to any. */
 MUST_USE enum status plan_yield(struct planner *planner);
 
+/* Returns an empty set of slots, allocated in planner->sets. */
 uint64_t *slots_new(struct planner *planner);
+/* Returns whether every slot of `part` is in `set`. */
 bool slots_contain(const struct planner *planner, const uint64_t *set, const uint64_t *part);
 bool slots_intersect(const struct planner *planner, const uint64_t *a, const uint64_t *b);
 void slots_add(const struct planner *planner, uint64_t *set, const uint64_t *more);
 void slots_set(uint64_t *set, uint32_t slot);
 void slots_of_table(const struct bound_table *table, uint64_t *set);
 
+/* Allocates a node above `input`, which may be NULL. The node inherits the input's slots and
+ * estimates. */
 struct plan_node *node_new(struct planner *planner, enum plan_kind kind, struct plan_node *input);
 /* Sets node->slots to the set's slots. */
 void node_set_slots(struct planner *planner, struct plan_node *node, const uint64_t *set);
+/* Returns a new set with the slots that the node and its inputs fill. */
 uint64_t *node_slots(struct planner *planner, const struct plan_node *node);
 
+/* Appends a conjunct to the pending conditions, with the columns of merged views replaced. */
 void conditions_add(struct planner *planner, struct conditions *conditions, struct expr *expr);
 /* Returns the unused conditions whose slots are all in `have`, and marks them as used. */
 void conditions_take(struct planner *planner, struct conditions *conditions, const uint64_t *have,
@@ -194,6 +203,8 @@ void conditions_take(struct planner *planner, struct conditions *conditions, con
 struct plan_node *filter_above(struct planner *planner, struct plan_node *node,
                                struct conditions *conditions, const uint64_t *known);
 
+/* Plans a whole query, including set operations, ORDER BY and LIMIT. `outer_slots` holds the slots
+ * of enclosing queries, and may be NULL. */
 MUST_USE enum status plan_query_make(struct planner *planner, const struct bound_query *bound,
                                      const uint64_t *outer_slots, struct plan_query **out);
 
@@ -344,7 +355,7 @@ void plan_buffer_update(struct planner *planner, struct plan_modify *plan);
 const struct bound_query *plan_with_implicit_order(struct planner *planner,
                                                    const struct bound_query *query);
 
-/* GROUP BY and DISTINCT under a LIMIT (rewrite/first_groups.c). */
+/* The planning state of a GROUP BY or DISTINCT under a LIMIT (rewrite/first_groups.c). */
 struct first_groups {
     const struct bound_query *query;
     const struct bound_select *select;
@@ -480,7 +491,7 @@ struct plan_node *plan_automatic_index_of_kept(struct planner *planner, struct p
 double plan_selectivity(struct planner *planner, const struct scan_goal *want, uint64_t covered);
 /* The aggregation or top-N sort that a scan's program performs in the shards. */
 struct scan_push {
-    const struct plan_group *group; /* or NULL */
+    const struct plan_group *group; /* the node below the APPLY, or NULL */
     /* the top-N sort keys; order_exprs has them in terms of columns */
     const struct bound_order *orders;
     struct expr **order_exprs;
@@ -525,6 +536,7 @@ bool plan_path_gives_order(struct planner *planner, const struct plan_scan *scan
 /* Returns an ascending sort key on `slot`, in which a GROUP stores the value of `key`. */
 struct bound_order plan_group_order(struct planner *planner, const struct expr *key, uint32_t slot);
 
+/* Adds the operators for the query's ORDER BY and LIMIT above `root`, and returns the new root. */
 struct plan_node *plan_order_and_limit(struct planner *planner, struct plan_node *root,
                                        const struct bound_query *query,
                                        const struct bound_select *select);

@@ -82,7 +82,8 @@ static bool selectivity_of_positions(const struct access_path *path,
     const double nulls = lacks_null_mark(path) ? null_fraction(path, statistics, arena) : 0;
     *selectivity_out = 0;
     if (lacks_null_mark(path) && path->part_count > 0 && access_part_has_null(&path->parts[0])) {
-        *selectivity_out = nulls; /* Each other point has at most one row. */
+        /* Any other value matches at most one row, which is negligible. */
+        *selectivity_out = nulls;
         return path->part_count == 1 && path->parts[0].is_points;
     }
     if (access_find(path, eval, arena, &list) != STATUS_OK) return false;
