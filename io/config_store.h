@@ -1,4 +1,4 @@
-/* io/config_store.h: the configuration store on SQLite: reads and atomic changes of key-value pairs.
+/* io/config_store.h: the configuration store on SQLite, with reads and atomic changes.
  *
  * One process has the database open; its thread answers through the loop. What is answered OK is on
  * disk (synchronous=FULL).

@@ -60,8 +60,8 @@ struct txn_request {
     uint32_t lock_round; /* 0: its locks are final at once (X15) */
 };
 /* Finds or begins the transaction of a counted request and counts it (PARTICIPANT-1); when it runs
- * again: its transaction as it was. OK; INVALID, ABORTED, WRONG_ORDER, BUSY: refuse. END: an earlier request
- * of it waits, wait behind that (PARTICIPANT-2). */
+ * again: its transaction as it was. OK; INVALID, ABORTED, WRONG_ORDER, BUSY: refuse. END: an
+ * earlier request of it waits, wait behind that (PARTICIPANT-2). */
 MUST_USE enum status txn_enter(struct run *run, const struct txn_request *request);
 /* First request of this statement (PARTICIPANT-4); UINT32_MAX: it made none yet. */
 uint32_t txn_statement_first(const struct shard_txn *txn, uint32_t statement_number);

@@ -607,6 +607,8 @@ struct slice world_row(struct world *world, uint32_t id, int32_t k, uint32_t not
     return row;
 }
 
+uint64_t world_fresh_txn(struct world *world) { return UINT32_MAX + ++world->fresh_txn_count; }
+
 struct message *world_write_message(struct world *world, const struct world_write *write) {
     struct message *message = world_request(world, MESSAGE_WRITE, write->shard);
     struct buffer ops = buffer_of(&world->arena);
@@ -616,7 +618,7 @@ struct message *world_write_message(struct world *world, const struct world_writ
     pack_op(&ops, &op);
     message->header.schema_version = 1;
     bool is_fresh = write->txn == 0;
-    uint64_t txn = is_fresh ? UINT32_MAX + ++world->fresh_txn_count : write->txn;
+    uint64_t txn = is_fresh ? world_fresh_txn(world) : write->txn;
     message->write = (struct write){.incarnation = WORLD_INCARNATION,
                                     .txn_number = txn,
                                     .request_number = is_fresh ? 1 : write->request,

@@ -68,7 +68,7 @@ struct world {
     struct row_layout *row;
     struct key_layout *primary;
     uint64_t nonce;
-    uint64_t fresh_txn_count; /* of transactions that world_write_message has numbered */
+    uint64_t fresh_txn_count; /* of transactions that world_fresh_txn has numbered */
 };
 
 struct world *world_open(uint32_t node_count, uint32_t shard_count); /* in sync */
@@ -127,6 +127,8 @@ struct world_write {
     enum commit_mode mode;
     uint32_t weight;
 };
+/* Returns an unused transaction number, above all that tests choose themselves. */
+uint64_t world_fresh_txn(struct world *world);
 struct message *world_write_message(struct world *world, const struct world_write *write);
 MUST_USE enum status world_write(struct world *world, const struct world_write *write);
 /* k of the row; WORLD_ABSENT, or WORLD_NO_ANSWER. */

@@ -442,8 +442,8 @@ static void put_fifty(struct world *world, uint64_t txn, uint32_t request, uint3
         pack_op(&ops, &op);
     }
     message->write = (struct write){.incarnation = WORLD_INCARNATION,
-                                    .txn_number = txn,
-                                    .request_number = request,
+                                    .txn_number = txn == 0 ? world_fresh_txn(world) : txn,
+                                    .request_number = txn == 0 ? 1 : request,
                                     .statement_number = request,
                                     .table_id = WORLD_TABLE,
                                     .commit_mode = txn == 0 ? COMMIT_AFTER : 0,
