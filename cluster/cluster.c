@@ -1,14 +1,15 @@
-/* cluster.c: the cluster handle as a machine: who am I, who is there, and whose answer is this?
+/* cluster.c: the state machine of the cluster handle, which registers and dispatches messages.
  *
  *   unregistered --REGISTERED--> registered --CONFIGURATION, DICTIONARY--> ready
- *        ^-- my incarnation is among the ended ones: everything open is lost, begin anew --'
+ *        ^------------- declared dead: all open work is lost ---------------'
  *
- *   - REGISTER is repeated each second until it is answered, and whenever the connection to meta
- *     opens.
- *   - Fibers run between steps; what they send goes into the effects of cluster_bind. Answers that
- *     come in a step are copied and wake them (rpc.c).
- *   (CLUSTER-1) What changed (configuration, dictionary, a peer) wakes all fibers that wait for a
- *       change.
+ * The daemon sends REGISTER to the controller every second until it is answered, and whenever the
+ * connection to the controller opens. Fibers run between steps and queue their requests in the
+ * effects that cluster_bind has set. A reply arrives in a step, is copied into its RPC, and wakes
+ * the waiting fiber (rpc.c).
+ *
+ *   (CLUSTER-1) Every change of the configuration, the dictionary or a connection wakes all fibers
+ *       that wait in cluster_wait_change.
  */
 #include "cluster/cluster_private.h"
 #include "row/format/stub.h"
@@ -219,7 +220,8 @@ void cluster_on_rpc_done(struct cluster *cluster, struct rpc *rpc) {
 }
 
 static void on_answer(struct cluster *cluster, const struct message *message) {
-    if (message->header.kind == MESSAGE_LEADER_CHECKED) { /* a pledge does not say who is busy */
+    /* The reply may come from a published term, so it tells nothing about the backup's load. */
+    if (message->header.kind == MESSAGE_LEADER_CHECKED) {
         leader_check_on_reply(cluster, message);
         return;
     }
@@ -234,7 +236,8 @@ static void on_peer(struct cluster *cluster, const struct peer *peer) {
     route_on_peer(&cluster->route, peer->node, state);
     if (state == PEER_OPEN) {
         if (is_meta) {
-            cluster->schemas.reported_version = 0; /* said again: the last may be lost */
+            /* Report the schema version again, because the last report may have been lost. */
+            cluster->schemas.reported_version = 0;
             cluster_register(cluster);
         }
         low_watermark_on_configuration(cluster);
@@ -249,8 +252,8 @@ static void on_peer(struct cluster *cluster, const struct peer *peer) {
     cluster_changed(cluster);
 }
 
-/* A push is missing, or was overtaken: meta answers a report of version 0 with the whole
- * dictionary. */
+/* Requests the whole dictionary after an update was lost or reordered, by reporting version 0 to
+ * the controller. If that cannot be sent now, it is sent after the next registration. */
 static void cluster_ask_for_whole(struct cluster *cluster) {
     cluster->is_whole_to_ask = cluster->incarnation == 0 || !cluster_sees_meta(cluster);
     if (cluster->is_whole_to_ask) return;
@@ -279,7 +282,9 @@ static void on_registered(struct cluster *cluster, const struct registered *regi
     cluster_changed(cluster);
 }
 
-/* Meta gave us up: shards finish or drop what was open. A new life. */
+/* Registers as a new incarnation, because the controller has declared this daemon dead. The shards
+ * resolve or roll back the old incarnation's transactions, so the daemon drops its state for them
+ * (V5). */
 static void cluster_begin_anew(struct cluster *cluster) {
     cluster->incarnation = 0;
     cluster->nonce = random_u64(&cluster->random);
@@ -299,7 +304,8 @@ static void cluster_begin_anew(struct cluster *cluster) {
     cluster_register(cluster);
 }
 
-/* RPC-3 */
+/* Fails the RPCs whose shard has since changed its primary or, for an RPC to a backup, its
+ * configuration version (RPC-3). */
 static void cluster_lose_outdated(struct cluster *cluster) {
     uint32_t cursor = 0;
     for (struct rpc *rpc; (rpc = rpc_next_outdated(cluster, &cursor)) != NULL;)
@@ -334,7 +340,8 @@ static void on_dictionary(struct cluster *cluster, const struct message *message
         schemas_take(&cluster->schemas, &message->dictionary, message->header.request_id);
     if (status == STATUS_BUSY) cluster_ask_for_part(cluster);
     if (status == STATUS_BUSY || status == STATUS_END) return;
-    cluster->schemas.reported_version = 0; /* each push is answered */
+    /* Force a report, because the controller expects a reply to every dictionary update. */
+    cluster->schemas.reported_version = 0;
     if (status == STATUS_OLD_SCHEMA || cluster->is_whole_to_ask)
         cluster_ask_for_whole(cluster);
     else
@@ -365,6 +372,7 @@ static void on_message(struct cluster *cluster, const struct message *message) {
     case MESSAGE_BEAT: on_beat(cluster, message); return;
     case MESSAGE_STATUS_REQUEST: on_status_request(cluster, message); return;
     }
+    /* Drop replies and queries that were addressed to an earlier incarnation of this daemon. */
     if (message->header.to_incarnation != cluster->incarnation) return;
     if (message->header.kind == MESSAGE_PEER_QUERY)
         sql_peer_on_query(cluster, message);
@@ -396,7 +404,8 @@ void cluster_step(struct cluster *cluster, const struct event *event, struct eff
     case EVENT_DEADLINE: break;
     case EVENT_MESSAGE: on_message(cluster, event->message); break;
     case EVENT_DISK_DONE:
-    case EVENT_STORE_DONE: UNREACHABLE(); /* it asks for neither */
+    /* The handle starts no operation on a disk or on the configuration store. */
+    case EVENT_STORE_DONE: UNREACHABLE();
     }
     on_deadline(cluster);
     cluster_set_deadline(cluster);

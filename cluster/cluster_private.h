@@ -1,4 +1,4 @@
-/* cluster/cluster_private.h: the cluster handle from inside. */
+/* cluster/cluster_private.h: the state of the cluster handle, for the files inside cluster/. */
 #ifndef CLUSTER_CLUSTER_PRIVATE_H
 #define CLUSTER_CLUSTER_PRIVATE_H
 
@@ -14,20 +14,24 @@
 #include "cluster/txn/sequence.h"
 #include "cluster/txn/snapshot.h"
 
-#define REQUEST_TIMEOUT_US 10000000 /* a request that finds no primary for so long is UNAVAILABLE */
+/* A request that finds no primary for this long fails with UNAVAILABLE. */
+#define REQUEST_TIMEOUT_US 10000000
 
 struct cluster {
-    struct cluster_options options; /* texts in cluster_arena */
-    struct arena cluster_arena;     /* dies with the handle */
-    struct effects *out;            /* of this step or turn */
+    struct cluster_options options; /* The strings are copied into cluster_arena. */
+    struct arena cluster_arena;     /* It is freed when the handle is closed. */
+    struct effects *out; /* The effects of the current step or turn, which receive new messages. */
     uint64_t now_us;
     struct random random;
-    uint32_t incarnation;        /* 0: not registered */
-    uint32_t schema_version_min; /* the dictionary's version when this incarnation began (V5) */
-    uint64_t nonce;              /* of the registration */
+    uint32_t incarnation; /* 0 while the daemon is not registered. */
+    /* The dictionary version at which this incarnation registered. Older ones must not be used
+     * (V5). */
+    uint32_t schema_version_min;
+    uint64_t nonce; /* Identifies the registration request, so that a repeated one is recognized. */
     uint64_t register_at_us, retry_at_us;
-    bool is_whole_to_ask; /* a push of the dictionary was of no use before meta could be told */
-    uint64_t shown;       /* largest timestamp that any answer showed (T4) */
+    /* The daemon needs the whole dictionary, but could not tell the controller yet. */
+    bool is_whole_to_ask;
+    uint64_t shown; /* The largest timestamp in any reply so far. Every request carries it (T4). */
     struct route route;
     struct rpc_table rpcs;
     struct leader_checks leader_checks;
@@ -37,60 +41,69 @@ struct cluster {
     struct watermark_tracker low_watermark;
     struct name_claims name_claims;
     struct sequences sequences;
-    struct list txns; /* all open */
+    struct list txns; /* All open transactions. */
     struct list free_txns, free_scans, free_parts, free_committers;
     struct list open_scans, open_calls, free_calls;
     struct list committers;
-    struct list change_waiters; /* fibers that wait for a new configuration, dictionary or peer */
-    struct list consultations;  /* what other SQL daemons ask, until it is taken */
+    struct list change_waiters; /* The fibers that wait in cluster_wait_change. */
+    /* Queries from other SQL daemons that the answering fiber has not taken yet. */
+    struct list consultations;
     uint32_t incoming_query_count;
-    struct waiter *peer_answer; /* the fiber that takes them, or NULL */
-    struct map statistics;      /* table id -> struct statistics_entry */
-    uint32_t statistics_asked;  /* shards that have not answered yet, of all tables */
-    uint64_t statistics_hand;   /* where the next one of a dropped table is looked for */
-    uint64_t local_count;       /* tables of sessions (temp_table.c) */
+    struct waiter *peer_answer; /* The fiber that waits in cluster_next_peer_query, or NULL. */
+    struct map statistics;      /* Maps a table id to its struct statistics_entry. */
+    /* The number of unanswered STATISTICS requests, for all tables together. */
+    uint32_t statistics_asked;
+    /* The cursor in `statistics` at which the search for entries of dropped tables continues. */
+    uint64_t statistics_hand;
+    /* The number of temporary tables created so far, from which their ids are derived. */
+    uint64_t local_count;
     uint64_t commit_count, abort_count, request_count;
 };
 
-/* A message with everything of the header that is known here. */
+/* Queues a message to a node, with the header's addresses filled in. No reply is tracked, so use
+ * the functions of rpc.h for a request that has one. */
 struct message *cluster_message(struct cluster *cluster, enum message_kind kind, uint16_t to_node);
+/* Queues a message like cluster_message, addressed to a replica of a shard and with its term. */
 struct message *cluster_message_to_shard(struct cluster *cluster, enum message_kind kind,
                                          const struct route_shard *shard);
-/* It is answered or lost: whom it concerns is told. */
+/* Notifies the owner of an RPC that was answered or lost. */
 void cluster_on_rpc_done(struct cluster *cluster, struct rpc *rpc);
-/* There is a connection to the meta node. */
+/* Returns whether the connection to the controller is open. */
 bool cluster_sees_meta(const struct cluster *cluster);
-/* Step me again by then: something could not be sent. */
+/* Schedules a step at `at_us` or earlier, in which messages that could not be sent are retried. */
 void cluster_retry_by(struct cluster *cluster, uint64_t at_us);
-/* Wakes all who wait for a change. */
+/* Wakes all fibers that wait in cluster_wait_change. */
 void cluster_changed(struct cluster *cluster);
-/* LEARNED, when the newest version or the oldest one in use rose (DICTIONARY-SCHEMA-2). */
+/* Sends LEARNED to the controller if the newest dictionary version or the oldest one in use has
+ * changed since the last report (DICTIONARY-SCHEMA-2). */
 void cluster_report_schema(struct cluster *cluster);
 
-/* An arena for a call on a fiber that may be forgotten in its middle: the handle knows it. */
+/* A pooled arena for the duration of one call. The handle tracks it, so that it is freed even if
+ * the daemon shuts down while the calling fiber is suspended. */
 struct call_arena {
-    struct list_link link; /* in open_calls or free_calls */
+    struct list_link link; /* In cluster->open_calls or cluster->free_calls. */
     struct arena arena;
 };
 struct call_arena *call_arena_take(struct cluster *cluster);
 void call_arena_give(struct cluster *cluster, struct call_arena *call);
 
-/* Whether the configuration lists another live SQL daemon. */
+/* Returns whether the configuration contains another live SQL daemon. */
 bool sql_peer_is_any(const struct cluster *cluster);
-/* CONSULT came. */
+/* Handles a PEER_QUERY message from another SQL daemon. */
 void sql_peer_on_query(struct cluster *cluster, const struct message *message);
 
-/* (fiber) Gives every row its entry in a new unique index; DUPLICATE: two rows have one key. */
+/* Inserts the entries of all existing rows into a new unique index, and suspends the fiber
+ * meanwhile. Returns DUPLICATE if two rows have the same key. */
 MUST_USE enum status backfill_index(struct cluster *cluster, struct waiter *waiter,
                                     const struct table *table, uint32_t index);
 
-/* Everything that these files keep is given back. */
+/* cluster_close calls these to free the memory of each module. */
 void txns_close(struct cluster *cluster);
 void scans_close(struct cluster *cluster);
 void committers_close(struct cluster *cluster);
 void statistics_close(struct cluster *cluster);
 
-/* An ask of the statistics' cache was answered or lost. */
+/* Handles the reply to a STATISTICS request, or its loss. */
 void statistics_on_answer(struct cluster *cluster, struct rpc *rpc);
 
 #endif

@@ -333,6 +333,7 @@ enum outcome_state {
  * `sequence` rises with each SNAPSHOT and LIVE message of a daemon, so that the system shard
  * recognizes late ones. The request id cannot serve for that, because it wraps around.
  */
+/* x */
 #define SNAPSHOT_FIELDS(F) F(u32, incarnation) F(u32, count) F(u64, sequence)
 #define GIVEN_FIELDS(F)    F(u8, status) F(u64, snapshot) F(u64, fence)
 
