@@ -1,13 +1,18 @@
-/* backfill.c: every row of a table gets its entry in a new unique index.
+/* backfill.c: fills a new unique index from the existing rows of its table.
  *
- * The index takes all writes already, of every SQL daemon (V3). What is missing are the entries of
- * older rows. Rows are read in the order of the primary key, some a transaction, with shared locks,
- * so that none changes before its entry is there; the keys in the hidden table are locked and
- * looked at, and those that are not there inserted.
- *   (BACKFILL-1) An entry that is there with the same row is ours or a writer's: fine. With another
- *       row: DUPLICATE.
- *   (BACKFILL-2) A transaction that loses a deadlock or a primary begins again behind the last row
- *       that was committed.
+ * This is the backfill step of F1's online schema change (Rae et al., "Online, Asynchronous Schema
+ * Change in F1", PVLDB 2013). The index is write-only by now, so every SQL daemon maintains it for
+ * new writes, and only the entries of older rows are missing (V3).
+ *
+ * Each transaction of the backfill reads FILL_ROWS rows in primary key order. It takes shared
+ * locks, so that no row changes before its entry exists. It then locks the rows' keys in the index
+ * table, which is the internal table that enforces uniqueness, and inserts the missing entries.
+ *
+ *   (BACKFILL-1) An existing entry for the same row is harmless, because a concurrent writer or an
+ *       earlier attempt has inserted it. An entry for another row fails the backfill with
+ *       DUPLICATE.
+ *   (BACKFILL-2) After a deadlock, a lock wait timeout or a failover, the backfill continues after
+ *       the last row of its last committed transaction.
  */
 #include "cluster/cluster_private.h"
 #include "cluster/txn/txn.h"
@@ -24,7 +29,7 @@ struct backfill {
     struct entry_table entry;
     struct call_arena *batch_call, *position_call;
     struct arena *batch_arena, *position_arena;
-    struct slice position; /* primary key behind which to go on; empty: from the start */
+    struct slice position; /* The primary key of the last finished row, or empty at the start. */
     struct row_write writes[FILL_ROWS];
     struct slice hidden_keys[FILL_ROWS];
     uint32_t count;
@@ -47,7 +52,7 @@ static void backfill_close(struct backfill *backfill) {
     call_arena_give(backfill->cluster, backfill->position_call);
 }
 
-/* The entry of a row, into the writes. */
+/* Adds the row's index entry to the batch of writes. A key with a NULL has no entry. */
 static void backfill_add(struct backfill *backfill, struct slice row) {
     struct buffer entry = buffer_of(backfill->batch_arena), key = buffer_of(backfill->batch_arena);
     if (key_row_has_null(backfill->table->index_keys[backfill->index], row)) return;
@@ -59,7 +64,8 @@ static void backfill_add(struct backfill *backfill, struct slice row) {
     backfill->hidden_keys[backfill->count++] = buffer_slice(&key);
 }
 
-/* Some rows behind the position, locked. END: there are none. */
+/* Locks and reads the next rows, and collects their index entries. Sets *last_out to the primary
+ * key of the last row. Returns END if no rows are left. */
 static enum status backfill_read(struct backfill *backfill, struct txn *txn,
                                  struct slice *last_out) {
     struct buffer range = buffer_of(backfill->batch_arena);
@@ -97,7 +103,8 @@ static enum status backfill_read(struct backfill *backfill, struct txn *txn,
     return STATUS_OK;
 }
 
-/* Takes entries that are there out of the writes (BACKFILL-1). */
+/* Locks the batch's keys in the index table, and removes the entries that exist already from the
+ * batch. Returns DUPLICATE if an entry belongs to another row (BACKFILL-1). */
 static enum status backfill_compare(struct backfill *backfill, struct txn *txn) {
     struct buffer points = buffer_of(backfill->batch_arena);
     for (uint32_t i = 0; i < backfill->count; i++) pack_point(&points, backfill->hidden_keys[i]);
@@ -145,7 +152,7 @@ static enum status backfill_try(struct backfill *backfill, struct txn *txn,
     return txn_write(txn, &spec, backfill->batch_arena);
 }
 
-/* One transaction. END: the table is done. */
+/* Backfills one batch of rows in a transaction of its own. Returns END when the table is done. */
 static enum status backfill_batch(struct backfill *backfill) {
     struct txn_options options = {.isolation = ISOLATION_REPEATABLE_READ, .lock_wait_ms = 50000};
     struct txn *txn = txn_open(backfill->cluster, backfill->waiter, &options);
@@ -164,7 +171,8 @@ static enum status backfill_batch(struct backfill *backfill) {
     return STATUS_OK;
 }
 
-/* BACKFILL-2 */
+/* Returns whether the backfill continues after a batch with this status. An unknown outcome is safe
+ * to repeat, because existing entries are skipped (BACKFILL-1, BACKFILL-2). */
 static bool status_is_repeated(enum status status) {
     return status == STATUS_OK || status == STATUS_DEADLOCK || status == STATUS_ABORTED ||
            status == STATUS_UNKNOWN_OUTCOME || status == STATUS_LOCK_TIMEOUT;

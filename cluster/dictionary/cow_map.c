@@ -1,8 +1,7 @@
-/* cow_map.c: sorted blocks of entries, copied when they are written to and shared with another
- * version. See cow_map.h.
+/* cow_map.c: a sorted map whose blocks are shared between versions and copied on write.
  *
- *   (COW-MAP-1) No block is empty; entries rise strictly over all blocks.
- *   (COW-MAP-2) A block that one shelf alone has may be written to.
+ *   (COW-MAP-1) No block is empty, and the entries ascend strictly across all blocks.
+ *   (COW-MAP-2) A block may be modified only while a single map refers to it.
  */
 #include "cluster/dictionary/cow_map.h"
 
@@ -64,7 +63,7 @@ static void block_release(struct cow_map *cow_map, struct cow_map_block *block) 
     cow_map->source->give(cow_map->source, block, sizeof *block);
 }
 
-/* (COW-MAP-2) */
+/* Returns the block for writing, after copying it if another map shares it (COW-MAP-2). */
 static struct cow_map_block *block_own(struct cow_map *cow_map, uint32_t number) {
     struct cow_map_block *block = cow_map->blocks[number];
     if (block->foreign_key_count == 1) return block;
@@ -96,8 +95,8 @@ static void blocks_insert(struct cow_map *cow_map, uint32_t number, struct cow_m
     cow_map->block_count++;
 }
 
-/* The upper half goes to a block of its own; from the last block of all only the last entry, since
- * ids rise. */
+/* Splits a full block in half. The map's last block gives up only its last entry instead, because
+ * table ids ascend and half-empty blocks would never fill again. */
 static void block_split(struct cow_map *cow_map, uint32_t number) {
     struct cow_map_block *block = cow_map->blocks[number], *upper = block_make(cow_map);
     uint32_t kept = number + 1 == cow_map->block_count ? block->count - 1 : block->count / 2;
@@ -107,7 +106,7 @@ static void block_split(struct cow_map *cow_map, uint32_t number) {
     blocks_insert(cow_map, number + 1, upper);
 }
 
-/* ---- shelves ---- */
+/* ---- maps ---- */
 
 void cow_map_open(struct cow_map *cow_map, struct chunk_source *source, enum cow_map_order order) {
     *cow_map = (struct cow_map){.source = source, .order = order};
@@ -139,7 +138,7 @@ static int entry_compare(const struct cow_map *cow_map, const struct schema_entr
     return order != 0 ? order : slice_compare(a->name, b->name);
 }
 
-/* The last block whose first entry is not above the key; 0 when there is none. */
+/* Returns the last block whose first entry is not greater than `key`, or 0 if there is none. */
 static uint32_t block_search(const struct cow_map *cow_map, const struct schema_entry *key) {
     uint32_t low = 0, high = cow_map->block_count;
     while (low < high) {
@@ -191,16 +190,17 @@ void cow_map_remove(struct cow_map *cow_map, const struct schema_entry *key) {
     memmove(&block->entries[place.at], &block->entries[place.at + 1],
             (block->count - place.at) * sizeof *block->entries);
     if (block->count > 0) return;
-    block_release(cow_map, block); /* (COW-MAP-1) */
+    block_release(cow_map, block); /* No block may be empty (COW-MAP-1). */
     cow_map->block_count--;
     memmove(&cow_map->blocks[place.block], &cow_map->blocks[place.block + 1],
             (cow_map->block_count - place.block) * sizeof *cow_map->blocks);
 }
 
 void cow_map_put(struct cow_map *cow_map, struct schema_entry *entry) {
-    entry->foreign_key_count++; /* before the old one goes: it may be the same */
+    /* Take the reference first, because the entry that is replaced may be this same one. */
+    entry->foreign_key_count++;
     cow_map_remove(cow_map, entry);
-    if (cow_map->block_count == 0) { /* (COW-MAP-1) */
+    if (cow_map->block_count == 0) { /* The first block is created with its entry (COW-MAP-1). */
         struct cow_map_block *first = block_make(cow_map);
         first->entries[first->count++] = entry;
         blocks_insert(cow_map, 0, first);

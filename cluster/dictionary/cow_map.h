@@ -1,11 +1,14 @@
-/* cluster/dictionary/cow_map.h: entries of the dictionary in order, in versions that share what is
- * equal.
+/* cluster/dictionary/cow_map.h: a sorted copy-on-write map of dictionary entries.
  *
- *   version 7:  | block | block | block |       a change copies the blocks that it touches,
- *                   \       |       |           and no others; entries and blocks are counted
- *   version 8:  | block | block | block' |
+ * A map is an array of pointers to sorted blocks of entries. Blocks and entries are
+ * reference-counted, and several versions of a map share them:
  *
- * So a version costs what has changed, however many tables there are. */
+ *     version 7:  | block | block | block  |
+ *                     |       |
+ *     version 8:  | block | block | block' |    a change copies only the block that it touches
+ *
+ * A new dictionary version therefore copies one pointer for each block, and not every entry.
+ */
 #ifndef CLUSTER_DICTIONARY_COW_MAP_H
 #define CLUSTER_DICTIONARY_COW_MAP_H
 
@@ -13,16 +16,18 @@
 
 struct schema_table;
 
-/* A database, table or object, as it came. Immutable but for `table`. */
+/* A database, table or other object in the encoding that the controller sent. Only `table` and the
+ * reference count ever change. */
 struct schema_entry {
-    uint32_t foreign_key_count;  /* blocks that hold it */
-    uint64_t table_id;           /* 0: no table */
-    struct slice database, name; /* name: empty for databases */
-    struct slice bytes;          /* the definition; an object's or a database's own */
-    struct schema_table *table;  /* NULL: nobody asked for it yet; schema.c makes and closes it */
-    uint8_t kept[];              /* what the slices show */
+    uint32_t foreign_key_count;  /* The reference count. */
+    uint64_t table_id;           /* 0 if the entry is not about a table. */
+    struct slice database, name; /* `name` is empty for a database. */
+    /* The encoded table definition, or the contents of an object or of a database's options. */
+    struct slice bytes;
+    struct schema_table *table; /* The decoded table, or NULL until schema.c first looks it up. */
+    uint8_t kept[];             /* The storage to which the three slices point. */
 };
-/* With one reference, the caller's. */
+/* Returns a deep copy of `entry` with one reference, which the caller owns. */
 struct schema_entry *schema_entry_make(struct chunk_source *source,
                                        const struct schema_entry *entry);
 void schema_entry_release(struct chunk_source *source, struct schema_entry *entry);
@@ -40,16 +45,17 @@ struct cow_map_place {
 };
 
 void cow_map_open(struct cow_map *cow_map, struct chunk_source *source, enum cow_map_order order);
-/* `cow_map` is closed; from now on it is as `from` is. */
+/* Makes `cow_map` a copy of `from` that shares its blocks. `cow_map` must be empty or closed. */
 void cow_map_copy(struct cow_map *cow_map, const struct cow_map *from);
 void cow_map_close(struct cow_map *cow_map);
-/* Keys are entries whose table_id, or database and name, count. NULL: there is none. */
+/* Returns the entry that equals `key`, or NULL. Depending on the map's order, only the key's
+ * table_id or only its database and name are compared. */
 struct schema_entry *cow_map_find(const struct cow_map *cow_map, const struct schema_entry *key);
-/* The first place whose entry is not below the key. */
+/* Returns the position of the first entry that is not less than `key`. */
 struct cow_map_place cow_map_seek(const struct cow_map *cow_map, const struct schema_entry *key);
-/* The entry there, and the place behind it; NULL at the end. */
+/* Returns the entry at *place and advances *place. Returns NULL at the end of the map. */
 struct schema_entry *cow_map_next(const struct cow_map *cow_map, struct cow_map_place *place);
-/* Takes a reference of its own. An entry with the same key goes. */
+/* Inserts `entry`, or replaces the entry with the same key. The map takes its own reference. */
 void cow_map_put(struct cow_map *cow_map, struct schema_entry *entry);
 void cow_map_remove(struct cow_map *cow_map, const struct schema_entry *key);
 

@@ -1,20 +1,26 @@
-/* ddl.c: a schema change, asked of meta.
+/* ddl.c: sends a schema change to the controller and waits for it.
  *
- * The request carries a nonce; meta does a nonce once, so it is sent again after every loss, until
- * meta answers or has been silent for too long. The answer comes when every live SQL daemon plans
- * with the new version, this one included. A change that needs our help (entries of a new unique
- * index; copied rows; a look at all rows for a new constraint) is answered BUSY first. Who is
- * killed says that he gives up, and goes on waiting: meta knows whether it is done, and lets him go
- * at once if it is not. A request belongs to the incarnation that sent it and is not repeated in
- * the next one (V5).
+ * The request carries a nonce, and the controller executes each nonce once. The SQL daemon can
+ * therefore resend the request after every lost connection. The controller replies when every live
+ * SQL daemon plans with the new schema version.
+ *
+ * Some changes need work from the SQL daemon: backfilling a unique index, copying rows, or
+ * validating a new constraint. The controller requests that with the reply BUSY. The daemon reports
+ * the result with DDL_FILLED or DDL_UNFILLABLE under the same nonce.
+ *
+ * When the statement is killed, the daemon sends DDL_UNFILLABLE and keeps waiting, because only the
+ * controller knows whether the change has already been made. A request is never resent in a later
+ * incarnation of the daemon, because its plan may be outdated (V5).
  */
 #include "cluster/cluster_private.h"
 #include "wire/pack.h"
 
-#define RETRY_US     100000
-#define META_GONE_US 10000000 /* without a connection to meta */
+#define RETRY_US 100000
+/* A change gives up after this long without a connection to the controller. */
+#define META_GONE_US 10000000
 #define PUBLIC_US    10000000
 
+/* Encodes the `definition` field of the DDL message, whose format depends on the kind of change. */
 static struct slice ddl_definition(const struct ddl_change *change, struct arena *arena) {
     struct buffer bytes = buffer_of(arena);
     for (uint32_t i = 0; i < change->rename_count; i++) {
@@ -47,19 +53,21 @@ static void ddl_send(struct cluster *cluster, struct rpc *rpc, const struct ddl 
     message->ddl.definition = arena_copy(arena, ddl->definition);
 }
 
-/* One request from its first sending to its answer. */
+/* The state of one schema change request, from its first transmission to the final reply. */
 struct ddl_call {
     struct cluster *cluster;
     struct waiter *waiter;
     struct ddl ddl;
     struct ddl_done done;
-    uint32_t incarnation; /* in which the change was planned; 0: between two */
+    /* The incarnation in which the change was planned, or 0 if the daemon was not registered. */
+    uint32_t incarnation;
     bool is_sent;
-    enum cancel_cause killed; /* taken from the waiter, which gets it back at the end */
-    bool caller_helps;        /* the caller does what BUSY asks for */
+    enum cancel_cause killed; /* A deferred KILL, which is restored to the waiter at the end. */
+    bool caller_helps;        /* The caller does the work that a BUSY reply requests. */
     bool ignores_kill, outlasts_meta;
 };
 
+/* Sends the request until the controller replies, and stores the reply in call->done. */
 static enum status ddl_ask(struct ddl_call *call) {
     struct cluster *cluster = call->cluster;
     uint64_t gone_since_us = 0;
@@ -87,7 +95,7 @@ static enum status ddl_ask(struct ddl_call *call) {
     }
 }
 
-/* What BUSY asks for: entries of all rows in the table's new unique indexes. */
+/* Backfills every unique index of the table that is in the write-only state. */
 static enum status ddl_fill(struct cluster *cluster, struct waiter *waiter, uint32_t table_id) {
     struct schema *schema = schema_hold(cluster);
     const struct table *table = schema_table_by_id(schema, table_id);
@@ -101,7 +109,8 @@ static enum status ddl_fill(struct cluster *cluster, struct waiter *waiter, uint
     return status;
 }
 
-/* Takes a KILL from the waiter, so that the call can go on waiting. Returns false at a shutdown. */
+/* Clears a KILL from the waiter and remembers it, so that the call can keep waiting. Returns false
+ * if the daemon is shutting down. */
 static bool ddl_defer_kill(struct ddl_call *call) {
     if (call->waiter->cancel == CANCEL_SHUTDOWN) return false;
     call->killed = MAX(call->killed, call->waiter->cancel);
@@ -109,7 +118,8 @@ static bool ddl_defer_kill(struct ddl_call *call) {
     return true;
 }
 
-/* Asks, fills when it is asked to, and asks again. An answer BUSY is for the caller. */
+/* Exchanges requests with the controller until its reply is final. After BUSY it backfills the new
+ * unique indexes and continues, unless the caller does that work. */
 static enum status ddl_converse(struct ddl_call *call) {
     while (true) {
         enum status status = ddl_ask(call);
@@ -128,14 +138,15 @@ static enum status ddl_converse(struct ddl_call *call) {
     }
 }
 
-/* Waits until this daemon plans with what was done, and knows the daemons that meta counted as
- * live. The change is made, so a KILL comes too late. */
+/* Waits until this daemon has the dictionary version and the configuration that the reply names. A
+ * KILL is deferred, because the change has already been made. */
 static enum status ddl_await(struct ddl_call *call) {
     struct cluster *cluster = call->cluster;
     const struct ddl_done *done = &call->done;
     uint64_t until_us = cluster->now_us + PUBLIC_US;
+    /* After OLD_SCHEMA, the caller needs the newer version to plan again. */
     bool is_made = done->status == STATUS_OK || done->status == STATUS_BUSY ||
-                   done->status == STATUS_OLD_SCHEMA; /* then there is a newer one to look at */
+                   done->status == STATUS_OLD_SCHEMA;
     while (is_made && (cluster->schemas.newest->version < done->version ||
                        cluster->route.configuration->revision < done->revision)) {
         if (cluster->now_us >= until_us) return STATUS_UNKNOWN_OUTCOME;

@@ -1,10 +1,8 @@
-/* schema.c: what tables are there, for who plans with one version while the next arrives?
+/* schema.c: builds dictionary versions from the controller's updates, and looks tables up in them.
  *
- * A DICTIONARY message holds the entries that changed. The new version is a copy of the old one's
- * shelves with these put in, which shares all that did not change: the 100,000th table costs what
- * the first did.
- *
- *   versions: | 7 (a transaction holds it) | 9 (newest) |   one goes when its last holder lets go
+ * Running statements keep their version while newer ones arrive. A DICTIONARY message holds only
+ * the changed entries. The new version starts as a copy-on-write copy of the previous one, so an
+ * update stays cheap even with 100,000 tables. A version is freed with its last reference.
  */
 #include "cluster/dictionary/schema.h"
 
@@ -12,7 +10,7 @@
 #include "cluster/cluster_private.h"
 #include "wire/meta.h"
 
-#define TABLES_OPENED_MAX 4096 /* DICTIONARY-SCHEMA-3 */
+#define TABLES_OPENED_MAX 4096 /* The limit of the cache of decoded tables (DICTIONARY-SCHEMA-3). */
 
 void schemas_open(struct schemas *schemas, struct chunk_source *source) {
     *schemas = (struct schemas){.source = source};
@@ -32,6 +30,7 @@ static void hidden_open(struct schema_table *entry, uint32_t index, struct arena
     entry->has_unique = true;
 }
 
+/* Decodes a table definition and derives its row and key layouts. Returns NULL if it is invalid. */
 static struct schema_table *table_open(const struct schema *schema, struct slice bytes) {
     struct arena arena;
     arena_open(&arena, schema->schemas->source, 0);
@@ -68,12 +67,14 @@ static struct schema_table *table_open(const struct schema *schema, struct slice
 }
 
 void schema_table_close(struct schema_table *table) {
-    struct arena arena = table->table_arena; /* it lives in it */
+    /* Copy the arena first, because the table that contains it is allocated in it. */
+    struct arena arena = table->table_arena;
     table->counts->closed++;
     arena_close(&arena);
 }
 
-/* NULL: nobody here can read its definition. */
+/* Returns the entry's table, which it decodes at the first use. Returns NULL if `entry` is NULL or
+ * its definition cannot be decoded. */
 static const struct table *entry_table(const struct schema *schema, struct schema_entry *entry) {
     if (entry == NULL) return NULL;
     schema->schemas->counts.hits += entry->table != NULL;
@@ -127,7 +128,8 @@ static void schema_let_go(struct schemas *schemas, struct schema *schema) {
     schema_free(schemas, schema);
 }
 
-/* DICTIONARY-SCHEMA-1 */
+/* Makes `schema` the newest version, and drops the handle's reference to the previous one
+ * (DICTIONARY-SCHEMA-1). */
 static void schemas_set_newest(struct schemas *schemas, struct schema *schema) {
     struct schema *old = schemas->newest;
     list_push_last(&schemas->versions, &schema->link);
@@ -144,7 +146,8 @@ static void schemas_drop_partial(struct schemas *schemas) {
 
 void schemas_close(struct schemas *schemas) {
     schemas_drop_partial(schemas);
-    LIST_EACH(link, &schemas->versions) { /* whoever held it is forgotten with the handle */
+    /* Free referenced versions too, because the fibers that hold them will never run again. */
+    LIST_EACH(link, &schemas->versions) {
         list_remove(link);
         schema_free(schemas, CONTAINER_OF(link, struct schema, link));
     }
@@ -158,7 +161,8 @@ uint32_t schemas_in_use(const struct schemas *schemas) {
 
 /* ---- constraints ---- */
 
-/* Names are without regard to case; `kind` keeps those of one kind apart from the others. */
+/* Builds the lookup key of a constraint name. Names are case-insensitive, and each kind of
+ * constraint has its own namespace. */
 static struct slice constraint_key(enum constraint_kind kind, struct slice name,
                                    struct arena *arena) {
     uint8_t *key = arena_alloc(arena, name.size + 1);
@@ -170,7 +174,8 @@ static struct slice constraint_key(enum constraint_kind kind, struct slice name,
     return slice_of(key, name.size + 1);
 }
 
-/* | parent's name | 00 | child's id, big endian | place among its references | */
+/* A key in schema->child_keys is | parent's name | 00 | child's id u64 | foreign key's index u16 |,
+ * with big-endian numbers. This is the size of what follows the name. */
 #define CHILD_KEY_BYTES 11
 
 static struct slice child_key_lookup_key(struct slice parent,
@@ -187,7 +192,7 @@ static struct slice child_key_lookup_key(struct slice parent,
 
 enum noting { NOTING_PUT, NOTING_REMOVE };
 
-/* What the definition of one table says to others, on its way in or out. */
+/* The context for adding one table's constraints to the maps of a schema, or for removing them. */
 struct constraint_notes {
     struct schema *schema;
     enum noting noting;
@@ -211,14 +216,16 @@ static void note_entry(struct constraint_notes *notes, struct cow_map *cow_map,
 
 static void note_name(struct constraint_notes *notes, enum constraint_kind kind,
                       struct slice name) {
-    if ((notes->seen.options & TABLE_HIDDEN) != 0) return; /* a copy has its original's */
+    /* The copy that ALTER TABLE fills has the same constraint names as the original table. */
+    if ((notes->seen.options & TABLE_HIDDEN) != 0) return;
     struct schema_entry key = {.table_id = notes->table_id,
                                .database = notes->seen.database,
                                .name = constraint_key(kind, name, &notes->arena)};
     note_entry(notes, &notes->schema->constraints, &key);
 }
 
-/* (DICTIONARY-SCHEMA-4) */
+/* Replaces the entry of the foreign key's parent table by an undecoded one, so that its list of
+ * child keys is built again (DICTIONARY-SCHEMA-4). */
 static void parent_begin_anew(struct schema *schema,
                               const struct foreign_key_definition *foreign_key) {
     struct schema_entry key = {.database = foreign_key->database, .name = foreign_key->table};
@@ -292,18 +299,20 @@ uint64_t schema_constraint(const struct schema *schema, struct slice database,
     return found == NULL ? 0 : found->table_id;
 }
 
-/* ---- tables that come and go ---- */
+/* ---- removing and evicting tables ---- */
 
 static void table_remove(struct schema *schema, struct schema_entry *entry) {
     if (entry == NULL) return;
-    entry->foreign_key_count++; /* it is the key of what goes */
+    /* Keep the entry alive, because it is also the key for the removals. */
+    entry->foreign_key_count++;
     cow_map_remove(&schema->tables, entry);
     cow_map_remove(&schema->ids, entry);
     note_constraints(schema, entry, NOTING_REMOVE);
     schema_entry_release(schema->schemas->source, entry);
 }
 
-/* DICTIONARY-SCHEMA-3 The tables that are open, closed. */
+/* Empties the cache of decoded tables, by replacing the newest version with a copy in which no
+ * table is decoded (DICTIONARY-SCHEMA-3). */
 static void schemas_begin_anew(struct schemas *schemas) {
     schemas->counts.overflows++;
     const struct schema *old = schemas->newest;
@@ -319,9 +328,10 @@ static void schemas_begin_anew(struct schemas *schemas) {
     schemas_set_newest(schemas, schema);
 }
 
-/* ---- a push ---- */
+/* ---- updates from the controller ---- */
 
-/* A changed table replaces the one with its id, whatever its name was. */
+/* Adds a table. It replaces the table with the same id, which may have been renamed, and any table
+ * with the same name. */
 static enum status push_table(struct schema *schema, struct schema_entry *key) {
     struct table_head head;
     if (table_read_head(key->bytes, &head) != STATUS_OK) return STATUS_CORRUPT;
@@ -381,7 +391,8 @@ static enum status take_change(struct schemas *schemas, const struct dictionary 
     return status;
 }
 
-/* DICTIONARY-PUSH-3 */
+/* Applies a change that arrives between two parts of a transfer to the parts received so far (V6,
+ * DICTIONARY-PUSH-3). */
 static enum status take_change_in_transfer(struct schemas *schemas,
                                            const struct dictionary *dictionary) {
     struct schema *partial = schemas->partial;
@@ -395,7 +406,8 @@ static enum status take_change_in_transfer(struct schemas *schemas,
 static enum status take_part(struct schemas *schemas, const struct dictionary *dictionary,
                              uint64_t transfer_id) {
     bool is_known = schemas->partial != NULL && schemas->transfer_id == transfer_id;
-    if (is_known && dictionary->part < schemas->partial_next) return STATUS_END; /* a duplicate */
+    /* The part is a duplicate. */
+    if (is_known && dictionary->part < schemas->partial_next) return STATUS_END;
     if (dictionary->part == 0) {
         schemas_drop_partial(schemas);
         schemas->partial = schema_make(schemas, dictionary->version);
@@ -417,7 +429,8 @@ enum status schemas_take(struct schemas *schemas, const struct dictionary *dicti
                          uint64_t transfer_id) {
     const struct schema *old = schemas->newest;
     enum status status;
-    if (old != NULL && dictionary->version <= old->version) return STATUS_OK; /* seen */
+    /* The daemon has this version already. */
+    if (old != NULL && dictionary->version <= old->version) return STATUS_OK;
     if (dictionary->from_version == 0)
         status = take_part(schemas, dictionary, transfer_id);
     else if (schemas->partial != NULL)
@@ -428,7 +441,7 @@ enum status schemas_take(struct schemas *schemas, const struct dictionary *dicti
     return status;
 }
 
-/* ---- as sql sees it ---- */
+/* ---- the functions for sql/ ---- */
 
 struct schema_counts schema_counts(const struct cluster *cluster) {
     return cluster->schemas.counts;
@@ -493,7 +506,7 @@ bool schema_next_database(const struct schema *schema, struct schema_cursor *cur
     return entry != NULL;
 }
 
-/* The next one of the database; NULL at the end. */
+/* Returns the next entry that belongs to `database`, or NULL after the last one. */
 static struct schema_entry *next_inside(const struct cow_map *cow_map, struct slice database,
                                         struct schema_cursor *cursor) {
     struct schema_entry first = {.database = database};

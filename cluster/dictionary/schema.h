@@ -1,16 +1,19 @@
-/* cluster/dictionary/schema.h: versions of the dictionary, as pushed by meta.
+/* cluster/dictionary/schema.h: the SQL daemon's cache of the data dictionary.
  *
- *   - A version is immutable and counted; what is equal is shared between versions and counted,
- *     too (cluster/dictionary/cow_map.h).
- *   (DICTIONARY-SCHEMA-1) The newest version is held by the cluster handle itself.
- *   (DICTIONARY-SCHEMA-2) in_use, the oldest version that anybody holds, is reported to meta when
- *       it or the newest one rises (V3).
- *   (DICTIONARY-SCHEMA-3) A table is bytes until somebody looks it up. When many are open, the
- *       newest version is begun anew with all of them closed; the old one, of the same number, goes
- *       with its last holder.
- *   (DICTIONARY-SCHEMA-4) A foreign key stands in the child's definition alone. Who refers to a
- *       table is kept beside it, by the parent's name; when that changes, the parent begins anew,
- *       closed, so an open table knows its referrers in every version that shares it.
+ * The controller pushes dictionary versions. Each version is immutable and reference-counted, and
+ * versions share their unchanged entries (cluster/dictionary/cow_map.h).
+ *
+ *   (DICTIONARY-SCHEMA-1) The cluster handle itself holds a reference to the newest version.
+ *   (DICTIONARY-SCHEMA-2) The daemon reports its newest version and its oldest referenced version
+ *       to the controller whenever one of them rises. The controller waits for these reports
+ *       between the steps of a schema change (V3).
+ *   (DICTIONARY-SCHEMA-3) A table's definition is decoded at its first lookup. When too many tables
+ *       are decoded, the newest version is replaced by a copy with the same number and no decoded
+ *       table. The old copy is freed with its last reference.
+ *   (DICTIONARY-SCHEMA-4) A foreign key is stored only in the child table's definition, so a
+ *       separate map lists the foreign keys by the name of their parent. When that list changes,
+ *       the parent gets a new, undecoded entry. A decoded table therefore has the right list of
+ *       child keys in every version that shares it.
  */
 #ifndef CLUSTER_DICTIONARY_SCHEMA_H
 #define CLUSTER_DICTIONARY_SCHEMA_H
@@ -19,18 +22,23 @@
 #include "cluster/cluster.h"
 #include "cluster/dictionary/cow_map.h"
 
-/* The hidden table of a unique index, from the base's definition. */
+/* The internal table that enforces a unique index. It is sharded by the unique key, and each row
+ * holds a unique key and the primary key of the base row. It is derived from the base table's
+ * definition. */
 struct hidden_table {
-    const struct table_definition *definition; /* NULL: the index is not unique */
+    const struct table_definition *definition; /* NULL if the index is not unique. */
     const struct row_layout *layout;
-    const struct key_layout *key;       /* over `layout` */
-    const struct key_layout *partition; /* over `layout` */
-    const uint16_t *base_columns;       /* of each hidden column */
+    /* The layout of the index table's primary key, which is the unique key. */
+    const struct key_layout *key;
+    /* The layout of the key by which the index table is sharded. */
+    const struct key_layout *partition;
+    /* For each column of the index table, the column of the base table. */
+    const uint16_t *base_columns;
 };
 
 struct schema_table {
-    struct table table;          /* what others see */
-    struct hidden_table *hidden; /* by place in definition->indexes */
+    struct table table;          /* The public part, which sql/ sees. */
+    struct hidden_table *hidden; /* Parallel to definition->indexes. */
     bool has_unique;
     struct schema_counts *counts;
     struct arena table_arena;
@@ -38,43 +46,50 @@ struct schema_table {
 void schema_table_close(struct schema_table *table);
 
 struct schema {
-    struct list_link link; /* in schemas->versions, rising */
+    struct list_link link; /* In schemas->versions, which is sorted by version. */
     uint32_t version;
     uint32_t foreign_key_count;
     struct schemas *schemas;
-    struct cow_map tables, ids; /* the same, by name and by id */
+    struct cow_map tables, ids; /* The same entries, sorted by name and by table id. */
     struct cow_map databases, objects;
-    struct cow_map constraints; /* their names, each with its table's id */
-    struct cow_map child_keys;  /* DICTIONARY-SCHEMA-4 */
+    /* Maps the name of each CHECK and FOREIGN KEY constraint to the id of its table. */
+    struct cow_map constraints;
+    /* The foreign keys, sorted by the name of their parent table (DICTIONARY-SCHEMA-4). */
+    struct cow_map child_keys;
 };
 
 struct schemas {
     struct chunk_source *source;
     struct list versions;
-    struct schema *newest; /* NULL before the first */
-    /* A transfer of the whole dictionary (meta/dictionary_push.c). */
-    struct schema *partial; /* the parts so far; NULL: none is under way */
+    struct schema *newest; /* NULL until the first dictionary has arrived. */
+    /* The next three fields track a transfer of the whole dictionary (meta/dictionary_push.c). */
+    struct schema *partial; /* The parts received so far, or NULL if no transfer is in progress. */
     uint64_t transfer_id;
-    uint32_t partial_next; /* the number of the next part */
-    bool skips_changes;    /* a planted fault of the simulator */
-    uint32_t opened_count; /* tables opened in the newest one since it was begun anew */
+    uint32_t partial_next; /* The number of the next expected part. */
+    /* A bug that the simulator plants: changes during a transfer are ignored (V6). */
+    bool skips_changes;
+    /* The number of tables that were decoded since the newest version was created. */
+    uint32_t opened_count;
     uint32_t reported_version, reported_in_use;
     struct schema_counts counts;
 };
 
 void schemas_open(struct schemas *schemas, struct chunk_source *source);
 void schemas_close(struct schemas *schemas);
-/* Takes a DICTIONARY message with its header's request_id. Returns
- *   OK          the newest version is the message's, or a later one
- *   BUSY        it was a part of a transfer; ask for the part `partial_next`
- *   END         a transfer is under way, and there is nothing to answer
- *   OLD_SCHEMA  a message is missing; ask for the whole dictionary
- *   CORRUPT */
+/* Applies a DICTIONARY message. transfer_id is the request_id of its header. Returns
+ *     OK          the newest version is now the message's, or a later one
+ *     BUSY        the message was a part of a transfer; request the part `partial_next`
+ *     END         a transfer is in progress, and the message needs no reply
+ *     OLD_SCHEMA  an earlier message is missing; request the whole dictionary
+ *     CORRUPT     the message is malformed
+ */
 MUST_USE enum status schemas_take(struct schemas *schemas, const struct dictionary *dictionary,
                                   uint64_t transfer_id);
+/* Returns the oldest version that is still referenced, or 0 if there is none. */
 uint32_t schemas_in_use(const struct schemas *schemas);
 
-/* A hidden table as a table of its own: to read and lock entries. It stays where it was opened. */
+/* Presents the index table of a unique index as a struct table, so that scans and writes can
+ * address it directly. It points into itself, so it must not be moved after entry_table_open. */
 struct entry_table {
     struct schema_table schema_table;
     struct hidden_table no_hidden;

@@ -1,61 +1,65 @@
-/* statistics.c: how large is a table, as far as is known without waiting?
+/* statistics.c: a cache of table statistics for the planner.
  *
- * The first question about a table sends STATISTICS to its shards and knows nothing, unless the
- * asker waits for a moment, as the planner of a join does; later ones
- * answer from the last complete round and begin another when it is REFRESH_US old. Rows and bytes
- * add up over shards. Distinct values of a key do not: shards hold rows by hash, so each sees
- * nearly all values of a key that has few, and its share of one that has many. The sum is taken
- * when a shard sees about as many values as rows, else the greatest.
+ * The first lookup of a table sends STATISTICS to its shards and returns nothing, unless the caller
+ * chooses to wait briefly. Later lookups return the last complete result, and start a refresh in
+ * the background when it is older than REFRESH_US. Partitions and the index tables of unique
+ * indexes are separate tables in the shards, so each of them is queried too.
  *
- * A few rows of a few shards come along, for conditions about columns without an index.
+ * Row counts and sizes are summed over the shards, but counts of distinct keys cannot be. Rows are
+ * distributed by hash, so every shard sees nearly all values of a key with few values, and only its
+ * own part of a key with many. A shard's count is therefore added if it exceeds half of the shard's
+ * rows. Otherwise the largest count is taken.
  *
- * A unique index is a table of its own (schema.h), so its fragments are asked, too; and so
- * is each partition.
+ * A few shards also return an equi-depth histogram of each index (Piatetsky-Shapiro and Connell,
+ * "Accurate Estimation of the Number of Tuples Satisfying a Condition", SIGMOD 1984). The
+ * selectivity of a range counts the buckets inside it, and interpolates linearly in the two buckets
+ * at its ends. The same shards return sample rows, for conditions on columns without an index.
  *
- * Of each index a few shards give keys that cut it into parts of equal size. The share of a range
- * is read off them: parts that lie in it count in full, those at its ends as far as the bound is
- * between their keys, read as numbers behind what these have in common.
- *
- * What was known of a dropped table becomes the next new table's entry: TRUNCATE makes one each
- * time.
+ * The entries of dropped tables are reused, because every TRUNCATE creates a new table id.
  */
 #include "cluster/cluster_private.h"
 #include "cluster/dictionary/schema.h"
 #include "cluster/temp_table/temp_table.h"
 
-#define REFRESH_US          2000000
-#define REFRESH_INTERVAL_US 10000 /* for each request: of very many partitions less is known */
+#define REFRESH_US 2000000
+/* Each request of a refresh delays the next by this much, so tables with many partitions are
+ * refreshed less often. */
+#define REFRESH_INTERVAL_US 10000
 #define LOOK_AGAIN_US       1000
 #define FIRST_WAIT_US       20000
-#define PENDING_MAX         4096 /* then no other table is asked about: there may be very many */
+/* No new refresh starts while this many requests are unanswered. */
+#define PENDING_MAX 4096
 
-/* What is known of a table. */
+/* The cached statistics of one table. */
 struct statistics_entry {
     uint32_t table_id;
-    uint64_t asked_us, pause_us;    /* until it is asked again */
-    struct table_statistics known;  /* samples NULL: nothing */
-    struct arena known_arena;       /* of its samples */
-    struct statistics_round *round; /* under way, or NULL */
+    /* When the last refresh began, and how long after that the next may begin. */
+    uint64_t asked_us, pause_us;
+    struct table_statistics known; /* known.samples is NULL until the first refresh has finished. */
+    struct arena known_arena;      /* Holds the histograms and sample rows of `known`. */
+    struct statistics_round *round; /* The refresh in progress, or NULL. */
 };
 
-/* One question to all shards. */
+/* One refresh of a table's statistics, which collects the replies of all its shards. */
 struct statistics_round {
     struct statistics_entry *entry;
-    struct arena round_arena; /* it lives in it, with its asks */
+    struct arena round_arena; /* Holds this struct and its requests. */
     struct table_statistics gathered;
-    struct arena gathered_arena; /* of what was answered */
-    uint32_t pending;            /* shards that have not answered */
+    struct arena gathered_arena; /* Holds the contents of the replies. */
+    uint32_t pending;            /* The number of unanswered requests. */
 };
 struct statistics_request {
     struct rpc rpc;
-    uint32_t index;   /* a unique one, whose table is asked; 0: the table itself */
-    uint32_t sampled; /* place among the shards whose samples are kept */
+    uint32_t index; /* The unique index whose index table is queried, or 0 for the base table. */
+    /* The slot for this shard's samples. They are discarded if it is SAMPLED_SHARDS or more. */
+    uint32_t sampled;
     struct statistics_round *round;
 };
 
 #define LOOKED_AT_ONCE 4
 
-/* NULL: none among the next few. */
+/* Examines the next few cache entries, and removes and returns one whose table was dropped. Returns
+ * NULL if it finds none. */
 static struct statistics_entry *entry_of_dropped(struct cluster *cluster) {
     for (uint32_t i = 0; i < LOOKED_AT_ONCE; i++) {
         uint64_t id;
@@ -88,7 +92,9 @@ static struct statistics_entry *entry_of(struct cluster *cluster, const struct t
     return entry;
 }
 
-/* Which samples are kept: of a table the first shards', of partitions some from all of them. */
+/* Returns the slot for the samples of a shard, or at least SAMPLED_SHARDS if they are not kept. An
+ * unpartitioned table samples its first shards, and a partitioned one samples evenly across its
+ * partitions. */
 static uint32_t sampled_place(const struct table_definition *definition,
                               const struct stored_table *stored, const struct route_map *map,
                               uint32_t shard) {
@@ -99,7 +105,8 @@ static uint32_t sampled_place(const struct table_definition *definition,
     return place % stride == 0 ? place / stride : SAMPLED_SHARDS;
 }
 
-/* Asks all shards about one of the tables that they have of it. */
+/* Sends STATISTICS to every shard for one stored table, which is the base table, a partition or an
+ * index table. */
 static void round_ask(struct cluster *cluster, struct statistics_round *round,
                       const struct table *table, const struct stored_table *stored) {
     const struct route_map *map = route_map_of(&cluster->route, table);
@@ -120,7 +127,8 @@ static void round_ask(struct cluster *cluster, struct statistics_round *round,
 }
 
 static void round_close(struct statistics_round *round) {
-    struct arena arena = round->round_arena; /* it lives in it */
+    /* Copy the arena first, because the round that contains it is allocated in it. */
+    struct arena arena = round->round_arena;
     round->entry->round = NULL;
     arena_close(&round->gathered_arena);
     arena_close(&arena);
@@ -161,7 +169,8 @@ static void sample_read(struct reader *reader, struct arena *arena, struct key_s
     if (count > 0 && !reader->failed) *sample = (struct key_sample){keys, count};
 }
 
-/* The samples that one shard gave: of all indexes, or of one that is a table of its own. */
+/* Stores the histograms of one reply, starting at the index `first`. The reply for a base table has
+ * one for each index, and the reply for an index table has only its own. */
 static void samples_gather(struct statistics_round *round, uint32_t first, uint32_t shard,
                            struct slice samples) {
     if (shard >= SAMPLED_SHARDS) return;
@@ -204,15 +213,15 @@ void statistics_on_answer(struct cluster *cluster, struct rpc *rpc) {
     round_close(round);
 }
 
-/* ---- shares ---- */
+/* ---- selectivity ---- */
 
-/* Eight bytes of a key from a place on, as a number; zeros stand behind its end. */
+/* Returns the eight bytes of `key` from offset `at` as a big-endian number, padded with zeros. */
 static uint64_t number_at(struct slice key, size_t at) {
     return at < key.size ? slice_abbreviate(slice_part(key, at, key.size)) : 0;
 }
 
-/* 0 to 1: where `key` lies between two others, when what follows their common bytes is read as a
- * number. */
+/* Interpolates where `key` lies between `low` and `high`, from 0 to 1. It reads the bytes after
+ * their common prefix as numbers. */
 static double place_between(struct slice low, struct slice high, struct slice key) {
     size_t common = 0, size = MIN(low.size, high.size);
     while (common < size && low.data[common] == high.data[common]) common++;
@@ -222,7 +231,7 @@ static double place_between(struct slice low, struct slice high, struct slice ke
     return at <= from ? 0 : MIN(1.0, (double)(at - from) / (double)(to - from));
 }
 
-/* The share of entries that are below the key. */
+/* Estimates the fraction of the index's entries that are less than `key`. */
 static double fraction_below(const struct key_sample *sample, struct slice key) {
     uint32_t low = 0, high = sample->count;
     while (low < high) {
@@ -260,8 +269,8 @@ uint32_t statistics_rows(const struct table_statistics *statistics, const struct
         shard_count += statistics->sample_rows[i].size > 0;
     for (uint32_t i = 0; i < SAMPLED_SHARDS; i++) {
         struct reader reader = reader_of(statistics->sample_rows[i]);
-        const uint32_t end =
-            count + SAMPLE_ROWS_ALL / MAX(shard_count, 1u); /* each has its share */
+        /* Each shard contributes the same number of rows. */
+        const uint32_t end = count + SAMPLE_ROWS_ALL / MAX(shard_count, 1u);
         while (reader_left(&reader) > 0 && count < end) {
             const struct slice row = reader_take(&reader, reader_u16(&reader));
             if (reader.failed) break;
@@ -271,7 +280,7 @@ uint32_t statistics_rows(const struct table_statistics *statistics, const struct
     return count;
 }
 
-/* ---- asking ---- */
+/* ---- lookups ---- */
 
 const struct table_statistics *cluster_statistics(struct cluster *cluster,
                                                   const struct table *table) {

@@ -1,4 +1,4 @@
-/* use.c: the query for the bytes that each owner has in the dictionary (meta/owner.h). */
+/* use.c: asks the controller how many bytes each account has in the dictionary (meta/owner.h). */
 #include "cluster/cluster_private.h"
 
 #define ANSWER_TIMEOUT_MS 1000

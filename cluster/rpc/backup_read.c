@@ -1,22 +1,25 @@
-/* backup_read.c: how many of a shard's reads go to its backups?
+/* backup_read.c: a feedback loop that moves reads from an overloaded primary to its backups.
  *
- * A share that moves by one part each LOOK_US: up while the primary is hot and clearly busier than
- * its backups, down otherwise. So it settles where they are nearly even, and is nothing where all
- * nodes have the same to do: a backup's read costs more than a primary's, and would gain nothing.
+ * The fraction of a shard's reads that goes to backups changes by 1/16 every 10 ms. It rises while
+ * the primary is at least 80% busy and clearly busier than its backups, and falls otherwise. It
+ * therefore settles where the replicas have nearly equal load. It stays 0 when all nodes are
+ * equally busy, because a read costs more on a backup than on the primary.
  */
 #include "cluster/rpc/backup_read.h"
 
 #include "cluster/cluster_private.h"
 
 #define LOOK_US   10000
-#define SILENT_US 100000 /* who has said nothing for so long had nothing to do for us */
-#define REST_US   50000  /* after a refusal */
+#define SILENT_US 100000 /* A node that has sent no reply for this long counts as idle. */
+/* Backups get no reads for this long after one of them failed to serve a read. */
+#define REST_US 50000
 
 enum { PARTS = 16, PARTS_MAX = 12, HOT_PERCENT = 80, MARGIN_PERCENT = 10 };
 
 struct share {
-    uint32_t parts; /* of PARTS */
-    uint32_t owed;  /* parts of a read that backups are yet to get */
+    uint32_t parts; /* Backups get this many of every PARTS reads. */
+    /* Accumulates `parts` for each read. A backup gets the read at which it reaches PARTS. */
+    uint32_t owed;
     uint64_t look_at_us;
 };
 
@@ -59,7 +62,7 @@ static void share_adjust(struct share *share, const struct cluster *cluster,
         share->parts -= (uint32_t)MIN((uint64_t)share->parts, looks);
 }
 
-/* NULL: the shard was never hot. */
+/* Returns the shard's split of reads, or NULL if its primary has never been overloaded. */
 static struct share *share_of(struct cluster *cluster, const struct route_shard *route) {
     struct share *share = map_find(&cluster->spread.shares, route->shard);
     if (share != NULL || !primary_needs_help(cluster, route)) return share;
@@ -76,6 +79,7 @@ bool spread_choose(struct cluster *cluster, uint16_t shard, struct route_shard *
     share->owed += share->parts;
     if (share->owed < PARTS) return false;
     share->owed -= PARTS;
+    /* Choose among all replicas but the last, and let the last stand in for the primary. */
     uint32_t last = route->configured->replica_count - 1u;
     uint32_t place = (uint32_t)random_below(&cluster->random, last);
     bool is_primary = route->configured->replicas[place].node == route->node;

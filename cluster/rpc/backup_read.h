@@ -1,7 +1,7 @@
-/* cluster/rpc/backup_read.h: which replica of a shard is asked for a plain read.
+/* cluster/rpc/backup_read.h: chooses the replica of a shard that serves a non-locking read.
  *
- * The primary, unless it is read more than it can serve and its backups have time (T11). Every
- * answer says how busy its node is; nobody is asked for that, and nothing is configured.
+ * Reads go to the primary, unless it is overloaded and its backups are not (T11). Every reply
+ * carries the load of its node, so this needs neither extra messages nor configuration.
  */
 #ifndef CLUSTER_RPC_BACKUP_READ_H
 #define CLUSTER_RPC_BACKUP_READ_H
@@ -9,7 +9,8 @@
 #include "cluster/rpc/route.h"
 
 struct spread {
-    struct map shares; /* by shard: those that were hot at some time */
+    /* Maps a shard to its split of reads. Only shards that were overloaded once have an entry. */
+    struct map shares;
     struct {
         uint64_t heard_us;
         uint8_t busy_percent;
@@ -18,11 +19,11 @@ struct spread {
 
 void spread_open(struct spread *spread, struct chunk_source *source);
 void spread_close(struct spread *spread);
-/* A message came. */
+/* Records the load of the node that sent this reply. */
 void spread_hear(struct spread *spread, const struct message_header *header, uint64_t now_us);
-/* True: this read is for that backup. */
+/* Returns true and sets *backup_out if the next read of the shard should go to a backup. */
 bool spread_choose(struct cluster *cluster, uint16_t shard, struct route_shard *backup_out);
-/* A backup did not answer a read: the primary gets all for a while. */
+/* Sends all reads of the shard to its primary for a while, because a backup failed to serve one. */
 void spread_on_refusal(struct cluster *cluster, uint16_t shard);
 
 #endif

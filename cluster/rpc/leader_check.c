@@ -1,23 +1,29 @@
-/* leader_check.c: which asks have their proof? See leader_check.h.
+/* leader_check.c: tracks which RPCs the backups of a shard have confirmed.
  *
- * A panel is the listed backups of one shard. Its rounds are numbered, and who vouches in one has
- * done so in all before: these were asked for earlier.
+ * The rounds of each shard are numbered. A backup that confirms one round also confirms all earlier
+ * ones, because their requests were made earlier. leader_check.h has the design and the invariants.
  */
 #include "cluster/rpc/leader_check.h"
 
 #include "cluster/cluster_private.h"
 
-#define PATIENCE_US 50000   /* a round may take that long, and is given up within twice that */
-#define REST_US     1000000 /* RPC-LEADER-CHECK-3 */
+/* A round may take this long. A slower one is abandoned within twice this time. */
+#define PATIENCE_US 50000
+/* After a failed round, the primary performs the checks for this long (RPC-LEADER-CHECK-3). */
+#define REST_US 1000000
 
+/* The state of the leader checks for one shard. */
 struct panel {
     struct list_link link;
-    struct configuration_shard of;         /* RPC-LEADER-CHECK-2 */
-    uint64_t round, turn;                  /* begun last */
-    uint64_t leader_checked[REPLICAS_MAX]; /* last round of each of `of.replicas` */
-    uint64_t round_due;                    /* the last one at the look before */
+    /* The shard's configuration in the latest round (RPC-LEADER-CHECK-2). */
+    struct configuration_shard of;
+    uint64_t round, turn; /* The number of the latest round, and the turn in which it began. */
+    /* The last round that each replica in `of.replicas` has confirmed. */
+    uint64_t leader_checked[REPLICAS_MAX];
+    /* The latest round at the previous review. It must be confirmed by the next review. */
+    uint64_t round_due;
     uint64_t rest_until_us;
-    struct list rpcs; /* without proof so far, by round */
+    struct list rpcs; /* The RPCs that still wait for confirmation, sorted by round. */
 };
 
 void leader_checks_open(struct leader_checks *leader_checks, struct chunk_source *source) {
@@ -38,7 +44,8 @@ static struct panel *panel_of(struct cluster *cluster, uint16_t shard) {
     return panel;
 }
 
-/* Whether its rounds can still end. */
+/* Returns whether the shard's rounds can still finish, which needs an unchanged configuration and a
+ * connection to every backup. */
 static bool panel_is_current(const struct panel *panel, const struct route_shard *route) {
     return route != NULL && route->has_all_backups && route->term == panel->of.term &&
            route->version == panel->of.version;
@@ -66,7 +73,8 @@ void leader_checks_begin(struct cluster *cluster, struct rpc *rpc, struct messag
     struct panel *panel = panel_of(cluster, rpc->shard);
     bool is_current = panel_is_current(panel, route);
     if (cluster->now_us < panel->rest_until_us) return;
-    if (!is_current && !list_is_empty(&panel->rpcs)) return;       /* their review is yet to come */
+    /* RPCs of the old configuration still wait, and leader_checks_review has to fail them first. */
+    if (!is_current && !list_is_empty(&panel->rpcs)) return;
     if (!is_current || panel->turn != cluster->leader_checks.turn) /* RPC-LEADER-CHECK-1 */
         panel_begin_round(cluster, panel, route);
     request->header.is_witnessed = 1;
@@ -74,14 +82,15 @@ void leader_checks_begin(struct cluster *cluster, struct rpc *rpc, struct messag
     list_push_last(&panel->rpcs, &rpc->leader_check_link);
 }
 
-/* The first ask that waits for a round up to that one; NULL: none does. */
+/* Returns the first RPC that waits for `round` or an earlier one, or NULL. */
 static struct rpc *panel_waiting(const struct panel *panel, uint64_t round) {
     struct list_link *link = list_first(&panel->rpcs);
     struct rpc *rpc = link == NULL ? NULL : CONTAINER_OF(link, struct rpc, leader_check_link);
     return rpc != NULL && rpc->leader_check_round <= round ? rpc : NULL;
 }
 
-/* RPC-LEADER-CHECK-3 */
+/* Fails all waiting RPCs of the shard, so that their owners repeat them, and leaves the checks to
+ * the primary for a while (RPC-LEADER-CHECK-3). */
 static void panel_give_up(struct cluster *cluster, struct panel *panel) {
     panel->rest_until_us = cluster->now_us + REST_US;
     for (struct rpc *rpc; (rpc = panel_waiting(panel, UINT64_MAX)) != NULL;)

@@ -1,17 +1,24 @@
-/* cluster/rpc/leader_check.h: a reader fetches the proof that a primary is one (T10) while it asks.
+/* cluster/rpc/leader_check.h: the SQL daemon's own check that a primary is still the primary.
  *
- *     request, witnessed --> primary --answer--> kept until ..
- *     VOUCH -------------> each listed backup --VOUCHED--> .. all have said: no later term here
+ * A read of the newest versions, a snapshot or an AUTO_INCREMENT value is valid only if the primary
+ * has not been replaced (T10). This is the leadership check of Raft's read index (Ongaro,
+ * "Consensus: Bridging Theory and Practice", 2014, section 6.4), except that the SQL daemon
+ * performs it in parallel with its request:
  *
- * That is one round trip where the primary's own confirm round makes two. A backup on the
- * reader's host is not even woken: the driver answers from its pledge (wire/published_term.h).
+ *     request -------> primary -------------reply-----------> the RPC is complete
+ *     CHECK_LEADER --> each in-sync backup --LEADER_CHECKED--> when all have arrived
  *
- *   (RPC-LEADER-CHECK-1) A round serves the asks that were made before its messages left: those of
- *       its turn.
- *   (RPC-LEADER-CHECK-2) Rounds are of one configuration (term, version); the primary relies on
- *       them only if that is its own, and it requires nobody else.
- *   (RPC-LEADER-CHECK-3) When anything goes wrong, the asks that wait are lost, and for a while the
- *       primary proves for itself. So witnesses that are out of reach make no shard unavailable. */
+ * That takes one round trip, whereas a check by the primary takes two. A backup on the same host is
+ * not even woken, because the driver answers from its published term (wire/published_term.h).
+ *
+ *   (RPC-LEADER-CHECK-1) A round of checks serves only the requests that were made before its
+ *       messages were sent, which are those of the same turn of the event loop.
+ *   (RPC-LEADER-CHECK-2) A round belongs to one configuration (term, version) of the shard. The
+ *       primary relies on it only if it has the same configuration and waits for no other replica.
+ *   (RPC-LEADER-CHECK-3) If a round fails or is slow, its waiting RPCs count as lost, and the
+ *       primary performs the checks itself for a while. So a backup that only the SQL daemon cannot
+ *       reach does not make the shard unavailable.
+ */
 #ifndef CLUSTER_RPC_LEADER_CHECK_H
 #define CLUSTER_RPC_LEADER_CHECK_H
 
@@ -19,24 +26,27 @@
 #include "cluster/rpc/rpc.h"
 
 struct leader_checks {
-    struct map panels; /* by shard */
+    struct map panels; /* Maps a shard to the state of its leader checks. */
     struct list all;
     uint64_t turn;
-    uint64_t look_at_us; /* for rounds that take too long */
+    uint64_t look_at_us; /* The time of the next search for rounds that take too long. */
 };
 
 void leader_checks_open(struct leader_checks *leader_checks, struct chunk_source *source);
 void leader_checks_close(struct leader_checks *leader_checks);
-/* What was sent so far may have left (RPC-LEADER-CHECK-1). */
+/* Begins a new turn of the event loop. Earlier rounds may have been sent, so no new request can
+ * join them (RPC-LEADER-CHECK-1). */
 static inline void leader_checks_on_turn(struct leader_checks *leader_checks) {
     leader_checks->turn++;
 }
 
-/* For a request of rpc_to_shard whose answer needs proof. Does nothing where there is no backup, or
- * the primary is to prove (RPC-LEADER-CHECK-3). */
+/* Attaches a leader check to a request that rpc_to_shard has just created. If the shard has no
+ * backup, a backup is unreachable, or a round failed recently, this does nothing and the primary
+ * performs the check itself (RPC-LEADER-CHECK-3). */
 void leader_checks_begin(struct cluster *cluster, struct rpc *rpc, struct message *request);
 void leader_check_on_reply(struct cluster *cluster, const struct message *message);
-/* The configuration or a connection has changed, or look_at_us has come. */
+/* Fails the rounds that are too slow or can no longer finish. Call it when the configuration or a
+ * connection has changed, and at look_at_us. */
 void leader_checks_review(struct cluster *cluster);
 
 #endif

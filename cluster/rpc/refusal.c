@@ -1,4 +1,7 @@
-/* refusal.c: the table. A new status is a compile error here until it has its place. */
+/* refusal.c: maps each status to its class of refusal.
+ *
+ * The switch has no default, so a new status does not compile until it is classified here.
+ */
 #include "cluster/rpc/refusal.h"
 
 enum refusal refusal_of(enum status status) {
@@ -33,5 +36,5 @@ enum refusal refusal_of(enum status status) {
     case STATUS_END:
     case STATUS_SNAPSHOT_ENDED: return REFUSAL_OF_REQUEST;
     }
-    return REFUSAL_OF_REQUEST; /* a number of a later release */
+    return REFUSAL_OF_REQUEST; /* The peer sent a status that this release does not know. */
 }

@@ -1,7 +1,7 @@
-/* cluster/rpc/refusal.h: what does a refusal mean for the request, its statement, its transaction?
+/* cluster/rpc/refusal.h: classifies the error statuses of shards by their consequences.
  *
- * One table for reads, writes, changes and questions to the system shard; what is done about it is
- * txn_on_refusal's affair.
+ * Reads, writes and requests to the system shard share this classification. txn_on_refusal acts on
+ * it.
  */
 #ifndef CLUSTER_RPC_REFUSAL_H
 #define CLUSTER_RPC_REFUSAL_H
@@ -11,26 +11,31 @@
 #include "base/status.h"
 
 enum refusal {
-    REFUSAL_OF_REQUEST, /* the statement's own error; the transaction goes on without it (X9) */
-    REFUSAL_PLAN_AGAIN, /* the statement may come again with a newer dictionary (V3) */
-    REFUSAL_RETRY,      /* a limit: nothing was taken, the same node may take it later */
-    REFUSAL_ROUTE_ANEW, /* nothing was taken, or nobody knows: another node or term leads (X1) */
-    REFUSAL_OF_TXN,     /* it is over in that shard, so everywhere */
+    REFUSAL_OF_REQUEST, /* Only the statement fails, and the transaction continues (X9). */
+    REFUSAL_PLAN_AGAIN, /* The statement must be planned again with a newer dictionary (V3). */
+    /* The shard is at a limit and has not executed the request. It may accept it later. */
+    REFUSAL_RETRY,
+    /* The request reached a stale primary or was lost, so it needs a new route (X1). */
+    REFUSAL_ROUTE_ANEW,
+    /* The shard has rolled the transaction back, so all other shards must do the same. */
+    REFUSAL_OF_TXN,
 };
-/* Of a status that is not OK; UNAVAILABLE: the answer was lost. */
+/* Classifies a status other than OK. Pass UNAVAILABLE for a request whose reply was lost. */
 enum refusal refusal_of(enum status status);
 
-/* The shard knows the transaction since this request: it has its locks, or its number. */
+/* Returns whether the shard admitted the refused request, so that it now knows the transaction and
+ * may hold locks for it. */
 static inline bool refusal_is_taken(enum status status) {
     enum refusal refusal = refusal_of(status);
     return refusal != REFUSAL_RETRY && refusal != REFUSAL_ROUTE_ANEW;
 }
-/* The request concerned more than its statement. */
+/* Returns whether the refusal may affect the whole transaction and not only the statement. */
 static inline bool refusal_is_beyond_statement(enum status status) {
     enum refusal refusal = refusal_of(status);
     return refusal != REFUSAL_OF_REQUEST && refusal != REFUSAL_PLAN_AGAIN;
 }
-/* The request carried the commit: the shard may have appended it before it refused (X7). */
+/* Returns whether a refused request that included the commit may have committed anyway. The shard
+ * may have logged the commit before it refused (X7). */
 static inline bool refusal_leaves_doubt(enum status status) {
     return refusal_is_beyond_statement(status) && status != STATUS_DEADLOCK;
 }

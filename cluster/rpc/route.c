@@ -1,8 +1,7 @@
-/* route.c: what a configuration says, in the form that requests need.
+/* route.c: derives the routing table from a cluster configuration.
  *
- * Two arenas take turns: a new configuration is read into the one that the last but one lived in.
- * So a pointer into the old one is good until the step that follows the next (ROUTE-2 forbids even
- * that).
+ * A new configuration is decoded into the arena that is not in use. The current routing table
+ * therefore stays intact if the new configuration turns out to be invalid.
  */
 #include "cluster/rpc/route.h"
 

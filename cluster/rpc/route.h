@@ -1,7 +1,9 @@
-/* cluster/rpc/route.h: which shard holds a key, and where its primary is.
+/* cluster/rpc/route.h: the routing table, which maps keys to shards and shards to their primaries.
  *
- *   (ROUTE-1) A configuration replaces the one before it whole, and only a higher revision does.
- *   (ROUTE-2) Nothing in here is kept across a wait: the next step may replace it.
+ *   (ROUTE-1) A configuration replaces the previous one as a whole, and only if its revision is
+ *       higher.
+ *   (ROUTE-2) A fiber must not keep a pointer into the routing table across a wait, because the
+ *       next step may replace the table.
  */
 #ifndef CLUSTER_RPC_ROUTE_H
 #define CLUSTER_RPC_ROUTE_H
@@ -11,54 +13,61 @@
 
 struct route_shard {
     uint16_t shard;
-    uint16_t node; /* 0: no primary now */
+    uint16_t node; /* The node of the primary, or 0 while the shard has none. */
     uint32_t incarnation;
     uint32_t term, version;
-    bool is_reachable;    /* there is a primary, and a connection to it */
-    bool has_all_backups; /* it has some, and each is reachable */
+    bool is_reachable; /* The shard has a live primary, and the connection to it is open. */
+    /* The shard has at least one backup, and all its replicas are reachable. */
+    bool has_all_backups;
     const struct configuration_shard *configured;
 };
 
-/* A bucket map with its shards counted: place is an index into shards. */
+/* A bucket map, prepared for grouping keys by shard. A "place" is an index into `shards`. */
 struct route_map {
     uint32_t version;
     uint32_t shard_count;
-    const uint16_t *shards;          /* rising */
-    const uint16_t *place_of_bucket; /* BUCKET_COUNT */
+    const uint16_t *shards; /* The distinct shards of the map, in ascending order. */
+    /* For each of the BUCKET_COUNT buckets, the index of its shard in `shards`. */
+    const uint16_t *place_of_bucket;
 };
 
 struct route {
-    struct cluster_configuration *configuration; /* NULL before the first */
-    struct arena arenas[2];                      /* take turns (ROUTE-1) */
+    /* NULL until the first configuration has arrived. */
+    struct cluster_configuration *configuration;
+    struct arena arenas[2]; /* Successive configurations use these two arenas alternately. */
     uint32_t arena_used;
-    struct route_shard *shards; /* as configuration->shards */
+    struct route_shard *shards; /* Parallel to configuration->shards. */
     struct route_map *maps;
-    struct map open; /* nodes with an open connection; a message to another one is lost */
+    /* The set of nodes with an open connection. A message to any other node would be lost. */
+    struct map open;
 };
 
 void route_open(struct route *route, struct chunk_source *source);
 void route_close(struct route *route);
 
-/* OLD_MAP: not newer than what is in force. CORRUPT. */
+/* Decodes and installs a configuration. Returns OLD_MAP if it is not newer than the current one,
+ * and CORRUPT if it is invalid. */
 MUST_USE enum status route_take(struct route *route, struct slice bytes, uint64_t revision);
 void route_on_peer(struct route *route, uint16_t node, enum peer_state state);
-/* There is a connection to it. */
+/* Returns whether the connection to `node` is open. */
 static inline bool route_is_open(const struct route *route, uint16_t node) {
     return map_find(&route->open, node) != NULL;
 }
 
-/* NULL: no such shard. */
+/* Returns the route to the shard's primary, or NULL if there is no such shard. */
 const struct route_shard *route_shard_find(const struct route *route, uint16_t shard);
-/* The way to one of its listed replicas instead, where has_all_backups. */
+/* Returns a route to the in-sync replica with index `place` instead of the primary. The shard must
+ * have has_all_backups set. */
 static inline struct route_shard route_to_replica(const struct route_shard *shard, uint32_t place) {
     struct route_shard replica = *shard;
     replica.node = shard->configured->replicas[place].node;
     replica.incarnation = shard->configured->replicas[place].incarnation;
     return replica;
 }
-/* Whether every shard has a primary. */
+/* Returns whether every shard has a primary. */
 bool route_is_complete(const struct route *route);
 const struct route_map *route_map_of(const struct route *route, const struct table *table);
+/* Returns the index in map->shards of the shard that stores the rows with this partition key. */
 static inline uint32_t route_place(const struct route_map *map, struct slice partition_key) {
     return map->shard_count == 1 ? 0 : map->place_of_bucket[key_bucket(partition_key)];
 }

@@ -1,9 +1,10 @@
-/* rpc.c: which request does an answer belong to?
+/* rpc.c: the table of outstanding RPCs.
  *
  *   request id: | count, 44 bits | slot, 20 bits |
  *
- * Slots are an array of pointers to asks that live with who asks: in a scan's part, in an ending,
- * on a fiber's stack. A look-up is two loads and a comparison (RPC-1).
+ * The table is an array of pointers to RPCs, which are embedded in their owners or lie on a fiber's
+ * stack. A reply finds its RPC by indexing the array with the slot and comparing the whole id
+ * (RPC-1).
  */
 #include "cluster/rpc/rpc.h"
 
@@ -49,7 +50,8 @@ static void rpc_take_slot(struct rpc_table *rpcs, struct rpc *rpc) {
     uint32_t slot = rpcs->free_slots[--rpcs->free_count];
     CHECK(rpcs->slots[slot] == NULL);
     rpcs->slots[slot] = rpc;
-    /* The count wraps around. It skips 0, because id 0 means that no answer is wanted. */
+    /* The count wraps around. It skips 0, because the request id 0 means that no reply is wanted.
+     */
     if (++rpcs->sequence << SLOT_BITS == 0) rpcs->sequence = 1;
     rpc->id = rpcs->sequence << SLOT_BITS | slot;
     rpc->leader_check_link = (struct list_link){0};
@@ -64,11 +66,14 @@ static void rpc_give_slot(struct rpc_table *rpcs, struct rpc *rpc) {
     rpcs->free_slots[rpcs->free_count++] = slot;
 }
 
-/* Very many requests wait: the next ones are lost, as if their nodes were gone. */
+/* Returns whether all slots are in use. New RPCs are then lost at once, as if their nodes were
+ * unreachable. */
 static bool rpc_table_is_full(const struct rpc_table *rpcs) {
     return rpcs->free_count == 0 && rpcs->slot_count == SLOT_COUNT_MAX;
 }
 
+/* Returns the kind of reply that a request expects. rpc_on_answer drops every other kind except
+ * DONE, with which a shard can refuse any request. */
 static enum message_kind answer_of(enum message_kind kind) {
     switch ((int)kind) {
     case MESSAGE_READ: return MESSAGE_ROWS;
@@ -122,7 +127,7 @@ struct message *rpc_to_backup(struct cluster *cluster, struct rpc *rpc, enum mes
     return rpc_to_replica(cluster, rpc, kind, backup->shard, backup);
 }
 
-/* To a node itself, not to one of its shards. */
+/* Starts an RPC to a node itself and not to one of its shards. */
 static struct message *rpc_to_node(struct cluster *cluster, struct rpc *rpc, enum message_kind kind,
                                    uint16_t node) {
     rpc->answer_kind = (uint8_t)answer_of(kind);
@@ -157,7 +162,8 @@ void rpc_forget(struct cluster *cluster, struct rpc *rpc) {
     rpc->state = RPC_IDLE;
 }
 
-/* RPC-2 */
+/* Copies a reply into its RPC (RPC-2). Every `bytes` field of a reply must be handled here, because
+ * it would otherwise point into a freed message. */
 static void rpc_keep(struct rpc *rpc, const struct message *message) {
     rpc->answer = *message;
     struct arena *arena = rpc->arena;
@@ -199,7 +205,8 @@ static void rpc_keep(struct rpc *rpc, const struct message *message) {
     }
 }
 
-/* RPC-4 */
+/* Completes the RPC if it has its reply and waits for no leader check (RPC-4). Returns whether it
+ * did. */
 static bool rpc_settle(struct rpc_table *rpcs, struct rpc *rpc) {
     if (rpc->answer.header.kind == 0 || list_holds(&rpc->leader_check_link)) return false;
     rpc_give_slot(rpcs, rpc);
@@ -247,7 +254,8 @@ struct rpc *rpc_next_outdated(struct cluster *cluster, uint32_t *cursor) {
     struct rpc_table *rpcs = &cluster->rpcs;
     while (*cursor < rpcs->slot_count) {
         struct rpc *rpc = rpcs->slots[(*cursor)++];
-        if (rpc == NULL || rpc->shard == 0) continue; /* meta has no term */
+        /* An RPC to a node itself does not depend on a term. */
+        if (rpc == NULL || rpc->shard == 0) continue;
         const struct route_shard *route = route_shard_find(&cluster->route, rpc->shard);
         if (route == NULL || route->term != rpc->term) return rpc_lose(rpcs, rpc);
         if (route->node != rpc->node && route->version != rpc->version) return rpc_lose(rpcs, rpc);

@@ -1,17 +1,20 @@
-/* cluster/rpc/rpc.h: one request on its way, and the answer it gets.
+/* cluster/rpc/rpc.h: remote procedure calls, which match replies to outstanding requests.
  *
  *   idle -> sent -> answered | lost -> (sent again) ..
  *
- *   (RPC-1) An answer finds its ask by request id: a slot number and a count that never
- *       repeats, so a late answer to something forgotten finds nothing.
- *   (RPC-2) What an answer says is copied when it comes, its slices into the ask's arena; a
- *       message is gone when the step ends.
- *   (RPC-3) An ask is lost when the connection to its node closes, or when the shard has
- *       got another term: its node may be silent for long (paused, cut off) without being
- *       disconnected. Nobody knows whether it was done. One to a backup is lost with another
- *       version, too: that is how a silent backup goes.
- *   (RPC-4) One that has witnesses counts as sent until they and the answer are there.
- *   - An ask that was sent must not move or die before it is answered, lost or forgotten.
+ * The caller owns the struct rpc. While it is in the state RPC_SENT, the caller must neither move
+ * nor free it without calling rpc_forget.
+ *
+ *   (RPC-1) A reply finds its RPC by the request id, which combines a slot number with a rising
+ *       count. A late reply to a forgotten RPC therefore matches nothing.
+ *   (RPC-2) A reply is copied into its RPC on arrival, and its slices into the RPC's arena, because
+ *       the message is freed when the step ends.
+ *   (RPC-3) An RPC is lost when the connection to its node closes. It is also lost when its shard
+ *       gets a new term, because a paused or partitioned node can stay silent without
+ *       disconnecting. For the same reason, an RPC to a backup is lost when the shard's
+ *       configuration version changes. A lost request may or may not have been executed.
+ *   (RPC-4) An RPC with a leader check (leader_check.h) stays in RPC_SENT until both the reply and
+ *       the confirmations of all backups have arrived.
  */
 #ifndef CLUSTER_RPC_RPC_H
 #define CLUSTER_RPC_RPC_H
@@ -24,7 +27,7 @@ struct cluster;
 struct route_shard;
 
 enum rpc_state { RPC_IDLE, RPC_SENT, RPC_ANSWERED, RPC_LOST };
-/* Whom the end of an ask concerns; cluster.c hands it on. */
+/* The module that cluster_on_rpc_done notifies when an RPC is answered or lost. */
 enum rpc_owner {
     RPC_OF_FIBER,
     RPC_OF_COMMITTER,
@@ -40,18 +43,21 @@ struct rpc {
     uint8_t state; /* enum rpc_state */
     uint8_t owner; /* enum rpc_owner */
     uint8_t answer_kind;
-    uint16_t node, shard;               /* shard 0: the node itself */
-    uint32_t term, version;             /* that the request was sent with */
-    struct waiter *waiter;              /* RPC_OF_FIBER */
-    struct arena *arena;                /* of the answer's slices; NULL: none are kept */
-    struct list_link leader_check_link; /* while it waits for them (RPC-4) */
+    uint16_t node, shard; /* The destination. `shard` is 0 for a request to the node itself. */
+    /* The shard's term and configuration version when the request was sent. */
+    uint32_t term, version;
+    struct waiter *waiter; /* The fiber to wake if the owner is RPC_OF_FIBER. */
+    /* Receives the slices of the reply. If it is NULL, they are replaced by empty slices. */
+    struct arena *arena;
+    /* Links the RPC into its shard's list while it waits for a leader check (RPC-4). */
+    struct list_link leader_check_link;
     uint64_t leader_check_round;
-    struct message answer; /* of kind 0 until it has come */
+    struct message answer; /* The reply. Its kind is 0 until it has arrived. */
 };
 
 struct rpc_table {
     struct chunk_source *source;
-    struct rpc **slots; /* NULL: free */
+    struct rpc **slots; /* The outstanding RPCs. A free slot is NULL. */
     uint32_t *free_slots;
     uint32_t slot_count, free_count;
     uint64_t sequence;
@@ -60,45 +66,48 @@ struct rpc_table {
 void rpc_table_open(struct rpc_table *rpcs, struct chunk_source *source);
 void rpc_table_close(struct rpc_table *rpcs);
 
-/* The message of a new request to the shard's primary, its header filled. Without a reachable
- * primary the ask is lost at once, and what is returned goes nowhere. */
+/* Starts an RPC to the shard's primary, and returns the queued message for the caller to fill in
+ * its body. If the primary is unreachable, the RPC is lost at once, and the returned message is a
+ * dummy that is never sent. */
 struct message *rpc_to_shard(struct cluster *cluster, struct rpc *rpc, enum message_kind kind,
                              uint16_t shard);
-/* The same to one of its backups. */
+/* Starts an RPC to a backup, like rpc_to_shard. */
 struct message *rpc_to_backup(struct cluster *cluster, struct rpc *rpc, enum message_kind kind,
                               const struct route_shard *backup);
-/* To the meta node. */
+/* Starts an RPC to the controller, like rpc_to_shard. */
 struct message *rpc_to_meta(struct cluster *cluster, struct rpc *rpc, enum message_kind kind);
-/* To another SQL daemon. */
+/* Starts an RPC to another SQL daemon, like rpc_to_shard. */
 struct message *rpc_to_sql_peer(struct cluster *cluster, struct rpc *rpc, enum message_kind kind,
                                 const struct configuration_node *node);
-/* Answers to it are ignored from now on. */
+/* Abandons the RPC, so that a later reply is ignored. It is safe to call in any state. */
 void rpc_forget(struct cluster *cluster, struct rpc *rpc);
 
 /* Returns the unanswered request with this id, or NULL. */
 struct rpc *rpc_find(const struct rpc_table *rpcs, uint64_t id);
-/* The ask that this message answers, with the answer in it; NULL when it is no answer to
- * anything, or witnesses are still missing. */
+/* Stores a reply in its RPC, and returns the RPC if it is now complete. Returns NULL if the message
+ * matches no RPC, or if the RPC still waits for its leader check. */
 struct rpc *rpc_on_answer(struct cluster *cluster, const struct message *message);
-/* Its witnesses have spoken. True: it is answered. */
+/* Records that the RPC's leader check has succeeded. Returns whether the RPC is now complete. */
 bool rpc_on_leader_confirmed(struct rpc_table *rpcs, struct rpc *rpc);
-/* Gives up one that is sent, and returns it. */
+/* Marks an outstanding RPC as lost, and returns it. */
 struct rpc *rpc_lose(struct rpc_table *rpcs, struct rpc *rpc);
-/* The next ask, from *cursor on, that was sent to `node` and is lost now; NULL at the
- * end (RPC-3). */
+/* Marks the next outstanding RPC to `node` as lost and returns it, or returns NULL if none is left
+ * (RPC-3). Start with *cursor at 0. */
 struct rpc *rpc_next_lost(struct cluster *cluster, uint16_t node, uint32_t *cursor);
-/* The same for asks of a term that is not their shard's any more. */
+/* Iterates like rpc_next_lost, over the RPCs that a new configuration has made obsolete (RPC-3). */
 struct rpc *rpc_next_outdated(struct cluster *cluster, uint32_t *cursor);
 
-/* (fiber) OK: answered. UNAVAILABLE: lost. CANCELLED: and forgotten. */
+/* Suspends the fiber until the RPC ends. Returns OK if it was answered, even with an error, and
+ * UNAVAILABLE if it was lost. If the fiber is cancelled, it forgets the RPC and returns CANCELLED.
+ */
 MUST_USE enum status rpc_wait(struct cluster *cluster, struct rpc *rpc);
-/* (fiber) Waits until all of these requests of one fiber are answered or lost, but no longer than
- * timeout_ms. Returns OK or CANCELLED. The caller forgets the requests afterwards. */
+/* Suspends the fiber until all of its `rpcs` are answered or lost, but no longer than timeout_ms.
+ * Returns OK or CANCELLED. The caller must call rpc_forget on each RPC afterwards. */
 MUST_USE enum status rpc_wait_all(const struct rpc *rpcs, uint32_t count, struct waiter *waiter,
                                   uint32_t timeout_ms);
-/* (fiber) Like rpc_wait, but forgets the ask and returns UNAVAILABLE at `until_us`. */
+/* Waits like rpc_wait, but forgets the RPC and returns UNAVAILABLE at `until_us`. */
 MUST_USE enum status rpc_wait_until(struct cluster *cluster, struct rpc *rpc, uint64_t until_us);
-/* What the answer's status field says. */
+/* Returns the status field of the reply, or OK for a kind of reply that has none. */
 MUST_USE enum status rpc_status(const struct rpc *rpc);
 
 #endif

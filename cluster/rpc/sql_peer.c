@@ -1,15 +1,17 @@
-/* sql_peer.c: what do SQL daemons ask each other, and who answers?
+/* sql_peer.c: queries between SQL daemons, for statements such as KILL and SHOW PROCESSLIST.
  *
- *   asker:    a fiber sends CONSULT to each, waits for all, and goes on with those that answered
- *   answerer: questions queue here until the one fiber that answers them takes the next
+ * The requesting fiber sends PEER_QUERY to each daemon, waits, and continues with the answers that
+ * it has received. A receiving daemon queues the queries for a single fiber that answers them.
  *
- *   (SQL-PEER-1) Nobody depends on an answer: a daemon that is stopped, gone or too busy is left
- *       out after the asker's time. So a question above QUESTIONS_MAX is dropped. */
+ *   (SQL-PEER-1) No caller depends on getting an answer. A daemon that is stopped, dead or
+ *       overloaded is left out after the caller's timeout. A daemon may therefore drop a query when
+ *       its queue is full.
+ */
 #include "cluster/cluster_private.h"
 
 enum { QUESTIONS_MAX = 256 };
 
-/* ---- asking ---- */
+/* ---- sending queries ---- */
 
 struct round {
     struct cluster *cluster;
@@ -89,7 +91,7 @@ enum status cluster_query_peers(struct cluster *cluster, struct waiter *waiter,
     return status;
 }
 
-/* ---- being asked ---- */
+/* ---- answering queries ---- */
 
 static void answer_send(struct cluster *cluster, const struct message_header *asked,
                         enum status status, struct slice text) {
@@ -106,7 +108,8 @@ void sql_peer_on_query(struct cluster *cluster, const struct message *message) {
         answer_send(cluster, &message->header, STATUS_OK, SLICE_EMPTY);
         return;
     }
-    if (cluster->incoming_query_count >= QUESTIONS_MAX) return; /* SQL-PEER-1 */
+    /* The caller will time out (SQL-PEER-1). */
+    if (cluster->incoming_query_count >= QUESTIONS_MAX) return;
     struct call_arena *memory = call_arena_take(cluster);
     struct incoming_query *incoming_query = arena_new(&memory->arena, struct incoming_query);
     incoming_query->memory = memory;
