@@ -1,32 +1,34 @@
 /* lock_scan.c: a locking scan that takes its locks in index order across shards (X15).
  *
- * InnoDB locks the rows of a scan one after the other, so transactions that lock in key order never
- * deadlock, and a LIMIT locks nothing after its last row. Rows are spread over the shards by hash,
- * so asking for one row after the other would cost a round trip for each. Instead the scan goes in
- * rounds, and in each round all shards lock the same interval of the index at once:
+ * InnoDB locks the rows of a scan one after the other. So transactions that lock in key order never
+ * deadlock, and a LIMIT locks nothing after its last row. Tessera distributes rows by hash, so
+ * locking one row after the other would cost a round trip for each. Instead the scan works in
+ * rounds. In each round, all shards lock the same interval of the index in parallel:
  *
  *        from                        K (locked by another transaction)
  *   a      |---x------x---------x----|
  *   b      |------x-------x----------|------x-----x---->   went too far
  *
  *   (LOCK-SCAN-1) A round never waits for a running transaction. Each shard stops at the first
- *       locked row, at the row limit or when its answer is full, and reports how far it came.
- *   (LOCK-SCAN-2) A round counts only if no shard went further than the one that stopped first, or
- *       than the last row that is wanted. Otherwise its locks are taken back, and it is repeated up
- *       to that place. So between rounds the scan holds exactly the locks before `from`.
+ *       locked row, at the row limit or when its reply is full, and reports how far it came.
+ *   (LOCK-SCAN-2) A round is accepted only if no shard went past the earliest stop, or past the
+ *       last row that is needed. Otherwise its locks are released, and it is repeated up to that
+ *       point. So between rounds the scan holds exactly the locks before `from`.
  *   (LOCK-SCAN-3) The scan waits for one row at a time, after its caller has taken all earlier
  *       rows. That lock is final, so two scans that stop each other both make progress.
- *   (LOCK-SCAN-4) If a round is likely to stop early, a probe finds the place first. A scan with a
- *       LIMIT therefore does not lock later rows even briefly, where SKIP LOCKED would miss them.
+ *   (LOCK-SCAN-4) If a round is likely to stop early, a non-locking probe finds the stopping point
+ *       first. A scan with a LIMIT therefore does not lock later rows even briefly, which would
+ *       make a concurrent SKIP LOCKED miss them.
  *
- * Without a limit or a conflict, a scan that fits into one answer of each shard is one round trip.
+ * A scan without a limit or a conflict takes one round trip if each shard's rows fit into one
+ * reply.
  */
 #include "cluster/cluster_private.h"
 #include "cluster/scan/scan.h"
 
-/* A caller that asks for few rows at a time gets exactly those for so many batches. Later batches
- * may grow to a share of the rows before them, so that a selective filter does not cost a round
- * trip for each row of a large table. */
+/* A scan with locks_on_demand locks exactly the demanded rows for its first EXACT_BATCHES batches.
+ * A later batch may grow to 1/GROWTH_SHARE of the rows returned so far, so that a selective filter
+ * does not cost a round trip for each row of a large table. */
 #define EXACT_BATCHES 64
 #define GROWTH_SHARE  8
 
@@ -41,7 +43,7 @@ static int cursor_compare(const struct scan *scan, struct scan_cursor a, struct 
     return is_descending ? slice_compare(b.entry, a.entry) : slice_compare(a.entry, b.entry);
 }
 
-/* Copies the cursor into `bytes`, because the answer that it points into does not last. */
+/* Copies the cursor into `bytes`, because the next request frees the reply that it points into. */
 static struct scan_cursor cursor_keep(struct scan_cursor cursor, struct buffer *bytes) {
     if (cursor.entry.size > 0 && cursor.entry.data == bytes->data) return cursor;
     bytes->size = 0;
@@ -49,7 +51,7 @@ static struct scan_cursor cursor_keep(struct scan_cursor cursor, struct buffer *
     return (struct scan_cursor){cursor.position, buffer_slice(bytes)};
 }
 
-/* How many of the part's positions come before this position of the scan. */
+/* Returns how many of the part's points or ranges come before this position of the whole scan. */
 static uint32_t part_positions_before(const struct scan_part *part, uint32_t position) {
     if (part->ordinals == NULL) return MIN(position, part->position_count);
     uint32_t low = 0, high = part->position_count;
@@ -63,14 +65,15 @@ static uint32_t part_positions_before(const struct scan_part *part, uint32_t pos
     return low;
 }
 
-/* The cursor just after the first `count` positions of the part. */
+/* Returns the scan cursor just after the first `count` points or ranges of the part. */
 static struct scan_cursor part_cursor_after(const struct scan_part *part, uint32_t count) {
     count = MIN(count, part->position_count);
     if (part->ordinals == NULL || count == 0) return (struct scan_cursor){count, SLICE_EMPTY};
     return (struct scan_cursor){part->ordinals[count - 1] + 1, SLICE_EMPTY};
 }
 
-/* The cursor as the part's shard counts positions (wire/request.h). */
+/* Encodes a scan cursor for the part's shard, which numbers only the points or ranges that it was
+ * sent (wire/request.h). */
 static struct slice part_pack_cursor(const struct scan_part *part, struct scan_cursor cursor) {
     struct buffer packed = buffer_of(part->scan->txn->cluster->out->arena);
     pack_u32(&packed, part_positions_before(part, cursor.position));
@@ -88,12 +91,14 @@ void lock_scan_fill_read(const struct scan_part *part, struct read *read) {
     if (locking->round == ROUND_PROBE) read->lock_flags |= READ_PROBE;
     if (locking->round == ROUND_WAIT) read->lock_flags |= READ_ONLY_LAST;
     if (locking->round != ROUND_TENTATIVE) return;
-    if (read->wait_policy == WAIT_TIMEOUT) read->wait_policy = WAIT_NOWAIT; /* LOCK-SCAN-1 */
-    /* A probe only estimates the bytes, and the round should reach the place that it found. */
+    /* A tentative round never waits (LOCK-SCAN-1). */
+    if (read->wait_policy == WAIT_TIMEOUT) read->wait_policy = WAIT_NOWAIT;
+    /* A probe only estimates the size of the rows, so allow extra bytes to let the round reach the
+     * point that the probe found. */
     if (locking->is_long) read->byte_limit *= 2;
 }
 
-/* Whether the part has a position between `from` and `until`. */
+/* Returns whether the part has a point or range between the round's `from` and `until`. */
 static bool part_is_in_round(const struct scan_part *part) {
     const struct lock_scan *locking = &part->scan->locking;
     if (locking->round == ROUND_WAIT) return part == locking->blocked;
@@ -118,13 +123,13 @@ static enum status round_run(struct scan *scan, enum lock_round_kind kind) {
     return scan_await_parts(scan);
 }
 
-/* ---- how far a round came ---- */
+/* ---- the result of a round ---- */
 
 static bool part_has_stopped(const struct scan_part *part) {
     return part->rpc.answer.rows.more != ROWS_MORE_NONE && part->resume.size >= sizeof(uint32_t);
 }
 
-/* The cursor after all that the part has visited in the round. */
+/* Returns the cursor just after the last entry that the part's shard visited in this round. */
 static struct scan_cursor part_reached(const struct scan_part *part) {
     const struct scan_cursor until = part->scan->locking.until;
     if (!part_has_stopped(part))
@@ -137,7 +142,8 @@ static struct scan_cursor part_reached(const struct scan_part *part) {
                                 slice_part(part->resume, sizeof position, part->resume.size)};
 }
 
-/* The cursor up to which the round's answers are complete and wanted. */
+/* Returns the cursor up to which the round's rows are complete and needed. That is the earliest
+ * stop of any shard, or the last row within the row limit if it comes first. */
 static struct scan_cursor round_frontier(struct scan *scan) {
     struct scan_cursor frontier = scan->locking.until, last_row;
     for (uint32_t i = scan->part_first; i < scan->part_end; i++) {
@@ -151,7 +157,7 @@ static struct scan_cursor round_frontier(struct scan *scan) {
     return has_enough && cursor_compare(scan, last_row, frontier) < 0 ? last_row : frontier;
 }
 
-/* LOCK-SCAN-2 */
+/* Returns whether any shard has locked rows after `frontier` (LOCK-SCAN-2). */
 static bool round_went_too_far(const struct scan *scan, struct scan_cursor frontier) {
     for (uint32_t i = scan->part_first; i < scan->part_end; i++) {
         const struct scan_part *part = scan->parts[i];
@@ -161,7 +167,7 @@ static bool round_went_too_far(const struct scan *scan, struct scan_cursor front
     return false;
 }
 
-/* The round counts: its rows are given, and the next round begins at its frontier. */
+/* Accepts the round, so that its rows can be returned and the next round begins at `frontier`. */
 static void round_accept(struct scan *scan, struct scan_cursor frontier) {
     struct lock_scan *locking = &scan->locking;
     for (uint32_t i = scan->part_first; i < scan->part_end; i++) {
@@ -187,7 +193,7 @@ void lock_scan_open(struct scan *scan) {
     for (uint32_t i = 0; i < scan->part_count; i++) scan->parts[i]->state = PART_DONE;
 }
 
-/* How many rows the next round may lock; 0: any number. */
+/* Returns how many rows the next round may lock, or 0 for no limit. */
 static uint32_t scan_rows_wanted(const struct scan *scan) {
     const struct lock_scan *locking = &scan->locking;
     if (scan->spec.is_collected) return 0;
@@ -200,7 +206,8 @@ static uint32_t scan_rows_wanted(const struct scan *scan) {
     return left == 0 ? wanted : MIN(left, wanted);
 }
 
-/* LOCK-SCAN-3. The locked row lies just before `from`. */
+/* Waits for the lock of the row that stopped the last round, which lies just before `from`
+ * (LOCK-SCAN-3). */
 static enum status scan_wait_for_row(struct scan *scan) {
     struct lock_scan *locking = &scan->locking;
     const struct scan_cursor after = locking->from;
@@ -216,7 +223,8 @@ static enum status scan_wait_for_row(struct scan *scan) {
     return status;
 }
 
-/* Repeats tentative rounds until one counts. Each ends earlier than the one before it. */
+/* Repeats tentative rounds until one is accepted. The loop terminates, because each round ends
+ * earlier in the index than the previous one. */
 static enum status scan_lock_rows(struct scan *scan) {
     struct lock_scan *locking = &scan->locking;
     for (;;) {
@@ -243,7 +251,9 @@ enum status lock_scan_next(struct scan *scan) {
     locking->has_preview = false;
     locking->until = CURSOR_END;
     locking->row_limit = scan_rows_wanted(scan);
-    /* A row that was locked twice would stay locked after its rejection (LOCK-ORDER-2). */
+    /* An optimistic statement keeps the locks of a repeated round (LOCK-ORDER-2), and a row that
+     * was locked twice would stay locked after the filter rejects it. So such a round must not be
+     * repeated. */
     bool must_fit = (scan->lock_flags & READ_WITH_LOCK_HASH) != 0 && txn_is_optimistic(scan->txn);
     bool stops_early = locking->row_limit != 0 || locking->is_long || must_fit;
     if (stops_early && round_count_parts(scan) > 1) { /* LOCK-SCAN-4 */

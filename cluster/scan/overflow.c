@@ -1,27 +1,29 @@
-/* overflow.c: what does a scan make of a stub (row/format/stub.h) on which a shard could not run
- * its program, or would have taken too long to?
+/* overflow.c: reads long rows, whose large values are stored outside the row.
  *
- *   stub --> a row with holes --a READ a part--> whole --filter--> output, or a group of one row
+ * A long row is stored as a stub, which holds the short columns, and parts, which hold the long
+ * values (row/format/stub.h). If the scan's program needs a long value, the shard returns the stub
+ * unprocessed, and the SQL daemon does the rest:
  *
- *   (OVERFLOW-1) Parts are read as their stub was: at its snapshot or under its lock, and without
- *       what the transaction has written since it was asked for.
- *   (OVERFLOW-2) One part is under way, and one row in memory. Only values that the program reads
- *       are fetched.
- *   (OVERFLOW-3) Parameters that are too long for a message keep the program here: then all rows
- *       come as they are stored.
+ *     stub --> row with holes --one READ for each part--> whole row --program--> output
  *
- * See NOTES: Long values. */
+ *   (OVERFLOW-1) The parts are read in the same view as their stub. The read uses the same snapshot
+ *       or lock, and ignores what the transaction has written since the stub was requested.
+ *   (OVERFLOW-2) To bound memory, a scan has one part in flight and one long row in memory. It
+ *       fetches only the values that the program reads.
+ *   (OVERFLOW-3) If the program's parameters are too long for a message, the shards return all rows
+ *       unprocessed, and the SQL daemon runs the program.
+ */
 #include "cluster/scan/overflow.h"
 
 #include "base/work_budget.h"
 #include "cluster/cluster_private.h"
 #include "row/format/stub.h"
 
-/* One row on its way. */
+/* The state of one long row while it is completed. */
 struct overflow {
     struct scan_part *part;
     struct txn *txn;
-    struct arena *arena; /* dies with the row */
+    struct arena *arena; /* It is reset before the next row. */
     struct stub stub;
     struct slice key, row;
 };
@@ -51,7 +53,7 @@ static void part_request(const struct overflow *overflow, struct slice points, s
     txn->read_count++;
 }
 
-/* Until a primary has answered. */
+/* Requests a part of a long row, and retries until a primary returns it or the request fails. */
 static enum status part_await(const struct overflow *overflow, struct slice points,
                               struct rpc *rpc) {
     uint64_t since_us = 0;
@@ -66,7 +68,7 @@ static enum status part_await(const struct overflow *overflow, struct slice poin
     }
 }
 
-/* Into its hole. */
+/* Fetches one part of a long row, and copies it into `hole` in the expanded row. */
 static enum status part_fetch(const struct overflow *overflow, const struct stub_part *wanted,
                               struct slice hole) {
     struct buffer key = buffer_of(overflow->arena), points = key;
@@ -87,7 +89,8 @@ static enum status part_fetch(const struct overflow *overflow, const struct stub
     return STATUS_OK;
 }
 
-/* The row and what the program makes of it. */
+/* Checks that the statement's memory budget allows for the whole row and for the program's output,
+ * which may be as large again. */
 static enum status overflow_check_room(const struct overflow *overflow) {
     const struct scan *scan = overflow->part->scan;
     size_t size = stub_whole_bytes(&overflow->stub, scan->home.program);
@@ -118,7 +121,8 @@ static enum status overflow_fetch(struct overflow *overflow) {
 
 /* ---- the program ---- */
 
-/* As a request that had found this row alone: the first of any order. END: it gives nothing. */
+/* Runs the scan's program on the row, and produces what a shard would return for a request that
+ * matched only this row. Returns END if the program produces nothing. */
 static enum status overflow_run(struct overflow *overflow) {
     const struct scan *scan = overflow->part->scan;
     const struct scan_program *home = &scan->home;
@@ -147,7 +151,7 @@ enum status overflow_finish(struct scan_part *part, struct scan_row *row_io) {
     struct overflow overflow = {
         .part = part, .txn = scan->txn, .arena = &scan->row_arena, .row = row_io->bytes};
     arena_reset(overflow.arena);
-    /* The arena is closed with each scan, so it can draw from the source of the statement. */
+    /* The row arena is closed with each scan, so it can draw from the statement's memory budget. */
     if (scan->row_arena.used_bytes == 0) scan->row_arena.source = scan->arena->source;
     enum status status = scan_program_open(scan);
     if (status == STATUS_OK && is_stub) status = overflow_fetch(&overflow);

@@ -1,13 +1,12 @@
-/* cluster/scan/overflow.h: rows that a shard has given as they are stored, for the scan to finish.
- */
+/* cluster/scan/overflow.h: completes the rows that a shard returned without running the program. */
 #ifndef CLUSTER_SCAN_OVERFLOW_H
 #define CLUSTER_SCAN_OVERFLOW_H
 
 #include "cluster/scan/scan.h"
 
-/* (fiber) The row, which came from that part, becomes what the scan's program makes of the whole
- * one; it holds until the next call. END: the filter drops it. FULL: the statement's arena, which
- * is over its budget then, has no room for it. */
+/* Fetches the long values of a row that came from `part`, and runs the scan's program on it. The
+ * result replaces *row_io and is valid until the next call. Returns END if the filter rejects the
+ * row, and FULL if the row exceeds the statement's memory budget. */
 MUST_USE enum status overflow_finish(struct scan_part *part, struct scan_row *row_io);
 
 #endif

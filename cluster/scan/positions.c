@@ -1,9 +1,8 @@
-/* positions.c: how does a front end write down the keys and ranges of a scan?
+/* positions.c: encodes the keys and key ranges of a scan for sql/ (wire/pack.h).
  *
- * The packed form is wire's (wire/pack.h); sql/ knows it by these two calls alone.
- *
- * What a key is compared with may be longer than a message. Its beginning does as well: cut behind
- * the length of any entry, it equals none and lies on the same side of each.
+ * A search value may be longer than a message, so it is truncated to POSITION_BYTES_MAX. That is
+ * longer than any index entry, so the truncated value still equals no entry and compares with each
+ * in the same way.
  */
 #include "cluster/cluster.h"
 

@@ -1,37 +1,42 @@
-/* scan.c: the requests of a scan, and the stream of rows that their answers become.
+/* scan.c: scatter-gather reads, which send READ to several shards and return one stream of rows.
  *
- *   spec --split--> parts, one a shard:  idle -> asked -> full -> idle ... -> done
+ * A scan is split into parts, one for each shard of each partition. Every part cycles through these
+ * states:
  *
- *   - All parts are asked at once, at scan_open; each again when its rows are taken and it has
- *     more.
- *   - Rows given out live in their part's arena until the next call.
- *   (SCAN-1) A read of the newest versions is one request to one shard (T8). When it does not fit a
- *       step, it is repeated at a snapshot; nothing was given out yet.
- *   (SCAN-2) A batch of an ordered scan ends where a part runs dry that has more: what comes next
- *       may be its row.
- *   (SCAN-3) A request that is refused is repeated from where its part stood: what was given out is
- *       not given again.
- *   (SCAN-4) A plain read takes shared locks where InnoDB's does: under SERIALIZABLE in a
- *       transaction of several statements, and in a statement that writes (txn_set_reads).
- *   (SCAN-5) SQL promises no order without ORDER BY, but applications rely on InnoDB's: that of the
- *       index, one partition after the other. Only a caller that needs no order, such as an
- *       aggregate, saves the merge once an answer is full. Even then the order does not depend on
- *       which shard answers first.
- *   (SCAN-6) What a locking scan has looked through stays without new rows, from REPEATABLE READ on
- *       (X12): the shards lock ranges. A key of a unique index has its own way, absent.h.
- *   (SCAN-7) A locking scan over several parts, or one whose caller may stop at any row, goes in
- *       rounds that take its locks in index order (lock_scan.c).
- *   (SCAN-8) A table with many partitions has many parts: where no order needs all of them, some
- *       are asked at a time.
- *   (SCAN-9) A backup may be asked where the transaction has nothing in the shard (T11), for any
- *       request of a part. Only its rows count: whatever else it says, the primary is asked.
- *   (SCAN-10) Rows of an answer that has stubs are given one at a time, each finished in its turn
- *       (overflow.c): it may be as long as memory allows, or be dropped by the filter.
- *   (SCAN-11) With reads_ahead a part is asked again as soon as its answer has come. Its two arenas
- *       take turns: it holds two answers at most.
- *   (SCAN-12) A scan of one unique key waits for a row only while it holds no other lock of that
- *       key. The key may move between rows, and a writer locks the row before the key's entry, so
- *       waiting with the entry or with the key's former row in hand would deadlock.
+ *     idle --> requested --> full --> idle ... --> done
+ *
+ * scan_open sends the first request of all parts in parallel. A part sends its next request when
+ * its rows have been consumed. The returned rows stay in the part's arena until the scan's next
+ * call.
+ *
+ *   (SCAN-1) A read of the newest versions is a single request to a single shard (T8). If the shard
+ *       cannot answer it in one step, it is repeated at a snapshot before any row is returned.
+ *   (SCAN-2) A batch of an ordered scan ends when the reply of an unfinished part is used up,
+ *       because the next row in order may be in that part's next reply.
+ *   (SCAN-3) A refused request is repeated from the part's last cursor, so no row is returned
+ *       twice.
+ *   (SCAN-4) A read without a locking clause takes shared locks where InnoDB does. That is in an
+ *       explicit SERIALIZABLE transaction, and in a statement that writes (txn_set_reads).
+ *   (SCAN-5) SQL promises no order without ORDER BY, but applications rely on InnoDB's order, which
+ *       is index order within one partition after the other. Only a caller that needs no order,
+ *       such as an aggregate, skips the merge once a reply is full. Even then the order does not
+ *       depend on which shard answers first.
+ *   (SCAN-6) From REPEATABLE READ upwards, the shards lock the ranges of a locking scan to prevent
+ *       phantoms (X12). A missing key of a unique index is locked in another way (absent.h).
+ *   (SCAN-7) A locking scan works in rounds that lock in index order (lock_scan.c) if it has
+ *       several parts, or if its caller may stop at any row.
+ *   (SCAN-8) A table with many partitions has many parts. Unless the order needs all of them at
+ *       once, only SCAN_PARTS_AT_ONCE of them have requests in flight.
+ *   (SCAN-9) Any non-locking request may go to a backup if the transaction has neither written nor
+ *       locked in that shard (T11). If the backup returns an error, the request goes to the
+ *       primary.
+ *   (SCAN-10) The rows of a reply with stubs of long rows are returned one at a time, because each
+ *       may be very large once it is completed (overflow.c), or may be rejected by the filter.
+ *   (SCAN-11) With reads_ahead, a part sends its next request as soon as a reply arrives. It
+ *       alternates between two arenas, so it holds at most two replies.
+ *   (SCAN-12) A scan for one unique key waits for a row only while it holds no other lock for that
+ *       key. The key may move between rows, and a writer locks the row before the key's entry.
+ *       Waiting while holding the entry or the key's former row would therefore deadlock.
  */
 #include "cluster/scan/scan.h"
 
@@ -43,9 +48,10 @@
 #include "cluster/txn/absent.h"
 
 #define ANSWER_BYTES_MAX 65536
-#define SHORT_ROW_BYTES  16 /* converts a batch size in rows to the size of an answer */
+/* The assumed size of a row, which converts a batch size in rows to the size of a reply. */
+#define SHORT_ROW_BYTES 16
 
-/* ---- life ---- */
+/* ---- opening and closing ---- */
 
 static struct scan *scan_take(struct cluster *cluster) {
     struct list_link *link = list_pop_first(&cluster->free_scans);
@@ -112,7 +118,8 @@ void scans_close(struct cluster *cluster) {
     arena_close(&CONTAINER_OF(link, struct scan, link)->scan_arena);
     LIST_EACH(link, &cluster->open_scans) {
         struct scan *scan = CONTAINER_OF(link, struct scan, link);
-        scan->row_arena.source = cluster->options.source; /* The statement's meter is gone. */
+        /* The statement's memory meter no longer exists. */
+        scan->row_arena.source = cluster->options.source;
         for (uint32_t i = 0; i < scan->part_count; i++) {
             scan->parts[i]->part_arena.source = cluster->options.source;
             scan->parts[i]->given_arena.source = cluster->options.source;
@@ -126,12 +133,12 @@ void scans_close(struct cluster *cluster) {
 
 static bool scan_is_locking(const struct scan *scan) { return scan->spec.lock_mode != LOCK_NONE; }
 
-/* Whether the shards count its requests (X2). */
+/* Returns whether the scan's requests take locks, and therefore get request numbers (X2). */
 static bool scan_is_counted(const struct scan *scan) {
     return scan_is_locking(scan) && scan->locking.round != ROUND_PROBE;
 }
 
-/* Whether the scan's next counted request may wait for a lock. */
+/* Returns whether the scan's next locking request may wait for a lock. */
 static bool scan_may_wait(const struct scan *scan) {
     return scan->spec.wait_policy == WAIT_TIMEOUT && scan->locking.round != ROUND_TENTATIVE &&
            txn_lock_round(scan->txn) == 0;
@@ -157,9 +164,10 @@ enum status scan_plan_status(const struct cluster *cluster, const struct table *
     return status;
 }
 
-/* ---- asking ---- */
+/* ---- requests ---- */
 
-/* LOCK-ORDER-1 */
+/* Returns the lock round of the part's next request. That is the scan's own round, or else the
+ * round of an optimistic statement (LOCK-ORDER-1). */
 static uint32_t part_lock_round(const struct scan_part *part) {
     const struct scan *scan = part->scan;
     return scan->locking.lock_round != 0 ? scan->locking.lock_round : txn_lock_round(scan->txn);
@@ -218,7 +226,7 @@ static void part_forget_rpc(struct scan_part *part) {
         rpc_forget(txn->cluster, &part->rpc);
 }
 
-/* SCAN-9 */
+/* Starts the RPC of the part's next READ, addressed to the primary or to a backup (SCAN-9). */
 static struct message *part_address(struct scan_part *part, const struct txn_shard *entry) {
     struct cluster *cluster = part->scan->txn->cluster;
     struct route_shard backup;
@@ -254,15 +262,16 @@ static enum status part_request(struct scan_part *part) {
     if (scan_is_locking(scan)) part_fill_lock(part, &message->read);
     txn->read_count++;
     arena_reset(&part->part_arena);
-    part->resume = arena_copy(&part->part_arena, message->read.resume); /* SCAN-3 */
+    /* Keep the cursor, in case the request must be repeated (SCAN-3). */
+    part->resume = arena_copy(&part->part_arena, message->read.resume);
     part->state = PART_ASKED;
     return STATUS_OK;
 }
 
-/* SCAN-8 */
+/* Sends the next request of every idle part that is currently being read (SCAN-8). */
 static enum status scan_ask_idle(struct scan *scan) {
     uint32_t end = scan->part_end;
-    if (!scan_is_locking(scan)) /* the next partitions' first answers are on their way meanwhile */
+    if (!scan_is_locking(scan)) /* Prefetch the first replies of the following partitions too. */
         end = MAX(end, MIN(scan->part_count, scan->part_first + SCAN_PARTS_AT_ONCE));
     for (uint32_t i = scan->part_first; i < end; i++) {
         if (scan->parts[i]->state != PART_IDLE) continue;
@@ -272,7 +281,7 @@ static enum status scan_ask_idle(struct scan *scan) {
     return STATUS_OK;
 }
 
-/* Whether one request may read the newest versions (SCAN-1). */
+/* Returns whether the scan may read the newest versions instead of taking a snapshot (SCAN-1). */
 static bool scan_may_be_newest(const struct scan *scan) {
     const struct txn *txn = scan->txn;
     return scan->spec.extent == SCAN_WHOLE_STATEMENT && scan->part_count == 1 &&
@@ -280,7 +289,8 @@ static bool scan_may_be_newest(const struct scan *scan) {
            (txn_is_autocommit(txn) || txn->options.isolation <= ISOLATION_READ_COMMITTED);
 }
 
-/* SCAN-4 */
+/* Returns the spec's lock mode, or LOCK_SHARED if the statement's plain reads must lock (SCAN-4).
+ */
 static enum lock_mode scan_lock_mode(const struct txn *txn, const struct scan_spec *spec) {
     return spec->lock_mode == LOCK_NONE && txn_reads_lock(txn) ? LOCK_SHARED : spec->lock_mode;
 }
@@ -294,7 +304,8 @@ static enum scan_merge scan_merge_of(const struct scan *scan) {
     const struct scan_spec *spec = &scan->spec;
     if (scan->part_count == 1 || spec->is_collected) return MERGE_NOT;
     if (index_has_key_list(&spec->table->definition->indexes[spec->index])) return MERGE_NOT;
-    bool is_locking = scan_is_locking(scan); /* a limit needs to know which rows are the first */
+    /* A locking scan is always merged, because a limit must lock the first rows in index order. */
+    bool is_locking = scan_is_locking(scan);
     if (spec->order == SCAN_ANY_ORDER && !is_locking) return MERGE_NOT;
     if (spec->position_kind == POSITION_POINTS && spec->index == 0) return MERGE_BY_ORDINAL;
     if (spec->order != SCAN_USUAL_ORDER_IF_SMALL || is_locking) return MERGE_BY_KEY;
@@ -311,7 +322,7 @@ static void scan_choose_order(struct scan *scan) {
     scan_merge_begin_group(scan);
 }
 
-/* READ COMMITTED keeps no lock on a row that a filter rejects. */
+/* Sets up the scan to release the locks of rows that a filter rejects, as READ COMMITTED does. */
 static void scan_choose_release(struct scan *scan) {
     struct scan_spec *spec = &scan->spec;
     spec->flags |= READ_RELEASE_FILTERED;
@@ -319,7 +330,7 @@ static void scan_choose_release(struct scan *scan) {
     if (spec->rejects_rows && !spec->is_collected) scan->lock_flags |= READ_WITH_LOCK_HASH;
 }
 
-/* SCAN-6, SCAN-7 */
+/* Chooses how a locking scan prevents phantoms (SCAN-6) and orders its locks (SCAN-7, SCAN-12). */
 static void scan_choose_locks(struct scan *scan) {
     struct txn *txn = scan->txn;
     struct scan_spec *spec = &scan->spec;
@@ -329,28 +340,31 @@ static void scan_choose_locks(struct scan *scan) {
     if (spec->locks_ranges && txn->options.isolation <= ISOLATION_READ_COMMITTED)
         scan_choose_release(scan);
     if (spec->locks_ranges && txn_locks_ranges(txn, spec->wait_policy)) {
-        if (spec->is_collected || !absent_is_lockable(txn, &key))
-            spec->flags |= READ_LOCK_RANGES;
-        else /* an autocommit statement may go on to write because the key is absent */
+        if (spec->is_collected || !absent_is_lockable(txn, &key)) spec->flags |= READ_LOCK_RANGES;
+        /* Even an autocommit statement needs a shared lock, because it may go on to write on the
+         * grounds that the key is missing. */
+        else
             scan->locks_absent_key = !txn_is_autocommit(txn) || spec->lock_mode == LOCK_SHARED;
     }
     const uint8_t previews = READ_SEMI_CONSISTENT | READ_WITH_LOCK_HASH;
-    /* A shard that waits resumes after its last row. Without a range lock, new rows may have come
-     * between that one and the locked one, and they must not be locked after it. */
+    /* A shard that has waited for a lock resumes after its last row. Without a range lock, new rows
+     * may have been inserted between that row and the locked one, and locking them afterwards would
+     * break the index order. */
     bool has_open_gaps =
         (spec->flags & READ_RELEASE_FILTERED) != 0 && spec->position_kind == POSITION_RANGES;
     bool has_rounds = scan->part_count > 1 || has_open_gaps || spec->locks_on_demand ||
                       (scan->lock_flags & previews) == previews ||
                       txn->lock_order == LOCK_ORDER_ROW_BY_ROW;
     scan->locking.lock_round = txn->attempt_round;
-    if (txn_is_in_attempt(txn)) return; /* The whole attempt is one round. */
+    if (txn_is_in_attempt(txn)) return; /* The whole lock attempt is one round. */
     scan->locks_unique_key = spec->index != 0 && absent_is_one_key(&key) && !spec->is_collected &&
                              spec->wait_policy == WAIT_TIMEOUT &&
                              scan->part_end == scan->part_count;
     if (has_rounds && scan->part_count > 0 && !absent_is_one_key(&key)) lock_scan_open(scan);
 }
 
-/* A snapshot that is older than the table's rows would see none of them. */
+/* Makes sure that the transaction has a snapshot. Returns OLD_SNAPSHOT if the table was created,
+ * truncated or rebuilt after that snapshot, which would wrongly see it as empty. */
 static enum status scan_need_snapshot(const struct scan *scan) {
     enum status status = txn_need_snapshot(scan->txn);
     if (status != STATUS_OK) return status;
@@ -358,7 +372,7 @@ static enum status scan_need_snapshot(const struct scan *scan) {
     return is_older ? STATUS_OLD_SNAPSHOT : STATUS_OK;
 }
 
-/* Of a table that the session has for itself: no parts, nobody to ask. */
+/* Opens a scan of a temporary table, which needs no parts and no requests. */
 static enum status scan_open_local(struct txn *txn, const struct scan_spec *spec,
                                    struct arena *arena, struct scan **scan_out) {
     struct scan *scan = scan_take(txn->cluster);
@@ -423,7 +437,7 @@ enum status scan_open(struct txn *txn, const struct scan_spec *spec, struct aren
     return STATUS_OK;
 }
 
-/* Sends the locks that scan_reject has collected back to their shards. */
+/* Sends UNLOCK for the row locks that scan_reject has collected. */
 static void scan_unlock_rejected(struct scan *scan) {
     if ((scan->lock_flags & READ_WITH_LOCK_HASH) == 0) return;
     for (uint32_t i = 0; i < scan->part_count; i++) {
@@ -441,8 +455,8 @@ static void part_move_arenas(struct scan_part *part, struct chunk_source *to) {
     part->is_charged = to != part->scan->txn->cluster->options.source;
 }
 
-/* Charges a part's answers to the meter of its statement, until the scan is closed. Parts are
- * pooled, so only those with long answers are worth the move. */
+/* Charges a part's replies to the memory meter of its statement until the scan is closed. Parts are
+ * pooled, and moving their arenas is only worthwhile for large replies. */
 static void part_charge(struct scan_part *part) {
     struct meter *meter = meter_of(part->scan->arena->source);
     if (meter != NULL && meter->parent == part->scan->txn->cluster->options.source)
@@ -466,9 +480,10 @@ void scan_close(struct scan *scan) {
     list_push_first(&cluster->free_scans, &scan->link);
 }
 
-/* ---- answers ---- */
+/* ---- replies ---- */
 
-/* SCAN-1 */
+/* Turns a read of the newest versions that did not fit into one step into a snapshot read (SCAN-1).
+ */
 static enum status scan_repeat_at_snapshot(struct scan *scan) {
     scan->is_newest = false;
     struct scan_part *part = scan->parts[0];
@@ -481,7 +496,7 @@ static enum status scan_repeat_at_snapshot(struct scan *scan) {
 
 static enum status part_refused(struct scan_part *part, enum status status) {
     struct scan *scan = part->scan;
-    if (part->replica_flag == READ_AT_BACKUP) { /* SCAN-9 */
+    if (part->replica_flag == READ_AT_BACKUP) { /* The primary gets the request instead (SCAN-9). */
         spread_on_refusal(scan->txn->cluster, part->shard);
         part->state = PART_IDLE;
         return STATUS_OK;
@@ -497,7 +512,7 @@ static enum status part_refused(struct scan_part *part, enum status status) {
     return STATUS_OK;
 }
 
-/* SCAN-5 */
+/* Gives up the merge of an undecided scan if this part needs more than one reply (SCAN-5). */
 static void part_decide_merge(const struct scan_part *part, uint8_t more) {
     struct scan *scan = part->scan;
     bool is_enough = scan->spec.row_limit != 0 && part->row_count >= scan->spec.row_limit;
@@ -505,7 +520,7 @@ static void part_decide_merge(const struct scan_part *part, uint8_t more) {
     if (scan->merge == MERGE_UNDECIDED && is_long) scan->merge = MERGE_NOT;
 }
 
-/* SCAN-11 */
+/* Sends the part's next request while its current rows are still being returned (SCAN-11). */
 static enum status part_prefetch(struct scan_part *part) {
     const struct scan *scan = part->scan;
     if (!part->has_more || !scan->spec.reads_ahead || scan_is_locking(scan)) return STATUS_OK;
@@ -519,8 +534,8 @@ static enum status part_prefetch(struct scan_part *part) {
     return status;
 }
 
-/* A request that was not to wait has met a lock. If only the statement's optimism kept it from
- * waiting, and that has ended meanwhile, the request is sent again. */
+/* Handles a request that met a lock and was not allowed to wait. The request is sent again if it
+ * was only held back because the statement was optimistic, and the statement no longer is. */
 static enum status part_meet_lock(struct scan_part *part) {
     struct scan *scan = part->scan;
     enum status status =
@@ -530,7 +545,8 @@ static enum status part_meet_lock(struct scan_part *part) {
     return STATUS_OK;
 }
 
-/* The part's ask is not under way any more: its rows, or what is to be done instead. */
+/* Processes a part's finished RPC. The part either gets its rows or becomes idle for a retry,
+ * unless the scan fails. */
 static enum status part_absorb(struct scan_part *part) {
     struct scan *scan = part->scan;
     CHECK(part->state == PART_ASKED && part->rpc.state != RPC_SENT);
@@ -565,10 +581,11 @@ static enum status part_absorb(struct scan_part *part) {
     return part_prefetch(part);
 }
 
-/* ---- taking ---- */
+/* ---- returning rows ---- */
 
-/* The parts are done, and there was no row with a key of a unique index. Returns END if there is
- * none still, and OK if there may be one now: the shards are asked again. */
+/* Locks the unique key for which the scan found no row (absent.h). Returns END if the key is still
+ * missing or needs no lock. Returns OK if a row may have appeared, and the shards are then read
+ * again. */
 static enum status scan_lock_absent_key(struct scan *scan) {
     if (scan->rows_given > 0 || !scan->locks_absent_key) return STATUS_END;
     scan->locks_absent_key = false;
@@ -586,7 +603,8 @@ static enum status scan_lock_absent_key(struct scan *scan) {
     return STATUS_OK;
 }
 
-/* Absorbs the answers that have come. *is_pending_out: a part has yet to answer. */
+/* Processes the replies that have arrived. Sets *is_pending_out if some part still needs a reply.
+ */
 static enum status scan_absorb(struct scan *scan, bool *is_pending_out) {
     *is_pending_out = false;
     for (uint32_t i = scan->part_first; i < scan->part_end; i++) {
@@ -601,7 +619,7 @@ static enum status scan_absorb(struct scan *scan, bool *is_pending_out) {
     return STATUS_OK;
 }
 
-/* Waits for an answer, unless one has come or a part is to be asked again. */
+/* Suspends the fiber until a reply arrives, unless one is ready or a part needs a new request. */
 static enum status scan_await(struct scan *scan) {
     for (uint32_t i = scan->part_first; i < scan->part_end; i++) {
         const struct scan_part *part = scan->parts[i];
@@ -624,7 +642,7 @@ enum status scan_await_parts(struct scan *scan) {
     }
 }
 
-/* Whether the row is the last committed version of the one that blocks the scan. */
+/* Returns whether `row` is the last committed version of the locked row that blocks the scan. */
 static bool scan_row_is_preview(const struct scan *scan, const struct scan_row *row) {
     const struct scan_part *blocked = scan->locking.blocked;
     return scan->locking.round != ROUND_NONE && scan->locking.has_preview &&
@@ -644,7 +662,8 @@ void scan_set_demand(struct scan *scan, uint32_t row_count) {
     scan->locking.demand = MAX(row_count, 1u);
 }
 
-/* END: there is no row after all. */
+/* Builds the next batch from the current replies. Returns END if that yields no row, which does not
+ * have to be the end of the scan. */
 static enum status scan_give_batch(struct scan *scan, struct scan_batch *batch_out) {
     const struct scan_spec *spec = &scan->spec;
     scan->unfinished = NULL;
@@ -665,7 +684,8 @@ static enum status scan_give_batch(struct scan *scan, struct scan_batch *batch_o
 
 /* ---- one unique key (SCAN-12) ---- */
 
-/* Asks all parts without waiting, or only `waited` with a wait. NOT_FOUND means no row came. */
+/* Reads the unique key with a lock. If `waited` is NULL, it asks all parts and does not wait for
+ * locks. Otherwise it asks only that part and waits. Returns NOT_FOUND if no row came back. */
 static enum status unique_key_ask(struct scan *scan, const struct scan_part *waited) {
     scan->spec.wait_policy = waited == NULL ? WAIT_NOWAIT : WAIT_TIMEOUT;
     scan->locking.lock_round = scan->txn->attempt_round;
@@ -681,7 +701,8 @@ static enum status unique_key_ask(struct scan *scan, const struct scan_part *wai
     return status == STATUS_OK ? STATUS_NOT_FOUND : status;
 }
 
-/* Waits for the key's entry at most. Returns NOT_FOUND with `blocked` set if a row is locked. */
+/* Tries to lock the row with the unique key, and waits for nothing but the key's entry in the index
+ * table. Returns NOT_FOUND with locking.blocked set if another transaction has locked the row. */
 static enum status unique_key_try(struct scan *scan) {
     enum status status = unique_key_ask(scan, NULL);
     if (status != STATUS_NOT_FOUND || scan->locking.blocked != NULL || !scan->locks_absent_key)
@@ -693,6 +714,8 @@ static enum status unique_key_try(struct scan *scan) {
     return is_there ? unique_key_ask(scan, NULL) : STATUS_NOT_FOUND;
 }
 
+/* Locks the row with one unique key. Before each wait for a row, it releases all locks that it has
+ * taken for the key (SCAN-12). */
 static enum status scan_lock_unique_key(struct scan *scan) {
     struct txn *txn = scan->txn;
     uint64_t until_us = txn->cluster->now_us + (uint64_t)txn->options.lock_wait_ms * 1000;
@@ -706,8 +729,9 @@ static enum status scan_lock_unique_key(struct scan *scan) {
         waited = scan->locking.blocked;
         txn_restart_attempt(txn);
         status = unique_key_ask(scan, waited);
-        /* The row is gone, or the filter has rejected it. The lock of a row that is gone must not
-         * stay. Scans whose filters reject a row would pass its lock around for ever, though. */
+        /* The row was deleted, or the filter has rejected it. The lock of a deleted row must be
+         * released. But it is kept after a second wait in the same part, because scans that all
+         * reject the row would otherwise pass its lock around forever. */
         if (status == STATUS_NOT_FOUND && !is_same_part) txn_restart_attempt(txn);
         if (status == STATUS_NOT_FOUND) status = unique_key_try(scan);
         bool is_late = txn->options.lock_wait_ms != 0 && txn->cluster->now_us > until_us;
@@ -720,7 +744,7 @@ static enum status scan_lock_unique_key(struct scan *scan) {
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
-/* scan_await_batch for the most common scan: it reads one shard and locks nothing. */
+/* The fast path of scan_await_batch, for a non-locking scan of one shard. */
 static enum status scan_await_only_part(struct scan *scan) {
     struct scan_part *part = scan->parts[0];
     enum status status = STATUS_OK;
@@ -740,7 +764,7 @@ static enum status scan_await_only_part(struct scan *scan) {
     return status;
 }
 
-/* Waits until a batch can be given. Returns END when the scan has no more rows. */
+/* Waits until the next batch can be built. Returns END when the scan has no more rows. */
 static enum status scan_await_batch(struct scan *scan) {
     if (scan->part_count == 1 && !scan_is_locking(scan)) return scan_await_only_part(scan);
     for (;;) {

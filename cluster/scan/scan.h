@@ -1,131 +1,159 @@
-/* cluster/scan/scan.h: the state of a scan over several shards, which scan.c (requests),
- * scan_merge.c (row order) and lock_scan.c (lock order) share. A scan has one part for each shard
- * of each partition that it reads. */
+/* cluster/scan/scan.h: the state of a scatter-gather scan over several shards.
+ *
+ * A scan has one "part" for each shard of each partition that it reads. Three files share this
+ * state. scan.c sends the requests, scan_merge.c orders the rows, and lock_scan.c orders the locks.
+ */
 #ifndef CLUSTER_SCAN_SCAN_H
 #define CLUSTER_SCAN_SCAN_H
 
 #include "cluster/txn/txn.h"
 
 enum scan_part_state {
-    PART_IDLE,  /* to be asked, at the next call */
-    PART_ASKED, /* a READ is on its way */
-    PART_FULL,  /* rows are there; the next READ may be on its way (SCAN-11) */
+    PART_IDLE,  /* The part needs a READ, which the scan's next call sends. */
+    PART_ASKED, /* A READ is in flight. */
+    PART_FULL,  /* The part has rows to return. Its next READ may already be in flight (SCAN-11). */
     PART_DONE,
 };
 
+/* The stream of requests and replies between a scan and one shard, for one partition. */
 struct scan_part {
-    struct list_link link; /* in cluster->free_parts */
+    struct list_link link; /* In cluster->free_parts while the part is unused. */
     struct scan *scan;
     struct rpc rpc;
-    struct arena part_arena;  /* what the last answer said; keeps a chunk over its lives */
-    struct arena given_arena; /* (SCAN-11) the answer before */
-    bool is_charged;          /* Both arenas draw from the source of the statement. */
+    /* Holds the latest reply. It keeps a chunk of memory when the part is reused. */
+    struct arena part_arena;
+    /* Holds the reply whose rows are being returned while the next is prefetched (SCAN-11). */
+    struct arena given_arena;
+    bool is_charged; /* Both arenas count against the statement's memory budget. */
     enum scan_part_state state;
     uint16_t shard;
-    uint16_t partition; /* place from 1; 0: the table has none */
+    uint16_t partition; /* The partition, counted from 1, or 0 for an unpartitioned table. */
     bool has_more;
-    bool is_asked_ahead;  /* SCAN-11 */
-    bool asks_keys;       /* its last request had READ_WITH_KEYS */
-    bool has_keys;        /* its rows bring them */
-    bool is_unfinished;   /* some of its rows are as they are stored (SCAN-10) */
-    uint8_t replica_flag; /* of its last request: READ_AT_BACKUP or 0 */
+    /* The next READ was sent before the current rows were consumed (SCAN-11). */
+    bool is_asked_ahead;
+    bool asks_keys; /* The last request had READ_WITH_KEYS. */
+    bool has_keys;  /* Each of the current rows is preceded by its index key. */
+    /* Some of the current rows must still be completed by overflow.c (SCAN-10). */
+    bool is_unfinished;
+    /* READ_AT_BACKUP if the last request went to a backup, and otherwise 0. */
+    uint8_t replica_flag;
     struct slice positions;
     uint32_t position_count;
-    const uint32_t *ordinals; /* of its positions in the spec; NULL: the same */
-    struct slice resume;      /* in part_arena */
-    struct reader rows;       /* FULL: those not taken yet */
+    /* For each of the part's positions, its index in the spec. NULL if the indexes are the same. */
+    const uint32_t *ordinals;
+    struct slice resume; /* The cursor at which the next request continues. It is in part_arena. */
+    struct reader rows;  /* In the state PART_FULL, the rows that have not been returned yet. */
     uint32_t row_count;
-    uint32_t statement_below; /* own writes that its last request saw */
+    /* The last request saw the transaction's own writes below this statement number. */
+    uint32_t statement_below;
     bool has_head;
-    struct scan_row head;   /* ordered scans: the next row */
-    struct slice row_key;   /* of the row that was read last, with has_keys */
-    uint64_t row_key_head;  /* its first bytes as a number, which decides most comparisons */
-    uint64_t since_us;      /* of repetitions; 0: none */
-    struct buffer rejected; /* packed hashes of the locks that scan_reject has given up */
+    /* In a merged scan, the part's next row. It is valid if has_head is set. */
+    struct scan_row head;
+    struct slice row_key; /* If has_keys is set, the index key of the row that was decoded last. */
+    /* The abbreviated row_key: its first bytes as a number, which decides most comparisons. */
+    uint64_t row_key_head;
+    uint64_t since_us; /* When the retries of the current request began, or 0. */
+    /* The packed lock hashes of the rows that scan_reject has collected for UNLOCK. */
+    struct buffer rejected;
 };
 
-/* How the shards' rows become one stream. */
+/* The method by which the rows of the parts are combined into one stream. */
 enum scan_merge {
-    MERGE_NOT,        /* the parts take turns, each with a whole answer */
-    MERGE_BY_ORDINAL, /* points of the primary key */
-    MERGE_BY_KEY,     /* rows bring their index keys (READ_WITH_KEYS) */
-    MERGE_UNDECIDED,  /* by key, unless a part's first answer is too short (SCAN-5) */
+    MERGE_NOT,        /* The parts take turns, each returning one whole reply. */
+    MERGE_BY_ORDINAL, /* Rows are merged by the position of their primary key in the spec. */
+    MERGE_BY_KEY,     /* Rows are merged by their index keys (READ_WITH_KEYS). */
+    /* Rows are merged by key, unless some part needs more than one reply (SCAN-5). */
+    MERGE_UNDECIDED,
 };
 
-/* A place in the order of a scan: just after this index entry of a position, or before the
- * position if the entry is empty. `position` counts in the spec's positions. */
+/* A point in the order of a scan. `position` is the index of a key or range in the spec. The cursor
+ * lies just after the index entry `entry`, or before the whole position if `entry` is empty. */
 struct scan_cursor {
     uint32_t position;
     struct slice entry;
 };
 
 enum lock_round_kind {
-    ROUND_NONE,      /* the scan does not go in rounds: each part waits for its own locks */
-    ROUND_PROBE,     /* the parts lock nothing and report how far they could go */
-    ROUND_TENTATIVE, /* the parts lock up to `until`, but stop at a locked row */
-    ROUND_WAIT,      /* one part waits for the row before `until` */
+    ROUND_NONE,      /* The scan uses no rounds, and each part waits for its own locks. */
+    ROUND_PROBE,     /* The parts lock nothing and report how far they could go. */
+    ROUND_TENTATIVE, /* The parts lock up to `until`, but stop at a locked row. */
+    ROUND_WAIT,      /* One part waits for the lock of the row just before `until`. */
 };
 
 /* The rounds of a scan that takes its locks in index order (lock_scan.c). */
 struct lock_scan {
-    enum lock_round_kind round; /* that is under way, or was the last */
-    uint32_t lock_round;        /* of a tentative one */
-    uint32_t row_limit;         /* of the round; 0: none */
-    uint32_t demand;            /* scan_set_demand */
+    enum lock_round_kind round; /* The kind of the current or last round. */
+    uint32_t lock_round;        /* The number that identifies the locks of a tentative round. */
+    uint32_t row_limit;         /* The most rows that the round may lock. 0 means no limit. */
+    uint32_t demand; /* The number of rows that the caller has requested with scan_set_demand. */
     uint32_t batch_count;
     struct scan_cursor from, until;
-    struct buffer from_entry, until_entry; /* their bytes */
-    struct scan_part *blocked;             /* whose row before `until` is locked; or NULL */
-    bool has_preview;                      /* that row is the last one that the part has */
-    bool is_long;                          /* the last round ended because an answer was full */
+    struct buffer from_entry, until_entry; /* The storage for the entries of `from` and `until`. */
+    struct scan_part *blocked;             /* The part that has stopped at a locked row, or NULL. */
+    /* The blocked part's last row is the last committed version of the locked row. */
+    bool has_preview;
+    bool is_long; /* The last round ended because a reply was full. */
 };
 
-/* The spec's program, where it is run by this daemon. */
+/* The scan's program, decoded so that the SQL daemon can run it itself. That is needed for long
+ * rows and for temporary tables. */
 struct scan_program {
-    const struct program *program; /* NULL: there is none, or it is not opened yet */
-    struct value *values;          /* its parameters */
+    /* NULL if the scan has no program, or before scan_program_open. */
+    const struct program *program;
+    struct value *values; /* The program's parameters. */
     uint32_t value_count;
 };
 
 struct scan {
-    struct list_link link;    /* in cluster->free_scans */
-    struct local_scan *local; /* of a table that its session has for itself; else NULL */
+    struct list_link link; /* In cluster->open_scans or cluster->free_scans. */
+    /* The state of a scan of a temporary table, or NULL for other tables. */
+    struct local_scan *local;
     struct txn *txn;
     struct scan_spec spec;
-    struct arena *arena; /* the statement's */
+    struct arena *arena; /* The statement's arena. */
     enum scan_merge merge;
-    bool is_newest;        /* T8 */
-    bool locks_absent_key; /* if it finds no row, it locks a key of a unique index (absent.h) */
-    bool locks_unique_key; /* it has yet to lock the row of one unique key (SCAN-12) */
-    uint8_t lock_flags;    /* enum read_lock_flags */
+    bool is_newest; /* The scan reads the newest committed versions, without a snapshot (T8). */
+    /* If the scan finds no row, it locks the missing key of a unique index (absent.h). */
+    bool locks_absent_key;
+    /* The scan has yet to lock the row with its single unique key (SCAN-12). */
+    bool locks_unique_key;
+    uint8_t lock_flags; /* enum read_lock_flags */
     struct lock_scan locking;
     struct scan_part **parts;
     struct scan_part *parts_inline[4];
     uint32_t part_count;
-    uint32_t part_first, part_end; /* the parts whose rows are being given (SCAN-8) */
-    uint32_t turn;                 /* MERGE_NOT: the part whose answer is given next */
+    /* The range of parts whose rows are currently being returned (SCAN-8). */
+    uint32_t part_first, part_end;
+    uint32_t turn; /* With MERGE_NOT, the part whose reply is returned next. */
     uint32_t rows_given;
-    uint32_t rows_in_use;  /* of the last batch; the caller is done with them at its next call */
-    uint32_t statement;    /* whose writes, and later ones, ranges leave out */
-    enum status failed;    /* OK: not */
-    struct scan_row *rows; /* of the batch */
+    /* The size of the last batch, which the caller has processed by its next call. */
+    uint32_t rows_in_use;
+    /* Range scans skip the transaction's own writes from this statement number on. */
+    uint32_t statement;
+    enum status failed;    /* The error that has ended the scan, or OK. */
+    struct scan_row *rows; /* The rows of the current batch. */
     uint32_t row_capacity;
-    uint32_t *heap; /* merging: places of parts that have a head, the next row's on top */
+    /* The merge heap, which holds indexes into `parts`. The part with the next row is on top. */
+    uint32_t *heap;
     uint32_t heap_count;
     struct scan_program home;
-    bool keeps_program;           /* shards do not get it (OVERFLOW-3) */
-    struct scan_part *unfinished; /* whose row the batch is, if it may need finishing; or NULL */
-    struct arena scan_arena;      /* keeps a chunk over its lives */
-    struct arena row_arena;       /* of the row that was finished last */
+    /* The SQL daemon runs the program itself, because its parameters are too long (OVERFLOW-3). */
+    bool keeps_program;
+    /* If the batch is a single row that overflow.c may have to complete, its part. Otherwise NULL.
+     */
+    struct scan_part *unfinished;
+    struct arena scan_arena; /* It keeps a chunk of memory when the scan is reused. */
+    struct arena row_arena;  /* Holds the long row that was completed last. */
 };
 
-#define SCAN_PARTS_AT_ONCE 256 /* SCAN-8 */
+/* An unordered scan has requests in flight for at most this many parts (SCAN-8). */
+#define SCAN_PARTS_AT_ONCE 256
 
-/* Whether the scan reads one partition after the other (SCAN-5). */
+/* Returns whether the scan returns one partition after the other (SCAN-5). */
 static inline bool scan_goes_by_partition(const struct scan *scan) {
     return scan->merge == MERGE_BY_KEY && scan->spec.order != SCAN_INDEX_ORDER;
 }
-/* All rows of the part's answer are taken. */
+/* Moves a part to its next state after all rows of its reply have been returned. */
 static inline void scan_part_drained(struct scan_part *part) {
     part->state = part->is_asked_ahead ? PART_ASKED : part->has_more ? PART_IDLE : PART_DONE;
     part->is_asked_ahead = false;
@@ -133,7 +161,8 @@ static inline void scan_part_drained(struct scan_part *part) {
 
 /* ---- scan.c ---- */
 
-/* (fiber) Asks the idle parts from part_first to part_end, and waits until all have answered. */
+/* Sends requests for the idle parts from part_first to part_end, and suspends the fiber until all
+ * have been answered. */
 MUST_USE enum status scan_await_parts(struct scan *scan);
 
 /* ---- scan_merge.c ---- */
@@ -142,61 +171,68 @@ MUST_USE enum status scan_await_parts(struct scan *scan);
 bool scan_merge_advance(struct scan *scan);
 /* Sets part_end to the end of the parts that are merged with the one at part_first. */
 void scan_merge_begin_group(struct scan *scan);
-/* Whether the answers that the next batch needs are there. */
+/* Returns whether all replies that the next batch needs have arrived. */
 bool scan_merge_is_ready(struct scan *scan);
 /* Puts the next rows into scan->rows and returns their number, which may be 0. */
 uint32_t scan_merge_rows(struct scan *scan);
-/* Finds the cursor after the row_count'th row of the parts' answers, and takes none of them.
- * Returns false if they have fewer rows, or no common order. */
+/* Sets *cursor_out to the point just after the first row_count rows in the merged order of the
+ * current replies, without consuming them. Returns false if there are fewer rows, or if the scan is
+ * unordered. */
 bool scan_merge_find_row(struct scan *scan, uint32_t row_count, struct scan_cursor *cursor_out);
 
 /* ---- lock_scan.c ---- */
 
 void lock_scan_open(struct scan *scan);
-/* Sets the fields of a READ that depend on the round. */
+/* Sets the fields of a READ that depend on the current lock round. */
 void lock_scan_fill_read(const struct scan_part *part, struct read *read);
-/* (fiber) Locks the next rows, once all earlier ones were given. Returns OK if the parts have new
- * answers, which may be empty, END, or the error that has failed the scan. */
+/* Locks the next rows, after all earlier rows have been returned. Returns OK if the parts have new
+ * replies, which may be empty. Otherwise it returns END or the error that has failed the scan. */
 MUST_USE enum status lock_scan_next(struct scan *scan);
 
-/* Into scan->home, once; in the statement's arena. */
+/* Decodes the scan's program and its parameters into the statement's arena, unless that has been
+ * done already. */
 MUST_USE enum status scan_program_open(struct scan *scan);
 
-/* An index as requests name it; 0: the primary key. */
+/* Returns the id by which requests name an index. The primary key has the id 0. */
 static inline uint16_t scan_index_id(const struct table *table, uint32_t index) {
     return index == 0 ? 0 : (uint16_t)table->definition->indexes[index].id;
 }
 
-/* The table that the shards have of a partition: its place from 1; 0: there are none. */
+/* Returns the table id under which shards store a partition. `partition` counts from 1, and is 0
+ * for an unpartitioned table. */
 static inline uint32_t scan_table_id(const struct table *table, uint32_t partition) {
     const struct table_definition *definition = table->definition;
     return (uint32_t)(partition == 0 ? definition->id
                                      : definition->partitioning->items[partition - 1].table_id);
 }
 
-/* Positions and the shards that they concern; in an arena. */
+/* The keys or ranges of a scan that one shard must read for one partition. */
 struct scan_split {
     uint16_t shard;
-    uint16_t partition; /* as a part's */
+    uint16_t partition; /* The partition, counted from 1, or 0 for an unpartitioned table. */
     struct slice positions;
     uint32_t position_count;
     const uint32_t *ordinals;
 };
-/* What is to be split: a table's index, and positions on it. */
+/* The input of scan_split, which is a list of keys or ranges in one index of a table. */
 struct split_spec {
     const struct table *table;
     uint32_t index;
     enum position_kind position_kind;
     struct slice positions;
     uint32_t position_count;
-    const struct partition_set *partitions; /* as a scan's */
+    /* The partitions that remain after pruning, or NULL for all. */
+    const struct partition_set *partitions;
 };
-/* Those without positions are left out; no partition, no split. `one` serves when it is one. */
+/* Divides the positions among shards and partitions, and returns *count_out splits. Shards and
+ * partitions without a position are left out. The result is in `arena`, but a single split may be
+ * returned in *one, which saves an allocation. */
 const struct scan_split *scan_split(struct cluster *cluster, const struct split_spec *spec,
                                     struct arena *arena, struct scan_split *one,
                                     uint32_t *count_out);
 
-/* Refusals that mean that the plan is old. */
+/* Returns OLD_SCHEMA if a shard refused a request as INVALID or CORRUPT and the table has changed
+ * since the statement was planned. Otherwise it returns `status`. */
 MUST_USE enum status scan_plan_status(const struct cluster *cluster, const struct table *table,
                                       enum status status);
 

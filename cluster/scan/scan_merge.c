@@ -1,9 +1,9 @@
-/* scan_merge.c: turns the answers of a scan's parts into batches of rows.
+/* scan_merge.c: merges the replies of a scan's shards into batches of rows.
  *
- * An ordered scan is a k-way merge with a binary heap (Knuth, The Art of Computer Programming,
- * vol. 3, section 5.4.1). In an unordered scan the parts take turns, each with one whole answer.
- * Either way the order of the rows does not depend on which shard answers first, so a client that
- * pages through an unchanged table sees each row once. The rules SCAN-n are in scan.c.
+ * An ordered scan is a k-way merge with a binary heap (Knuth, The Art of Computer Programming, vol.
+ * 3, section 5.4.1). In an unordered scan the parts take turns, each with one whole reply. Either
+ * way the order of the rows does not depend on which shard answers first, so a client that pages
+ * through an unchanged table sees each row once. The invariants SCAN-n are in scan.c.
  *
  *   parts:  | done done | the group: merged, or taking turns | later partitions |
  *                       part_first                           part_end
@@ -56,7 +56,7 @@ static void scan_make_room(struct scan *scan, uint32_t count) {
     scan->rows = arena_alloc(&scan->scan_arena, scan->row_capacity * sizeof *scan->rows);
 }
 
-/* Takes the prefixes off a row: its index key, and the hash that names its lock. */
+/* Strips the optional prefixes from a row, which are its index key and the hash of its lock. */
 static void part_take_prefixes(struct scan_part *part, struct scan_row *row) {
     struct reader reader = reader_of(row->bytes);
     if (part->has_keys) {
@@ -83,7 +83,8 @@ static inline bool part_next_row(const struct scan *scan, uint32_t place,
     return true;
 }
 
-/* The whole answer of the part whose turn it is, or one row of it (SCAN-10). */
+/* Fills the batch with the whole reply of the part whose turn it is, or with one row of it if the
+ * reply has stubs (SCAN-10). Returns the number of rows. */
 static uint32_t scan_give_turn(struct scan *scan) {
     const uint32_t place = scan->turn;
     struct scan_part *part = scan->parts[place];
@@ -102,7 +103,7 @@ static uint32_t scan_give_turn(struct scan *scan) {
 
 /* ---- the heap ---- */
 
-/* Returns false if the part's answer has no further row. */
+/* Decodes the part's next row into part->head. Returns false if its reply has no further row. */
 static bool part_load_head(const struct scan *scan, uint32_t place) {
     struct scan_part *part = scan->parts[place];
     if (!part->has_head) part->has_head = part_next_row(scan, place, &part->head);
@@ -123,7 +124,7 @@ static inline int part_order(const struct scan *scan, const struct scan_part *a,
                          : slice_compare(a->row_key, b->row_key);
 }
 
-/* Equal rows come in the order of the parts. */
+/* Returns whether part `a` has the next row before part `b`. Ties go to the lower part. */
 static inline bool heap_is_before(const struct scan *scan, uint32_t a, uint32_t b) {
     int order = part_order(scan, scan->parts[a], scan->parts[b]);
     return order != 0 ? order < 0 : a < b;
@@ -141,7 +142,7 @@ static void heap_sink(struct scan *scan, uint32_t at) {
     heap[at] = part;
 }
 
-/* Makes a heap of the group's parts that have a next row. */
+/* Builds the heap from the current parts that have a next row. */
 static void heap_build(struct scan *scan) {
     if (scan->heap == NULL) scan->heap = arena_array(&scan->scan_arena, uint32_t, scan->part_count);
     scan->heap_count = 0;
@@ -151,7 +152,7 @@ static void heap_build(struct scan *scan) {
     for (uint32_t i = scan->heap_count / 2; i > 0; i--) heap_sink(scan, i - 1);
 }
 
-/* Replaces the first row by the next one of its part. Returns false if the part has none. */
+/* Replaces the heap's top row by the next row of the same part. Returns false if it has none. */
 static bool heap_advance(struct scan *scan) {
     scan->parts[scan->heap[0]]->has_head = false;
     bool has_next = part_load_head(scan, scan->heap[0]);
@@ -162,8 +163,8 @@ static bool heap_advance(struct scan *scan) {
 
 /* ---- merging ---- */
 
-/* Returns how many rows the group's answers have at most. It is 0 if a part has run dry and has
- * more rows to ask for, because the next row may be one of those (SCAN-2). */
+/* Returns an upper bound for the number of rows in the current replies. Returns 0 if an unfinished
+ * part has used up its reply, because the next row may be in its next reply (SCAN-2). */
 static uint32_t scan_count_rows(struct scan *scan) {
     uint32_t count = 0;
     bool is_dry = false;
@@ -186,7 +187,8 @@ static uint32_t scan_give_merged(struct scan *scan) {
     heap_build(scan);
     while (scan->heap_count > 0 && count < count_max) {
         struct scan_part *first = scan->parts[scan->heap[0]];
-        if (first->is_unfinished && count > 0) break; /* SCAN-10 */
+        /* A row that may be a stub gets a batch of its own (SCAN-10). */
+        if (first->is_unfinished && count > 0) break;
         scan->rows[count++] = first->head;
         if (first->is_unfinished) {
             first->has_head = false;
@@ -195,7 +197,8 @@ static uint32_t scan_give_merged(struct scan *scan) {
         }
         if (heap_advance(scan)) continue;
         scan_part_drained(first);
-        if (first->state != PART_DONE) break; /* SCAN-2 */
+        /* The next row may be in this part's next reply (SCAN-2). */
+        if (first->state != PART_DONE) break;
     }
     return count;
 }

@@ -1,16 +1,18 @@
-/* split.c: which shards does a list of points or ranges concern?
+/* split.c: divides the keys or key ranges of a scan among the shards that must read them.
  *
- * A point of the primary key has one bucket, as long as the partition key can be told from the
- * key's bytes: when it is the whole key or a prefix of fixed width. Everything else concerns every
- * shard of the table's map: entries of other indexes lie with their rows, wherever these are.
+ * Rows are distributed by a hash of their partition key. A primary key lookup goes to a single
+ * shard if the partition key is the whole primary key or a fixed-width prefix of it. Ranges and
+ * lookups in secondary indexes go to every shard, because secondary index entries are stored with
+ * their rows.
  *
- * A partition's rows are a table of their own, over the same shards: each of them is asked in each
- * partition that may have rows.
+ * Each partition of a PARTITION BY table is a separate table that is spread over the same shards.
+ * The split is therefore repeated for each partition that may have rows.
  */
 #include "cluster/cluster_private.h"
 #include "cluster/scan/scan.h"
 
-/* Bytes of the partition key at the start of a primary key: 0: cannot be told, SIZE_MAX: all. */
+/* Returns how many leading bytes of a primary key form the partition key. Returns SIZE_MAX if it is
+ * the whole key, and 0 if its length varies. */
 static size_t partition_prefix(const struct table *table) {
     const struct table_definition *definition = table->definition;
     if (definition->partition_part_count == definition->indexes[0].part_count) return SIZE_MAX;
@@ -33,7 +35,7 @@ static const struct scan_split *split_everywhere(const struct route_map *map,
     return splits;
 }
 
-/* The place of each point's shard, and how many points and bytes each place has. */
+/* The number and the encoded size of the points that go to one shard. */
 struct split_count {
     uint32_t points;
     size_t bytes;
@@ -116,14 +118,15 @@ static const struct scan_split *split_shards(struct cluster *cluster, const stru
 
 /* ---- partitions ---- */
 
-/* Points whose partition can be told from them. */
+/* The points of a scan that belong to one partition. */
 struct partition_points {
     struct buffer positions;
-    uint32_t *ordinals; /* in the spec */
+    uint32_t *ordinals; /* For each point, its index in the spec. */
     uint32_t count;
 };
 
-/* By place of the partition; NULL: any of them may have any of the positions. */
+/* Groups the points by partition, and returns one group for each partition. Returns NULL if the
+ * positions do not determine their partitions. */
 static struct partition_points *points_by_partition(const struct split_spec *spec,
                                                     struct arena *arena) {
     const struct partition_rule *rule = spec->table->partitions;
@@ -138,7 +141,8 @@ static struct partition_points *points_by_partition(const struct split_spec *spe
     struct slice key;
     for (uint32_t i = 0; unpack_point(&reader, &key); i++) {
         places[i] = partition_of_index_key(rule, &pieces, key, arena);
-        if (places[i] != PARTITION_NONE) points[places[i]].count++; /* else no row has it */
+        /* A key without a partition cannot match a row. */
+        if (places[i] != PARTITION_NONE) points[places[i]].count++;
     }
     for (uint32_t i = 0; i < partition_count; i++) {
         points[i].positions = buffer_of(arena);
@@ -155,7 +159,7 @@ static struct partition_points *points_by_partition(const struct split_spec *spe
     return points;
 }
 
-/* Places in the partition's list become places in the spec. */
+/* Translates a split's indexes into the partition's points to indexes into the spec's points. */
 static const uint32_t *ordinals_in_spec(const struct partition_points *points,
                                         const struct scan_split *split, struct arena *arena) {
     if (split->ordinals == NULL) return points->ordinals;

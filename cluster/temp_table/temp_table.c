@@ -1,15 +1,17 @@
-/* temp_table.c: how are rows of a session's own tables written, and undone? The rules are
- * TEMP-TABLE-1 to 3.
+/* temp_table.c: creates temporary tables, writes their rows, and undoes the writes.
  *
- * All tables of a session share a budget, and their source may have a limit, too. A batch that
- * needs more fails with FULL (ER_RECORD_FILE_FULL) and is undone. A batch that only deletes is
- * exempt, because it makes room. */
+ * The temporary tables of a session share a memory budget, and their memory source may have a limit
+ * too. A batch of writes that exceeds either fails with ER_RECORD_FILE_FULL (1114) and is undone. A
+ * batch that only deletes is exempt, so that a full table can be emptied. temp_table.h has the
+ * invariants.
+ */
 #include "cluster/temp_table/temp_table.h"
 
 #include "base/meter.h"
 #include "cluster/cluster_private.h"
 
-#define LOCAL_ID_FIRST  ((uint64_t)1 << 40) /* no table of the dictionary has such an id */
+/* The ids of temporary tables start above those of all dictionary tables. */
+#define LOCAL_ID_FIRST  ((uint64_t)1 << 40)
 #define ROWS_A_TURN     1024
 #define LOCAL_BYTES_MAX (256 * MIB)
 
@@ -28,7 +30,8 @@ static void table_close(struct local_table *table) {
     locals->bytes -= table->counted_bytes;
     if (list_holds(&table->link)) list_remove(&table->link);
     local_heap_close(&table->heap);
-    struct arena arena = table->table_arena; /* it lives in it */
+    /* Copy the arena first, because the table that contains it is allocated in it. */
+    struct arena arena = table->table_arena;
     arena_close(&arena);
 }
 
@@ -51,14 +54,15 @@ static struct slice name_of(struct arena *arena, struct slice database, struct s
     return buffer_slice(&whole);
 }
 
-/* A copy whose indexes are numbered and public. */
+/* Copies a definition for a temporary table. The copy gets a table id, and its indexes get ids and
+ * are public at once. */
 static struct table_definition *definition_copy(struct cluster *cluster, struct arena *arena,
                                                 const struct table_definition *from) {
     struct buffer bytes = buffer_of(arena);
     struct table_definition *definition;
     table_encode(from, &bytes);
     enum status status = table_decode(buffer_slice(&bytes), arena, &definition);
-    CHECK(status == STATUS_OK); /* who made it has checked it */
+    CHECK(status == STATUS_OK); /* The caller has validated the definition. */
     struct index_definition *indexes =
         arena_array(arena, struct index_definition, definition->index_count);
     for (uint32_t i = 0; i < definition->index_count; i++) {
@@ -89,9 +93,9 @@ static void table_open_indexes(struct local_table *table) {
     table->table.index_keys = keys;
 }
 
-/* Counts the table's memory, which never shrinks. Returns FULL if the table has grown beyond a
- * budget. A refused batch leaves free pieces behind, so growth is also measured in live bytes:
- * otherwise each refused batch would succeed when it is repeated. */
+/* Charges the table's growth to the session, and returns FULL if it exceeds a limit. The table's
+ * arena never shrinks, and a refused batch leaves free allocations in it. So growth is also
+ * measured in live bytes, because a refused batch would otherwise succeed when it is repeated. */
 static enum status count_bytes(struct local_table *table) {
     struct locals *locals = table->locals;
     uint64_t bytes = table->heap.arena.used_bytes + table->table_arena.used_bytes;
@@ -144,8 +148,8 @@ void local_table_drop(struct locals *locals, const struct table *table) {
 void local_table_rename(struct locals *locals, const struct table *table, struct slice database,
                         struct slice name) {
     struct local_table *own = local_table_of(table);
-    struct table_definition *definition =
-        (struct table_definition *)(uintptr_t)table->definition; /* its own copy */
+    /* The table owns its copy of the definition, so it may change it. */
+    struct table_definition *definition = (struct table_definition *)(uintptr_t)table->definition;
     slice_map_remove(&locals->tables, own->name);
     definition->database = arena_copy(&own->table_arena, database);
     definition->name = arena_copy(&own->table_arena, name);
@@ -181,7 +185,7 @@ static void row_put(struct local_table *table, struct local_row *row) {
     table->statistics.rows++;
 }
 
-/* Out of all indexes; its memory stays. */
+/* Removes the row from all indexes, without freeing it. */
 static void row_take(struct local_table *table, struct local_row *row) {
     for (uint32_t i = 0; i < table->table.definition->index_count; i++) {
         struct local_row *taken =
@@ -210,7 +214,7 @@ static struct local_row *row_find(struct local_table *table, struct slice bytes)
     return entry != NULL && slice_equal(local_entry_key(entry), key) ? entry->row : NULL;
 }
 
-/* The first unique index that has the row's key already; -1: none. */
+/* Returns the first unique index that already contains the row's key, or -1. */
 static int32_t find_duplicate(struct local_table *table, const struct local_row *row) {
     const struct table_definition *definition = table->table.definition;
     for (uint32_t i = 0; i < definition->index_count; i++) {
@@ -235,13 +239,13 @@ static void note(struct local_table *table, struct local_row *taken, struct loca
     if (!list_holds(&table->link)) list_push_last(&table->locals->changed, &table->link);
 }
 
-/* *index_out: which one a DUPLICATE is in. */
+/* Applies one write and logs its undo record. After DUPLICATE, *index_out is the violated index. */
 static enum status write_one(struct local_table *table, const struct row_write *write,
                              uint32_t statement, uint32_t *index_out) {
     struct local_row *old = NULL, *made = NULL;
     if (write->kind != ROW_INSERT) {
         old = row_find(table, write->old_row);
-        if (old == NULL) return STATUS_OK; /* the statement has deleted it already */
+        if (old == NULL) return STATUS_OK; /* The statement has already deleted the row. */
         row_take(table, old);
     }
     if (write->kind != ROW_DELETE) {
@@ -281,7 +285,8 @@ enum status local_write(struct txn *txn, const struct write_spec *spec) {
     return status;
 }
 
-/* Now and then others run, though nobody can stop this. */
+/* Lets other fibers run after every ROWS_A_TURN rows. It ignores KILL, because an undo or a commit
+ * must finish. */
 static void maybe_yield(struct waiter *waiter, uint32_t *count) {
     if (++*count % ROWS_A_TURN == 0) waiter_yield(waiter);
 }
@@ -334,7 +339,7 @@ void local_sequence_raise(const struct table *table, uint64_t used) {
     if (used >= own->next_value) own->next_value = used == UINT64_MAX ? used : used + 1;
 }
 
-/* Different keys are not counted: what is not unique is taken for one in ten. */
+/* Distinct keys are not counted. A non-unique index is assumed to have ten rows for each key. */
 const struct table_statistics *local_statistics(const struct table *table) {
     struct local_table *own = local_table_of(table);
     struct table_statistics *statistics = &own->statistics;

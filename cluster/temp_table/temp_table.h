@@ -1,17 +1,20 @@
-/* cluster/temp_table/temp_table.h: tables that one session has for itself, in this handle's memory.
+/* cluster/temp_table/temp_table.h: temporary tables, which live in the SQL daemon's memory.
  *
- *   session --- locals --- local_table --- indexes --- entries --- rows
- *                                     '--- undo: what the open transaction changed
+ *     session --- set of tables --- table --- indexes --- entries --- rows
+ *                                        '--- undo log of the open transaction
  *
- * sql/ reads and writes them by the calls that it uses for all tables; scan.c, write.c and txn.c
- * hand over here what concerns them. No message, no lock, no version: nobody else sees the rows.
+ * sql/ reads and writes a temporary table through the same functions as any other table, and
+ * scan.c, write.c and txn.c forward those calls here. Only one session sees the rows, so they need
+ * no messages, locks or versions.
  *
- *   (TEMP-TABLE-1) A row never changes: an UPDATE puts another one. What was taken out stays until
- *       the transaction ends, so rows that a scan gave are good while its statement writes.
- *   (TEMP-TABLE-2) Each change is noted with its batch's statement number (TXN-3), so statements,
+ *   (TEMP-TABLE-1) A row is immutable, and an UPDATE replaces it. A removed row is freed only when
+ *       the transaction ends, so the rows that a scan has returned stay valid while its statement
+ *       writes.
+ *   (TEMP-TABLE-2) Each undo record has the statement number of its batch (TXN-3), so statements,
  *       savepoints and transactions are undone as in the shards.
- *   (TEMP-TABLE-3) Entry keys end with the primary key's parts, as in a shard (row/format/key.h),
- *       so a unique key is taken if some entry begins with it. */
+ *   (TEMP-TABLE-3) As in a shard, a secondary index key ends with the primary key
+ *       (row/format/key.h). A unique key is therefore in use if some entry begins with it.
+ */
 #ifndef CLUSTER_TEMP_TABLE_TEMP_TABLE_H
 #define CLUSTER_TEMP_TABLE_TEMP_TABLE_H
 
@@ -21,7 +24,7 @@
 #include "cluster/cluster.h"
 #include "cluster/scan/scan.h"
 
-/* ---- memory of a table's rows and entries: pieces are used again, all go together ---- */
+/* ---- an allocator with segregated free lists, for a table's rows and index entries ---- */
 
 #define HEAP_SMALL_BYTES_MAX 1024
 #define HEAP_CLASS_COUNT     (HEAP_SMALL_BYTES_MAX / 16 + 1 + 32)
@@ -31,18 +34,20 @@ struct local_heap_piece {
 };
 struct local_heap {
     struct arena arena;
-    uint64_t live_bytes;                             /* of the pieces that are in use */
-    struct local_heap_piece *free[HEAP_CLASS_COUNT]; /* multiples of 16, then powers of two */
+    uint64_t live_bytes; /* The total size of the allocations that are in use. */
+    /* One free list for each size class: multiples of 16 up to 1 KiB, and then powers of two. */
+    struct local_heap_piece *free[HEAP_CLASS_COUNT];
 };
 void local_heap_open(struct local_heap *heap, struct chunk_source *source);
 void local_heap_close(struct local_heap *heap);
 void *local_heap_take(struct local_heap *heap, size_t size);
-/* `size` as it was taken with. */
+/* Frees an allocation. `size` must be the size with which it was allocated. */
 void local_heap_give(struct local_heap *heap, void *piece, size_t size);
 
 /* ---- an ordered index: a skip list ---- */
 
-#define LOCAL_LEVELS_MAX 12 /* one entry in four has a next level */
+/* The height of the skip list. One entry in four also belongs to the next level. */
+#define LOCAL_LEVELS_MAX 12
 
 struct local_row {
     uint32_t size;
@@ -57,26 +62,27 @@ struct local_entry {
     struct local_row *row;
     uint32_t key_size;
     uint32_t level_count;
-    struct local_entry *next[]; /* by level; the key is behind them */
+    /* The successor on each level. The entry's key is stored after this array. */
+    struct local_entry *next[];
 };
 struct slice local_entry_key(const struct local_entry *entry);
 
 struct local_index {
     struct local_heap *heap;
     struct random *random;
-    struct local_entry *head; /* before all entries; has no row */
+    struct local_entry *head; /* A sentinel before all entries, without a row. */
 };
-/* A place between entries. */
+/* Describes a position between two index entries, relative to a key. */
 enum local_side {
-    LOCAL_BEFORE,       /* right before `key` */
-    LOCAL_AFTER,        /* right after it */
-    LOCAL_AFTER_PREFIX, /* after all that begin with it */
+    LOCAL_BEFORE,       /* Just before the key. */
+    LOCAL_AFTER,        /* Just after the key. */
+    LOCAL_AFTER_PREFIX, /* After all entries that begin with the key. */
 };
 void local_index_open(struct local_index *index, struct local_heap *heap, struct random *random);
 void local_index_put(struct local_index *index, struct slice key, struct local_row *row);
-/* The row that was there, or NULL. */
+/* Removes the entry with this key, and returns its row. Returns NULL if there is none. */
 struct local_row *local_index_take(struct local_index *index, struct slice key);
-/* The last entry left of the place, or the head. */
+/* Returns the last entry before the position, or the sentinel `head` if there is none. */
 struct local_entry *local_index_seek(const struct local_index *index, struct slice key,
                                      enum local_side side);
 struct local_entry *local_index_last(const struct local_index *index);
@@ -85,24 +91,30 @@ struct local_entry *local_index_last(const struct local_index *index);
 
 struct local_undo {
     struct local_undo *older;
-    struct local_row *taken, *put; /* one may be NULL */
+    /* The removed row and the inserted row. One of them may be NULL. */
+    struct local_row *taken, *put;
     uint32_t statement;
 };
 
 struct local_table {
-    struct table table; /* what others see */
+    struct table table; /* The public part, which sql/ sees. */
     struct locals *locals;
-    struct slice name; /* database, 0, name */
+    /* The lookup key, which is the database name, a zero byte and the table name. */
+    struct slice name;
     struct arena table_arena;
-    uint64_t counted_bytes; /* of it and of the heap, in the budgets */
-    uint64_t allowed_bytes; /* the most live bytes that the budgets have allowed the heap */
+    /* The memory of table_arena and `heap` that has been charged to the session. */
+    uint64_t counted_bytes;
+    /* The highest heap.live_bytes that has passed the check of the memory limits. */
+    uint64_t allowed_bytes;
     struct local_heap heap;
     struct random random;
-    const struct key_layout **entry_keys; /* by index (TEMP-TABLE-3) */
+    /* For each index, the layout of its keys including the primary key (TEMP-TABLE-3). */
+    const struct key_layout **entry_keys;
     struct local_index *indexes;
-    struct buffer key;       /* scratch */
-    struct local_undo *undo; /* newest first */
-    struct list_link link;   /* in locals->changed while there is something to undo */
+    struct buffer key;       /* A scratch buffer for building keys. */
+    struct local_undo *undo; /* The undo log of the open transaction, newest record first. */
+    /* In the session's list of changed tables while the undo log is not empty. */
+    struct list_link link;
     uint64_t next_value, next_row_id;
     struct table_statistics statistics;
 };
@@ -116,16 +128,16 @@ static inline struct local_table *local_table_of(const struct table *table) {
 struct locals {
     struct cluster *cluster;
     struct chunk_source *source;
-    struct slice_map tables; /* by name */
+    struct slice_map tables; /* Maps names to tables. */
     struct list changed;
-    uint64_t bytes; /* of all heaps */
+    uint64_t bytes; /* The total memory of all the session's temporary tables. */
 };
 
-/* txn_write of such a table. */
+/* Implements txn_write for a temporary table. */
 MUST_USE enum status local_write(struct txn *txn, const struct write_spec *spec);
-/* What the transaction changed in batches of this number and later ones. */
+/* Undoes the transaction's changes to temporary tables from this statement number on. */
 void local_undo_from(struct locals *locals, uint32_t statement, struct waiter *waiter);
-/* It is committed. */
+/* Commits the transaction's changes to temporary tables, by discarding their undo logs. */
 void local_keep(struct locals *locals, struct waiter *waiter);
 
 MUST_USE enum status local_sequence_next(const struct sequence_draw *draw, uint64_t *first_out);

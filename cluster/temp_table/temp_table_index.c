@@ -1,13 +1,16 @@
-/* temp_table_index.c: memory and order of a session's own tables.
+/* temp_table_index.c: the memory allocator and the ordered index of temporary tables.
  *
- *   level 1   head ------------> c ------------> f
- *   level 0   head -> a -> b -> c -> d -> e -> f        previous: the way back on level 0
+ * The index is a skip list (Pugh, "Skip Lists: A Probabilistic Alternative to Balanced Trees", CACM
+ * 1990). Level 0 is doubly linked, for descending scans.
+ *
+ *     level 1   head -----------> c ------------> f
+ *     level 0   head -> a -> b -> c -> d -> e -> f
  */
 #include "cluster/temp_table/temp_table.h"
 
 /* ---- memory ---- */
 
-/* Which list, and what its pieces have. */
+/* Returns the size class for an allocation, and sets *rounded_out to the size of that class. */
 static uint32_t class_of(size_t size, size_t *rounded_out) {
     if (size <= HEAP_SMALL_BYTES_MAX) {
         *rounded_out = (size + 15) & ~(size_t)15;
@@ -76,7 +79,7 @@ static bool is_left(const struct local_entry *entry, struct slice key, enum loca
     return side == LOCAL_BEFORE ? order < 0 : order <= 0;
 }
 
-/* The last entry left of the place on each level. */
+/* Fills `path` with the last entry before the position on each level of the skip list. */
 static void find_path(const struct local_index *index, struct slice key, enum local_side side,
                       struct local_entry **path) {
     struct local_entry *at = index->head;

@@ -1,8 +1,9 @@
-/* temp_table_scan.c: rows of a session's own table, as the scans of scan.h give them.
+/* temp_table_scan.c: scans of temporary tables.
  *
- * Each call is a stretch of entries, as a request to a shard is: a program with groups or an order
- * gives partial results of the stretch. Between two calls rows may come and go, so a scan keeps the
- * key that it has passed, not a place.
+ * Each batch examines a bounded number of index entries, like one request to a shard. A program
+ * that aggregates or sorts therefore returns a partial result for each batch. The statement may
+ * insert and delete rows between two batches, so the scan remembers the last key that it has passed
+ * instead of a pointer to an entry.
  */
 #include "base/grow.h"
 #include "base/work_budget.h"
@@ -14,9 +15,9 @@
 
 struct local_scan {
     struct reader positions;
-    struct pack_range range; /* at hand */
+    struct pack_range range; /* The range that is being scanned. */
     bool has_range, is_over;
-    uint32_t position; /* its number */
+    uint32_t position; /* The index of `range` in the spec's positions. */
     struct buffer passed;
 };
 
@@ -30,7 +31,8 @@ enum status local_scan_open(struct scan *scan) {
 
 /* ---- entries ---- */
 
-/* A point is all entries that begin with it. */
+/* Advances to the next range, and returns false after the last. A point is treated as the range of
+ * all entries that begin with it. */
 static bool next_range(struct scan *scan, struct local_scan *local) {
     struct slice point;
     if (local->has_range) local->position++;
@@ -55,7 +57,7 @@ static enum local_side lower_side(const struct pack_range *range) {
     return range->flags & RANGE_LOWER_OPEN ? LOCAL_AFTER : LOCAL_BEFORE;
 }
 
-/* The entry behind what was passed; NULL: none. */
+/* Returns the next entry in the scan's direction that has not been passed yet, or NULL. */
 static struct local_entry *first_entry(const struct local_scan *local,
                                        const struct local_index *index, uint8_t flags) {
     const struct pack_range *range = &local->range;
@@ -75,7 +77,8 @@ static struct local_entry *first_entry(const struct local_scan *local,
     return local_index_seek(index, range->lower, lower_side(range))->next[0];
 }
 
-/* Where the range ends in the scan's direction: compared by identity. */
+/* Returns the first entry beyond the range in the scan's direction. The scan stops when it reaches
+ * this pointer, which saves a key comparison for each row. */
 static const struct local_entry *end_entry(const struct local_scan *local,
                                            const struct local_index *index, uint8_t flags) {
     const struct pack_range *range = &local->range;
@@ -87,7 +90,7 @@ static const struct local_entry *end_entry(const struct local_scan *local,
     return local_index_seek(index, range->upper, upper_side(range))->next[0];
 }
 
-/* ---- a stretch ---- */
+/* ---- one batch ---- */
 
 struct stretch {
     struct scan *scan;
@@ -96,10 +99,11 @@ struct stretch {
     struct scan_row *rows;
     uint32_t count, count_max, examined;
     bool is_collected, has_filter;
-    bool is_alone; /* it has a long row, and no other */
+    bool is_alone; /* The batch holds one long row, and takes no other. */
 };
 
-/* Has it no room for that row? */
+/* Returns whether the batch must end before `row`, because it has reached its limit of rows or of
+ * work. */
 static bool stretch_is_full(const struct stretch *stretch, const struct local_row *row) {
     if (stretch->examined == STRETCH_ENTRIES || stretch->count == stretch->count_max) return true;
     if (stretch->run == NULL || stretch->examined == 0) return false;
@@ -121,14 +125,15 @@ static enum status stretch_row(struct stretch *stretch, const struct local_row *
         return program_collect_alone(stretch->run, bytes);
     if (stretch->is_collected) return program_collect(stretch->run, bytes);
     stretch->count++;
-    /* TEMP-TABLE-1 */
+    /* The row need not be copied, because it is immutable and outlives the statement
+     * (TEMP-TABLE-1). */
     *out = (struct scan_row){.ordinal = stretch->local->position, .bytes = bytes};
     if (stretch->run == NULL) return STATUS_OK;
     struct buffer output = buffer_of(&stretch->scan->scan_arena);
     return program_output(stretch->run, bytes, &output, &out->bytes);
 }
 
-/* Entries of the range at hand; is it at its end? */
+/* Adds rows of the current range to the batch. Sets *is_end_out if the range is exhausted. */
 static enum status stretch_range(struct stretch *stretch, bool *is_end_out) {
     struct local_scan *local = stretch->local;
     const struct scan_spec *spec = &stretch->scan->spec;
@@ -138,7 +143,8 @@ static enum status stretch_range(struct stretch *stretch, bool *is_end_out) {
     const struct local_entry *end = end_entry(local, index, spec->flags);
     enum status status = STATUS_OK;
     *is_end_out = true;
-    /* a range whose ends are crossed has no entry, and its end is never met */
+    /* If the lower bound is above the upper bound, the range is empty and the loop would never
+     * reach `end`. */
     if (entry != NULL && entry != end && end != NULL && end != index->head) {
         int order = slice_compare(local_entry_key(entry), local_entry_key(end));
         if (is_descending ? order < 0 : order > 0) return STATUS_OK;
@@ -159,7 +165,7 @@ static enum status stretch_range(struct stretch *stretch, bool *is_end_out) {
     return status;
 }
 
-/* Partial results of what the stretch saw. */
+/* Makes the program's partial aggregates or sorted rows the rows of the batch. */
 static enum status stretch_collected(struct stretch *stretch) {
     struct arena *arena = &stretch->scan->scan_arena;
     uint32_t capacity = 0;
