@@ -1,4 +1,4 @@
-/* absent.c: see absent.h. */
+/* absent.c: locks the index table entry of a unique key for which a search found no row. */
 #include "cluster/txn/absent.h"
 
 #include "cluster/dictionary/schema.h"
@@ -10,7 +10,7 @@ bool absent_is_lockable(const struct txn *txn, const struct absent_key *key) {
            txn_locks_ranges(txn, key->wait_policy);
 }
 
-/* The entry's key, as the only point of a list. */
+/* Converts the searched key to the key of its index table entry, packed as a list of one point. */
 static struct slice entry_point(const struct absent_key *key, struct arena *arena) {
     struct buffer entry = buffer_of(arena), points = buffer_of(arena);
     struct reader reader = reader_of(key->positions);

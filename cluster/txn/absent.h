@@ -1,10 +1,13 @@
-/* cluster/txn/absent.h: a key of a unique index that has no row stays without one (X12).
+/* cluster/txn/absent.h: locks a missing key of a unique index, to prevent phantoms (X12).
  *
- * All shards were asked, and none has a row with the key. Whoever brings one writes its entry into
- * the index's hidden table as well, in the one shard where that belongs. So the entry's lock, of a
- * row that is not there, keeps him away. The lock is shared, like InnoDB's gap lock, so searches
- * for the same key do not wait for each other. If the entry is there by now, a row has come since
- * the shards were asked: they are asked again, and with the lock held the second answer stands.
+ * A locking read has searched all shards and found no row with the key. Any transaction that
+ * inserts such a row must also insert the key into the index table, which is the internal table
+ * that enforces uniqueness. A lock on that one missing entry therefore blocks the insert in every
+ * shard. The lock is shared, like InnoDB's gap lock, so searches for the same key do not block each
+ * other.
+ *
+ * If the entry exists when the lock is granted, a row was inserted after the search. The caller
+ * then searches again, and that result is stable because it holds the lock.
  */
 #ifndef CLUSTER_TXN_ABSENT_H
 #define CLUSTER_TXN_ABSENT_H
@@ -19,20 +22,22 @@ struct absent_key {
     uint32_t position_count;
     enum wait_policy wait_policy;
 };
-/* Whether it is a whole key of a unique index whose entry can be told, and new rows are to be kept
- * away. A list of such keys, or one of a partitioned table, is locked by the shards, as ranges
- * are. */
+/* Returns whether absent_lock can and should protect this search. The search must be for one
+ * complete key of a unique index in an unpartitioned table, and the transaction must prevent
+ * phantoms. In other cases the shards lock ranges instead. */
 bool absent_is_lockable(const struct txn *txn, const struct absent_key *key);
+/* Takes a shared lock on the key's entry in the index table, and reports whether the entry exists.
+ */
 MUST_USE enum status absent_lock(struct txn *txn, const struct absent_key *key, struct arena *arena,
                                  bool *is_there_out);
 
-/* Whether what a transaction's scans with locks have passed is closed to new rows (X12). Who passes
- * over locked rows does not ask for a whole picture. */
+/* Returns whether the transaction's locking scans take range locks (X12). SKIP LOCKED takes none,
+ * because it does not promise a complete result. */
 static inline bool txn_locks_ranges(const struct txn *txn, enum wait_policy wait_policy) {
     return txn->options.isolation >= ISOLATION_REPEATABLE_READ && wait_policy != WAIT_SKIP_LOCKED;
 }
-/* Whether the positions are one whole key of a unique index. At most one row has it, so there is
- * no order between rows to keep (but see SCAN-12). */
+/* Returns whether the search is for one complete primary or unique key. At most one row matches, so
+ * there is no lock order between rows to keep (but see SCAN-12). */
 static inline bool absent_is_one_key(const struct absent_key *key) {
     return key->position_kind == POSITION_POINTS && key->position_count == 1 &&
            key->table->definition->indexes[key->index].kind <= INDEX_UNIQUE;

@@ -1,11 +1,14 @@
-/* branch.c: how does a transaction become somebody else's to decide (X13), and who tells shards?
+/* branch.c: XA branches, whose outcome an external transaction manager decides (X13).
  *
- *   txn_enter_branch: BRANCH --> (its work) --> txn_prepare: PREPARE to all (committer.c) --> freed
- *   cluster_branches: BRANCHES to all shards --> cluster_branch_decide: DECIDE to the first one,
- *                                                then COMPLETE to the others
+ *     XA START     txn_enter_branch       BRANCH to the branch's first shard
+ *     XA PREPARE   txn_prepare            PREPARE to all participants (committer.c)
+ *     XA RECOVER   cluster_branches       BRANCHES to all shards
+ *     XA COMMIT,   cluster_branch_decide  DECIDE to the first shard,
+ *     XA ROLLBACK                         then COMPLETE to the other participants
  *
- * The name chooses the shard that decides: so two who take the same name meet, and who looks for
- * one asks there first. Whoever decides needs no daemon that has ever heard of the transaction.
+ * A hash of the branch's name selects its first shard, which records the outcome. Two transactions
+ * with the same name therefore collide in that shard, and a search by name starts there. Any SQL
+ * daemon can decide a branch, even one that has never seen it.
  */
 #include "base/hash.h"
 #include "cluster/cluster_private.h"
@@ -16,7 +19,7 @@
 #define TABLES_WAIT_MS  1000
 #define AT_ONCE_WAIT_MS 1000
 
-/* Its place in the configuration. */
+/* Returns the index in the configuration of the first shard for a branch with this name. */
 static uint32_t place_of_name(const struct cluster *cluster, struct slice name) {
     return (uint32_t)(hash_bytes(name) % cluster->route.configuration->shard_count);
 }
@@ -50,7 +53,7 @@ enum status txn_enter_branch(struct txn *txn, struct slice name) {
         struct rpc rpc = {.owner = RPC_OF_FIBER, .waiter = txn->waiter, .shard = 0};
         enum status status = enter_once(txn, &rpc, name);
         if (status == STATUS_OK) break;
-        if (rpc.shard == 0) return status; /* nothing was asked */
+        if (rpc.shard == 0) return status; /* No request was sent, so there is nothing to retry. */
         const struct txn_refusal refusal = {&rpc, status, true};
         status = txn_on_refusal(txn, &refusal, &since_us);
         if (status != STATUS_OK) return status;
@@ -59,16 +62,16 @@ enum status txn_enter_branch(struct txn *txn, struct slice name) {
     return STATUS_OK;
 }
 
-/* ---- those that are prepared ---- */
+/* ---- listing prepared branches ---- */
 
 struct branch_question {
     struct cluster *cluster;
     struct waiter *waiter;
     struct slice name;
-    struct arena *arena; /* of the answers */
+    struct arena *arena; /* Receives the replies. */
 };
 
-/* Asks until a primary answers, for a while. */
+/* Fetches one shard's list of prepared branches. It retries for up to REQUEST_TIMEOUT_US. */
 static enum status list_of_shard(const struct branch_question *question, uint16_t shard,
                                  struct slice *list_out) {
     struct cluster *cluster = question->cluster;
@@ -88,7 +91,7 @@ static enum status list_of_shard(const struct branch_question *question, uint16_
     }
 }
 
-/* Appends what the shard has told. */
+/* Decodes a BRANCH_LIST and appends its entries to `branches` as struct prepared_branch. */
 static void branches_add(struct buffer *branches, uint16_t shard, struct slice list) {
     struct reader reader = reader_of(list);
     while (reader_left(&reader) > 0) {
@@ -153,7 +156,7 @@ enum status cluster_branches_at_once(struct cluster *cluster, struct waiter *wai
     return status;
 }
 
-/* ---- the tables that they hold ---- */
+/* ---- the tables that prepared branches use ---- */
 
 static void tables_add(struct buffer *tables, struct slice list) {
     struct reader reader = reader_of(list);
@@ -192,7 +195,7 @@ enum status cluster_branch_tables(struct cluster *cluster, struct waiter *waiter
     return status;
 }
 
-/* ---- the manager's word ---- */
+/* ---- XA COMMIT and XA ROLLBACK ---- */
 
 static enum status decided_status(const struct rpc *rpc, enum branch_decision decision) {
     bool is_committed = rpc->answer.done.timestamp != 0;
@@ -200,8 +203,9 @@ static enum status decided_status(const struct rpc *rpc, enum branch_decision de
     return is_committed ? STATUS_NOT_FOUND : STATUS_OK;
 }
 
-/* A branch commits above every snapshot that was given before XA COMMIT arrived (T4). Taking a
- * snapshot now raises `shown` above them, and DECIDE carries `shown` in its header. */
+/* Makes sure that the branch commits above every snapshot that was taken before XA COMMIT (T4).
+ * Taking a snapshot now raises the daemon's largest seen timestamp above all of them, and DECIDE
+ * carries that timestamp in its header. */
 static enum status branch_raise_floor(struct cluster *cluster, struct waiter *waiter) {
     const struct txn_options options = {.isolation = ISOLATION_REPEATABLE_READ};
     struct txn *txn = txn_open(cluster, waiter, &options);
@@ -211,8 +215,9 @@ static enum status branch_raise_floor(struct cluster *cluster, struct waiter *wa
     return status;
 }
 
-/* Repeats the DECIDE until the first shard answers it. After one DECIDE has gone unanswered, only
- * an outcome is certain: the shard may have carried it out and then forgotten the branch. */
+/* Repeats DECIDE until the first shard answers it. Once an earlier DECIDE may have been executed,
+ * NOT_FOUND becomes UNKNOWN_OUTCOME, because the shard may have ended the branch and then forgotten
+ * it. */
 static enum status decide_in_first(struct cluster *cluster, struct rpc *rpc, uint16_t shard,
                                    const struct decide *decide) {
     uint64_t until_us = cluster->now_us + REQUEST_TIMEOUT_US;
@@ -233,14 +238,15 @@ static enum status decide_in_first(struct cluster *cluster, struct rpc *rpc, uin
     }
 }
 
-/* WRONG_ORDER means that the participant is releasing the locks already, or was never prepared. */
+/* Returns whether a participant needs no further COMPLETE. WRONG_ORDER means that it is already
+ * releasing the locks, or was never prepared. */
 static bool complete_is_acknowledged(const struct rpc *rpc) {
     if (rpc->state != RPC_ANSWERED) return false;
     return rpc_status(rpc) == STATUS_OK || rpc_status(rpc) == STATUS_WRONG_ORDER;
 }
 
-/* Tells the other participants the outcome and waits for them, so that the client finds the rows
- * unlocked even if the first shard cannot reach them. A participant that this daemon does not reach
+/* Sends the outcome to the other participants and waits for them, so that the client finds the rows
+ * unlocked even if the first shard cannot reach them. A participant that this daemon cannot reach
  * either keeps asking the first shard. */
 static void complete_in_others(struct cluster *cluster, struct waiter *waiter,
                                const struct prepared_branch *branch, uint64_t timestamp) {

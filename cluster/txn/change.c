@@ -1,13 +1,13 @@
-/* change.c: UPDATE and DELETE by program, where the rows are.
+/* change.c: UPDATE and DELETE statements that are pushed down to the shards.
  *
- * The positions are split as a scan's are; every shard changes its part, all at once, each until it
- * has no more. A change that concerns one shard and is an autocommit statement carries the commit
- * with its last request.
+ * The keys or ranges are divided among the shards as for a scan, and all shards change their rows
+ * in parallel. An autocommit statement that involves only one shard commits with its last request.
  *
- * Several shards that work at once take their locks in no order, so none of them waits for a lock
- * (X15). If one meets a lock, the whole change is undone and its locks are taken back. The caller
- * then reads the rows in index order (lock_scan.c). It does so from the start if there is a row
- * limit, because only that order tells which rows are the first.
+ * Shards that work in parallel take their locks in no global order, so none of them may wait for a
+ * lock (X15). If one meets a lock, the whole change is undone and its locks are released. The
+ * caller then reads the rows in index order (lock_scan.c) and writes them itself. A change with a
+ * row limit takes that path from the start, because only index order defines which rows are the
+ * first.
  */
 #include "cluster/cluster_private.h"
 #include "cluster/rpc/refusal.h"
@@ -15,7 +15,8 @@
 #include "cluster/temp_table/temp_table.h"
 #include "cluster/txn/absent.h"
 
-#define PARTS_AT_ONCE 256u /* of many partitions */
+/* The most requests in flight. A table with many partitions has more parts than this. */
+#define PARTS_AT_ONCE 256u
 
 struct change_part {
     uint16_t shard, partition;
@@ -33,7 +34,7 @@ struct table_change {
     uint32_t part_count;
     uint32_t statement;
     uint8_t lock_flags;  /* enum read_flags */
-    uint32_t lock_round; /* 0: the shards wait for locks */
+    uint32_t lock_round; /* The round of the tentative locks, or 0 if the shards wait for locks. */
     bool is_commit;
     struct change_result result;
 };
@@ -44,7 +45,8 @@ static bool is_column_of(const struct index_definition *index, uint16_t column) 
     return false;
 }
 
-/* Unique indexes have entries elsewhere: txn_write keeps those. */
+/* Returns UNSUPPORTED if the change would affect a unique index. The index table entries of a row
+ * may be in other shards, so only txn_write can maintain them. */
 static enum status change_check(const struct change_spec *spec, struct arena *arena) {
     const struct schema_table *entry = schema_table_of(spec->table);
     if (!entry->has_unique) return STATUS_OK;
@@ -118,7 +120,8 @@ static void change_count_rows(struct table_change *change, struct change_result 
     change->txn->rows_written += rows.changed;
 }
 
-/* OK: go on (it may have to be sent again). END: the commit is certain. */
+/* Handles a refused or lost CHANGE. Returns OK if the part is to be sent again, END if the
+ * transaction has committed after all, or the statement's error. */
 static enum status part_refused(struct table_change *change, struct change_part *part,
                                 enum status status) {
     struct txn *txn = change->txn;
@@ -128,7 +131,8 @@ static enum status part_refused(struct table_change *change, struct change_part 
         change_count_rows(change, rows);
         if (status == STATUS_OK) return STATUS_END;
         if (status != STATUS_ABORTED) return change_fail(change, part, status);
-        txn->watermark_entry.number = 0; /* X8: from the start, under a new number */
+        /* The transaction has aborted, so retry it from the start under a new number (X8). */
+        txn->watermark_entry.number = 0;
         part->resume = SLICE_EMPTY;
         change->result = (struct change_result){0};
         return STATUS_OK;
@@ -161,7 +165,7 @@ static enum status part_absorb(struct table_change *change, struct change_part *
     return STATUS_OK;
 }
 
-/* The parts that are not done, at most PARTS_AT_ONCE of them. */
+/* Finds the first unfinished part, and returns how many parts from there the next round covers. */
 static uint32_t change_count(const struct table_change *change, uint32_t *first_out) {
     uint32_t first = 0;
     while (first < change->part_count && change->parts[first].is_done) first++;
@@ -169,7 +173,7 @@ static uint32_t change_count(const struct table_change *change, uint32_t *first_
     return MIN(change->part_count - first, PARTS_AT_ONCE);
 }
 
-/* One request to each of them. */
+/* Sends one request for each unfinished part in the range, and processes the replies. */
 static enum status change_round(struct table_change *change, uint32_t first, uint32_t count) {
     enum status status = STATUS_OK;
     for (uint32_t i = first; i < first + count && status == STATUS_OK; i++)
@@ -193,8 +197,8 @@ static struct absent_key change_absent_key(const struct change_spec *spec) {
                                .wait_policy = spec->wait_policy};
 }
 
-/* READ COMMITTED keeps locks of what it changes alone; above it, nothing new comes into what was
- * looked through (X12). */
+/* Returns the lock flags for the isolation level. READ COMMITTED keeps locks only on the rows that
+ * it changes. Higher levels lock the scanned ranges against inserts (X12). */
 static uint8_t change_lock_flags(const struct table_change *change) {
     const struct txn *txn = change->txn;
     const struct change_spec *spec = change->spec;
@@ -222,7 +226,8 @@ static enum status change_run(struct table_change *change) {
     return STATUS_UNSUPPORTED;
 }
 
-/* There was no row, and none may come. END: there may be one by now, so try again. */
+/* Locks the missing unique key after a change that matched no row (absent.h). Returns END if a row
+ * may have appeared meanwhile, so that the change must run again. */
 static enum status change_settle(struct table_change *change) {
     const struct txn *txn = change->txn;
     const struct absent_key key = change_absent_key(change->spec);
@@ -241,7 +246,8 @@ enum status txn_change(struct txn *txn, const struct change_spec *spec, struct a
                        struct change_result *result_out) {
     *result_out = (struct change_result){0};
     if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
-    if (table_is_local(spec->table)) return STATUS_UNSUPPORTED; /* nothing is saved by it */
+    /* A temporary table is in this process, so pushing the change down would save nothing. */
+    if (table_is_local(spec->table)) return STATUS_UNSUPPORTED;
     if (spec->parameters.size > txn->cluster->options.row_bytes_max) return STATUS_UNSUPPORTED;
     if (txn->cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
     enum status status = txn_check_writable(spec->table);
@@ -269,7 +275,8 @@ enum status txn_change(struct txn *txn, const struct change_spec *spec, struct a
     change.is_commit = spec->extent == WRITE_WHOLE_STATEMENT && txn_is_autocommit(txn) &&
                        change.part_count == 1 && txn->shard_count == 0;
     change.lock_flags = change_lock_flags(&change);
-    /* A change by a unique key leaves waiting to the caller's read, which keeps to SCAN-12. */
+    /* A change by a unique key must not wait for a lock. The caller then falls back to a locking
+     * read, which waits without risking a deadlock (SCAN-12). */
     if (spec->index != 0 && absent_is_one_key(&key) && !change.is_commit) {
         txn_begin_attempt(txn);
         change.lock_round = txn->attempt_round;

@@ -1,21 +1,20 @@
-/* committer.c: from the last statement to the moment when nobody needs to remember the transaction.
+/* committer.c: commits or aborts a transaction in all its shards, with parallel commits (X3).
  *
- * The picture is in committer.h. Each participant is asked one thing at a time; what it is asked
- * next follows from the ending's state and from what is known of the participant:
+ * committer.h has the state diagram. Each participant has at most one request in flight, which
+ * depends on the committer's state:
  *
- *   committing   COMMIT
- *   preparing    PREPARE; one that is refused or lost moves the ending to resolving
- *   resolving    QUERY_OUTCOME, with leave to place a tombstone, of those not known to be prepared
- *   held         QUERY_OUTCOME of the first, without that leave, now and then: whoever decides for
- *   a
- *                branch may do so through another daemon
- *   completing   COMPLETE with the timestamp
- *   aborting     ABORT where no PREPARE was sent, else COMPLETE with timestamp 0; refused: the
- *                other one
+ *     committing  COMMIT
+ *     preparing   PREPARE
+ *     resolving   QUERY_OUTCOME, which lets an unprepared shard log an abort marker (X4)
+ *     held        QUERY_OUTCOME to the first shard from time to time, without an abort marker,
+ *                 because the XA branch may be decided through another SQL daemon
+ *     completing  COMPLETE with the commit timestamp
+ *     aborting    ABORT, or COMPLETE with timestamp 0 if the shard may be prepared
  *
- * A refusal of COMMIT or PREPARE is no abort (X7): the shard may have appended the record before it
- * lost its term. Only an outcome on record, or that of a transaction that wrote nowhere, is
- * certain. */
+ * A refused COMMIT or PREPARE does not prove an abort, because the shard may have logged the record
+ * before it lost its term (X7). The committer reports an abort only when a shard has logged that
+ * outcome, or when the transaction wrote nothing.
+ */
 #include "cluster/txn/committer.h"
 
 #include "cluster/cluster_private.h"
@@ -43,8 +42,10 @@ static const struct machine_state states[] = {
     [COMMITTER_ABORTING] = {"aborting", 0},
 };
 
-/* ---- life ---- */
+/* ---- creating and freeing ---- */
 
+/* Creates a committer that takes over the transaction's number and shards. The first shard that was
+ * written to becomes the first shard of the commit, which stores the list of participants. */
 static struct committer *committer_open(struct txn *txn, enum committer_state first,
                                         struct committer_result *result) {
     struct cluster *cluster = txn->cluster;
@@ -82,14 +83,16 @@ static struct committer *committer_open(struct txn *txn, enum committer_state fi
     return committer;
 }
 
-/* What the waiting fiber sees moves here; it is woken, since each state has a patience of its
- * own. */
+/* Changes the state of the result. It wakes the fiber even if the outcome is only in doubt, because
+ * the fiber's timeout begins then. */
 static void result_move(struct committer_result *result, enum result_state to) {
     CHECK(result->state < RESULT_CERTAIN && result->state < to);
     result->state = to;
     waiter_wake(result->waiter);
 }
 
+/* Reports the certain outcome to the waiting fiber, if there is one. A timestamp of 0 is an abort.
+ */
 static void committer_tell(struct committer *committer, uint64_t timestamp) {
     struct cluster *cluster = committer->cluster;
     if (timestamp != 0) {
@@ -138,9 +141,9 @@ bool committers_have_left_commit(const struct cluster *cluster, const struct wai
     return false;
 }
 
-/* ---- asking ---- */
+/* ---- requests ---- */
 
-/* u16 shard numbers, rising; for the first shard only (X3). */
+/* Packs the numbers of all participants in ascending order, for the first shard's PREPARE (X3). */
 static struct slice committer_participants(const struct committer *committer) {
     struct buffer packed = buffer_of(committer->cluster->out->arena);
     uint32_t last = 0;
@@ -215,8 +218,8 @@ static void shard_send_held(struct committer_shard *shard) {
         cluster_retry_by(committer->cluster, committer->retry_at_us);
 }
 
-/* What this participant is to be asked in this state; nothing while it owes an answer or none is
- * needed. */
+/* Sends the request that this participant needs in the current state. It does nothing if a request
+ * is in flight or the participant has nothing left to do. */
 static void shard_send(struct committer_shard *shard) {
     struct committer *committer = shard->committer;
     if (shard->rpc.state == RPC_SENT || shard->is_acknowledged) return;
@@ -249,7 +252,8 @@ static void committer_doubt(struct committer *committer) {
     result_move(result, RESULT_IN_DOUBT);
 }
 
-/* A question of the state before is not waited for. */
+/* Changes the committer's state, abandons the requests of the old state, and sends those of the new
+ * one. */
 static void committer_move(struct committer *committer, enum committer_state to) {
     machine_move(&committer->machine, (uint8_t)to);
     if (to == COMMITTER_RESOLVING) committer_doubt(committer);
@@ -258,7 +262,8 @@ static void committer_move(struct committer *committer, enum committer_state to)
     committer_send_all(committer);
 }
 
-/* Nobody was told anything yet: lost at the first try. */
+/* Handles first requests that were lost at once because a primary was unreachable. No reply event
+ * reports such a loss. */
 static void committer_check_lost(struct committer *committer) {
     bool is_commit = committer->machine.state == COMMITTER_COMMITTING;
     if (!is_commit && committer->machine.state != COMMITTER_PREPARING) return;
@@ -274,8 +279,10 @@ static void committer_check_lost(struct committer *committer) {
     }
 }
 
-/* ---- answers ---- */
+/* ---- replies ---- */
 
+/* Returns whether the bool at this offset of struct committer_shard is set for every participant.
+ */
 static bool committer_all(const struct committer *committer, size_t flag_offset) {
     for (uint32_t i = 0; i < committer->shard_count; i++)
         if (!*((const bool *)&committer->shards[i] + flag_offset)) return false;
@@ -299,7 +306,7 @@ static void committer_aborted(struct committer *committer) {
     if (COMMITTER_ALL(committer, is_acknowledged)) committer_free(committer);
 }
 
-/* The maximum over the participants (T3). */
+/* Returns the commit timestamp, which is the largest proposal of all participants (T3). */
 static uint64_t committer_maximum(const struct committer *committer) {
     uint64_t maximum = 0;
     for (uint32_t i = 0; i < committer->shard_count; i++)
@@ -313,7 +320,8 @@ static bool shard_said_ok(const struct committer_shard *shard) {
            rpc_status(rpc) == STATUS_OK;
 }
 
-/* A transaction that is too large for its log stays so. */
+/* Passes TOO_LARGE on to the waiting fiber, so that the client does not retry a transaction that
+ * will never fit into the log. */
 static void committer_note_reason(struct committer *committer,
                                   const struct committer_shard *shard) {
     bool is_answered = shard->rpc.state == RPC_ANSWERED;
@@ -325,10 +333,11 @@ static void committer_note_reason(struct committer *committer,
 static void on_commit_answer(struct committer *committer, struct committer_shard *shard) {
     if (!shard_said_ok(shard)) {
         committer_note_reason(committer, shard);
-        if (committer->has_written)
-            committer_move(committer, COMMITTER_RESOLVING);
+        if (committer->has_written) committer_move(committer, COMMITTER_RESOLVING);
+        /* The transaction wrote nothing, so it may simply abort when its locks are in doubt (X6).
+         */
         else
-            committer_aborted(committer); /* X6: nothing was written, locks are not certain */
+            committer_aborted(committer);
         return;
     }
     shard->is_acknowledged = true;
@@ -338,7 +347,8 @@ static void on_commit_answer(struct committer *committer, struct committer_shard
     committer_free(committer);
 }
 
-/* The fiber's part is done; what follows is the manager's word. */
+/* Reports to the fiber that the XA branch is prepared, and starts to wait for the decision of the
+ * transaction manager. */
 static void committer_held(struct committer *committer) {
     struct committer_result *result = committer->result;
     committer->result = NULL;
@@ -368,7 +378,8 @@ static void on_prepared(struct committer *committer, struct committer_shard *sha
     if (COMMITTER_ALL(committer, is_prepared)) committer_all_prepared(committer);
 }
 
-/* Nothing is certain yet. */
+/* Schedules another query for the outcome. A prepared XA branch uses exponential backoff, because
+ * it may stay undecided for days. */
 static void committer_retry_later(struct committer *committer) {
     struct cluster *cluster = committer->cluster;
     if (committer->machine.state != COMMITTER_HELD) {
@@ -454,7 +465,7 @@ void committers_forget(struct cluster *cluster) {
     }
 }
 
-/* ---- beginnings ---- */
+/* ---- entry points ---- */
 
 void committer_commit(struct txn *txn, struct committer_result *result) {
     bool has_written = txn_has_written(txn);

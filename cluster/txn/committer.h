@@ -1,19 +1,26 @@
-/* cluster/txn/committer.h: how transactions end, whatever happens to the fiber that asked for it.
+/* cluster/txn/committer.h: the two-phase commit coordinator of a transaction.
  *
- *   committing -----------------> (gone)      one shard, or nothing written: COMMIT
- *       |  lost                      ^
- *   preparing --> completing --------|        PREPARE to all; all PREPARED: committed (X3)
- *       |  refused, lost             |
- *   resolving --> completing, aborting        QUERY_OUTCOME until it is certain (X7)
- *   preparing, resolving --> held --> completing, aborting
- *                                             a branch: prepared, its manager decides (X13)
- *   aborting ------------------------|        ABORT or COMPLETE 0, until all have acknowledged (X5)
+ * A committer takes over a transaction at COMMIT or ROLLBACK. It writes no log, because a
+ * transaction is committed as soon as all participants are prepared (X3). CockroachDB's parallel
+ * commits use the same idea (Taft et al., "CockroachDB: The Resilient Geo-Distributed SQL
+ * Database", SIGMOD 2020).
  *
- *   - It lives until every participant has acknowledged; only then its number passes the mark.
- *   (COMMITTER-1) The fiber hears the outcome once, at the moment it is certain, and may leave
- *       before. A commit that is only slow is waited for; how long the outcome has been in doubt is
- *       what patience is measured by.
- *   - A participant that is lost or refuses is asked again after a new configuration or RETRY_US.
+ *     committing --> (freed)                  one shard, or no writes: COMMIT succeeded
+ *     preparing ---> completing --> (freed)   all replied PREPARED, then all acknowledged
+ *     committing, preparing --> resolving     a reply was lost or was a refusal (X7)
+ *     resolving ---> completing or aborting   a participant has reported the outcome
+ *     preparing, resolving --> held           an XA branch is prepared everywhere (X13)
+ *     held --------> completing or aborting   its transaction manager has decided
+ *     aborting ----> (freed)                  all participants have acknowledged
+ *
+ * A committer runs in the steps of the cluster handle, so it outlives the session's fiber. It
+ * exists until every participant has acknowledged the outcome, and only then may the low watermark
+ * pass the transaction (X5). It repeats a lost or refused request after a new configuration or a
+ * short delay.
+ *
+ *   (COMMITTER-1) The waiting fiber is told the outcome once, as soon as it is certain, and may
+ *       stop waiting earlier. A commit that is merely slow has no timeout. Only the time for which
+ *       the outcome has been in doubt is limited.
  */
 #ifndef CLUSTER_TXN_COMMITTER_H
 #define CLUSTER_TXN_COMMITTER_H
@@ -21,24 +28,24 @@
 #include "base/machine.h"
 #include "cluster/txn/txn.h"
 
-/* On the fiber's stack. */
-/*   awaited --> in doubt --> certain
- *      |            |-----> lost
- *      |--> certain, lost                          */
+/* What the waiting fiber knows of the outcome. The state only moves down this list. */
 enum result_state {
     RESULT_AWAITED,
-    RESULT_IN_DOUBT, /* something was lost or refused, since doubt_since_us */
+    RESULT_IN_DOUBT, /* A reply was lost or was a refusal, at doubt_since_us. */
     RESULT_CERTAIN,
-    RESULT_LOST, /* it will never be certain here */
+    RESULT_LOST, /* The daemon was declared dead, so it will never learn the outcome. */
 };
 
+/* The outcome that a committer reports to the waiting fiber. It lies on that fiber's stack. */
 struct committer_result {
     struct waiter *waiter;
     enum result_state state;
     uint64_t doubt_since_us;
-    uint64_t timestamp;        /* 0: certainly not committed */
-    struct change_result rows; /* of a lost answer that carried the commit, as the outcome says */
-    enum status reason;        /* why not, when a participant said more than ABORTED; else OK */
+    uint64_t timestamp; /* The commit timestamp, or 0 if the transaction has aborted. */
+    /* The row counts of an autocommit write whose reply was lost, taken from the OUTCOME reply. */
+    struct change_result rows;
+    /* The reason for an abort if it is more specific than ABORTED, and otherwise OK. */
+    enum status reason;
 };
 
 struct committer_shard {
@@ -48,11 +55,11 @@ struct committer_shard {
     uint32_t request_count;
     uint32_t refusal_count;
     bool was_prepare_sent, is_prepared, is_acknowledged;
-    uint64_t timestamp; /* of its prepare */
+    uint64_t timestamp; /* The commit timestamp that this participant has proposed. */
 };
 
 struct committer {
-    struct list_link link; /* in cluster->endings or free_committers */
+    struct list_link link; /* In cluster->committers or cluster->free_committers. */
     struct machine machine;
     struct cluster *cluster;
     struct watermark_entry watermark_entry;
@@ -60,33 +67,43 @@ struct committer {
     uint64_t timestamp;
     uint16_t first_shard;
     bool has_written;
-    struct slice branch;                      /* in committer_arena; empty: it is none */
-    struct slice branch_owner;                /* in committer_arena */
-    uint64_t retry_at_us, rpc_retry_delay_us; /* HELD: when it asks again what became of it */
+    /* The XID of an XA branch, in committer_arena. It is empty for other transactions. */
+    struct slice branch;
+    struct slice branch_owner; /* The account that prepared the XA branch, in committer_arena. */
+    /* In the state held, the time of the next query for the outcome, and the current backoff. */
+    uint64_t retry_at_us, rpc_retry_delay_us;
     struct committer_shard *shards;
     uint32_t shard_count;
-    struct committer_result *result; /* NULL: nobody waits (COMMITTER-1) */
-    const struct waiter *left_by;    /* of a fiber that stopped waiting; never dereferenced */
+    struct committer_result *result; /* NULL if no fiber waits for the outcome (COMMITTER-1). */
+    /* Identifies the fiber that has stopped waiting. It is never dereferenced. */
+    const struct waiter *left_by;
     struct arena committer_arena;
 };
 
-/* Each takes over the transaction's number and shards. `result` may be NULL. */
+/* Starts to commit the transaction, and reports the outcome in `result`, which may be NULL. This
+ * and the next three functions take over the transaction's number and its list of shards. */
 void committer_commit(struct txn *txn, struct committer_result *result);
-/* A branch: the result is certain, with a timestamp, once it is prepared everywhere. */
+/* Starts to prepare an XA branch. The result becomes certain, with a nonzero timestamp, once all
+ * participants are prepared. */
 void committer_hold(struct txn *txn, struct committer_result *result);
+/* Starts to find out whether a single-shard transaction has committed, after its reply was lost. */
 void committer_resolve(struct txn *txn, struct committer_result *result);
+/* Rolls the transaction back in all its shards, in the background. */
 void committer_abort(struct txn *txn);
 
-/* The fiber does not wait any longer (COMMITTER-1). */
+/* Detaches `result` from its committer, because the fiber stops waiting (COMMITTER-1). */
 void committers_leave(struct cluster *cluster, struct committer_result *result);
-/* Returns whether a fiber with this waiter has left a commit whose outcome is still unknown. */
+/* Returns whether the fiber with this waiter has stopped waiting for a commit whose outcome is
+ * still unknown. */
 bool committers_have_left_commit(const struct cluster *cluster, const struct waiter *waiter);
-/* A session of this daemon has decided for it. */
+/* Tells the committer of a prepared XA branch that a session of this daemon has decided the branch,
+ * so that it fetches the outcome at once. */
 void committers_on_decided(struct cluster *cluster, uint32_t incarnation, uint64_t txn_number);
-/* An ask of an ending was answered or lost. */
+/* Handles the reply to a committer's RPC, or its loss. */
 void committer_on_answer(struct rpc *rpc);
 void committers_on_deadline(struct cluster *cluster);
-/* A new incarnation: the shards finish what is left of the old one. */
+/* Drops all committers, because the daemon was declared dead. The shards resolve their transactions
+ * (X4). */
 void committers_forget(struct cluster *cluster);
 
 #endif

@@ -1,11 +1,10 @@
-/* lock_order.c: optimistic batching for statements that lock rows in several steps (X16).
+/* lock_order.c: optimistic batching for statements that lock rows in several stages (X16).
  *
- * InnoDB takes one row through a whole statement before it locks the next: it joins the row, runs
- * its subqueries and writes it. Tessera takes a batch of rows through each step, which saves round
- * trips but takes the same locks in another order. Only a statement that waits or fails shows that
- * order to others. So a statement first runs in batches without waiting. At its first conflict it
- * gives its locks back and restarts row by row. CockroachDB and Oracle restart statements in the
- * same way under READ COMMITTED, though for another reason.
+ * InnoDB takes one row through a whole statement before it locks the next. It joins the row, runs
+ * its subqueries and writes it. Tessera takes a batch of rows through each stage, which saves round
+ * trips but takes the same locks in another order. Other transactions can observe that order only
+ * if the statement waits or fails. So a statement first runs in batches without waiting. At its
+ * first conflict it releases its locks and restarts row by row.
  *
  *                            batch               conflict              restart
  *   RESTARTABLE -----------> OPTIMISTIC -------> CONFLICTED ---------> ROW_BY_ROW
@@ -13,19 +12,24 @@
  *        '-----------------------'--> BATCHED <----------------------------'
  *          a side effect, or many rows                  many rows
  *
- *   (LOCK-ORDER-1) While the statement is optimistic, all its requests belong to one lock round, so
- *       none of them waits, and one UNLOCK for each shard takes all their locks back.
- *   (LOCK-ORDER-2) Only a restart takes that round back. The rounds of scans, writes and attempts
- *       inside it keep their locks, because the statement would take them later anyway.
- *   (LOCK-ORDER-3) After a conflict every locking request fails, so no caller can hide it.
+ *   (LOCK-ORDER-1) While the statement is optimistic, all its requests belong to one round of
+ *       tentative locks. So none of them waits, and one UNLOCK for each shard releases all their
+ *       locks.
+ *   (LOCK-ORDER-2) Only a restart releases that round. The scans, writes and lock attempts inside
+ *       it keep the locks that they would otherwise release, because the statement would take them
+ *       later anyway.
+ *   (LOCK-ORDER-3) After a conflict every locking request fails, so no caller can hide the
+ *       conflict.
  *   (LOCK-ORDER-4) A statement restarts once, and goes row by row for a bounded number of rows. A
  *       large statement therefore pays a bounded number of round trips for a conflict.
  */
 #include "cluster/cluster_private.h"
 #include "cluster/txn/txn.h"
 
-/* Steps are locked rows and inner statements. Each takes several round trips in a restart. An
- * optimistic statement counts further, because many of its rows still wait in later batches. */
+/* After this many locked rows and nested statements, a statement returns to waiting in batches,
+ * because each costs several round trips when it runs row by row. The limit for an optimistic
+ * statement is higher, because many of the rows that it has counted have not passed its later
+ * stages yet. */
 #define ROW_BY_ROW_STEPS_MAX 500
 #define OPTIMISTIC_STEPS_MAX 4000
 

@@ -9,8 +9,8 @@
 #include "base/map.h"
 #include "cluster/cluster_private.h"
 
-#define ANSWER_TIMEOUT_MS 250    /* the process list must work while a storage node hangs */
-#define WAITS_MAX         262144 /* of all shards together; an entry has 11 bytes */
+#define ANSWER_TIMEOUT_MS 250    /* The process list must work even while a storage daemon hangs. */
+#define WAITS_MAX         262144 /* The limit is for all shards together. An entry has 11 bytes. */
 
 enum status cluster_lock_waits(struct cluster *cluster, struct waiter *waiter, struct arena *arena,
                                struct slice *list_out) {
@@ -35,14 +35,16 @@ enum status cluster_lock_waits(struct cluster *cluster, struct waiter *waiter, s
     return status;
 }
 
-/* The requests of one fiber. */
+/* Counts one fiber's unanswered requests, and those among them that wait for a lock. */
 struct fiber_requests {
     uint32_t unanswered_count, waiting_count;
     bool awaits_release;
 };
 
 struct lock_waiters {
-    struct map by_waiter; /* address of a waiter -> struct fiber_requests; never walked */
+    /* Maps the address of a waiter to its struct fiber_requests. It is never iterated, because the
+     * order of addresses is not deterministic. */
+    struct map by_waiter;
 };
 
 static struct fiber_requests *requests_of(const struct lock_waiters *waiters,
@@ -89,6 +91,7 @@ enum lock_wait lock_waiters_find(const struct lock_waiters *waiters, const struc
     const struct fiber_requests *requests = requests_of(waiters, waiter);
     if (requests == NULL || requests->waiting_count < requests->unanswered_count)
         return LOCK_WAIT_NONE;
-    if (waiter->reason != WAIT_CLUSTER) return LOCK_WAIT_NONE; /* it works on earlier answers */
+    /* The fiber is still processing earlier replies. */
+    if (waiter->reason != WAIT_CLUSTER) return LOCK_WAIT_NONE;
     return requests->awaits_release ? LOCK_WAIT_RELEASE : LOCK_WAIT_HOLDER;
 }

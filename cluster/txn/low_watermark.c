@@ -1,8 +1,8 @@
-/* low_watermark.c: from when on may shards forget how a transaction ended?
+/* low_watermark.c: tells the shards which transaction outcomes they may forget (X5).
  *
- * MARK goes to every shard some time after a transaction was acknowledged everywhere, while there
- * is anything new to say. A lost one is made good by the next; after the last one shards may
- * remember some outcomes longer, no harm.
+ * The daemon sends LOW_WATERMARK to every shard within REPORT_US after a transaction has finished.
+ * The message is not acknowledged. Each report supersedes the previous ones, so a lost report only
+ * makes a shard keep some outcomes for longer.
  */
 #include "cluster/txn/low_watermark.h"
 

@@ -1,8 +1,14 @@
-/* cluster/txn/low_watermark.h: transaction numbers, and which of them are over everywhere (X5).
+/* cluster/txn/low_watermark.h: assigns transaction numbers, and tracks the unfinished ones (X5).
  *
- *   (LOW-WATERMARK-1) Numbers rise; what has one is in the list, in the order of numbers, from its
- *       first locking or writing request until every participant has acknowledged its outcome.
- *   - The mark is the next number, its exceptions are the list. */
+ * A shard must remember a transaction's outcome while another participant may ask for it. The SQL
+ * daemon therefore reports a low watermark, below which its transactions are finished. It reports
+ * the next unused number as the watermark, and all unfinished transactions as exceptions. A single
+ * long transaction thus does not hold back the others.
+ *
+ *   (LOW-WATERMARK-1) Transaction numbers rise. A transaction is in the list of unfinished ones,
+ *       sorted by number, from its first locking or writing request until every participant has
+ *       acknowledged its outcome.
+ */
 #ifndef CLUSTER_TXN_LOW_WATERMARK_H
 #define CLUSTER_TXN_LOW_WATERMARK_H
 
@@ -17,19 +23,24 @@ struct watermark_entry {
 };
 
 struct watermark_tracker {
-    struct list open; /* LOW-WATERMARK-1 */
+    struct list open; /* The unfinished transactions (LOW-WATERMARK-1). */
     uint64_t next_number;
     uint64_t open_count;
-    uint64_t report_at_us; /* UINT64_MAX: nothing to report */
+    /* The time of the next report, or UINT64_MAX if there is nothing new to report. */
+    uint64_t report_at_us;
 };
 
 void low_watermark_open(struct watermark_tracker *low_watermark);
+/* Assigns the next transaction number to `link`, tracks it as unfinished, and returns the number.
+ */
 uint64_t low_watermark_add(struct cluster *cluster, struct watermark_entry *link);
-/* The number goes on in another object. */
+/* Hands a number and its place in the list over to another entry, as from a transaction to its
+ * committer. */
 void low_watermark_move(struct watermark_entry *from, struct watermark_entry *to);
+/* Marks a transaction as finished, and schedules a report. */
 void low_watermark_remove(struct cluster *cluster, struct watermark_entry *link);
 void low_watermark_on_deadline(struct cluster *cluster);
-/* A shard has a new primary or connection: it may have missed the last one. */
+/* Schedules a report, because a shard with a new primary or connection may have missed the last. */
 void low_watermark_on_configuration(struct cluster *cluster);
 
 #endif

@@ -1,16 +1,16 @@
 /* named_lock.c: the SQL daemon's side of named locks (GET_LOCK), rule X14.
  *
- * The system shard keeps a lock until it is released or meta ends the daemon's incarnation. The
- * daemon therefore keeps a claim for every name that one of its sessions holds or may have been
- * granted, and repeats the RELEASE of a claim until it is acknowledged, even after the session has
- * ended.
+ * The system shard keeps a named lock until it is released or the controller declares the daemon
+ * dead. The daemon therefore keeps a record, called a lock request, for every name that one of its
+ * sessions holds or may have been granted. It repeats the RELEASE until that is acknowledged, even
+ * after the session has ended.
  *
- *   asking --granted--> held --released--> releasing --acknowledged--> (gone)
- *     |  '--cancelled, or no answer in time--^   |
- *     ^----------------GET_LOCK again------------'
+ *     pending --granted--> held --released--> releasing --acknowledged--> (freed)
+ *       |  '--cancelled, or no reply in time----^   |
+ *       ^----------------GET_LOCK again-------------'
  *
- * The system shard runs a daemon's requests in the order of sending (NAMED-LOCK-2), so the last
- * request that was sent for a claim determines the result.
+ * The system shard executes a daemon's messages in the order in which they were sent
+ * (NAMED-LOCK-2), so the last message for a name determines the result.
  */
 #include "cluster/txn/named_lock.h"
 
@@ -22,13 +22,16 @@
 #define RETRY_US 20000
 
 struct name_claim {
-    struct list_link link;       /* in `kept` or `releasing` */
-    struct list_link owner_link; /* in the owner's claims, until its session ends */
+    struct list_link link;       /* In the list `kept` or `releasing`. */
+    struct list_link owner_link; /* In the owner's list, until the session ends. */
     struct name_claim *next_hash;
-    struct named_lock_owner *owner; /* NULL: its session has ended */
-    const struct waiter *left_by;   /* identifies the session's commits; never dereferenced */
+    struct named_lock_owner *owner; /* NULL after the session has ended. */
+    /* Identifies the session's unresolved commits. It is never dereferenced. */
+    const struct waiter *left_by;
     uint64_t owner_id;
-    uint64_t count; /* GET_LOCKs that the session has not yet undone; 0: it is not the holder */
+    /* The number of GET_LOCK calls that are not yet released. 0 if the session is not the holder.
+     */
+    uint64_t count;
     bool is_releasing;
     struct rpc release;
     uint32_t name_size;
@@ -52,7 +55,7 @@ void named_lock_owner_open(struct named_lock_owner *owner, uint64_t id, struct w
     list_open(&owner->claims);
 }
 
-/* ---- claims ---- */
+/* ---- lock requests ---- */
 
 static struct slice claim_name(const struct name_claim *claim) {
     return slice_of(claim->name, claim->name_size);
@@ -76,8 +79,8 @@ uint64_t cluster_named_lock_depth(const struct cluster *cluster,
     return claim == NULL ? 0 : claim->count;
 }
 
-/* Returns the owner's claim on the name, which is not being released. Returns NULL if there are too
- * many claims. */
+/* Finds or creates the owner's lock request for the name, and cancels a release that is in
+ * progress. Returns NULL if the daemon has too many lock requests. */
 static struct name_claim *claim_keep(struct cluster *cluster, struct named_lock_owner *owner,
                                      struct slice name) {
     struct name_claims *claims = &cluster->name_claims;
@@ -127,7 +130,7 @@ void name_claims_lose(struct cluster *cluster) {
     }
 }
 
-/* ---- requests ---- */
+/* ---- messages ---- */
 
 static void request_send(struct cluster *cluster, struct rpc *rpc, struct named_lock request) {
     struct message *message = rpc_to_shard(cluster, rpc, MESSAGE_NAMED_LOCK, SHARD_SYSTEM);
@@ -137,15 +140,15 @@ static void request_send(struct cluster *cluster, struct rpc *rpc, struct named_
     message->named_lock = request;
 }
 
-/* Sends a request and waits for its answer. Returns BUSY, after a pause, if it is to be repeated.
- */
+/* Sends a NAMED_LOCK message and waits for its reply. If the message must be repeated, it waits
+ * briefly and returns BUSY. */
 static enum status request_run(struct cluster *cluster, struct rpc *rpc, struct named_lock request,
                                uint64_t until_us) {
     uint32_t incarnation = cluster->incarnation;
     request_send(cluster, rpc, request);
     enum status status = rpc_wait_until(cluster, rpc, until_us);
     if (status == STATUS_OK) status = rpc_status(rpc);
-    /* An answer to an earlier incarnation grants nothing. */
+    /* A reply to an earlier incarnation of this daemon grants nothing. */
     if (status != STATUS_CANCELLED && incarnation != cluster->incarnation) status = STATUS_BUSY;
     if (status == STATUS_ABORTED) name_claims_lose(cluster);
     bool is_to_repeat = status == STATUS_BUSY || status == STATUS_ABORTED ||
@@ -171,8 +174,8 @@ enum status cluster_named_lock_holder(struct cluster *cluster, struct waiter *wa
 
 /* ---- releasing ---- */
 
-/* A session that was closed during its commit leaves the commit behind. The commit may still
- * succeed, so it has to be resolved before the next holder reads. */
+/* Sends the RELEASE, unless the session was closed during a commit that is still unresolved. That
+ * commit may yet succeed, so the next holder must not get the lock before its outcome is known. */
 static void release_send(struct cluster *cluster, struct name_claim *claim) {
     if (claim->release.state == RPC_SENT) return;
     if (!committers_have_left_commit(cluster, claim->left_by))
@@ -210,8 +213,8 @@ void name_claims_on_answer(struct cluster *cluster, struct rpc *rpc) {
     }
 }
 
-/* Waits until the claim on `name` is gone, so that other daemons find the name free when the
- * statement returns. If that takes too long, the release goes on in the background. */
+/* Waits until the release of `name` is acknowledged, so that other daemons find the name free when
+ * the statement returns. If that takes too long, the release continues in the background. */
 static void release_await(struct cluster *cluster, struct named_lock_owner *owner,
                           struct slice name, uint64_t until_us) {
     struct waiter *waiter = owner->waiter;
@@ -259,7 +262,8 @@ enum status cluster_named_lock_release_all(struct cluster *cluster, struct named
             claim->owner = NULL;
             continue;
         }
-        uint8_t name[NAMED_LOCK_BYTES_MAX]; /* the claim is freed during the wait */
+        /* Copy the name, because the lock request is freed during the wait. */
+        uint8_t name[NAMED_LOCK_BYTES_MAX];
         memcpy(name, claim->name, claim->name_size);
         release_await(cluster, owner, slice_of(name, claim->name_size), until_us);
     }
@@ -276,14 +280,15 @@ void cluster_named_lock_forget(struct cluster *cluster, struct named_lock_owner 
     }
 }
 
-/* ---- taking ---- */
+/* ---- acquiring ---- */
 
 static uint32_t wait_ms_left(const struct cluster *cluster, uint32_t wait_ms, uint64_t since_us) {
     if (wait_ms == UINT32_MAX) return wait_ms;
     return wait_ms - (uint32_t)MIN((cluster->now_us - since_us) / 1000, wait_ms);
 }
 
-/* A holder asks the system shard too, because its daemon may be dead without knowing it. */
+/* Even a session that holds the lock asks the system shard, because its daemon may have been
+ * declared dead without knowing it. */
 enum status cluster_named_lock_get(struct cluster *cluster, struct named_lock_owner *owner,
                                    struct slice name, uint32_t wait_ms) {
     CHECK(name.size > 0 && name.size <= NAMED_LOCK_BYTES_MAX);
@@ -301,14 +306,15 @@ enum status cluster_named_lock_get(struct cluster *cluster, struct named_lock_ow
         if (claim_keep(cluster, owner, name) == NULL) return STATUS_FULL;
         request.wait_ms = wait_ms_left(cluster, wait_ms, since_us);
         status = request_run(cluster, &rpc, request, until_us);
-        claim = claim_find(cluster, owner->id, name); /* NULL: the incarnation has ended */
+        /* It is NULL if the daemon was declared dead during the wait. */
+        claim = claim_find(cluster, owner->id, name);
     }
     if (status == STATUS_OK)
         claim->count++;
     else if (claim->count > 0)
         return status;
     else if (status == STATUS_CANCELLED || status == STATUS_UNAVAILABLE)
-        release_begin(cluster, claim); /* the lock may have been granted */
+        release_begin(cluster, claim); /* The system shard may have granted the lock. */
     else
         claim_free(cluster, claim);
     return status;

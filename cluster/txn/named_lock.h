@@ -8,19 +8,21 @@
 
 struct name_claims {
     struct pool pool;
-    struct map by_hash;    /* hash of owner and name -> chain of claims */
-    struct list kept;      /* claims that are asked for or held */
-    struct list releasing; /* claims whose RELEASE the system shard has not acknowledged */
-    uint64_t sequence;     /* of the last request */
+    struct map by_hash; /* Maps a hash of the owner and the name to a chain of lock requests. */
+    struct list kept;   /* The lock requests that are pending or granted. */
+    /* The lock requests whose RELEASE the system shard has not acknowledged. */
+    struct list releasing;
+    uint64_t sequence; /* The sequence number of the last NAMED_LOCK message. */
 };
 
 void name_claims_open(struct name_claims *claims, struct chunk_source *source);
 void name_claims_close(struct name_claims *claims);
-/* A RELEASE was answered or lost. */
+/* Handles the reply to a RELEASE, or its loss. */
 void name_claims_on_answer(struct cluster *cluster, struct rpc *rpc);
-/* Sends the RELEASEs that are not under way. */
+/* Sends every unacknowledged RELEASE that is not in flight. */
 void name_claims_retry(struct cluster *cluster);
-/* Meta has ended this daemon's incarnation. Drops all claims and cancels their holders. */
+/* Drops all named locks and closes the sessions that held them, because the controller has declared
+ * this daemon dead. */
 void name_claims_lose(struct cluster *cluster);
 
 #endif

@@ -1,26 +1,27 @@
-/* sequence.c: AUTO_INCREMENT values and hidden row ids, drawn from the system shard.
+/* sequence.c: allocates AUTO_INCREMENT values and hidden row ids from the system shard (X11).
  *
- * The system shard owns each counter (storage/system/sequence.c). By default a daemon draws exactly
- * the values that its waiting statements need. Values therefore rise across connections and
- * daemons: a statement that starts after another has ended gets larger values.
+ * The system shard owns each counter (storage/system/sequence.c). By default a daemon requests
+ * exactly the values that its waiting statements need. Values therefore rise across connections and
+ * daemons, so a statement that starts after another has ended gets larger values.
  *
- *   claim: waiting --> asked --> granted      One request carries all claims that wait.
- *             ^----------'                    A lost or refused request returns its claims.
+ * The demand of one statement is called an allocation. One request carries all waiting allocations
+ * of a counter. If the request is lost, they are queued again.
  *
- *   (SEQUENCE-1) A counter has one request in flight. A claim joins that request only in the turn
- *       that sends it, because the answer to an earlier request may be older than the statement.
- *   (SEQUENCE-2) An explicit value raises the counter above itself (X11). The last value of all,
- *       2^64 - 1, is never granted: a counter that has reached it is exhausted.
+ *   (SEQUENCE-1) A counter has one request in flight. An allocation joins that request only in the
+ *       turn of the event loop that sends it, because the reply to an earlier request may be older
+ *       than the statement.
+ *   (SEQUENCE-2) An explicit value raises the counter above itself. The value 2^64 - 1 is never
+ *       granted, and a counter that has reached it is exhausted.
  *   (SEQUENCE-3) A counter's name is the table's id, with SEQUENCE_ROW_ID_BIT for row ids. A
- *       partition that is filled as a table of its own draws from its table's counters.
- *   (SEQUENCE-4) The rest of a cached range stays when the next range follows it directly, so the
+ *       partition that is filled as a table of its own uses the counters of its table.
+ *   (SEQUENCE-4) The rest of a cached range is kept if the next range follows it directly, so the
  *       values of a single daemon have no gaps.
- *   (SEQUENCE-5) A daemon caches ranges in two cases. The table may ask for it with AUTO_ID_CACHE,
- *       which gives up the order between daemons. Or the daemon is the cluster's only one, so a
- *       cache cannot disturb the order. It drops its ranges when a second daemon appears. The
- *       newcomer may learn the configuration first, so it announces itself before its first draw.
- *       Only the order depends on the announcement, never uniqueness, so a daemon that does not
- *       answer is waited for no longer than ANNOUNCE_TIMEOUT_MS.
+ *   (SEQUENCE-5) A daemon caches ranges in two cases. The table may request it with AUTO_ID_CACHE,
+ *       which gives up the order between daemons. Or the daemon is the only one in the cluster, so
+ *       that a cache cannot disturb the order. It discards its ranges when a second daemon appears.
+ *       The new daemon may receive the configuration first, so it announces itself before its first
+ *       allocation. Only the order depends on that announcement, and never uniqueness, so the new
+ *       daemon waits at most ANNOUNCE_TIMEOUT_MS for a reply.
  */
 #include "cluster/txn/sequence.h"
 
@@ -32,35 +33,42 @@
 #define RANGE_MAX           4096
 #define RETRY_US            20000
 #define ANNOUNCE_TIMEOUT_MS 1000
-#define SWEEP_COUNT         4 /* counters that are examined before a new one is allocated */
-#define SEQUENCE_LAST       UINT64_MAX
+/* This many counters are examined for reuse before a new one is allocated. */
+#define SWEEP_COUNT   4
+#define SEQUENCE_LAST UINT64_MAX
 
 struct counter {
     uint32_t name;
-    uint32_t user_count;    /* Fibers that wait for the counter. */
-    uint32_t auto_id_cache; /* The table option under which the range was drawn. */
+    uint32_t user_count; /* The number of fibers that wait for the counter. */
+    /* The table's AUTO_ID_CACHE option when the cached range was requested. */
+    uint32_t auto_id_cache;
     /* The values from next to end - 1 are cached. The system shard's counter is at least `end`. */
     uint64_t next, end;
-    uint64_t range_size; /* The only daemon caches this many values next. */
+    /* The size of the next range if this is the only daemon. It doubles up to RANGE_MAX. */
+    uint64_t range_size;
     struct list waiting, asked;
     struct rpc rpc;
-    bool is_range_asked;     /* The values that the claims leave over may be cached. */
-    struct message *request; /* Valid during request_turn only. */
+    /* The values of the request in flight that no allocation needs may be cached. */
+    bool is_range_asked;
+    struct message *request; /* The unsent request. It is valid only during request_turn. */
     uint64_t request_turn;
-    uint64_t claimed_count; /* The sum of the claims in `asked`. */
+    /* The total number of values that the allocations of the request in flight need. */
+    uint64_t claimed_count;
 };
 
 enum claim_state { CLAIM_IDLE, CLAIM_QUEUED, CLAIM_GRANTED, CLAIM_REFUSED };
 
-/* A statement's wish for `count` consecutive values, of which none is below `at_least`. */
+/* A statement's demand for `count` consecutive values, of which none is below `at_least`. */
 struct claim {
     struct list_link link;
     struct waiter *waiter;
     enum claim_state state;
-    bool is_suspended; /* Waking a fiber that runs would cut its next wait short. */
+    /* Only a suspended fiber is woken, because waking a running one would cut its next wait short.
+     */
+    bool is_suspended;
     uint64_t count, at_least;
-    uint64_t first;      /* CLAIM_GRANTED */
-    enum status refusal; /* CLAIM_REFUSED */
+    uint64_t first;      /* The first value, once the allocation is granted. */
+    enum status refusal; /* The error, if the allocation is refused. */
 };
 
 /* ---- counters ---- */
@@ -77,7 +85,8 @@ static void counter_drop_range(struct counter *counter) {
     counter->is_range_asked = false;
 }
 
-/* Reuses the counter of a dropped table, so that tables that come and go take no memory. */
+/* Returns memory for a counter. It reuses the counter of a dropped table if it finds one, so that
+ * creating and dropping tables does not leak memory. */
 static struct counter *counter_allocate(struct cluster *cluster) {
     struct sequences *sequences = &cluster->sequences;
     for (uint32_t i = 0; i < SWEEP_COUNT; i++) {
@@ -119,7 +128,7 @@ static uint64_t counter_cache_size(const struct cluster *cluster, const struct c
     return cluster->sequences.is_only_daemon ? counter->range_size : 0;
 }
 
-/* Grants the claim from the values at hand. Returns false if they do not suffice. */
+/* Grants the allocation from the counter's cached values. Returns false if they do not suffice. */
 static bool counter_grant(struct counter *counter, struct claim *claim) {
     uint64_t first = MAX(counter->next, claim->at_least);
     if (first > counter->end || counter->end - first < claim->count) return false;
@@ -148,7 +157,7 @@ static void claim_end(struct claim *claim, enum claim_state state) {
     if (claim->is_suspended) waiter_wake(claim->waiter);
 }
 
-/* Each fiber queues its claim again after a delay. */
+/* Hands the allocations back to their fibers, which queue them again after a delay. */
 static void claims_return(struct list *claims) {
     LIST_EACH(link, claims) claim_end(CONTAINER_OF(link, struct claim, link), CLAIM_IDLE);
 }
@@ -186,7 +195,8 @@ static void counter_on_drawn(struct counter *counter, const struct drawn *drawn)
     counter->end = drawn->first + MIN(drawn->count, SEQUENCE_LAST - drawn->first);
     claims_grant(counter, &counter->asked);
     if (counter->end == SEQUENCE_LAST) claims_refuse(&counter->asked, STATUS_OUT_OF_RANGE);
-    /* An explicit value may have skipped a part of the kept range that a later claim needed. */
+    /* An explicit value may have skipped cached values that a later allocation needed, so queue the
+     * allocations that are left again. */
     list_append(&counter->waiting, &counter->asked);
     if (!counter->is_range_asked) {
         counter_drop_range(counter);
@@ -240,6 +250,8 @@ void sequences_on_announcement(struct cluster *cluster, struct slice text) {
     sequences_on_configuration(cluster);
 }
 
+/* Tells the other SQL daemons to discard their cached values, once in each incarnation
+ * (SEQUENCE-5). */
 static enum status announce(struct cluster *cluster, struct waiter *waiter) {
     if (cluster->sequences.has_announced || !is_listed(cluster)) return STATUS_OK;
     uint32_t incarnation = cluster->incarnation;
@@ -272,7 +284,7 @@ void sequences_forget(struct cluster *cluster) {
     }
 }
 
-/* ---- claims ---- */
+/* ---- allocations ---- */
 
 static void claim_queue(struct cluster *cluster, struct counter *counter, struct claim *claim) {
     claim->state = CLAIM_QUEUED;
@@ -285,7 +297,8 @@ static void claim_queue(struct cluster *cluster, struct counter *counter, struct
     if (!is_in_flight) request_send(cluster, counter);
 }
 
-/* Suspends the fiber until the system shard has answered the claim. */
+/* Queues the allocation and suspends the fiber until it is granted or fails. It retries lost
+ * requests for up to REQUEST_TIMEOUT_US. */
 static enum status claim_ask(struct cluster *cluster, struct counter *counter,
                              struct claim *claim) {
     counter->user_count++;
@@ -330,7 +343,8 @@ enum status cluster_sequence_raise(struct cluster *cluster, struct waiter *waite
     struct counter *counter = counter_of(cluster, table, SEQUENCE_AUTO_INCREMENT);
     struct claim claim = {.waiter = waiter, .at_least = used == SEQUENCE_LAST ? used : used + 1};
     if (counter_grant(counter, &claim)) return STATUS_OK;
-    counter->next = counter->end; /* SEQUENCE-2 */
+    /* The explicit value is above all cached values, so discard them (SEQUENCE-2). */
+    counter->next = counter->end;
     return claim_ask(cluster, counter, &claim);
 }
 

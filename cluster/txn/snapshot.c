@@ -1,12 +1,11 @@
-/* snapshot.c: when is a transaction's S drawn, and how does the system shard learn that it is over?
+/* snapshot.c: batches snapshot requests, and reports the snapshots that are in use.
  *
- *   SNAPSHOT  one on its way; its answer is the S of all tickets that were asked with it
- *   LIVE      distinct snapshots of open transactions, some time after one was given, until
- *             nothing changes any more; at once to a new system primary (V1), and again when it
- *             was refused or lost
+ * All transactions that share a SNAPSHOT request get the same snapshot. Snapshots arrive in
+ * ascending order, so appending keeps the list of their transactions sorted.
  *
- * Snapshots are given in rising order, so the list of transactions that read at one is sorted as it
- * grows.
+ * A LIVE message lists the distinct snapshots of the open transactions. The daemon sends one every
+ * REPORT_US while that list changes, at once to a new primary of the system shard (V1), and again
+ * after a refusal or a loss.
  */
 #include "cluster/txn/snapshot.h"
 
@@ -25,11 +24,13 @@ void snapshots_open(struct snapshots *snapshots) {
     snapshots->report.owner = RPC_OF_REPORT;
 }
 
-/* ---- asking ---- */
+/* ---- requests ---- */
 
+/* Queues the transactions of a failed request again, and schedules a retry. */
 static void snapshot_again(struct cluster *cluster) {
     struct snapshots *snapshots = &cluster->snapshots;
-    list_append(&snapshots->asked, &snapshots->waiting); /* the older ones first */
+    /* This keeps the older requests in front. */
+    list_append(&snapshots->asked, &snapshots->waiting);
     if (list_is_empty(&snapshots->asked)) return;
     LIST_EACH(link, &snapshots->asked)
     CONTAINER_OF(link, struct ticket, link)->state = TICKET_WAITING;
@@ -60,7 +61,7 @@ static void snapshot_send(struct cluster *cluster) {
 void snapshot_request(struct cluster *cluster, struct ticket *ticket) {
     struct snapshots *snapshots = &cluster->snapshots;
     CHECK(!list_holds(&ticket->link));
-    if (snapshots->unsent != NULL) { /* SNAPSHOT-1 */
+    if (snapshots->unsent != NULL) { /* Join the request that has not been sent yet (SNAPSHOT-1). */
         snapshots->unsent->snapshot.count++;
         ticket->state = TICKET_ASKED;
         list_push_last(&snapshots->asked, &ticket->link);
@@ -147,7 +148,9 @@ static void snapshot_report(struct cluster *cluster) {
         if (count++ == 0) first = last;
         pack_u64(&packed, last);
     }
-    bool is_asking = snapshots->rpc.state == RPC_SENT; /* then it is complete below that answer */
+    /* The reply may bring another snapshot, so the report is complete only below it (SNAPSHOT-4).
+     */
+    bool is_asking = snapshots->rpc.state == RPC_SENT;
     bool is_new = snapshots->report.state == RPC_LOST || system->term != snapshots->reported_term ||
                   (!is_asking && snapshots->reported_id != snapshots->rpc.id) ||
                   snapshots->reported_below != snapshots->last_given + 1 ||
@@ -156,7 +159,7 @@ static void snapshot_report(struct cluster *cluster) {
         if (!is_asking) snapshots->report_at_us = UINT64_MAX;
         return;
     }
-    rpc_forget(cluster, &snapshots->report); /* this one says more */
+    rpc_forget(cluster, &snapshots->report); /* The new report supersedes the old one. */
     struct message *message = rpc_to_shard(cluster, &snapshots->report, MESSAGE_LIVE, SHARD_SYSTEM);
     message->live =
         (struct live){cluster->incarnation, is_asking ? snapshots->last_given + 1 : LIVE_IS_ALL,
@@ -176,7 +179,7 @@ void snapshot_on_configuration(struct cluster *cluster) {
     if (cluster->snapshots.rpc.state != RPC_SENT) snapshot_send(cluster);
 }
 
-/* SNAPSHOT-3 */
+/* Schedules another report unless the last one was acknowledged (SNAPSHOT-3). */
 void snapshot_on_reported(struct cluster *cluster) {
     struct snapshots *snapshots = &cluster->snapshots;
     struct rpc *report = &snapshots->report;

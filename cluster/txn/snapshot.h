@@ -1,17 +1,22 @@
-/* cluster/txn/snapshot.h: timestamps from the system shard, and which of them are still read at.
+/* cluster/txn/snapshot.h: fetches snapshots from the system shard, and reports those still in use.
  *
- *   ticket: idle -> waiting -> asked -> given
+ * The system shard is a timestamp oracle, and the SQL daemon batches its requests to it, as in
+ * Percolator (Peng and Dabek, "Large-scale Incremental Processing Using Distributed Transactions
+ * and Notifications", OSDI 2010). The reports tell garbage collection which row versions to keep
+ * (V1).
  *
- *   (SNAPSHOT-1) One SNAPSHOT is on its way at a time. Who comes while it is under way waits for
- *       the next: the answer may have been read before he came (T1). Who comes in the turn that
- *       sent it joins it.
- *   - So all that was given is known, and a report that lists what lives is complete up to the last
- *     one given (V1).
- *   (SNAPSHOT-3) A report counts when it is acknowledged: a new system primary moves X only once
- *       everybody has reported to it, and who is idle has nothing new to say later.
- *   (SNAPSHOT-4) When no ask is under way, a report covers all that was ever given, also what was
- *       lost with its connection. Until one has said so, there is something to report.
- *   (SNAPSHOT-2) An answer of a system term below the last one reported to is dropped (V1).
+ *   (SNAPSHOT-1) At most one SNAPSHOT request is in flight. A transaction may join it only in the
+ *       turn of the event loop that sends it. A later transaction waits for the next request,
+ *       because the counter may have been read before it arrived (T1).
+ *   (SNAPSHOT-2) A reply is dropped if its term is below the term of the system shard to which the
+ *       daemon last reported. The new primary would not know of that snapshot.
+ *   (SNAPSHOT-3) A report is repeated until it is acknowledged. A new primary of the system shard
+ *       advances the GC horizon only after every daemon has reported to it, and an idle daemon
+ *       would never send another report.
+ *   (SNAPSHOT-4) While a request is in flight, a report is complete only up to the last snapshot
+ *       received. Otherwise it covers all snapshots that were ever issued to the daemon, including
+ *       those whose replies were lost. The daemon keeps reporting until it has sent a report of
+ *       this second kind.
  */
 #ifndef CLUSTER_TXN_SNAPSHOT_H
 #define CLUSTER_TXN_SNAPSHOT_H
@@ -22,8 +27,10 @@
 struct txn;
 
 enum ticket_state { TICKET_IDLE, TICKET_WAITING, TICKET_ASKED, TICKET_GIVEN };
+/* A transaction's pending request for a snapshot. */
 struct ticket {
-    struct list_link link; /* WAITING or ASKED */
+    /* Links the request into one of the two lists of struct snapshots until it is answered. */
+    struct list_link link;
     enum ticket_state state;
     struct txn *txn;
 };
@@ -31,32 +38,39 @@ struct ticket {
 struct snapshots {
     struct list waiting, asked;
     struct rpc rpc;
-    struct message *unsent; /* of this turn: may still be joined (SNAPSHOT-1) */
-    struct list live;       /* transactions with a snapshot, rising */
-    uint64_t retry_at_us;   /* nothing is asked before: the last ask was refused */
+    /* The SNAPSHOT message of this turn, which transactions may still join, or NULL (SNAPSHOT-1).
+     */
+    struct message *unsent;
+    struct list live; /* The transactions that have a snapshot, in ascending order of snapshots. */
+    uint64_t retry_at_us; /* After a failed request, no new one is sent before this time. */
     uint64_t last_given;
-    uint64_t sequence;      /* of the last SNAPSHOT or LIVE */
-    uint32_t reported_term; /* of the system shard */
+    uint64_t sequence;      /* The sequence number of the last SNAPSHOT or LIVE message. */
+    uint32_t reported_term; /* The term of the system shard at the last report. */
     uint64_t reported_below, reported_count, reported_first;
-    uint64_t reported_id;  /* of the last ask, if no answer to it can come any more; 0 */
-    uint64_t report_at_us; /* UINT64_MAX: nothing to report */
-    struct rpc report;     /* the last one */
+    /* The id of the last SNAPSHOT request if it had ended before the last report, and otherwise 0
+     * (SNAPSHOT-4). */
+    uint64_t reported_id;
+    /* The time of the next report, or UINT64_MAX if there is nothing new to report. */
+    uint64_t report_at_us;
+    struct rpc report; /* The RPC of the last LIVE message. */
 };
 
 void snapshots_open(struct snapshots *snapshots);
-/* The transaction's fiber is woken when its snapshot has come. */
+/* Requests a snapshot for a transaction. When it arrives, it is stored in the transaction, and the
+ * transaction's fiber is woken. */
 void snapshot_request(struct cluster *cluster, struct ticket *ticket);
 void snapshot_cancel(struct ticket *ticket);
 void snapshot_on_answer(struct cluster *cluster);
-/* The transaction reads at its snapshot no more. */
+/* Releases the transaction's snapshot, if it has one. */
 void snapshot_drop(struct cluster *cluster, struct txn *txn);
-/* Messages of the turn before are gone. */
+/* Begins a new turn of the event loop, after which the last request can no longer be joined. */
 void snapshot_on_turn(struct cluster *cluster);
 void snapshot_on_configuration(struct cluster *cluster);
-/* The system shard has taken the last report, or not. */
+/* Handles the reply to a LIVE report, or its loss. */
 void snapshot_on_reported(struct cluster *cluster);
 void snapshot_on_deadline(struct cluster *cluster);
-/* A new incarnation: everything asked for is lost. */
+/* Abandons the requests in flight and queues their transactions again, because the daemon was
+ * declared dead. */
 void snapshot_forget(struct cluster *cluster);
 
 #endif

@@ -1,16 +1,13 @@
-/* txn.c: what does a transaction do between its statements, and what when a request of it is
- * refused?
+/* txn.c: transactions in the SQL daemon, with their statements, savepoints and retries.
  *
- *   open --commit--> (committer.c: COMMIT, or PREPARE and COMPLETE) --> freed
- *     |--only request carried the commit--> committed | unknown
- *     '--refused for good, deadlock, cancelled in a request that left something behind--> gone
+ *     open --COMMIT--> (committer.c) --> freed
+ *       |--an autocommit write includes the commit--> committed or unknown
+ *       '--deadlock, lost locks or rollback--> gone
  *
- * What is done when nobody took a request (refusal.h, txn_on_refusal):
- *
- *   plain read, nothing held in that shard   ask the new primary
- *   first request to that shard              nothing is held there: ask the new primary; if it is
- *                                            the transaction's only shard, under a new number (X8)
- *   anything else                            the locks are gone with the term: ABORTED (X1)
+ * When a request is lost or reaches a stale primary, txn_on_refusal retries it at the new primary
+ * if the transaction holds nothing in that shard yet. If that was the transaction's only shard, the
+ * retry uses a new transaction number, because the first request may still arrive (X8). If the
+ * transaction did hold locks in the shard, they are lost, and it aborts (X1).
  */
 #include "cluster/txn/txn.h"
 
@@ -19,13 +16,17 @@
 #include "cluster/temp_table/temp_table.h"
 #include "cluster/txn/committer.h"
 
-#define REPEAT_US        20000
-#define DOUBT_TIMEOUT_US 10000000 /* then the connection is closed (X7) */
-#define TXN_NAME_US      1000000  /* a new incarnation is there after some milliseconds */
+#define REPEAT_US 20000
+/* The client's connection is closed when a commit has been in doubt for this long (X7). */
+#define DOUBT_TIMEOUT_US 10000000
+/* How long a transaction waits for the daemon to register again, which normally takes milliseconds.
+ */
+#define TXN_NAME_US      1000000
 #define CONFIRMS_AT_ONCE 16
 
-/* Statements and requests have 32-bit numbers. A transaction that gets this far, for instance in a
- * stored procedure's endless loop, is rolled back. The numbers above it have special meanings. */
+/* Statements and requests have 32-bit numbers. A transaction that reaches this number, for instance
+ * in a stored procedure's endless loop, is rolled back. The numbers above it have special meanings.
+ */
 #define TXN_NUMBER_END (UINT32_MAX - 2)
 
 /* ---- opening and freeing ---- */
@@ -97,8 +98,8 @@ static void txn_shard_remove(struct txn *txn, struct txn_shard *entry) {
     *entry = txn->shards[--txn->shard_count];
 }
 
-/* Between two incarnations there is no name for a transaction: one that has asked for nothing yet
- * waits for the next. */
+/* Waits until the daemon has an incarnation, which is part of every transaction id. A transaction
+ * that has already sent requests does not wait, because it must abort anyway. */
 static enum status txn_await_name(struct txn *txn) {
     struct cluster *cluster = txn->cluster;
     uint64_t deadline_us = txn->waiter->now_us + TXN_NAME_US;
@@ -119,11 +120,12 @@ enum status txn_shard_touch(struct txn *txn, uint16_t shard, struct txn_shard **
     if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
     if (txn->lock_order == LOCK_ORDER_CONFLICTED) return STATUS_LOCK_TIMEOUT; /* LOCK-ORDER-3 */
     struct txn_shard *entry = txn_shard_find(txn, shard);
-    /* (V5) Meta does not wait for a dead daemon before it changes a table, so the plans of a
-     * transaction are valid only in the incarnation in which it began. */
+    /* The controller does not wait for a dead daemon before it changes a table. So a transaction's
+     * plans are valid only in the incarnation in which it began (V5). */
     if (txn->shard_count == 0 && (txn->incarnation == 0 || cluster->options.keeps_old_plans))
         txn->incarnation = cluster->incarnation;
-    bool is_lost = entry != NULL && entry->term != route->term; /* X1 */
+    /* A failover has lost the transaction's locks (X1). */
+    bool is_lost = entry != NULL && entry->term != route->term;
     bool is_too_long = entry != NULL && entry->request_count >= TXN_NUMBER_END;
     if (is_lost || is_too_long || txn->incarnation != cluster->incarnation) {
         txn_abandon(txn);
@@ -132,7 +134,8 @@ enum status txn_shard_touch(struct txn *txn, uint16_t shard, struct txn_shard **
     if (entry == NULL) entry = txn_shard_add(txn, shard, route->term);
     if (txn->watermark_entry.number == 0) low_watermark_add(cluster, &txn->watermark_entry);
     entry->request_count++;
-    entry->has_unconfirmed_unlock = false; /* the shard runs this request after it */
+    /* The shard executes this request after any earlier UNLOCK. */
+    entry->has_unconfirmed_unlock = false;
     *out = entry;
     return STATUS_OK;
 }
@@ -206,7 +209,8 @@ struct txn_outer txn_enter_statement(struct txn *txn) {
     return outer;
 }
 
-/* The outer one's next batch comes behind all that was written inside it. */
+/* Setting has_batch gives the outer statement's next batch a number above all writes of the nested
+ * statement. */
 void txn_leave_statement(struct txn *txn, const struct txn_outer *outer) {
     txn->statement_first = outer->statement_first;
     txn->reads_lock = outer->reads_lock;
@@ -238,10 +242,9 @@ uint32_t txn_next_batch(struct txn *txn) {
     return is_first ? txn->statement_first : txn_next_number(txn);
 }
 
-/* Counts a request whose answer is not waited for, and returns its message; NULL if the shard's
- * primary is gone, or if the transaction has run out of numbers and is rolled back. The next
- * request to the shard comes after it, and a lost one shows in the count that COMMIT and PREPARE
- * carry (X2). */
+/* Counts a request that gets no reply, and returns its message. Returns NULL if the shard's primary
+ * is gone, or if the transaction has run out of request numbers and was rolled back. The shard
+ * detects a lost request by the count in the next request, COMMIT or PREPARE (X2). */
 static struct message *txn_tell_shard(struct txn *txn, struct txn_shard *entry,
                                       enum message_kind kind) {
     if (entry->request_count >= TXN_NUMBER_END) {
@@ -255,7 +258,7 @@ static struct message *txn_tell_shard(struct txn *txn, struct txn_shard *entry,
 }
 
 static void txn_send_unlock(struct txn *txn, struct txn_shard *entry, struct unlock unlock) {
-    /* Also if the UNLOCK cannot be sent, because the locks may still be there. */
+    /* Set these even if the UNLOCK cannot be sent, because the shard may still hold the locks. */
     entry->has_unconfirmed_unlock = txn->has_unlocked = true;
     struct message *message = txn_tell_shard(txn, entry, MESSAGE_UNLOCK);
     if (message == NULL) return;
@@ -268,7 +271,8 @@ static void txn_send_unlock(struct txn *txn, struct txn_shard *entry, struct unl
 
 void txn_retract_locks(struct txn *txn, uint32_t lock_round) {
     if (txn->phase != TXN_PHASE_OPEN || lock_round == 0) return;
-    if (lock_round == txn->optimistic_round) return; /* LOCK-ORDER-2 */
+    /* Only a restart releases the locks of an optimistic statement (LOCK-ORDER-2). */
+    if (lock_round == txn->optimistic_round) return;
     for (uint32_t i = 0; i < txn->shard_count; i++)
         if (txn->shards[i].lock_round == lock_round)
             txn_send_unlock(txn, &txn->shards[i], (struct unlock){.lock_round = lock_round});
@@ -282,7 +286,8 @@ void txn_unlock_rows(struct txn *txn, uint16_t shard, uint32_t table_id, struct 
     txn_send_unlock(txn, entry, unlock);
 }
 
-/* Asks up to CONFIRMS_AT_ONCE shards other than `shard`, and returns how many it has asked. */
+/* Asks up to CONFIRMS_AT_ONCE shards other than `shard` to confirm their UNLOCK messages. Returns
+ * the number of RPCs that it has started. */
 static uint32_t txn_ask_confirms(struct txn *txn, uint16_t shard, struct rpc *rpcs) {
     uint32_t count = 0;
     for (uint32_t i = 0; i < txn->shard_count && count < CONFIRMS_AT_ONCE; i++) {
@@ -310,7 +315,7 @@ enum status txn_confirm_unlocks(struct txn *txn, uint16_t shard) {
     }
     txn->has_unlocked = false;
     if (status == STATUS_OK || status == STATUS_CANCELLED) return status;
-    txn_abandon(txn); /* a shard has lost the transaction (X1) or one of its requests (X2) */
+    txn_abandon(txn); /* A shard has lost the transaction (X1) or one of its requests (X2). */
     return STATUS_ABORTED;
 }
 
@@ -365,10 +370,10 @@ bool txn_is_untouched(const struct txn *txn) { return txn->snapshot == 0 && !txn
 enum status txn_restart(struct txn *txn, uint32_t savepoint) {
     if (txn->phase == TXN_PHASE_OPEN && txn->shard_count > 0) {
         committer_abort(txn);
-        txn->watermark_entry.number = 0; /* the shards refuse the old number from now on */
+        txn->watermark_entry.number = 0; /* The shards refuse the old number from now on. */
     }
     snapshot_drop(txn->cluster, txn);
-    return txn_rollback_to(txn, savepoint); /* temporary tables */
+    return txn_rollback_to(txn, savepoint); /* This undoes the writes to temporary tables. */
 }
 
 /* ---- lock attempts ---- */
@@ -378,7 +383,7 @@ bool txn_is_in_attempt(const struct txn *txn) { return txn->attempt_round != 0; 
 void txn_begin_attempt(struct txn *txn) {
     CHECK(!txn_is_in_attempt(txn));
     txn->attempt_round = txn_next_lock_round(txn);
-    txn->has_batch = true; /* The attempt's writes get numbers of their own. */
+    txn->has_batch = true; /* The attempt's writes get statement numbers of their own. */
     txn->attempt_savepoint = txn_savepoint(txn);
 }
 
@@ -406,7 +411,8 @@ void txn_abandon(struct txn *txn) {
     txn->cluster->abort_count++;
 }
 
-/* The request found no primary that would take it: wait for news, for a while. */
+/* Waits briefly for a new configuration before a retry. Returns UNAVAILABLE once the request has
+ * been retried for REQUEST_TIMEOUT_US. */
 static enum status txn_repeat_later(struct txn *txn, uint64_t *since_us) {
     struct cluster *cluster = txn->cluster;
     if (*since_us == 0) *since_us = cluster->now_us;
@@ -414,13 +420,16 @@ static enum status txn_repeat_later(struct txn *txn, uint64_t *since_us) {
     return cluster_wait_change(cluster, txn->waiter, cluster->now_us + REPEAT_US);
 }
 
+/* Prepares the retry of a locking or writing request that found no primary. That is possible only
+ * for the transaction's first request to the shard. Otherwise the transaction aborts (X1). */
 static enum status txn_repeat_counted(struct txn *txn, uint16_t shard, uint64_t *since_us) {
     struct txn_shard *entry = txn_shard_find(txn, shard);
     if (entry != NULL && (entry->is_answered || entry->request_count > 1)) {
         txn_abandon(txn);
         return STATUS_ABORTED;
     }
-    if (txn->shard_count == 1) { /* X8: under a new number, whatever became of the old one */
+    /* The lost request may still arrive, so abort the old number and retry under a new one (X8). */
+    if (txn->shard_count == 1) {
         committer_abort(txn);
         txn->watermark_entry.number = 0;
     } else if (entry != NULL) {
@@ -464,15 +473,16 @@ void txn_forget_rpc(struct txn *txn, struct rpc *rpc) {
     rpc_forget(txn->cluster, rpc);
 }
 
-/* ---- the end ---- */
+/* ---- commit and rollback ---- */
 
 static uint64_t doubt_deadline_us(const struct committer_result *result) {
     if (result->state != RESULT_IN_DOUBT) return UINT64_MAX;
     return result->doubt_since_us + DOUBT_TIMEOUT_US;
 }
 
-/* Neither KILL nor a closed connection interrupts a commit, because the session must keep its
- * tables (V4) until the outcome is known. A shutdown leaves the commit to committer.c. */
+/* Suspends the fiber until the committer knows the outcome. Neither KILL nor a closed connection
+ * interrupts this, because the session must keep using its tables until then (V4). After a shutdown
+ * or DOUBT_TIMEOUT_US in doubt, it returns UNKNOWN_OUTCOME and the committer continues alone. */
 static enum status txn_await(struct txn *txn, struct committer_result *result) {
     struct waiter *waiter = txn->waiter;
     struct cluster *cluster = txn->cluster;
@@ -533,7 +543,9 @@ enum txn_finish { FINISH_COMMIT, FINISH_PREPARE };
 static enum status txn_finish(struct txn *txn, enum txn_finish how, uint64_t *session_floor_out) {
     enum status status = STATUS_OK;
     bool is_outdated = txn->incarnation != 0 && txn->incarnation != txn->cluster->incarnation;
-    if (is_outdated && txn->shard_count + txn->read_count > 0) txn_abandon(txn); /* V5 */
+    /* The daemon was declared dead since the transaction began, so its plans may be outdated (V5).
+     */
+    if (is_outdated && txn->shard_count + txn->read_count > 0) txn_abandon(txn);
     if (txn->phase == TXN_PHASE_GONE) status = STATUS_ABORTED;
     if (txn->phase == TXN_PHASE_UNKNOWN) status = STATUS_UNKNOWN_OUTCOME;
     if (txn->phase == TXN_PHASE_OPEN && txn->shard_count > 0) {

@@ -1,10 +1,13 @@
-/* cluster/txn/txn.h: a transaction inside cluster/: what it touched and where.
+/* cluster/txn/txn.h: the SQL daemon's state of a transaction, for the files inside cluster/.
  *
- *   (TXN-1) shards[] holds the shards where it has locking or writing requests, each with the term
- *       of the first (X1) and how many they are (X2). Plain reads leave no entry.
- *   (TXN-2) `number` is drawn by the first such request; 0 before.
- *   (TXN-3) A statement's requests carry its first internal number, its write batches rising ones,
- *       so that a failing batch is undone alone and a failing statement whole (X9).
+ *   (TXN-1) shards[] lists the shards to which the transaction has sent locking or writing
+ *       requests. Each entry has the shard's term at the first request (X1) and the number of
+ *       requests (X2). Non-locking reads add no entry.
+ *   (TXN-2) The transaction gets its number with its first locking or writing request. The number
+ *       is 0 until then.
+ *   (TXN-3) One SQL statement may use several internal statement numbers. Its reads and its first
+ *       batch of writes carry the first, and each later batch carries a higher one. So a shard can
+ *       undo either a single failed batch or the whole statement (X9).
  */
 #ifndef CLUSTER_TXN_TXN_H
 #define CLUSTER_TXN_TXN_H
@@ -17,73 +20,95 @@
 
 enum txn_phase {
     TXN_PHASE_OPEN,
-    TXN_PHASE_COMMITTED, /* with its only request */
-    TXN_PHASE_GONE,      /* certainly not committed, its shards are told */
-    TXN_PHASE_UNKNOWN,   /* its only request may or may not have committed it */
+    /* An autocommit write has committed the transaction with its own request. */
+    TXN_PHASE_COMMITTED,
+    /* The transaction has certainly aborted, and a committer is telling its shards. */
+    TXN_PHASE_GONE,
+    TXN_PHASE_UNKNOWN, /* An autocommit write may or may not have committed the transaction. */
 };
 
-/* How the current statement orders its locks. lock_order.c draws the states. */
+/* The way in which the current statement orders its locks. lock_order.c has the state diagram. */
 enum lock_order {
-    LOCK_ORDER_BATCHED,     /* It locks in batches, and waits where it meets a lock. */
-    LOCK_ORDER_RESTARTABLE, /* It has kept InnoDB's order so far, and may become optimistic. */
-    LOCK_ORDER_ROW_BY_ROW,  /* It has restarted. */
-    LOCK_ORDER_OPTIMISTIC,  /* It locks in batches, and does not wait. */
-    LOCK_ORDER_CONFLICTED,  /* It would have had to wait, and must restart. */
+    LOCK_ORDER_BATCHED, /* The statement locks in batches, and waits when it meets a lock. */
+    /* The statement has kept InnoDB's lock order so far, and may become optimistic. */
+    LOCK_ORDER_RESTARTABLE,
+    LOCK_ORDER_ROW_BY_ROW, /* The statement has restarted, and locks one row at a time. */
+    LOCK_ORDER_OPTIMISTIC, /* The statement locks in batches, and does not wait. */
+    LOCK_ORDER_CONFLICTED, /* The statement would have had to wait, and must restart. */
 };
 
 struct txn_shard {
     uint16_t shard;
     uint32_t term;
     uint32_t request_count;
-    uint32_t write_statement;    /* internal number of its last write */
-    uint32_t lock_round;         /* of its last tentative request (X15) */
-    bool has_unconfirmed_unlock; /* no request with an answer has followed its last UNLOCK */
+    uint32_t write_statement; /* The internal statement number of the last write to this shard. */
+    /* The lock round of the last locking request to this shard, or 0 if it was not tentative (X15).
+     */
+    uint32_t lock_round;
+    /* The last request to this shard was an UNLOCK, so the shard may still hold those locks. */
+    bool has_unconfirmed_unlock;
     bool has_written;
-    bool is_answered; /* one of its requests was accepted here */
-    bool is_waiting;  /* one was left unanswered by a killed statement: the next undo ends it */
+    bool is_answered; /* The shard has accepted at least one request of the transaction. */
+    /* A request of a killed statement may still wait in the shard. The next ROLL_BACK cancels it.
+     */
+    bool is_waiting;
 };
 
 struct txn {
-    struct list_link link;      /* in cluster->txns or free_txns */
-    struct list_link live_link; /* in snapshots->live while snapshot != 0 */
+    struct list_link link;      /* In cluster->txns or cluster->free_txns. */
+    struct list_link live_link; /* In snapshots->live while the transaction has a snapshot. */
     struct cluster *cluster;
     struct waiter *waiter;
     struct txn_options options;
     enum txn_phase phase;
-    uint32_t incarnation;                   /* of the daemon when it began */
-    struct watermark_entry watermark_entry; /* TXN-2 */
+    uint32_t incarnation; /* The incarnation of the daemon in which the transaction began. */
+    struct watermark_entry watermark_entry; /* Holds the transaction's number (TXN-2). */
     uint64_t snapshot, fence;
-    uint32_t snapshot_schema; /* newest dictionary version when the snapshot was asked for */
-    uint64_t rows_written;    /* in all shards, for txn_weight */
+    /* The newest dictionary version at the time when the snapshot was requested. */
+    uint32_t snapshot_schema;
+    uint64_t rows_written; /* The number of rows written in all shards, for txn_weight. */
     struct ticket ticket;
-    uint32_t statement, statement_first; /* TXN-3 */
-    bool has_batch;                      /* of this statement: the first has its number */
-    uint32_t attempt_round;              /* of the lock attempt under way; 0: there is none */
-    uint32_t attempt_savepoint;          /* undoing it returns here */
-    bool reads_lock;                     /* txn_set_reads */
-    uint32_t lock_round_last;            /* X15 */
-    bool has_unlocked;                   /* some shard may have an unconfirmed UNLOCK */
-    enum lock_order lock_order;          /* X16 */
-    uint32_t optimistic_round;           /* LOCK-ORDER-1; 0: the statement has had none */
-    uint32_t lock_order_steps;           /* LOCK-ORDER-4 */
-    struct txn_shard *shards;            /* TXN-1 */
+    /* The last internal statement number used, and the first of the current statement (TXN-3). */
+    uint32_t statement, statement_first;
+    /* The statement has used statement_first for a batch, so the next batch needs a new number. */
+    bool has_batch;
+    /* The lock round of the current lock attempt, or 0 outside an attempt. */
+    uint32_t attempt_round;
+    uint32_t attempt_savepoint; /* The savepoint to which undoing the lock attempt returns. */
+    bool reads_lock; /* Reads without a locking clause take shared locks (txn_set_reads). */
+    /* The last number that was used for a round of tentative locks (X15). */
+    uint32_t lock_round_last;
+    bool has_unlocked; /* Some shard may have has_unconfirmed_unlock set. */
+    enum lock_order lock_order;
+    /* The lock round of the optimistic statement, or 0 if there was none (LOCK-ORDER-1). */
+    uint32_t optimistic_round;
+    /* Counts the statement's locked rows and nested statements (LOCK-ORDER-4). */
+    uint32_t lock_order_steps;
+    /* The participants (TXN-1). It points to shards_inline until that is too small. */
+    struct txn_shard *shards;
     uint32_t shard_count, shard_capacity;
     struct txn_shard shards_inline[4];
-    uint64_t read_count, read_bytes; /* requests of its scans, and rows in their answers */
-    struct slice branch;             /* its name (X13), in txn_arena; empty: it is none */
-    struct slice branch_owner;       /* in txn_arena, from txn_prepare on */
-    uint16_t branch_shard;           /* that decides for it */
+    /* The number of READ requests sent, and the total size of the rows received. */
+    uint64_t read_count, read_bytes;
+    /* The XID of an XA branch (X13), in txn_arena. It is empty for other transactions. */
+    struct slice branch;
+    struct slice branch_owner; /* The account that prepared the XA branch, in txn_arena. */
+    uint16_t branch_shard;     /* The shard that records the outcome of the XA branch. */
     struct txn_error error;
-    struct locals *locals;  /* tables of the session that it wrote; or NULL */
-    struct arena txn_arena; /* keeps a chunk over its lives */
+    /* The session's temporary tables if the transaction has written to one, and otherwise NULL. */
+    struct locals *locals;
+    struct arena txn_arena; /* It keeps a chunk of memory when the struct is reused. */
 };
 
-/* NULL: it has none there. */
+/* Returns the transaction's entry for a shard, or NULL if it has neither locked nor written there.
+ */
 struct txn_shard *txn_shard_find(struct txn *txn, uint16_t shard);
-/* The entry for a next locking or writing request, its number counted already. ABORTED when the
- * term is another one than before. */
+/* Counts a new locking or writing request to a shard, and returns the shard's entry in *out. If the
+ * shard's term has changed since the transaction's first request there, it rolls the transaction
+ * back and returns ABORTED (X1). */
 MUST_USE enum status txn_shard_touch(struct txn *txn, uint16_t shard, struct txn_shard **out);
-/* The same for a write of this batch, which txn_undo_from may have to undo there. */
+/* Counts a write request like txn_shard_touch, and records its statement number for txn_undo_from.
+ */
 MUST_USE enum status txn_shard_write(struct txn *txn, uint16_t shard, uint32_t statement,
                                      struct txn_shard **out);
 /* Returns the weight by which a deadlock's victim is chosen (X10). As in InnoDB it counts the rows
@@ -94,75 +119,81 @@ static inline uint32_t txn_weight(const struct txn *txn) {
         holds_locks = txn->shards[i].is_answered;
     return (uint32_t)MIN(txn->rows_written + holds_locks, (uint64_t)INT32_MAX);
 }
-/* Takes S unless it has one: (fiber). */
+/* Takes a snapshot unless the transaction has one, and suspends the fiber until it arrives. */
 MUST_USE enum status txn_need_snapshot(struct txn *txn);
-/* A request was refused or lost. OK: repeat it, a new configuration may be there. Else the status
- * for sql/; whatever ends the transaction has ended it. `since_us` starts at 0 and bounds the
- * repetitions. */
+/* Describes a request that was refused or lost. */
 struct txn_refusal {
     const struct rpc *rpc;
-    enum status status; /* of the answer; UNAVAILABLE: lost */
-    bool is_counted;    /* a locking or writing request; CANCELLED: it may still wait there */
+    enum status status; /* The status of the reply, or UNAVAILABLE if the request was lost. */
+    bool is_counted;    /* The request locks or writes, so it has a request number (X2). */
 };
+/* Decides what happens after a request was refused or lost. Returns OK, after a short wait, if the
+ * caller should send it again. Any other status is the statement's error, and the transaction has
+ * been rolled back if the refusal requires that. *since_us limits the total time of the retries,
+ * and must be 0 at the first call. */
 MUST_USE enum status txn_on_refusal(struct txn *txn, const struct txn_refusal *refusal,
                                     uint64_t *since_us);
-/* Ends it in all its shards: nothing was or will be committed. */
+/* Rolls the transaction back in all its shards, without waiting and without freeing it. */
 void txn_abandon(struct txn *txn);
-/* The write that carried COMMIT_AFTER is lost or refused for its term: (fiber) what became of it?
- * OK: committed; rows_out: what the lost answer said. ABORTED: certainly not. UNKNOWN_OUTCOME.
- * CANCELLED. */
+/* Finds out whether a write with COMMIT_AFTER has committed, after its reply was lost or was a
+ * refusal (X7). Returns OK with the row counts of the lost reply, ABORTED, or UNKNOWN_OUTCOME. */
 MUST_USE enum status txn_resolve_autocommit(struct txn *txn, uint16_t shard,
                                             struct change_result *rows_out);
-/* (fiber) The same for one whose fiber was cancelled while it waited: it is ended, unless it has
- * committed: OK. CANCELLED: it has not. UNKNOWN_OUTCOME. */
+/* Tries to abort a write with COMMIT_AFTER whose statement was killed. Returns CANCELLED if it has
+ * aborted, OK if it had already committed, or UNKNOWN_OUTCOME. */
 MUST_USE enum status txn_cancel_autocommit(struct txn *txn, uint16_t shard,
                                            struct change_result *rows_out);
-/* A killed statement leaves requests behind in this shard. */
+/* Records that a request of a killed statement may still wait for a lock in this shard. */
 void txn_note_waiting(struct txn *txn, uint16_t shard);
-/* A locking or writing request is given up: one that is under way may still wait there. */
+/* Abandons the RPC of a locking or writing request. If it is still in flight, the next undo cancels
+ * it in the shard. */
 void txn_forget_rpc(struct txn *txn, struct rpc *rpc);
-/* The write that carried COMMIT_AFTER was answered OK. */
+/* Finishes the transaction after its write with COMMIT_AFTER has succeeded. */
 void txn_committed_with_write(struct txn *txn);
-/* Rows of a table that is being copied are read, not locked or written: OLD_SCHEMA until its
- * successor is there. */
+/* Returns OLD_SCHEMA if ALTER TABLE is copying the table. Its rows may then be read, but neither
+ * locked nor written, and the statement must wait for the new table. */
 MUST_USE static inline enum status txn_check_writable(const struct table *table) {
     bool is_frozen = (table->definition->options & TABLE_FROZEN) != 0;
     return is_frozen ? STATUS_OLD_SCHEMA : STATUS_OK;
 }
-/* The internal number of the statement's next write batch (TXN-3). */
+/* Assigns the internal statement number for the statement's next batch of writes (TXN-3). */
 uint32_t txn_next_batch(struct txn *txn);
-/* What it writes from now on has this number, or a higher one. */
+/* Returns a lower bound of the internal statement numbers of all future writes. */
 static inline uint32_t txn_coming_batch(const struct txn *txn) {
     return txn->has_batch ? txn->statement + 1 : txn->statement_first;
 }
-/* Undoes the batch that has this statement number, without waiting. */
+/* Undoes all writes from this internal statement number on. It does not wait for the shards. */
 void txn_undo_from(struct txn *txn, uint32_t statement);
-/* The round of a request that is not tentative by itself: 0, except under LOCK-ORDER-1. */
+/* Returns the lock round for an ordinary request. It is 0, which means that the request may wait,
+ * unless the statement is optimistic (LOCK-ORDER-1). */
 static inline uint32_t txn_lock_round(const struct txn *txn) {
     return txn->lock_order >= LOCK_ORDER_OPTIMISTIC ? txn->optimistic_round : 0;
 }
-/* The number of a new round of tentative lock requests (X15). */
+/* Returns the number for a new round of tentative lock requests (X15). An optimistic statement
+ * keeps its single round. */
 static inline uint32_t txn_next_lock_round(struct txn *txn) {
     if (txn_lock_round(txn) != 0) return txn->optimistic_round;
     if (++txn->lock_round_last == 0) txn->lock_round_last = 1;
     return txn->lock_round_last;
 }
-/* Takes back the locks of that round in all shards, without waiting. The caller has undone the
- * round's writes. */
+/* Releases the tentative locks of a round in all shards, without waiting. The caller must have
+ * undone the round's writes. */
 void txn_retract_locks(struct txn *txn, uint32_t lock_round);
-/* Called before a request waits for a lock that a tentative one has met. Returns LOCK_TIMEOUT if
- * the statement is optimistic, and must restart instead. */
+/* Checks whether the statement may wait for a lock that a tentative request has met. Returns
+ * LOCK_TIMEOUT if the statement is optimistic and must restart instead. */
 MUST_USE enum status txn_admit_wait(struct txn *txn);
-/* Counts rows that locking scans have handed on, and inner statements (LOCK-ORDER-4). */
+/* Counts rows that locking scans have returned, and nested statements, towards the limits of
+ * LOCK-ORDER-4. */
 void txn_count_lock_steps(struct txn *txn, uint32_t count);
 /* Releases the locks of rows that were read and rejected (packed u64 hashes), without waiting. */
 void txn_unlock_rows(struct txn *txn, uint16_t shard, uint32_t table_id, struct slice key_hashes);
-/* (fiber) Called, if has_unlocked is set, before a request to `shard` that may wait for a lock.
- * Waits until the other shards have carried out the transaction's UNLOCKs. A late one would leave
- * locks that are out of order, and the wait could close a cycle with them (X15). */
+/* Waits until all shards other than `shard` have executed the transaction's UNLOCK messages. Call
+ * it before a request that may wait for a lock, if has_unlocked is set. A late UNLOCK would leave
+ * locks that are out of order, and the wait could form a deadlock with them (X15). */
 MUST_USE enum status txn_confirm_unlocks(struct txn *txn, uint16_t shard);
 void txn_set_error(struct txn *txn, const struct txn_error *error);
-/* Only a primary has uncommitted rows, so such a transaction never reads at a backup. */
+/* Returns whether the transaction reads uncommitted rows. Only a primary has those, so such a
+ * transaction never reads from a backup. */
 static inline bool txn_reads_dirty(const struct txn *txn) {
     return txn->options.isolation == ISOLATION_READ_UNCOMMITTED;
 }

@@ -1,8 +1,9 @@
-/* unique_entry.c: finds rows by their unique keys through the hidden tables of the indexes.
+/* unique_entry.c: looks up and locks unique keys through their index tables.
  *
- * A read through a unique index asks every shard, because the index entries lie with their rows.
- * The index's hidden table is sharded by the key instead, and its entry holds the row's primary
- * key. A statement that must know whether keys are taken therefore asks one shard for each key.
+ * A read through a unique index must ask every shard, because secondary index entries are stored
+ * with their rows. The index table, which enforces uniqueness, is sharded by the unique key
+ * instead, and each of its entries holds the row's primary key. A statement that only needs to know
+ * whether keys are in use therefore asks one shard for each key.
  */
 #include "cluster/cluster_private.h"
 #include "cluster/temp_table/temp_table.h"
@@ -14,10 +15,10 @@ bool table_has_entries(const struct table *table, uint32_t index) {
            !table_is_local(table);
 }
 
-/* The keys that one partition's hidden table is asked for. */
+/* The keys to look up in the index table of one partition. */
 struct entry_points {
     struct buffer positions;
-    uint32_t *rows; /* the place in the spec of each position */
+    uint32_t *rows; /* For each key, the index of its row in the spec. */
     uint32_t count;
 };
 
@@ -89,7 +90,8 @@ enum status txn_lock_entries(struct txn *txn, const struct entry_spec *spec, str
     struct entry_points points = {.rows = arena_array(arena, uint32_t, spec->count)};
     for (uint32_t first = 0; first < spec->count; first++) {
         int32_t partition = partitions[first];
-        if (partition == PARTITION_NONE) continue; /* It has no partition, or was read already. */
+        /* The row belongs to no partition, or was read with an earlier row. */
+        if (partition == PARTITION_NONE) continue;
         points.positions = buffer_of(arena);
         points.count = 0;
         for (uint32_t i = first; i < spec->count; i++) {

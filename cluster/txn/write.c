@@ -1,31 +1,33 @@
-/* write.c: rows and the entries of their unique indexes, one request a table and shard.
+/* write.c: writes batches of rows, and maintains the index tables of their unique indexes.
  *
- *   writes -> ops, each for a target (the table, or the hidden table of a unique index) and a
- *             shard; each partition has targets of its own
- *          -> groups: | target, shard | ops | where each came from |
- *   Groups are sent together and answered in any order.
+ * Each row write becomes one or more operations. An operation has a target, which is the table or
+ * the index table of a unique index, and a shard. Each partition has its own targets. The
+ * operations for one target and shard form a group, which is one WRITE request. Groups are normally
+ * sent in parallel.
  *
- *   (WRITE-1) A batch has a statement number of its own: when one group is refused, the others are
- *       undone with it, and nothing else of the statement (X9).
- *   (WRITE-2) The refusal that is reported is the one of the earliest write, of the earliest index:
- *       as if rows had been written one after the other.
- *   (WRITE-3) A batch that is one group, in the only shard of an autocommit transaction, carries
- *       the commit with it. When its answer is lost, the outcome is asked for (X7). If it is
- *       certainly aborted and was the transaction's first request, it is sent again under a new
- *       number (X8).
- *   (WRITE-4) An index that is not public yet may lack the entry of an old row: a delete is a put
- *       and a delete, so that it succeeds either way (V3).
- *   (WRITE-5) An update that brings a row into another partition deletes it in the one and inserts
- *       it in the other, with its entries.
- *   (WRITE-6) A row that is too long for a record goes as a stub. When all groups are accepted, its
- *       parts follow under the batch's number, one under way at a time (NOTES: Long values).
- *   (WRITE-7) Locks are taken in the order of the writes, a row before its unique entries, as in
- *       InnoDB (X15). Several groups are therefore sent with tentative locks and do not wait. If
- *       one meets a lock, all are undone and the batch is written in pieces: the writes before the
- *       locked one, that write with one waiting group at a time, and then the rest. In a lock
- *       attempt the batch fails instead, and the caller chooses the order.
- *   (WRITE-8) InnoDB finds a duplicate of a unique key before it waits for a range of a secondary
- *       index. So a write whose row has met a range first tries its entries alone, and undoes them.
+ *   (WRITE-1) A batch has its own statement number. When one group is refused, the batch's other
+ *       groups are undone, but the statement's earlier batches are not (X9).
+ *   (WRITE-2) If several groups are refused, the error of the earliest write and then of the
+ *       earliest index is reported, as if the rows had been written one after the other.
+ *   (WRITE-3) If a batch is a single group in the only shard of an autocommit transaction, its
+ *       request also commits. When the reply is lost, the daemon asks for the outcome (X7). If the
+ *       transaction has aborted and this was its first request, the batch is sent again under a new
+ *       transaction number (X8).
+ *   (WRITE-4) An index that is not public yet may lack the entry of an old row. Its entries are
+ *       therefore deleted by a put followed by a delete, which succeeds in both cases (V3).
+ *   (WRITE-5) An update that moves a row to another partition is a delete in the old partition and
+ *       an insert in the new one, including the row's index table entries.
+ *   (WRITE-6) A row that is too long for a log record is written as a stub (row/format/stub.h).
+ *       When all groups have been accepted, the parts with its long values follow one at a time,
+ *       under the batch's statement number.
+ *   (WRITE-7) Locks are taken in the order of the writes, and a row is locked before its unique
+ *       keys, as in InnoDB (X15). Parallel groups therefore take tentative locks and do not wait.
+ *       If one meets a lock, all are undone and the batch is written in pieces: first the writes
+ *       before the blocked one, then that write with one waiting group at a time, and then the
+ *       rest. Inside a lock attempt the batch fails instead, and the caller chooses the order.
+ *   (WRITE-8) InnoDB reports a duplicate unique key before it waits for a range lock in a secondary
+ *       index. So a write whose row has met a range lock first tries only its index table entries,
+ *       and undoes them again.
  */
 #include "base/grow.h"
 #include "cluster/cluster_private.h"
@@ -38,24 +40,28 @@
 
 #define GROUP_BYTES_MAX MIB
 #define GROUP_OPS_MAX   1000
-#define OP_HEAD_BYTES   16 /* its kind and two sizes */
-/* The piece after a lock wait is small and the next ones double, so that a batch with many locked
- * rows is not sent again and again as a whole. */
+/* An upper bound for the encoded kind and the two sizes of an operation. */
+#define OP_HEAD_BYTES 16
+/* The piece after a lock wait has this many writes, and later pieces double in size. So a batch
+ * with many locked rows is not resent as a whole after every wait. */
 #define PIECE_WRITES_FIRST 16
 
+/* The row write and the index from which an operation came, for error reports. */
 struct write_origin {
     uint32_t write, index;
 };
 
-/* Where ops go: the table itself (index 0) or the hidden table of a unique index. */
+/* The stored table to which operations go. It is the base table for index 0, and otherwise the
+ * index table of that unique index. */
 struct write_target {
     uint32_t table_id;
     uint32_t index;
 };
-/* All targets of the table, or of one of its partitions. */
+/* All targets of an unpartitioned table, or of one partition. */
 struct write_targets {
-    struct write_target *targets; /* by index; [0] has the rows */
-    struct write_group **open;    /* by target and place: takes more ops */
+    struct write_target *targets; /* Parallel to the table's indexes. */
+    /* For each target and shard, the group that takes further operations, or NULL. */
+    struct write_group **open;
 };
 
 struct write_group {
@@ -67,7 +73,7 @@ struct write_group {
     enum status status;
 };
 
-/* WRITE-6 */
+/* A long row whose stub is in the batch, and whose parts must still be sent (WRITE-6). */
 struct long_row {
     const struct write_target *target;
     uint16_t shard;
@@ -82,23 +88,28 @@ struct write_batch {
     const struct schema_table *entry;
     struct arena *arena;
     const struct route_map *map;
-    struct write_targets **partitions; /* by place; NULL: no row was for it yet */
-    const struct write_targets *at;    /* those of the row at hand */
+    /* The targets of each partition, or NULL until a row for it occurs. */
+    struct write_targets **partitions;
+    const struct write_targets *at; /* The targets for the current row. */
     struct write_group **groups;
     uint32_t group_count, group_capacity;
     struct long_row *long_rows;
     uint32_t long_count, long_capacity;
-    uint32_t write_first, write_end; /* the piece that is being written (WRITE-7) */
+    uint32_t write_first, write_end; /* The range of writes in the current piece (WRITE-7). */
     uint32_t write_at;
-    uint32_t lock_round;      /* of its groups; 0: they wait for locks */
-    uint32_t locked_at;       /* the earliest write that has met a lock; UINT32_MAX: none */
-    size_t group_bytes;       /* about what a group of the table's own ops will hold */
-    uint32_t statement;       /* WRITE-1 */
-    uint32_t statement_first; /* of its first piece */
-    bool checks_entries;      /* WRITE-8: of the write at locked_at, before it waits */
-    bool is_commit;           /* WRITE-3 */
-    bool is_first_request;    /* of its transaction */
-    bool is_too_large;        /* even a stub is: lists of keys are not cut */
+    /* The lock round of the current piece, or 0 if its groups wait for locks. */
+    uint32_t lock_round;
+    uint32_t locked_at;       /* The earliest write that has met a lock, or UINT32_MAX. */
+    size_t group_bytes;       /* The estimated size of a group, for which its buffer is reserved. */
+    uint32_t statement;       /* The statement number of the current piece (WRITE-1). */
+    uint32_t statement_first; /* The statement number of the batch's first piece. */
+    /* The write at locked_at must check its unique keys before it waits (WRITE-8). */
+    bool checks_entries;
+    bool is_commit;        /* The request also commits the transaction (WRITE-3). */
+    bool is_first_request; /* The transaction has sent no locking or writing request before. */
+    /* Some row is too long even as a stub, because its lists of multi-valued keys must stay inline.
+     */
+    bool is_too_large;
 };
 
 /* ---- building ---- */
@@ -118,7 +129,8 @@ static struct write_group *group_add(struct write_batch *batch, const struct wri
     return group;
 }
 
-/* An op, for the shard of the row that it writes (deletes: wrote). */
+/* An operation before it is assigned to a group. `partition` is the partition key, which selects
+ * the shard. */
 struct batch_op {
     enum write_kind kind;
     struct slice key, row, partition;
@@ -131,7 +143,8 @@ static void group_put(struct write_group *group, const struct pack_op *op, uint3
     group->op_count++;
 }
 
-/* What the group's shard gets of a long row. Lives of a daemon may share a seed, but no nonce. */
+/* Returns the stub to send for a long row, and queues the row's parts. The stub's random id mixes
+ * in the registration nonce, because two incarnations of a daemon may have the same seed. */
 static struct slice batch_add_long(struct write_batch *batch, const struct write_group *group,
                                    const struct batch_op *op) {
     struct cluster *cluster = batch->txn->cluster;
@@ -168,7 +181,7 @@ static struct slice key_bytes(const struct key_layout *layout, struct slice row,
     return buffer_slice(&key);
 }
 
-/* The op on the table's own row. */
+/* Builds the operation that writes `row` in the base table. */
 static struct batch_op base_op(const struct write_batch *batch, enum write_kind kind,
                                struct slice row) {
     const struct table *table = batch->spec->table;
@@ -180,7 +193,8 @@ static struct batch_op base_op(const struct write_batch *batch, enum write_kind 
     return (struct batch_op){kind, key, row, partition};
 }
 
-/* The entry of a row in a unique index; false: it has none. */
+/* Builds the operation for the row's entry in an index table, except for its kind. Returns false if
+ * the row has no entry, because its unique key contains a NULL. */
 static bool hidden_op(const struct write_batch *batch, uint32_t index, struct slice row,
                       struct batch_op *op_out) {
     const struct table *table = batch->spec->table;
@@ -190,19 +204,22 @@ static bool hidden_op(const struct write_batch *batch, uint32_t index, struct sl
     stub_project(table->layout, row, hidden->base_columns, hidden->layout, &entry);
     op_out->row = buffer_slice(&entry);
     op_out->key = key_bytes(hidden->key, op_out->row, batch->arena);
-    op_out->partition = op_out->key; /* the whole key */
+    op_out->partition = op_out->key; /* An index table is sharded by its whole key. */
     return true;
 }
 
 static void hidden_delete(struct write_batch *batch, uint32_t index, struct batch_op *op) {
     if (batch->spec->table->definition->indexes[index].state != INDEX_PUBLIC) {
-        op->kind = WRITE_PUT; /* WRITE-4 */
+        op->kind = WRITE_PUT; /* The entry may not have been backfilled yet (WRITE-4). */
         batch_add(batch, index, op);
     }
     op->kind = WRITE_DELETE;
     batch_add(batch, index, op);
 }
 
+/* Adds the operations that keep one unique index in step with a row write. They depend on the
+ * index's schema state, as in F1: a delete-only index gets no new entries, and an index that is not
+ * public may lack old ones (V3). */
 static void batch_add_hidden(struct write_batch *batch, uint32_t index,
                              const struct row_write *write) {
     uint8_t state = batch->spec->table->definition->indexes[index].state;
@@ -228,13 +245,14 @@ static void batch_add_key(struct write_batch *batch, uint32_t index, enum write_
     struct buffer entry = buffer_of(batch->arena);
     struct batch_op op = {.kind = kind};
     enum status status = row_encode(hidden->layout, &value, &entry, &op.row);
-    CHECK(status == STATUS_OK); /* KEY-LIST-1 bounds the key */
+    CHECK(status == STATUS_OK); /* The key always fits, because KEY-LIST-1 bounds its size. */
     op.key = op.partition = key_bytes(hidden->key, op.row, batch->arena);
     batch_add(batch, index, &op);
 }
 
-/* Of a multi-valued index: the keys that only the old row has go, those of only the new one come.
- * Such an index is made with its table, so it is always public. */
+/* Maintains a unique multi-valued index. It deletes the keys that only the old row has, and inserts
+ * those that only the new row has. Such an index is always public, because it is created together
+ * with its table. */
 static void batch_add_keys(struct write_batch *batch, uint32_t index,
                            const struct row_write *write) {
     const struct index_definition *definition = &batch->spec->table->definition->indexes[index];
@@ -255,7 +273,7 @@ static void batch_add_keys(struct write_batch *batch, uint32_t index,
     }
 }
 
-/* A row's ops, all for the partition at hand. */
+/* Adds the operations for a row and its unique keys to the current partition's groups. */
 static void batch_add_row(struct write_batch *batch, const struct row_write *write) {
     struct batch_op op;
     switch (write->kind) {
@@ -311,7 +329,7 @@ static struct write_targets *targets_open(const struct write_batch *batch, uint3
     return targets;
 }
 
-/* The row's partition is at hand. */
+/* Makes the row's partition the current one. Returns OUT_OF_RANGE if the row belongs to none. */
 static enum status batch_turn_to(struct write_batch *batch, struct slice row) {
     const struct partition_rule *rule = batch->spec->table->partitions;
     int32_t place = rule == NULL ? 0 : partition_of_row(rule, row, batch->arena);
@@ -329,7 +347,8 @@ static enum status batch_place_row(struct write_batch *batch, const struct row_w
     if (status == STATUS_OK && is_partitioned && write->kind == ROW_UPDATE) {
         const struct write_targets *to = batch->at;
         status = batch_turn_to(batch, write->old_row);
-        if (status == STATUS_OK && batch->at != to) { /* WRITE-5 */
+        /* The row moves to another partition (WRITE-5). */
+        if (status == STATUS_OK && batch->at != to) {
             const struct row_write gone = {.kind = ROW_DELETE, .old_row = write->old_row};
             const struct row_write come = {.kind = ROW_INSERT, .row = write->row};
             batch_add_row(batch, &gone);
@@ -351,8 +370,8 @@ static enum status batch_build(struct write_batch *batch) {
     memset(batch->partitions, 0, partition_count * sizeof(struct write_targets *));
     batch->group_count = batch->group_capacity = batch->long_count = batch->long_capacity = 0;
     const struct row_write *first = &batch->spec->writes[batch->write_first];
-    size_t op_bytes =
-        2 * MAX(first->row.size, first->old_row.size); /* the key is part of the row */
+    /* An operation holds the key and the row, and the key is no longer than the row. */
+    size_t op_bytes = 2 * MAX(first->row.size, first->old_row.size);
     batch->group_bytes = MIN((batch->write_end - batch->write_first) * op_bytes /
                                  ((size_t)batch->map->shard_count * partition_count),
                              (size_t)GROUP_BYTES_MAX);
@@ -398,7 +417,8 @@ static void batch_forget(struct write_batch *batch) {
         txn_forget_rpc(batch->txn, &batch->groups[i]->rpc);
 }
 
-/* Sets the group's status. Returns CANCELLED when the fiber is. */
+/* Waits for the group's reply and sets group->status. Returns CANCELLED if the fiber is cancelled,
+ * and otherwise OK. */
 static enum status group_await(struct write_batch *batch, struct write_group *group) {
     group->status = rpc_wait(batch->txn->cluster, &group->rpc);
     if (group->status == STATUS_CANCELLED) {
@@ -420,12 +440,13 @@ static enum status batch_send_at_once(struct write_batch *batch) {
     return status;
 }
 
-/* WRITE-8 */
+/* Returns whether the current piece only checks the unique keys of a blocked write (WRITE-8). */
 static bool batch_is_check(const struct write_batch *batch) {
     return batch->checks_entries && batch->write_first == batch->locked_at;
 }
 
-/* The groups after a refused one are not sent, and keep the status OK. */
+/* Sends the groups one at a time, so that each may wait for its locks. It stops at the first
+ * refusal, and the unsent groups keep the status OK. */
 static enum status batch_send_in_order(struct write_batch *batch) {
     for (uint32_t i = 0; i < batch->group_count; i++) {
         if (batch_is_check(batch) && batch->groups[i]->target->index == 0) continue;
@@ -436,7 +457,7 @@ static enum status batch_send_in_order(struct write_batch *batch) {
     return STATUS_OK;
 }
 
-/* ---- what came back ---- */
+/* ---- replies ---- */
 
 static struct write_origin group_origin(const struct write_group *group) {
     struct write_origin origin = {0, group->target->index};
@@ -447,7 +468,9 @@ static struct write_origin group_origin(const struct write_group *group) {
     return origin;
 }
 
-/* A group that has met a lock has not tried its earlier ops, so no other refusal counts yet. */
+/* Returns whether the refusal of `group` takes precedence over that of `other` (WRITE-2). A lock
+ * conflict comes first, because the blocked group has not tried its earlier operations, one of
+ * which may fail too. */
 static bool group_precedes(const struct write_group *group, const struct write_group *other) {
     bool is_locked = group->status == STATUS_LOCK_NOWAIT;
     if (is_locked != (other->status == STATUS_LOCK_NOWAIT)) return is_locked;
@@ -455,7 +478,8 @@ static bool group_precedes(const struct write_group *group, const struct write_g
     return own.write < others.write || (own.write == others.write && own.index < others.index);
 }
 
-/* NULL: all went well. What ends the transaction comes first, then (WRITE-2). */
+/* Returns the refused group that determines the batch's result, or NULL if all succeeded. A refusal
+ * that affects the whole transaction comes first, and then the order of WRITE-2. */
 static struct write_group *batch_refused(const struct write_batch *batch) {
     struct write_group *worst = NULL;
     for (uint32_t i = 0; i < batch->group_count; i++) {
@@ -480,7 +504,7 @@ static enum status batch_fail(struct write_batch *batch, const struct write_grou
     return status;
 }
 
-/* Undoes the piece, so that it can be sent again. Returns END. */
+/* Undoes the current piece so that it can be sent again. Always returns END. */
 static enum status batch_take_back(struct write_batch *batch) {
     txn_undo_from(batch->txn, batch->statement);
     if (!txn_is_in_attempt(batch->txn)) txn_retract_locks(batch->txn, batch->lock_round);
@@ -488,7 +512,8 @@ static enum status batch_take_back(struct write_batch *batch) {
     return STATUS_END;
 }
 
-/* WRITE-7: the next try ends before the locked write, or is that write alone. */
+/* Undoes a piece that has met a lock, and shortens it. The next try ends before the blocked write,
+ * or is that write alone (WRITE-7). */
 static enum status batch_meet_lock(struct write_batch *batch, const struct write_group *group) {
     enum status status = txn_admit_wait(batch->txn);
     if (status != STATUS_OK) return batch_fail(batch, group, status);
@@ -499,13 +524,15 @@ static enum status batch_meet_lock(struct write_batch *batch, const struct write
     return batch_take_back(batch);
 }
 
-/* WRITE-3: OK: committed after all. END: send it again. */
+/* Finds the outcome of a request that included the commit (WRITE-3). Returns OK if it has
+ * committed, and END if the batch should be sent again. */
 static enum status batch_resolve(struct write_batch *batch, const struct write_group *group) {
     struct txn *txn = batch->txn;
-    struct change_result rows; /* a write knows them */
+    /* The counts are unused, because the caller knows how many rows it wrote. */
+    struct change_result rows;
     enum status status = txn_resolve_autocommit(txn, group->shard, &rows);
     if (status != STATUS_ABORTED) return status;
-    if (!batch->is_first_request) { /* The locks under which the rows were read are gone. */
+    if (!batch->is_first_request) { /* The locks under which the rows were read are lost. */
         txn_abandon(txn);
         return STATUS_ABORTED;
     }
@@ -513,9 +540,9 @@ static enum status batch_resolve(struct write_batch *batch, const struct write_g
     return STATUS_END;
 }
 
-/* ---- parts (WRITE-6) ---- */
+/* ---- the parts of long rows (WRITE-6) ---- */
 
-/* A batch of one group, in the place of those before. */
+/* Sends one part of a long row and waits for the reply. Its group replaces the batch's groups. */
 static enum status part_send(struct write_batch *batch, const struct long_row *row,
                              const struct stub_part *part) {
     struct buffer key = buffer_of(batch->arena), bytes = key;
@@ -529,7 +556,8 @@ static enum status part_send(struct write_batch *batch, const struct long_row *r
     return batch_send_at_once(batch);
 }
 
-/* Until one is refused: then that is the batch's only group. */
+/* Sends the parts of all long rows. It stops at the first refusal, and leaves the refused group as
+ * the batch's only group. */
 static enum status batch_send_parts(struct write_batch *batch) {
     for (uint32_t i = 0; i < batch->long_count; i++) {
         struct stub_part part = {0};
@@ -544,20 +572,20 @@ static enum status batch_send_parts(struct write_batch *batch) {
     return STATUS_OK;
 }
 
-/* ---- the whole ---- */
+/* ---- the batch ---- */
 
 static bool is_only_shard(const struct txn *txn, uint16_t shard) {
     return txn->shard_count == 0 || (txn->shard_count == 1 && txn->shards[0].shard == shard);
 }
 
-/* WRITE-7. Returns 0 if the piece may wait for its locks. */
+/* Returns the lock round for the current piece, or 0 if the piece may wait for locks (WRITE-7). */
 static uint32_t batch_lock_round(const struct write_batch *batch) {
     if (txn_is_in_attempt(batch->txn)) return batch->txn->attempt_round;
     bool is_tentative = batch->group_count > 1 && batch->write_first != batch->locked_at;
     return is_tentative ? txn_next_lock_round(batch->txn) : txn_lock_round(batch->txn);
 }
 
-/* One try. END: to be repeated. */
+/* Builds and sends the current piece once. Returns END if the caller must try again. */
 static enum status batch_try(struct write_batch *batch, uint64_t *since_us) {
     struct txn *txn = batch->txn;
     enum status status = batch_build(batch);
@@ -578,7 +606,8 @@ static enum status batch_try(struct write_batch *batch, uint64_t *since_us) {
     if (status != STATUS_OK) {
         bool is_killed_commit = status == STATUS_CANCELLED && batch->is_commit;
         batch_forget(batch);
-        if (batch->long_count > 0) txn_undo_from(txn, batch->statement); /* no stub lacks parts */
+        /* No stub may stay without its parts. */
+        if (batch->long_count > 0) txn_undo_from(txn, batch->statement);
         struct change_result rows;
         if (is_killed_commit) return txn_cancel_autocommit(txn, batch->groups[0]->shard, &rows);
         return status;
@@ -597,7 +626,9 @@ static enum status batch_try(struct write_batch *batch, uint64_t *since_us) {
     struct txn_refusal refusal = {&group->rpc, group->status, true};
     status = txn_on_refusal(txn, &refusal, since_us);
     if (status != STATUS_OK) return batch_fail(batch, group, status);
-    return batch_take_back(batch); /* (WRITE-1) what other shards took would meet itself */
+    /* Undo the groups that other shards accepted, because the retry would find them as duplicates
+     * (WRITE-1). */
+    return batch_take_back(batch);
 }
 
 /* Chooses the piece after the one that was written (WRITE-7). */
