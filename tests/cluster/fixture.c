@@ -1,4 +1,4 @@
-/* fixture.c: see fixture.h. */
+/* fixture.c: the deterministic driver of the test cluster, with its network, clock and fibers. */
 #include "tests/cluster/fixture.h"
 
 #include <stdio.h>
@@ -78,7 +78,7 @@ static void node_tell_peer(struct test_cluster *test_cluster, struct test_cluste
     node_step_message(test_cluster, node, &message);
 }
 
-/* With REALM_TRACE in the environment: every message, on stderr. */
+/* Prints a message to stderr. It is called if TEST_CLUSTER_TRACE is set in the environment. */
 static void message_trace(struct test_cluster *test_cluster, const struct message *message) {
     struct arena arena;
     arena_open(&arena, &test_cluster->chunks.source, 0);
@@ -190,7 +190,7 @@ static void node_forget(struct test_cluster_node *node) {
     node->store = NULL;
     node->cluster = NULL;
     node->is_up = false;
-    CHECK(node->chunks.out_bytes == 0); /* nothing leaks */
+    CHECK(node->chunks.out_bytes == 0); /* The node must have freed all its memory. */
 }
 
 void test_cluster_kill(struct test_cluster *test_cluster, uint16_t number) {
@@ -210,10 +210,11 @@ void test_cluster_reconnect(struct test_cluster *test_cluster, uint16_t one, uin
                              *b = test_cluster_node(test_cluster, other);
     CHECK(a->is_up && b->is_up);
     for (struct test_cluster_message *posted = test_cluster->first; posted != NULL;
+         /* No node has the generation 0, so the message is never delivered. */
          posted = posted->next)
         if ((posted->from == one && posted->to == other) ||
             (posted->from == other && posted->to == one))
-            posted->to_generation = 0; /* of nobody */
+            posted->to_generation = 0;
     node_tell_peer(test_cluster, a, other, PEER_CLOSED);
     node_tell_peer(test_cluster, b, one, PEER_CLOSED);
     node_tell_peer(test_cluster, a, other, PEER_OPEN);
@@ -279,7 +280,8 @@ static uint64_t test_cluster_next_deadline(const struct test_cluster *test_clust
     return at_us;
 }
 
-/* Time moves to the next deadline, at most to until_us; false: it is there. */
+/* Advances time to the next deadline. If that is after until_us, it stops at until_us and returns
+ * false. */
 static bool test_cluster_pass_time(struct test_cluster *test_cluster, uint64_t until_us) {
     uint64_t at_us = MAX(test_cluster_next_deadline(test_cluster), test_cluster->now_us);
     if (at_us > until_us) {
@@ -324,7 +326,7 @@ void test_cluster_run_fibers(struct test_cluster *test_cluster, uint64_t limit_u
     while (!fibers_are_done(test_cluster)) {
         bool goes_on = test_cluster_do_something(test_cluster) ||
                        test_cluster_pass_time(test_cluster, until_us);
-        CHECK(goes_on); /* the fibers are not done in time */
+        CHECK(goes_on); /* This fails if the fibers do not finish in time. */
     }
     for (uint32_t i = 0; i < test_cluster->fiber_count; i++) {
         arena_close(&test_cluster->fibers[i].arena);

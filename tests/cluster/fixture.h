@@ -1,9 +1,9 @@
-/* tests/cluster/fixture.h: a whole pool in one thread: controller, storage nodes, SQL daemons with
- * fibers.
+/* tests/cluster/fixture.h: a test cluster of a controller, storage daemons and SQL daemons.
  *
- * The machines are the real ones, the disk is fake_disk, the configuration store fake_store.
- * Messages are encoded and decoded, delivered in the order in which they were sent; time moves to
- * the next deadline when nothing else is left to do. So every test is deterministic.
+ * The real state machines run in one thread, with fake_disk as the disk and fake_store as the
+ * configuration store. Messages are encoded, decoded, and delivered in the order in which they were
+ * sent. Time jumps to the next deadline when nothing else is left to do. Every test is therefore
+ * deterministic. Set TEST_CLUSTER_TRACE in the environment to print every message.
  */
 #ifndef TESTS_CLUSTER_FIXTURE_H
 #define TESTS_CLUSTER_FIXTURE_H
@@ -29,15 +29,18 @@ struct test_cluster_node {
     struct controller *controller;
     struct store *store;
     struct cluster *cluster;
-    struct chunks chunks; /* its memory: a crash takes all back */
+    /* The node's memory source, which also detects leaks when the node is killed. */
+    struct chunks chunks;
     uint8_t *memory;
     struct fake_disk *disk;
-    struct arena arena; /* of its effects */
+    struct arena arena; /* Holds the node's effects. */
     struct effects effects;
     uint64_t deadline_us;
     uint32_t generation;
-    uint32_t incarnation; /* as meta said; drivers know it from what passes by */
-    uint8_t busy_percent; /* that it is told to be */
+    /* The incarnation that the controller assigned, as read from the REGISTERED message. */
+    uint32_t incarnation;
+    /* The load that the node's events report. A test sets it to simulate an overload. */
+    uint8_t busy_percent;
     const char *stopped;
 };
 
@@ -57,15 +60,15 @@ struct test_cluster_fiber {
     struct test_cluster *test_cluster;
     struct cluster *cluster;
     void *argument;
-    struct arena arena; /* the statement's */
+    struct arena arena; /* Serves as the statement's arena. */
     bool is_done;
 };
 
 struct test_cluster_options {
     uint32_t storage_nodes, replicas, shards_per_node, sql_nodes;
     enum durability durability;
-    uint32_t row_bytes_max, part_bytes; /* of struct cluster_options */
-    uint32_t dictionary_part_bytes;     /* of struct controller_options */
+    uint32_t row_bytes_max, part_bytes; /* Passed on to struct cluster_options. */
+    uint32_t dictionary_part_bytes;     /* Passed on to struct controller_options. */
 };
 
 struct test_cluster {
@@ -80,33 +83,35 @@ struct test_cluster {
     struct test_cluster_fiber fibers[TEST_CLUSTER_FIBERS_MAX];
     uint32_t fiber_count;
     uint64_t nonce, message_count;
-    /* Messages for which this is true are lost; NULL: none. */
+    /* If this is not NULL, it is called for every message, and the message is lost if it returns
+     * true. */
     bool (*drops)(struct test_cluster *test_cluster, const struct message *message);
     void *drops_argument;
-    uint32_t ddl_wait_s; /* of ALTERs: how long they wait for others; 0: without an end */
+    uint32_t ddl_wait_s; /* How long ALTER TABLE waits for other transactions. 0 means no limit. */
 };
 
-/* Opens and starts everything; runs until every SQL daemon is ready. */
+/* Starts all nodes, and runs the cluster until every SQL daemon is ready. */
 struct test_cluster *test_cluster_open(const struct test_cluster_options *options);
 void test_cluster_close(struct test_cluster *test_cluster);
 struct test_cluster_node *test_cluster_node(struct test_cluster *test_cluster, uint16_t node);
-/* Forgets the machine; its connections close. Disk and configuration store stay. */
+/* Crashes a node and closes its connections. Its disk and the configuration store survive. */
 void test_cluster_kill(struct test_cluster *test_cluster, uint16_t node);
 void test_cluster_start(struct test_cluster *test_cluster, uint16_t node);
-/* Their connection closes, what is on its way is lost, and it opens again: nobody has died. */
+/* Closes and reopens the connection between two live nodes, and loses the messages in flight. */
 void test_cluster_reconnect(struct test_cluster *test_cluster, uint16_t one, uint16_t other);
-/* A fiber on that SQL daemon; it runs with the pool. */
+/* Starts `run` as a fiber on that SQL daemon. It executes while the cluster is being run. */
 struct test_cluster_fiber *test_cluster_spawn(struct test_cluster *test_cluster, uint16_t sql_node,
                                               void (*run)(struct test_cluster_fiber *fiber),
                                               void *argument);
-/* Until the fibers are done; CHECKs that this takes less than `limit_us` of the pool's time. */
+/* Runs the cluster until all fibers have finished. Fails the test if that takes more than
+ * `limit_us` of simulated time. */
 void test_cluster_run_fibers(struct test_cluster *test_cluster, uint64_t limit_us);
-/* Forgets the fibers that are not done: their daemon is about to be killed. */
+/* Discards the unfinished fibers. Call it before killing their SQL daemon. */
 void test_cluster_abandon_fibers(struct test_cluster *test_cluster);
-/* Spawns, and runs it to its end. */
+/* Starts `run` as a fiber, and runs the cluster until all fibers have finished. */
 void test_cluster_call(struct test_cluster *test_cluster, uint16_t sql_node,
                        void (*run)(struct test_cluster_fiber *fiber), void *argument);
-/* Until so many more messages were delivered. */
+/* Runs the cluster until `count` more messages have been delivered. */
 void test_cluster_run_messages(struct test_cluster *test_cluster, uint64_t count);
 void test_cluster_run_for(struct test_cluster *test_cluster, uint64_t us);
 

@@ -1,4 +1,4 @@
-/* fixture_tables.c: see fixture_tables.h. */
+/* fixture_tables.c: builds the small tables and simple statements of the cluster tests. */
 #include "tests/cluster/fixture_tables.h"
 
 #include "row/text/collation.h"
@@ -179,7 +179,7 @@ enum status test_cluster_lock(struct test_cluster_fiber *fiber, struct txn *txn,
     return get_value(fiber, txn, table, &spec, value_out);
 }
 
-/* The row, locked; then what the write says. */
+/* Locks and reads one row, and then applies `write` to it. */
 static enum status change_one(struct test_cluster_fiber *fiber, struct txn *txn,
                               const struct table *table, int64_t id, struct row_write *write) {
     struct scan_spec spec = {.table = table,
@@ -245,7 +245,7 @@ enum status test_cluster_scan_as(struct test_cluster_fiber *fiber, struct txn *t
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-/* value = value + parameter 0 */
+/* Builds the program for the assignment value = value + parameter 0. */
 static struct slice addition(struct test_cluster_fiber *fiber) {
     struct program_builder builder;
     struct buffer bytes = buffer_of(&fiber->arena);
@@ -295,7 +295,7 @@ enum status test_cluster_change_rows(struct test_cluster_fiber *fiber, struct tx
                                .extent = WRITE_WHOLE_STATEMENT};
     txn_begin_statement(txn);
     enum status status = txn_change(txn, &spec, &fiber->arena, result_out);
-    if (status == STATUS_UNSUPPORTED) { /* it has met a lock */
+    if (status == STATUS_UNSUPPORTED) { /* The pushed-down change has met a lock. */
         status = lock_rows(fiber, txn, &spec);
         if (status == STATUS_OK) status = txn_change(txn, &spec, &fiber->arena, result_out);
     }

@@ -1,4 +1,4 @@
-/* Facts of the cluster handle in a pool of one storage node: what embedded does. */
+/* test_cluster.c: basic operations on a cluster with one storage daemon, as in embedded mode. */
 #include <criterion/criterion.h>
 
 #include "tests/cluster/fixture_tables.h"

@@ -1,5 +1,7 @@
-/* test_number_limits.c: the ends of the counters that number statements and requests. Each test
- * moves a counter close to its end, because counting there would take hours. */
+/* test_number_limits.c: the overflow of statement numbers, request numbers and request ids.
+ *
+ * Each test sets a counter close to its limit, because counting up to it would take hours.
+ */
 #include <criterion/criterion.h>
 
 #include "cluster/cluster_private.h"
@@ -29,7 +31,7 @@ static struct txn *begin_with_row(struct test_cluster_fiber *fiber) {
     return txn;
 }
 
-/* The transaction has ended by itself, and has left neither row 0 nor its lock. */
+/* Checks that the transaction was rolled back, and has left neither row 0 nor its lock. */
 static void expect_rolled_back(struct test_cluster_fiber *fiber, struct txn *txn) {
     CHECK(txn_is_over(txn));
     CHECK(test_cluster_insert_now(fiber, test_cluster_table(fiber->cluster, "t"), 0, 2) ==
@@ -53,8 +55,8 @@ Test(number_limits, a_transaction_without_statement_numbers_is_rolled_back) {
     run_with_table(use_up_statement_numbers);
 }
 
-/* The shard has not counted along and would refuse the request too, so the request must not be
- * sent at all. */
+/* The test skips the request count ahead only in the SQL daemon, so the shard would refuse the
+ * request anyway. It therefore checks that the request is not even sent. */
 static void write_without_request_number(struct test_cluster_fiber *fiber) {
     struct txn *txn = begin_with_row(fiber);
     struct txn_shard *entry = &txn->shards[0];
@@ -83,14 +85,14 @@ Test(number_limits, a_transaction_without_request_numbers_is_rolled_back) {
     run_with_table(unlock_without_request_number);
 }
 
-/* Id 0 would mean that the request wants no answer. */
+/* Checks that request ids skip 0 when they wrap, because 0 means that no reply is wanted. */
 static void wrap_request_ids(struct test_cluster_fiber *fiber) {
     struct cluster *cluster = fiber->cluster;
     struct rpc rpc = {.waiter = &fiber->waiter};
     cluster->rpcs.sequence = UINT64_MAX;
     struct message *message = rpc_to_shard(cluster, &rpc, MESSAGE_ROLL_BACK, SHARD_SYSTEM);
     message->roll_back = (struct roll_back){cluster_incarnation(cluster), 1, 1, 1};
-    CHECK(rpc.id >= cluster->rpcs.slot_count); /* with any slot, the id would not be 0 */
+    CHECK(rpc.id >= cluster->rpcs.slot_count); /* The id is nonzero whichever slot it uses. */
     CHECK(rpc_wait(cluster, &rpc) == STATUS_OK);
     CHECK(test_cluster_commit(begin_with_row(fiber)) == STATUS_OK);
 }

@@ -1,4 +1,4 @@
-/* Facts of a pool whose processes die, all or some, and come back. */
+/* test_restart.c: crashes and restarts of some or all processes of a cluster. */
 #include <criterion/criterion.h>
 
 #include "tests/cluster/fixture_tables.h"
@@ -44,7 +44,7 @@ static void restart_all(const struct test_cluster_options *options) {
         test_cluster_start(test_cluster, test_cluster->nodes[i].node);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, wait_ready, NULL);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, expect_rows, NULL);
-    test_cluster_run_for(test_cluster, 5000000); /* everybody is in sync again */
+    test_cluster_run_for(test_cluster, 5000000); /* Let all replicas get in sync again. */
     if (options->storage_nodes > 1) test_cluster_kill(test_cluster, NODE_STORAGE_FIRST);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, expect_rows, NULL);
     test_cluster_close(test_cluster);
@@ -117,7 +117,8 @@ static void expect_outcomes(struct test_cluster_fiber *fiber) {
     }
 }
 
-/* Single-row inserts over both nodes' deaths, at any message. */
+/* Kills the storage daemons after varying numbers of messages while single-row inserts are running.
+ */
 Test(restart, an_acknowledged_insert_is_there_and_an_aborted_one_is_not) {
     for (uint64_t messages = 50; messages < 1200; messages += 61) {
         struct test_cluster *test_cluster =
@@ -148,7 +149,7 @@ static void insert_without_long_gaps(struct test_cluster_fiber *fiber) {
     }
 }
 
-/* It neither answers nor is disconnected, as a paused process. */
+/* The silent node behaves like a paused process, which neither answers nor disconnects. */
 Test(restart, a_silent_node_stops_nobody_for_a_second) {
     for (uint64_t messages = 50; messages < 800; messages += 61) {
         struct test_cluster *test_cluster =
@@ -164,17 +165,17 @@ Test(restart, a_silent_node_stops_nobody_for_a_second) {
         test_cluster_run_for(test_cluster, 3000000);
         test_cluster->drops = NULL;
         test_cluster_call(test_cluster, NODE_SQL_FIRST, expect_outcomes, outcomes);
-        test_cluster_run_for(test_cluster, 5000000); /* in sync again */
+        test_cluster_run_for(test_cluster, 5000000); /* Let the silent node get in sync again. */
         test_cluster_kill(test_cluster, (uint16_t)(2 * NODE_STORAGE_FIRST + 1 - silent));
         test_cluster_call(test_cluster, NODE_SQL_FIRST + 1, expect_outcomes, outcomes);
         test_cluster_close(test_cluster);
     }
 }
 
-/* What a daemon that is being given up and named anew says. */
+/* Observes the messages of a SQL daemon that is declared dead and then registers again. */
 struct naming {
     enum { NAMING_SILENT, NAMING_NAMELESS, NAMING_DONE } stage;
-    uint32_t nameless_count; /* requests of a transaction without an incarnation */
+    uint32_t nameless_count; /* The number of requests that carried the invalid incarnation 0. */
 };
 
 static bool hold_back_name(struct test_cluster *test_cluster, const struct message *message) {
@@ -223,8 +224,8 @@ Test(restart, what_a_daemon_asked_of_a_table_before_it_was_given_up_is_asked_aga
     test_cluster_close(test_cluster);
 }
 
-/* Simulator seed 293: its outcome was asked for under incarnation 0, and a copy of that ended who
- * took it. */
+/* A transaction id with incarnation 0 is not unique. A delayed QUERY_OUTCOME for such an id could
+ * abort an unrelated transaction. */
 Test(restart, a_transaction_that_begins_between_two_incarnations_waits_for_its_name) {
     struct test_cluster *test_cluster = test_cluster_open(&twin);
     struct naming naming = {.stage = NAMING_SILENT};
@@ -238,7 +239,8 @@ Test(restart, a_transaction_that_begins_between_two_incarnations_waits_for_its_n
     test_cluster_spawn(test_cluster, NODE_SQL_FIRST, insert_one, NULL);
     test_cluster_run_for(test_cluster, 200000);
     naming.stage = NAMING_DONE;
-    test_cluster_reconnect(test_cluster, NODE_SQL_FIRST, NODE_META_FIRST); /* registers at once */
+    /* The reconnect makes the daemon register at once. */
+    test_cluster_reconnect(test_cluster, NODE_SQL_FIRST, NODE_META_FIRST);
     test_cluster_run_fibers(test_cluster, 2000000);
     cr_assert_neq(cluster_incarnation(cluster), 0);
     cr_assert_eq(naming.nameless_count, 0);

@@ -1,7 +1,9 @@
-/* Facts of a foreign key that comes to a table with rows (meta/constraint.c): when its requester is
- * asked for the proof, whom that keeps waiting, and what is left when it does not come.
+/* test_constraint.c: adding a foreign key to a table that has rows (meta/constraint.c).
  *
- * The key is t (value) -> p (id). Nobody looks at rows here: the proof says what it is told to. */
+ * The tests check when the controller asks the requester to validate the rows, which transactions
+ * it waits for first, and what remains if the validation fails or never ends. The foreign key is t
+ * (value) -> p (id). No rows are really validated, because each test chooses the result.
+ */
 #include <criterion/criterion.h>
 
 #include "tests/cluster/fixture_tables.h"
@@ -15,10 +17,10 @@ static const struct test_cluster_options wide = {
 
 struct adding {
     enum constraint_state state;
-    uint16_t index_count; /* that come with it: 0 or 1 */
+    uint16_t index_count; /* The number of indexes that are added with the foreign key, 0 or 1. */
     enum status proof;
     bool is_asked;
-    enum status status; /* BUSY: under way */
+    enum status status; /* The result of the change, or BUSY while it is in progress. */
 };
 
 static const struct table_definition *child_at(struct test_cluster *test_cluster, uint16_t node) {
@@ -133,7 +135,7 @@ Test(constraint, whose_proof_fails_goes_with_its_index) {
     }
 }
 
-/* CONSTRAINT-1, in each version that a daemon hears of. */
+/* Checks CONSTRAINT-1 in every dictionary version that a SQL daemon receives. */
 Test(constraint, that_needs_no_proof_is_not_public_before_its_index) {
     for (enum constraint_state state = CONSTRAINT_UNUSED; state <= CONSTRAINT_TRUSTED; state++) {
         struct test_cluster *test_cluster = open_both();
@@ -155,14 +157,15 @@ Test(constraint, that_needs_no_proof_is_not_public_before_its_index) {
     }
 }
 
-/* ---- transactions of before ---- */
+/* ---- transactions that began before the change ---- */
 
 struct writing {
     const char *table;
     int64_t first_id;
 };
 
-/* Writes in all shards at once, and commits when it is cancelled. */
+/* Writes to all shards, and keeps the transaction open until the fiber is cancelled. Then it
+ * commits. */
 static void write_and_stay(struct test_cluster_fiber *fiber) {
     const struct writing *writing = fiber->argument;
     struct schema *schema = schema_hold(fiber->cluster);
@@ -195,7 +198,8 @@ static struct test_cluster_fiber *request(struct test_cluster *test_cluster,
     return fiber;
 }
 
-/* CONSTRAINT-2, CONSTRAINT-3: later ones are let in; the second is awaited, the third is not. */
+/* The validation waits for the first writer, and for the second, which began while the first was
+ * open. It does not wait for the third, and blocks none of them (CONSTRAINT-2, CONSTRAINT-3). */
 Test(constraint, is_proven_behind_the_writers_of_before_and_those_that_met_them) {
     static const char *const tables[] = {"t", "p"};
     for (uint32_t i = 0; i < 4; i++) {
@@ -218,14 +222,15 @@ Test(constraint, is_proven_behind_the_writers_of_before_and_those_that_met_them)
     }
 }
 
-/* A statement that takes its time. */
+/* Holds a dictionary version until the fiber is cancelled, like a slow statement. */
 static void hold_version(struct test_cluster_fiber *fiber) {
     struct schema *schema = schema_hold(fiber->cluster);
     while (waiter_wait(&fiber->waiter, WAIT_CLUSTER) == WAIT_WOKEN) continue;
     schema_release(fiber->cluster, schema);
 }
 
-/* Killed or timed out while it waits for a transaction or a statement, which goes on. */
+/* The change is killed or times out while it waits for a transaction or a statement, which
+ * continues. */
 Test(constraint, that_is_given_up_is_gone_when_its_requester_hears_of_it) {
     for (uint32_t i = 0; i < 8; i++) {
         struct test_cluster *test_cluster = open_both();
@@ -274,9 +279,9 @@ Test(constraint, is_seen_by_who_wanted_to_empty_its_parent_meanwhile) {
     close_both(test_cluster);
 }
 
-/* ---- deaths ---- */
+/* ---- crashes ---- */
 
-#define MESSAGES_MAX 100 /* more than the change has */
+#define MESSAGES_MAX 100 /* This exceeds the number of messages that the change needs. */
 
 Test(constraint, survives_its_controller_at_any_message) {
     for (uint64_t messages = 1; messages < MESSAGES_MAX; messages += 3) {
@@ -334,7 +339,7 @@ Test(constraint, whose_requester_dies_is_proven_or_gone) {
     cr_assert(made_count > 0 && gone_count > 0);
 }
 
-/* ---- a SQL daemon that is declared dead, but goes on (V5) ---- */
+/* ---- a SQL daemon that is declared dead but keeps running (V5) ---- */
 
 static bool is_between_meta_and_other(struct test_cluster *test_cluster,
                                       const struct message *message) {
@@ -350,7 +355,7 @@ static bool keeps_the_death_secret(struct test_cluster *test_cluster,
     return is_news || is_between_meta_and_other(test_cluster, message);
 }
 
-/* Plans an insert, and runs it when it is cancelled. */
+/* Plans an insert, and executes the old plan after the fiber is cancelled. */
 static void insert_later(struct test_cluster_fiber *fiber) {
     struct schema *schema = schema_hold(fiber->cluster);
     const struct table *table = test_cluster_table(fiber->cluster, "t");

@@ -1,4 +1,4 @@
-/* Facts of schema changes: steps, deaths in the middle, lost answers. */
+/* test_ddl.c: online schema changes, with concurrent writers, crashes and lost replies. */
 #include <criterion/criterion.h>
 
 #include "meta/controller_private.h"
@@ -169,13 +169,14 @@ Test(ddl, tables_are_renamed_all_at_once) {
     test_cluster_call(test_cluster, NODE_SQL_FIRST + 1, expect_swapped, NULL);
     cr_assert(!has_table(test_cluster, NODE_SQL_FIRST, "x"));
     test_cluster_kill(test_cluster, NODE_META_FIRST);
-    test_cluster_start(test_cluster, NODE_META_FIRST); /* as it is in the store */
+    /* The new controller reads the dictionary from the configuration store. */
+    test_cluster_start(test_cluster, NODE_META_FIRST);
     test_cluster_run_for(test_cluster, 3000000);
     test_cluster_call(test_cluster, NODE_SQL_FIRST + 1, expect_swapped, NULL);
     test_cluster_close(test_cluster);
 }
 
-/* The object `x` of a database, which others change, too. */
+/* Applies a change of this kind to the dictionary object `x`. */
 static enum status change_object(struct test_cluster_fiber *fiber, enum ddl_kind kind,
                                  uint32_t based_on) {
     struct ddl_change change = {.kind = kind,
@@ -186,7 +187,7 @@ static enum status change_object(struct test_cluster_fiber *fiber, enum ddl_kind
     return cluster_ddl(fiber->cluster, &fiber->waiter, &change);
 }
 
-/* t gets the name u, and x, if it had any bytes, the name y. */
+/* Renames the table t to u. If `object` is not empty, the object x is renamed to y with it. */
 static enum status rename_with_object(struct test_cluster_fiber *fiber, struct slice object,
                                       uint32_t based_on) {
     struct ddl_rename rename = {TEST_CLUSTER_DATABASE, SLICE_LITERAL("t"), TEST_CLUSTER_DATABASE,
@@ -368,7 +369,7 @@ Test(ddl, lost_answers_of_the_store_repeat_nothing) {
     }
 }
 
-/* A change is under way; its controller ends and comes back; the change is done. */
+/* Restarts the controller after `messages` messages of a schema change, which must still finish. */
 static void change_without_controller(struct test_cluster *test_cluster,
                                       void (*change)(struct test_cluster_fiber *),
                                       uint64_t messages) {
@@ -419,7 +420,7 @@ Test(ddl, a_change_whose_daemon_dies_ends_and_others_go_on) {
     }
 }
 
-/* ---- giving up ---- */
+/* ---- abandoned changes ---- */
 
 static void rest(struct test_cluster_fiber *fiber, uint64_t us) {
     uint64_t until_us = fiber->waiter.now_us + us;
@@ -429,7 +430,8 @@ static void rest(struct test_cluster_fiber *fiber, uint64_t us) {
     }
 }
 
-/* It began before the change and ends after it was given up: nothing of it is lost. */
+/* Runs a transaction that begins before a schema change and ends after the change was abandoned.
+ * None of its writes may be lost. */
 static void write_for_long(struct test_cluster_fiber *fiber) {
     struct schema *schema = schema_hold(fiber->cluster);
     const struct table *table = schema_table(schema, TEST_CLUSTER_DATABASE, SLICE_LITERAL("t"));
@@ -465,7 +467,8 @@ static void add_plain(struct test_cluster_fiber *fiber) {
     *status_out = test_cluster_add_index(fiber, "t", "more", TEST_CLUSTER_PLAIN);
 }
 
-/* One shard has taken the definition, the other waits for the transaction: both go on as before. */
+/* Abandons a schema change that one shard has applied while the other still waits for a
+ * transaction. Both shards must continue with the old definition. */
 static void give_up_beside_a_transaction(void (*change)(struct test_cluster_fiber *),
                                          uint32_t wait_s, enum status expected) {
     struct test_cluster *test_cluster = test_cluster_open(&wide);
@@ -503,11 +506,11 @@ Test(ddl, a_change_waits_for_transactions_as_long_as_it_is_told) {
     give_up_beside_a_transaction(add_unique, 1, STATUS_TIMEOUT);
 }
 
-/* Transactions of two rows, one after the other, each of which stays for a while. */
+/* A writer that runs two-row transactions one after the other, and keeps each open for stay_us. */
 struct steady {
     int64_t next_id;
     uint64_t stay_us, until_us;
-    uint64_t longest_us; /* that a row was refused */
+    uint64_t longest_us; /* The longest time for which an insert was refused. */
 };
 
 static void insert_patiently(struct test_cluster_fiber *fiber, struct txn *txn,
@@ -538,7 +541,8 @@ static void write_steadily(struct test_cluster_fiber *fiber) {
     }
 }
 
-/* Of four such writers, for so long; the change is made before they end. */
+/* Runs a schema change while four steady writers are active for `for_us`. Returns the longest time
+ * for which an insert was refused. The change must finish before the writers do. */
 static uint64_t longest_beside_a_change(struct test_cluster *test_cluster, uint64_t stay_us,
                                         uint64_t for_us) {
     struct steady writers[4];
@@ -558,7 +562,8 @@ static uint64_t longest_beside_a_change(struct test_cluster *test_cluster, uint6
     return longest_us;
 }
 
-/* SHARD-SERVICE-1 */
+/* A change that waits for a long transaction blocks other writers only briefly (SHARD-SERVICE-1).
+ */
 Test(ddl, a_change_that_waits_for_a_transaction_lets_others_write) {
     struct test_cluster *test_cluster = test_cluster_open(&wide);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, create_plain, NULL);
@@ -584,7 +589,8 @@ static void drop_one(struct test_cluster_fiber *fiber) {
     *status_out = cluster_ddl(fiber->cluster, &fiber->waiter, &change);
 }
 
-/* Such as the table lock for which the transaction waits that the change waits for. */
+/* Table locks are dictionary objects. The transaction that the change waits for may itself wait for
+ * a table lock, so dropping an object must not queue after the change. */
 Test(ddl, an_object_goes_while_a_change_waits_for_a_transaction) {
     struct test_cluster *test_cluster = test_cluster_open(&wide);
     enum status altered = STATUS_BUSY, dropped = STATUS_BUSY;
@@ -631,7 +637,8 @@ static enum status copy_rows(struct test_cluster_fiber *fiber, const struct ddl_
     return status;
 }
 
-/* The same definition again; an outcome other than OK is told instead of copying. */
+/* Rebuilds the table t with the same definition. If `outcome` is not OK, it reports that failure to
+ * the controller instead of copying the rows. */
 static enum status rebuild(struct test_cluster_fiber *fiber, enum status outcome) {
     struct schema *schema = schema_hold(fiber->cluster);
     struct ddl_copying copying;

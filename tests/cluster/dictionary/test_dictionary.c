@@ -1,4 +1,4 @@
-/* Facts of how SQL daemons come by the dictionary when pushes are lost or late. */
+/* test_dictionary.c: how SQL daemons receive the dictionary when updates are lost or late. */
 #include <criterion/criterion.h>
 
 #include "tests/cluster/fixture_tables.h"
@@ -12,7 +12,7 @@ static void create_database(struct test_cluster_fiber *fiber) {
     CHECK(cluster_ddl(fiber->cluster, &fiber->waiter, &change) == STATUS_OK);
 }
 
-/* The first push to the second daemon. */
+/* Drops the first DICTIONARY message to the second SQL daemon. */
 static bool lose_a_push(struct test_cluster *test_cluster, const struct message *message) {
     bool *is_lost = test_cluster->drops_argument;
     if (*is_lost || message->header.kind != MESSAGE_DICTIONARY) return false;
@@ -20,8 +20,8 @@ static bool lose_a_push(struct test_cluster *test_cluster, const struct message 
     return *is_lost;
 }
 
-/* Simulator seed 3084: it said its old version after each push that followed, which meta took for a
- * late report. */
+/* A daemon that missed an update must request the whole dictionary. It is not enough to keep
+ * reporting its old version, because the controller would take that for a late report. */
 Test(dictionary, a_daemon_that_missed_a_push_gets_the_whole_dictionary) {
     struct test_cluster *test_cluster = test_cluster_open(&wide);
     bool is_lost = false;
@@ -45,7 +45,7 @@ struct late {
     struct arena arena;
 };
 
-/* All that meta says to the second SQL daemon, but for changes of the dictionary. */
+/* Delays all messages from the controller to the second SQL daemon, except dictionary changes. */
 static bool make_late(struct test_cluster *test_cluster, const struct message *message) {
     struct late *late = test_cluster->drops_argument;
     const struct message_header *header = &message->header;
@@ -56,7 +56,8 @@ static bool make_late(struct test_cluster *test_cluster, const struct message *m
     return true;
 }
 
-/* Simulator seed 8553: it could not ask for the whole yet, and then took the older one for all. */
+/* The daemon cannot request the whole dictionary before it is registered. It must remember to do
+ * so, because the delayed first transfer is older than the update that it dropped. */
 Test(dictionary, a_push_that_overtakes_the_registration_is_made_up_for) {
     struct test_cluster *test_cluster = test_cluster_open(&wide);
     struct test_cluster_node *second = test_cluster_node(test_cluster, NODE_SQL_FIRST + 1);
@@ -120,7 +121,7 @@ static uint32_t object_count(struct test_cluster *test_cluster, const char *data
 }
 
 struct traffic {
-    bool is_deaf; /* the controller hears no request for a part */
+    bool is_deaf; /* Drops all DICTIONARY_NEXT requests. */
     uint32_t transfer_count, part_max;
     size_t size_max;
 };
@@ -135,7 +136,7 @@ static bool watch_traffic(struct test_cluster *test_cluster, const struct messag
     return traffic->is_deaf && message->header.kind == MESSAGE_DICTIONARY_NEXT;
 }
 
-/* DICTIONARY-PUSH-2 */
+/* Transfers have flow control (DICTIONARY-PUSH-2). */
 Test(dictionary, a_part_is_sent_only_when_the_daemon_asks_for_it) {
     struct test_cluster *test_cluster = test_cluster_open(&small_parts);
     struct traffic traffic = {.is_deaf = true};

@@ -1,9 +1,9 @@
-/* Facts of EXCHANGE PARTITION (meta/exchange.c): deaths in the middle, older statements. */
+/* test_exchange.c: EXCHANGE PARTITION with crashes and with older statements (meta/exchange.c). */
 #include <criterion/criterion.h>
 
 #include "tests/cluster/fixture_tables.h"
 
-/* `parted` has one partition. Each table has row 1, with this value at first. */
+/* The initial value of row 1 in the tables `plain` and `parted`. `parted` has one partition. */
 enum { OF_PLAIN = 10, OF_PARTED = 20 };
 
 struct trial {
@@ -44,7 +44,7 @@ static struct test_cluster *test_cluster_of(struct trial *trial) {
     return test_cluster;
 }
 
-/* Until meta waits for the word that all is ready. */
+/* Runs the exchange up to the point where the controller waits for cluster_ddl_copied. */
 static struct ddl_copying prepare(struct test_cluster_fiber *fiber) {
     const struct trial *trial = fiber->argument;
     struct schema *schema = schema_hold(fiber->cluster);
@@ -77,7 +77,8 @@ static void exchange(struct test_cluster_fiber *fiber) {
     trial->status = cluster_ddl_copied(fiber->cluster, &fiber->waiter, &copying, STATUS_OK);
 }
 
-/* The table takes writes, and its unique key is that of its rows. */
+/* Returns the value of row 1, and checks that the table accepts writes and that its unique index
+ * matches its rows. */
 static int64_t value_in(struct test_cluster_fiber *fiber, const char *name) {
     const struct table *table = test_cluster_table(fiber->cluster, name);
     int64_t value;
@@ -94,11 +95,12 @@ static void look(struct test_cluster_fiber *fiber) {
     struct schema *schema = schema_hold(fiber->cluster);
     uint32_t count = 0;
     for (uint64_t id = 1; id < 20; id++) count += schema_table_by_id(schema, id) != NULL;
-    CHECK(count == 2); /* no copy is left */
+    CHECK(count == 2); /* No hidden copy of a table is left. */
     schema_release(fiber->cluster, schema);
 }
 
-/* false: it was over before. */
+/* Kills `node` after `messages` messages of an exchange. Returns false if the exchange had already
+ * finished by then. */
 static bool exchange_with_death(struct trial *trial, uint16_t node, uint64_t messages) {
     struct test_cluster *test_cluster = test_cluster_of(trial);
     test_cluster_spawn(test_cluster, NODE_SQL_FIRST, exchange, trial);
@@ -134,7 +136,7 @@ Test(exchange, whose_daemon_dies_is_made_whole_or_not_at_all) {
     }
 }
 
-/* EXCHANGE-2 */
+/* Both tables refuse writes while a statement still holds the old dictionary (EXCHANGE-2). */
 static void exchange_beside_a_reader(struct test_cluster_fiber *fiber) {
     const struct ddl_copying copying = prepare(fiber);
     struct schema *older = schema_hold(fiber->cluster);

@@ -1,5 +1,4 @@
-/* test_schema.c: versions of the dictionary that share what is equal, and a whole one that comes in
- * parts. */
+/* test_schema.c: copy-on-write dictionary versions, and transfers of the dictionary in parts. */
 #include <criterion/criterion.h>
 
 #include "base/random.h"
@@ -39,7 +38,7 @@ static void put_numbered(struct cow_map *cow_map, uint64_t id) {
     schema_entry_release(&chunks, entry);
 }
 
-/* Versions of a shelf beside sets of flags: whatever is done to one changes no other. */
+/* Compares several versions of a map with a model under random operations. */
 Test(schema, versions_of_a_shelf_do_not_change_each_other, .init = setup, .fini = teardown) {
     enum { IDS = 2000, VERSIONS = 8 };
     static bool model[VERSIONS][IDS];
@@ -77,7 +76,8 @@ Test(schema, versions_of_a_shelf_do_not_change_each_other, .init = setup, .fini 
     }
 }
 
-static uint32_t parent_id; /* that the tables refer to; 0: none */
+/* The table that the foreign keys of new tables reference, or 0 for no foreign key. */
+static uint32_t parent_id;
 
 static void add_foreign_key(struct table_definition *definition) {
     static const uint16_t column = 1;
@@ -134,13 +134,13 @@ static uint32_t child_keys_of(const struct schema *schema, uint32_t id) {
     return table->child_key_count == 0 ? 0 : (uint32_t)table->child_keys[0].table_id;
 }
 
-/* DICTIONARY-SCHEMA-4 */
+/* Checks DICTIONARY-SCHEMA-4. */
 Test(schema, a_table_knows_in_each_version_who_refers_to_it, .init = setup, .fini = teardown) {
     struct schemas schemas;
     schemas_open(&schemas, &chunks);
     cr_assert_eq(push(&schemas, (struct dictionary){.version = 1}, 1, 2), STATUS_OK);
     struct schema *before = schemas.newest;
-    before->foreign_key_count++; /* a statement holds it */
+    before->foreign_key_count++; /* Hold the version, as a statement would. */
     cr_assert_eq(child_keys_of(before, 1), 0);
     parent_id = 1;
     cr_assert_eq(push(&schemas, (struct dictionary){.from_version = 1, .version = 2}, 3, 1),
@@ -153,7 +153,7 @@ Test(schema, a_table_knows_in_each_version_who_refers_to_it, .init = setup, .fin
     cr_assert_eq(schema_constraint(schemas.newest, database, CONSTRAINT_FOREIGN_KEY, name), 3);
     cr_assert_eq(schema_constraint(schemas.newest, database, CONSTRAINT_CHECK, name), 0);
     cr_assert_eq(push(&schemas, (struct dictionary){.from_version = 2, .version = 3}, 3, 1),
-                 STATUS_OK); /* without it */
+                 STATUS_OK); /* The new definition has no foreign key. */
     cr_assert_eq(child_keys_of(schemas.newest, 1), 0);
     cr_assert_eq(schema_constraint(schemas.newest, database, CONSTRAINT_FOREIGN_KEY, name), 0);
     schemas_close(&schemas);
@@ -196,7 +196,8 @@ Test(schema, a_whole_dictionary_counts_when_its_last_part_is_there, .init = setu
     cr_assert_eq(push(&schemas, part, 21, 10), STATUS_OK);
     cr_assert_not_null(schema_table_by_id(schemas.newest, 1));
     cr_assert_not_null(schema_table_by_id(schemas.newest, 30));
-    /* the next one loses its second part: nothing changes, and the whole is asked for */
+    /* The next transfer loses its second part, so the dictionary stays unchanged and must be
+     * requested again. */
     part = (struct dictionary){.version = 10, .has_more = 1};
     cr_assert_eq(push(&schemas, part, 1, 1), STATUS_BUSY);
     part.part = 2;
@@ -205,7 +206,7 @@ Test(schema, a_whole_dictionary_counts_when_its_last_part_is_there, .init = setu
     schemas_close(&schemas);
 }
 
-/* DICTIONARY-PUSH-3 */
+/* Checks DICTIONARY-PUSH-3. */
 Test(schema, a_change_between_two_parts_enters_the_transfer, .init = setup, .fini = teardown) {
     struct schemas schemas;
     schemas_open(&schemas, &chunks);
@@ -214,7 +215,7 @@ Test(schema, a_change_between_two_parts_enters_the_transfer, .init = setup, .fin
     cr_assert_eq(push(&schemas, first, 1, 1), STATUS_BUSY);
     cr_assert_eq(push(&schemas, (struct dictionary){.from_version = 9, .version = 10}, 7, 1),
                  STATUS_END);
-    cr_assert_eq(push(&schemas, first, 1, 1), STATUS_END); /* a duplicate */
+    cr_assert_eq(push(&schemas, first, 1, 1), STATUS_END); /* The part is a duplicate. */
     cr_assert_null(schemas.newest);
     cr_assert_eq(push(&schemas, last, 2, 1), STATUS_OK);
     cr_assert_eq(schema_version(schemas.newest), 10);

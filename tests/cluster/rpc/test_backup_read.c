@@ -1,4 +1,4 @@
-/* Facts of what backups do for readers: be witnesses (T10), and read for a hot primary (T11). */
+/* test_backup_read.c: leader checks by the SQL daemon (T10), and reads from backups (T11). */
 #include <criterion/criterion.h>
 
 #include "storage/inspect.h"
@@ -7,9 +7,9 @@
 enum { ROWS = 12, STORES = 3 };
 
 static struct test_cluster *test_cluster;
-static uint32_t sent[UINT8_MAX]; /* by kind */
+static uint32_t sent[UINT8_MAX]; /* The number of messages sent, indexed by their kind. */
 static uint8_t lost_kind;
-static int64_t value; /* of all rows */
+static int64_t value; /* The value that all rows currently have. */
 
 static bool count_and_lose(struct test_cluster *of, const struct message *message) {
     (void)of;
@@ -45,7 +45,7 @@ static void read_each(struct test_cluster_fiber *fiber) {
     }
 }
 
-/* A commit over all shards, and at once what it wrote: newest, and at a snapshot. */
+/* Commits a change in all shards and reads it back at once, with and without a snapshot. */
 static void change_and_read(struct test_cluster_fiber *fiber) {
     static struct test_cluster_rows rows;
     const struct table *table = test_cluster_table(fiber->cluster, "t");
@@ -69,7 +69,8 @@ static uint64_t backup_reads(void) {
     return count;
 }
 
-/* How many requests backups read, in a third of a second or so. */
+/* Runs the workload for about 300 ms with these simulated loads on the first storage daemon and on
+ * the others. Returns the number of reads that backups served. */
 static uint64_t work_with_busy(uint8_t first_percent, uint8_t other_percent) {
     uint64_t before = backup_reads();
     for (uint16_t i = 0; i < STORES; i++)

@@ -1,4 +1,4 @@
-/* test_refusal.c: what CORE.md says of refusals, asked of the one table. */
+/* test_refusal.c: checks the classification of refusals against docs/internals/protocol.md. */
 #include <criterion/criterion.h>
 
 #include "base/bytes.h"
@@ -9,7 +9,8 @@ static const enum status not_taken[] = {STATUS_BUSY, STATUS_WRONG_PRIMARY, STATU
 static const enum status of_statement[] = {STATUS_DUPLICATE, STATUS_LOCK_TIMEOUT, STATUS_NOT_FOUND,
                                            STATUS_FULL, STATUS_OLD_SCHEMA};
 
-/* X8, X1: the next request there is the transaction's first. */
+/* After such a refusal, a retry still counts as the transaction's first request to the shard (X1,
+ * X8). */
 Test(refusal, who_is_not_the_shards_primary_has_taken_nothing) {
     for (size_t i = 0; i < ARRAY_COUNT(not_taken); i++) {
         cr_assert_not(refusal_is_taken(not_taken[i]), "%s", status_name(not_taken[i]));
@@ -17,7 +18,7 @@ Test(refusal, who_is_not_the_shards_primary_has_taken_nothing) {
     }
 }
 
-/* X9: a failing statement undoes itself and only itself. */
+/* A failed statement undoes itself and nothing else (X9). */
 Test(refusal, an_error_of_a_statement_leaves_its_transaction) {
     for (size_t i = 0; i < ARRAY_COUNT(of_statement); i++) {
         cr_assert(refusal_is_taken(of_statement[i]), "%s", status_name(of_statement[i]));
@@ -27,8 +28,8 @@ Test(refusal, an_error_of_a_statement_leaves_its_transaction) {
     cr_assert_eq(refusal_of(STATUS_OLD_SCHEMA), REFUSAL_PLAN_AGAIN);
 }
 
-/* X7: no refusal, not even of the term, means aborted. A deadlock is found before anything is
- * logged. */
+/* A refusal does not prove that a commit has aborted, even if the term has changed (X7). A deadlock
+ * is the exception, because it is detected before anything is logged. */
 Test(refusal, a_commit_may_be_done_whatever_was_answered) {
     for (size_t i = 0; i < ARRAY_COUNT(not_taken); i++)
         cr_assert(refusal_leaves_doubt(not_taken[i]), "%s", status_name(not_taken[i]));

@@ -1,4 +1,4 @@
-/* Facts of questions between SQL daemons: who answers, who is left out. */
+/* test_sql_peer.c: queries between SQL daemons, including silent and dead ones. */
 #include <criterion/criterion.h>
 
 #include "tests/cluster/fixture_tables.h"
@@ -6,7 +6,7 @@
 static const struct test_cluster_options three = {
     .storage_nodes = 1, .replicas = 1, .shards_per_node = 1, .sql_nodes = 3};
 
-/* Answers with the question's text, twice. */
+/* Answers one query with its own payload, repeated twice. */
 static void answer_one(struct test_cluster_fiber *fiber) {
     struct incoming_query *question = cluster_next_peer_query(fiber->cluster, &fiber->waiter);
     CHECK(question != NULL && question->topic == 7);
@@ -17,9 +17,9 @@ static void answer_one(struct test_cluster_fiber *fiber) {
 }
 
 struct asked {
-    uint16_t node;       /* whom; 0: all others */
-    uint32_t timeout_ms; /* of the question */
-    uint32_t answers;    /* that are right */
+    uint16_t node; /* The daemon to query, or 0 for all others. */
+    uint32_t timeout_ms;
+    uint32_t answers; /* Receives the number of correct answers. */
 };
 
 static void rpc(struct test_cluster_fiber *fiber) {
@@ -59,19 +59,19 @@ Test(sql_peer, who_is_silent_or_gone_is_left_out) {
     struct test_cluster *test_cluster = test_cluster_open(&three);
     struct asked asked = {.timeout_ms = 200};
     test_cluster_kill(test_cluster, NODE_SQL_FIRST + 2);
-    /* nobody takes the question at the other */
+    /* The remaining daemon has no fiber that answers queries. */
     test_cluster_call(test_cluster, NODE_SQL_FIRST, rpc, &asked);
     cr_expect_eq(asked.answers, 0);
     test_cluster_close(test_cluster);
 }
 
-/* The answers' memory is the asker's; a question that nobody takes is dropped with the daemon. */
+/* Also checks for leaks, because the queued queries must be freed when the daemon closes. */
 Test(sql_peer, more_questions_than_are_kept_are_dropped) {
     struct test_cluster *test_cluster = test_cluster_open(&three);
     struct asked asked = {.node = NODE_SQL_FIRST + 1, .timeout_ms = 1};
     for (uint32_t i = 0; i < 300; i++) test_cluster_call(test_cluster, NODE_SQL_FIRST, rpc, &asked);
     asked.timeout_ms = 1000;
-    /* the oldest, which nobody wants */
+    /* This answers the oldest query, whose caller has timed out. */
     test_cluster_spawn(test_cluster, NODE_SQL_FIRST + 1, answer_one, NULL);
     test_cluster_run_fibers(test_cluster, 900000);
     cr_expect_eq(asked.answers, 0);

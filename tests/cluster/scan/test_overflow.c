@@ -1,12 +1,15 @@
-/* Facts of rows that are too long for a record, here of some 20 kB: they are read, changed and
- * undone as others are, and no part is ever without its row. */
+/* test_overflow.c: long rows, which are stored as a stub and separate parts.
+ *
+ * The limit for a row is lowered to 20 kB here. Long rows must be read, changed and undone like
+ * other rows, and no part may outlive its row.
+ */
 #include <criterion/criterion.h>
 
 #include "row/text/collation.h"
 #include "storage/inspect.h"
 #include "tests/cluster/fixture_tables.h"
 
-#define ROW_COUNT   12 /* those with an even id are long */
+#define ROW_COUNT   12 /* The rows with an even id are long. */
 #define LONG_BYTES  40000
 #define PART_BYTES  8000
 #define PARTS_A_ROW (LONG_BYTES / PART_BYTES)
@@ -20,13 +23,13 @@ static const struct test_cluster_options replicated = {.storage_nodes = 2,
                                                        .row_bytes_max = 20000,
                                                        .part_bytes = PART_BYTES};
 
-/* ---- the table: fixture_tables.h's, and a LONGBLOB ---- */
+/* ---- the table of fixture_tables.h, with an extra LONGBLOB column ---- */
 
 static const struct table *table_of(struct test_cluster_fiber *fiber) {
     return test_cluster_table(fiber->cluster, "t");
 }
 
-/* Added to a table that is there, as an application would. */
+/* Adds the LONGBLOB column to the existing table, as an application would. */
 static void add_body(struct test_cluster_fiber *fiber) {
     struct schema *schema = schema_hold(fiber->cluster);
     struct table_definition definition = *table_of(fiber)->definition;
@@ -46,7 +49,8 @@ static void add_body(struct test_cluster_fiber *fiber) {
     CHECK(cluster_ddl(fiber->cluster, &fiber->waiter, &change) == STATUS_OK);
 }
 
-/* Bodies differ in their last byte alone, which no stub has; an even stamp's is long. */
+/* Returns a value that is long if `stamp` is even. Long values differ only in their last byte,
+ * which is never in the stub. */
 static struct value body_of(struct test_cluster_fiber *fiber, int64_t stamp) {
     size_t size = stamp % 2 == 0 ? LONG_BYTES : 10;
     uint8_t *bytes = arena_alloc(&fiber->arena, size);
@@ -64,8 +68,8 @@ static struct slice row_of(struct test_cluster_fiber *fiber, int64_t id, int64_t
     return row;
 }
 
-/* In the statement that is under way. What is said of the old row's body is never true: shards
- * find its parts themselves. */
+/* Writes one row in the current statement. The old row that it passes deliberately has a wrong
+ * body, because shards must find the old parts by themselves. */
 static enum status write_row(struct test_cluster_fiber *fiber, struct txn *txn,
                              enum row_write_kind kind, int64_t id, int64_t stamp) {
     const struct row_write write = {kind, row_of(fiber, id, id, stamp), row_of(fiber, id, id, 99),
@@ -94,7 +98,8 @@ static struct test_cluster *test_cluster_with_rows(void) {
     return test_cluster;
 }
 
-/* Each storage node has the parts of so many rows, and no others. Closes the realm. */
+/* Checks that each storage daemon holds the parts of exactly `count` long rows. Closes the cluster.
+ */
 static void expect_long_rows(struct test_cluster *test_cluster, uint64_t count) {
     struct arena scratch;
     arena_open(&scratch, &test_cluster->chunks.source, 0);
@@ -180,7 +185,7 @@ static void expect_row(struct test_cluster_fiber *fiber, struct txn *txn, int64_
     CHECK(found.count == 1 && slice_equal(found.rows[0], row_of(fiber, id, value, stamp)));
 }
 
-/* WHERE body = ? */
+/* Builds the filter WHERE body = ?. */
 static void filter_by_body(struct test_cluster_fiber *fiber, struct program_builder *builder) {
     program_builder_open(builder, &fiber->arena, COLUMN_COUNT);
     program_begin(builder, SECTION_FILTER);
@@ -201,7 +206,8 @@ static struct slice parameter_of(struct test_cluster_fiber *fiber, struct value 
 }
 
 static void read_in_all_ways(struct test_cluster_fiber *fiber) {
-    for (int64_t id = 0; id < ROW_COUNT; id++) { /* each is tried as a newest read */
+    /* Each autocommit read first tries to do without a snapshot (T8). */
+    for (int64_t id = 0; id < ROW_COUNT; id++) {
         struct txn *txn = test_cluster_begin(fiber, TXN_AUTOCOMMIT);
         expect_row(fiber, txn, id, id, id);
         CHECK(id % 2 == 0 || txn_read_count(txn) == 1);
@@ -247,7 +253,7 @@ static void read_ids(struct test_cluster_fiber *fiber) {
 
 Test(overflow, who_wants_other_columns_fetches_no_part) { run_and_expect(read_ids, ROW_COUNT / 2); }
 
-/* The parameter of an even stamp is too long for a message, too. */
+/* For an even stamp, the filter's parameter is also too long for a message (OVERFLOW-3). */
 static void filter_bodies(struct test_cluster_fiber *fiber) {
     struct txn *txn = test_cluster_begin(fiber, TXN_EXPLICIT);
     for (int64_t stamp = 0; stamp <= ROW_COUNT; stamp++) {
@@ -269,7 +275,8 @@ Test(overflow, a_filter_sees_the_whole_value_and_a_limit_counts_what_passes) {
     run_and_expect(filter_bodies, ROW_COUNT / 2);
 }
 
-/* SELECT COUNT(*) WHERE body = (the beginning of long ones), and <> */
+/* Counts the rows whose body equals, and then differs from, a prefix of the long values. A filter
+ * that saw only the stub would get both counts wrong. */
 static void count_beginnings(struct test_cluster_fiber *fiber) {
     struct txn *txn = test_cluster_begin(fiber, TXN_EXPLICIT);
     for (int op = PROGRAM_EQ; op <= PROGRAM_NE; op++) {
@@ -324,9 +331,9 @@ Test(overflow, a_row_beyond_the_budget_is_refused) {
 static void write_beside_snapshot(struct test_cluster_fiber *fiber) {
     struct txn *old = test_cluster_begin(fiber, TXN_EXPLICIT);
     CHECK(txn_take_snapshot(old) == STATUS_OK);
-    write_now(fiber, ROW_UPDATE, 0, 20); /* long to long */
-    write_now(fiber, ROW_UPDATE, 1, 22); /* short to long */
-    write_now(fiber, ROW_UPDATE, 2, 21); /* long to short */
+    write_now(fiber, ROW_UPDATE, 0, 20); /* A long row stays long. */
+    write_now(fiber, ROW_UPDATE, 1, 22); /* A short row becomes long. */
+    write_now(fiber, ROW_UPDATE, 2, 21); /* A long row becomes short. */
     write_now(fiber, ROW_DELETE, 4, 1);
     struct txn *new = test_cluster_begin(fiber, TXN_EXPLICIT);
     expect_row(fiber, new, 0, 0, 20);
@@ -398,7 +405,8 @@ static void change_where_they_are(struct test_cluster_fiber *fiber) {
     struct txn *txn = test_cluster_begin(fiber, TXN_EXPLICIT);
     struct program_builder builder;
     CHECK(txn_take_snapshot(txn) == STATUS_OK);
-    write_now(fiber, ROW_UPDATE, 0, 20); /* PARTICIPANT-PARTS-3 */
+    /* The row's parts are now newer than the snapshot (PARTICIPANT-PARTS-3). */
+    write_now(fiber, ROW_UPDATE, 0, 20);
     CHECK(test_cluster_change_all(fiber, txn, table_of(fiber), 100) == STATUS_OK);
     CHECK(txn_read_count(txn) == 0);
     expect_row(fiber, txn, 0, 100, 20);
@@ -427,16 +435,17 @@ static void index_and_read(struct test_cluster_fiber *fiber) {
     spec.index = 2;
     CHECK(find(fiber, txn, &spec).count == ROW_COUNT);
     CHECK(test_cluster_commit(txn) == STATUS_OK);
-    write_now(fiber, ROW_DELETE, 0, 1); /* its entry is there */
+    /* The delete would fail if the row had no entry in the new index. */
+    write_now(fiber, ROW_DELETE, 0, 1);
 }
 
 Test(overflow, a_new_index_has_rows_and_no_parts) {
     run_and_expect(index_and_read, ROW_COUNT / 2 - 1);
 }
 
-/* ---- at any moment ---- */
+/* ---- failures after each number of messages ---- */
 
-/* Two rows, so that it is prepared; one was long before. */
+/* Updates two rows, so that the commit needs a prepare. One of the rows was long before. */
 static void write_two(struct test_cluster_fiber *fiber) {
     enum status *status = fiber->argument;
     struct txn *txn = test_cluster_begin(fiber, TXN_EXPLICIT);
@@ -446,14 +455,16 @@ static void write_two(struct test_cluster_fiber *fiber) {
     if (*status == STATUS_OK) *status = write_row(fiber, txn, ROW_UPDATE, 3, 22);
     if (*status == STATUS_OK) {
         *status = test_cluster_commit(txn);
-    } else if (txn_fail_statement(txn) == STATUS_OK) { /* nothing is left of it to commit */
+        /* The statement is undone, so the commit must store nothing. */
+    } else if (txn_fail_statement(txn) == STATUS_OK) {
         waiter_clear_cancel(&fiber->waiter);
         enum status ended = test_cluster_commit(txn);
         CHECK(ended == STATUS_OK || ended == STATUS_ABORTED);
     } else {
         txn_rollback(txn, &floor);
     }
-    waiter_close(&fiber->waiter); /* a commit that was killed leaves it woken */
+    /* A killed commit leaves the waiter in the queue of woken fibers. */
+    waiter_close(&fiber->waiter);
 }
 
 static void expect_two(struct test_cluster_fiber *fiber) {
@@ -466,7 +477,8 @@ static void expect_two(struct test_cluster_fiber *fiber) {
 
 enum blow { BLOW_KILL_QUERY, BLOW_FIRST_STORE, BLOW_SECOND_STORE };
 
-/* How often the transaction failed. */
+/* Injects the failure at many points of a transaction, and returns how often the transaction
+ * failed. */
 static uint32_t strike_at_any_moment(enum blow blow) {
     uint32_t failed_count = 0;
     bool is_late = false;

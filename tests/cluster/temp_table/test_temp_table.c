@@ -1,5 +1,8 @@
-/* Facts of a session's own tables: whatever is done to one and to a table of the pool, in the same
- * transactions, both say and hold the same. */
+/* test_temp_table.c: temporary tables.
+ *
+ * The main test applies the same random transactions to a temporary table and to an ordinary one,
+ * and expects the same results and contents.
+ */
 #include <criterion/criterion.h>
 
 #include "base/random.h"
@@ -12,7 +15,7 @@ static void create_unique(struct test_cluster_fiber *fiber) {
     CHECK(test_cluster_create_table(fiber, "t", TEST_CLUSTER_UNIQUE) == STATUS_OK);
 }
 
-/* In a pool with a table `t`. */
+/* Runs a fiber in a new cluster that has an ordinary table `t`. */
 static void run_beside_table(void (*run)(struct test_cluster_fiber *fiber)) {
     struct test_cluster *test_cluster = test_cluster_open(&small);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, create_unique, NULL);
@@ -20,10 +23,10 @@ static void run_beside_table(void (*run)(struct test_cluster_fiber *fiber)) {
     test_cluster_close(test_cluster);
 }
 
-/* ---- the same in both ---- */
+/* ---- comparison with an ordinary table ---- */
 
 struct pair {
-    const struct table *tables[2]; /* of the pool, of the session */
+    const struct table *tables[2]; /* The ordinary table and the temporary table. */
     struct txn *txn;
     struct random random;
 };
@@ -122,7 +125,7 @@ static void names(struct test_cluster_fiber *fiber) {
 
 Test(local, a_local_table_has_its_name_and_counter_for_itself) { run_beside_table(names); }
 
-/* ---- full ---- */
+/* ---- the memory limit ---- */
 
 static void fill(struct test_cluster_fiber *fiber) {
     struct locals *locals = locals_open(fiber->cluster, fiber->arena.source);
@@ -131,7 +134,7 @@ static void fill(struct test_cluster_fiber *fiber) {
     struct row_write writes[1000];
     enum status status = STATUS_OK;
     int64_t id = 0, value;
-    while (status == STATUS_OK) { /* each batch is a transaction */
+    while (status == STATUS_OK) { /* Each batch is a transaction of its own. */
         struct txn *txn = test_cluster_begin(fiber, TXN_AUTOCOMMIT);
         uint64_t floor;
         for (uint32_t i = 0; i < ARRAY_COUNT(writes); i++, id++)
@@ -150,7 +153,8 @@ static void fill(struct test_cluster_fiber *fiber) {
     struct txn *txn = test_cluster_begin(fiber, TXN_AUTOCOMMIT);
     cr_assert_eq(test_cluster_get(fiber, txn, own, id - 1001, &value), STATUS_OK);
     cr_assert_eq(test_cluster_get(fiber, txn, own, id - 1000, &value), STATUS_NOT_FOUND);
-    for (int64_t i = 0; i < 10000; i++) /* which makes room, and takes some before */
+    /* Deletes must work in a full table, although their undo records take memory. */
+    for (int64_t i = 0; i < 10000; i++)
         cr_assert_eq(test_cluster_delete(fiber, txn, own, i), STATUS_OK);
     CHECK(test_cluster_commit(txn) == STATUS_OK);
     locals_close(locals);

@@ -1,6 +1,9 @@
-/* Facts of rows that are not there (X12): two clients at two SQL daemons look for the same value
- * over four shards, and whoever finds none inserts one. The second begins after each number of
- * messages in turn, so that every moment of the first one's statements is met. */
+/* test_absent.c: locking reads prevent phantoms (X12).
+ *
+ * Two clients on different SQL daemons search four shards for the same value, and each inserts it
+ * if it finds no row. The second client starts after each number of messages in turn, so that it
+ * meets every stage of the first client's statements.
+ */
 #include <criterion/criterion.h>
 
 #include "tests/cluster/fixture_tables.h"
@@ -83,7 +86,7 @@ static void count_values(struct test_cluster_fiber *fiber) {
     for (uint32_t i = 0; i < rows.count; i++) counts[rows.values[i]]++;
 }
 
-/* How often one of the two was told of a deadlock. */
+/* Runs the two clients at every offset, and returns the number of deadlocks. */
 static uint32_t meet(void (*create)(struct test_cluster_fiber *fiber), uint32_t row_limit) {
     struct test_cluster *test_cluster = test_cluster_open(&wide);
     uint32_t counts[MOMENTS] = {0}, deadlocks = 0;
@@ -111,7 +114,8 @@ Test(absent, of_two_who_find_no_row_one_inserts_it) { cr_assert_gt(meet(create_p
 
 Test(absent, so_it_is_when_they_look_for_one_at_most) { cr_assert_gt(meet(create_plain, 1), 0); }
 
-/* Neither meets a duplicate. As with InnoDB's gap locks, two that both found no row deadlock. */
+/* Neither client gets a duplicate key error. If both found no row, they deadlock, as with InnoDB's
+ * gap locks. */
 Test(absent, a_key_of_a_unique_index_is_locked_without_a_row) {
     cr_assert_gt(meet(create_unique, 0), 0);
 }
@@ -121,7 +125,8 @@ static void insert_job(struct test_cluster_fiber *fiber) {
     CHECK(test_cluster_insert_now(fiber, table, 0, 5) == STATUS_OK);
 }
 
-/* Takes the first job and adds some behind it, in all shards. */
+/* Acts as the worker of a job queue. It locks the first job, and then inserts more jobs after it in
+ * all shards. */
 static void work(struct test_cluster_fiber *fiber) {
     struct looker *looker = fiber->argument;
     struct txn *txn = test_cluster_begin(fiber, TXN_EXPLICIT);
@@ -135,7 +140,7 @@ static void work(struct test_cluster_fiber *fiber) {
     CHECK(looker->inserted != STATUS_OK || test_cluster_commit(txn) == STATUS_OK);
 }
 
-/* SCAN-7 */
+/* The waiting worker must hold no lock after the row that it waits for (SCAN-7). */
 Test(absent, who_waits_for_the_first_job_keeps_nobody_from_adding_some) {
     struct test_cluster *test_cluster = test_cluster_open(&wide);
     struct looker one = {1, 100, 5, false, STATUS_OK}, two = {1, 200, 5, false, STATUS_OK};

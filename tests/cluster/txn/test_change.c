@@ -1,12 +1,11 @@
-/* Facts of statements that fail half way: refused by one shard of several, timed out, killed at any
- * moment. */
+/* test_change.c: statements that fail halfway, by a refusal in one shard, a timeout or KILL. */
 #include <criterion/criterion.h>
 
 #include "tests/cluster/fixture_tables.h"
 
 #define ROW_COUNT 24
 
-/* Two groups of one: four shards on two nodes. */
+/* Four shards on two storage daemons, without backups. */
 static const struct test_cluster_options wide = {
     .storage_nodes = 2, .replicas = 1, .shards_per_node = 2, .sql_nodes = 2};
 
@@ -23,7 +22,8 @@ static struct test_cluster *test_cluster_with_rows(void) {
     return test_cluster;
 }
 
-/* What all rows are, and how many; the rows at or above `from` are not looked at. */
+/* Checks that the table has `count` rows, and that all rows with an id below `from` have `value`.
+ */
 static void expect_rows(struct test_cluster_fiber *fiber, int64_t from, int64_t value,
                         uint32_t count) {
     static struct test_cluster_rows rows;
@@ -35,7 +35,8 @@ static void expect_rows(struct test_cluster_fiber *fiber, int64_t from, int64_t 
     for (uint32_t i = 0; i < rows.count; i++) CHECK(rows.ids[i] >= from || rows.values[i] == value);
 }
 
-/* It is whole after the failure: its rows are there, it may go on and commit. */
+/* Checks that the transaction is intact after a failed statement. It still sees its earlier writes,
+ * and can continue and commit. */
 static void go_on(struct test_cluster_fiber *fiber, struct txn *txn) {
     const struct table *table = test_cluster_table(fiber->cluster, "t");
     int64_t value;
@@ -51,7 +52,8 @@ static void go_on(struct test_cluster_fiber *fiber, struct txn *txn) {
 
 static void be_refused(struct test_cluster_fiber *fiber) {
     const struct table *table = test_cluster_table(fiber->cluster, "t");
-    for (int64_t id = 0; id < ROW_COUNT; id += 5) { /* in one shard or another */
+    /* Different ids make different shards refuse the change. */
+    for (int64_t id = 0; id < ROW_COUNT; id += 5) {
         struct txn *txn = test_cluster_begin(fiber, TXN_EXPLICIT);
         CHECK(test_cluster_insert(fiber, txn, table, 500, 1) == STATUS_OK);
         CHECK(test_cluster_update(fiber, txn, table, id, INT64_MAX) == STATUS_OK);
@@ -77,7 +79,7 @@ Test(change, a_change_that_one_shard_refuses_undoes_its_statement_alone) {
     test_cluster_close(test_cluster);
 }
 
-/* ---- lock time-outs ---- */
+/* ---- lock wait timeouts ---- */
 
 static void hold_row_5(struct test_cluster_fiber *fiber) {
     const struct table *table = test_cluster_table(fiber->cluster, "t");
@@ -145,8 +147,8 @@ static void be_killed(struct test_cluster_fiber *fiber) {
     expect_rows(fiber, ROW_COUNT, victim->was_killed ? 100 : 107, ROW_COUNT + more);
 }
 
-/* The statement is the one that is struck: its transaction's insert takes fewer messages than
- * `from`. */
+/* Kills the statement after each number of messages, starting at `from`. The transaction's earlier
+ * insert needs fewer messages than that, so the kill always hits the statement under test. */
 static void kill_at_every_message(enum txn_kind kind, uint64_t from, uint64_t hold_us) {
     uint32_t killed_count = 0, done_count = 0;
     for (uint64_t messages = from; done_count < 2; messages++) {
@@ -185,7 +187,8 @@ struct doctor {
     enum status status;
 };
 
-/* Leaves when the other one is there. */
+/* One half of the classic write skew example. A doctor goes off call only if the other doctor is
+ * still on call. */
 static void leave(struct test_cluster_fiber *fiber) {
     struct doctor *doctor = fiber->argument;
     const struct table *table = test_cluster_table(fiber->cluster, "t");
@@ -215,7 +218,7 @@ Test(change, what_a_serializable_transaction_has_read_does_not_change_before_it_
     test_cluster_close(test_cluster);
 }
 
-/* ---- lost answers ---- */
+/* ---- lost replies ---- */
 
 static const struct test_cluster_options single = {
     .storage_nodes = 1, .replicas = 1, .shards_per_node = 1, .sql_nodes = 1};
@@ -257,7 +260,8 @@ static void lose_answer(enum loss loss) {
     test_cluster_close(test_cluster);
 }
 
-/* Who compares and sets concludes from the count whether it was he. */
+/* The row count must survive, because a client that does a compare-and-set with UPDATE relies on
+ * it. */
 Test(change, a_commit_whose_answer_is_lost_is_told_with_its_count) {
     lose_answer(LOSS_OF_CONNECTION);
     lose_answer(LOSS_OF_NODE);
@@ -267,7 +271,7 @@ Test(change, a_commit_whose_answer_is_lost_is_told_with_its_count) {
 
 #define HOLD_US 2000000
 
-/* Loses the UNLOCKs of all shards but the one that has met a lock. */
+/* Drops the UNLOCK messages to all shards except the one in which a write has met a lock. */
 static bool lose_other_unlocks(struct test_cluster *test_cluster, const struct message *message) {
     uint16_t *locked_shard = test_cluster->drops_argument;
     const struct message_header *header = &message->header;

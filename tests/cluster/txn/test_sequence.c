@@ -1,4 +1,4 @@
-/* Facts of AUTO_INCREMENT counters, named locks and table statistics. */
+/* test_sequence.c: AUTO_INCREMENT counters and table statistics. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -22,7 +22,7 @@ static void draw_and_raise(struct test_cluster_fiber *fiber) {
     const struct table *table = test_cluster_table(fiber->cluster, "t");
     for (uint64_t i = 1; i <= 100; i++) CHECK(draw(fiber, SEQUENCE_AUTO_INCREMENT, 1) == i);
     uint64_t first = draw(fiber, SEQUENCE_AUTO_INCREMENT, 10000);
-    CHECK(first == 101); /* SEQUENCE-4 */
+    CHECK(first == 101); /* The values of a single daemon have no gaps (SEQUENCE-4). */
     CHECK(draw(fiber, SEQUENCE_ROW_ID, 5) == 1);
     CHECK(cluster_sequence_raise(fiber->cluster, &fiber->waiter, table, 50) == STATUS_OK);
     CHECK(draw(fiber, SEQUENCE_AUTO_INCREMENT, 1) >= first + 10000);
@@ -40,7 +40,8 @@ Test(sequence, values_are_consecutive_for_a_daemon_and_never_given_twice) {
     test_cluster_call(test_cluster, NODE_SQL_FIRST, create_plain, NULL);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, draw_and_raise, NULL);
     test_cluster_call(test_cluster, NODE_SQL_FIRST + 1, draw_above, NULL);
-    test_cluster_kill(test_cluster, NODE_STORAGE_FIRST); /* the system shard moves */
+    /* This makes the system shard fail over. */
+    test_cluster_kill(test_cluster, NODE_STORAGE_FIRST);
     test_cluster_call(test_cluster, NODE_SQL_FIRST + 1, draw_above, NULL);
     test_cluster_close(test_cluster);
 }
@@ -126,7 +127,7 @@ Test(sequence, a_new_daemon_ends_the_cache_of_one_that_has_not_heard_of_it) {
     test_cluster_close(test_cluster);
 }
 
-/* Keys below a number, by the sample of the index. */
+/* Checks the estimated selectivity of the keys less than `below` in an index. */
 static void expect_share(struct test_cluster_fiber *fiber, const struct table *table,
                          uint32_t index, int64_t below, double expected) {
     const struct table_statistics *known = cluster_statistics(fiber->cluster, table);
@@ -166,7 +167,8 @@ Test(sequence, statistics_count_rows_of_all_shards) {
     test_cluster_close(test_cluster);
 }
 
-/* Each needs another number of questions than the one before. */
+/* Creates and drops many tables. They alternate between two kinds, so that each refresh of the
+ * statistics needs another number of requests than the previous one. */
 static void count_again_and_again(struct test_cluster_fiber *fiber) {
     struct ddl_change drop = {
         .kind = DDL_DROP_TABLE, .database = TEST_CLUSTER_DATABASE, .name = SLICE_LITERAL("t")};
@@ -200,7 +202,7 @@ static bool hold_back_counts(struct test_cluster *test_cluster, const struct mes
     return true;
 }
 
-/* As information_schema does, in one go. */
+/* Looks up the statistics of all tables without waiting, as information_schema does. */
 static void ask_about_all(struct test_cluster_fiber *fiber) {
     char name[16];
     for (uint32_t i = 0; i < MANY; i++) {

@@ -1,4 +1,4 @@
-/* Facts of snapshots, and of what the system shard hears of them. */
+/* test_snapshot.c: snapshots, and the reports of live snapshots to the system shard. */
 #include <criterion/criterion.h>
 
 #include "cluster/cluster_private.h"
@@ -35,7 +35,8 @@ static bool note_live(struct test_cluster *test_cluster, const struct message *m
     return reports->are_lost;
 }
 
-/* An old one would hold back what may be forgotten, for as long as nobody here reads. */
+/* Otherwise an outdated report would hold back garbage collection for as long as the daemon is
+ * idle. */
 Test(snapshot, a_report_that_is_lost_with_its_connection_is_sent_again) {
     struct test_cluster *test_cluster = test_cluster_open(&small);
     struct reports reports = {.are_lost = true};
@@ -48,11 +49,11 @@ Test(snapshot, a_report_that_is_lost_with_its_connection_is_sent_again) {
     cr_assert_gt(reports.count, 0);
     reports = (struct reports){0};
     test_cluster_run_for(test_cluster, 1000000);
-    cr_assert_eq(reports.count, 0); /* nothing is new */
+    cr_assert_eq(reports.count, 0); /* The daemon has nothing new to report. */
     test_cluster_reconnect(test_cluster, NODE_SQL_FIRST, NODE_STORAGE_FIRST);
     test_cluster_run_for(test_cluster, 1000000);
     cr_assert_eq(reports.count, 1);
-    test_cluster_call(test_cluster, NODE_SQL_FIRST, read_once, NULL); /* and all goes on */
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, read_once, NULL); /* Reads still work. */
     test_cluster_close(test_cluster);
 }
 
@@ -108,7 +109,8 @@ static bool loses_given(struct test_cluster *test_cluster, const struct message 
     return test_cluster != NULL && message->header.kind == MESSAGE_GIVEN;
 }
 
-/* Seed 6480 of the wide world: a value of C that its daemon never got held X while it was idle. */
+/* A snapshot that never reached its SQL daemon must not hold back the GC horizon while that daemon
+ * is idle (SNAPSHOT-4). */
 Test(snapshot, a_snapshot_whose_answer_is_lost_holds_no_old_versions) {
     struct test_cluster_options options = small;
     options.sql_nodes = 2;
@@ -153,8 +155,8 @@ static void hold(struct test_cluster_fiber *fiber) {
     CHECK(test_cluster_get_now(fiber, table, 2, &value) == STATUS_NOT_FOUND);
 }
 
-/* X10: the shard cannot know whether the daemon lives; the daemon must not think that its locks are
- * there. */
+/* A shard rolls back the transactions of a closed connection, because it cannot know whether the
+ * SQL daemon is alive (X10). The daemon must then not assume that it still holds the locks. */
 Test(snapshot, a_transaction_whose_connection_was_closed_is_told_so) {
     struct test_cluster *test_cluster = test_cluster_open(&small);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, set_up, NULL);

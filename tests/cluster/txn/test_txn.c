@@ -1,12 +1,12 @@
-/* Facts of transactions over several shards and nodes. */
+/* test_txn.c: transactions across several shards and nodes. */
 #include <criterion/criterion.h>
 
 #include "tests/cluster/fixture_tables.h"
 
-/* Two groups of one: no replication, two shards on two nodes. */
+/* Four shards on two storage daemons, without backups. */
 static const struct test_cluster_options wide = {
     .storage_nodes = 2, .replicas = 1, .shards_per_node = 2, .sql_nodes = 2};
-/* One group of two. */
+/* Two storage daemons that hold replicas of the same shards. */
 static const struct test_cluster_options twin = {
     .storage_nodes = 2, .replicas = 2, .shards_per_node = 1, .sql_nodes = 2};
 
@@ -216,7 +216,8 @@ Test(txn, concurrent_transfers_keep_the_sum_and_deadlocks_end) {
     test_cluster_close(test_cluster);
 }
 
-/* Either node dies in the middle of transfers, comes back and catches up; then the other one. */
+/* Kills `victim` during the transfers and lets it restart and catch up. Then it kills the other
+ * storage daemon. */
 static void fail_over_at(uint64_t messages, uint16_t victim) {
     struct test_cluster *test_cluster = test_cluster_open(&twin);
     struct transfers transfers[2] = {{.first = 0}, {.first = 5}};
@@ -271,7 +272,7 @@ static void be_killed_in_a_lock_wait(struct test_cluster_fiber *fiber) {
     CHECK(test_cluster_get_now(fiber, table, 51, &value) == STATUS_OK);
 }
 
-/* As KILL QUERY does it. */
+/* The test cancels the fiber in the same way as KILL QUERY. */
 Test(txn, a_statement_killed_in_a_lock_wait_leaves_its_transaction_whole) {
     static const struct test_cluster_options *all[] = {&wide, &twin};
     for (uint32_t i = 0; i < ARRAY_COUNT(all); i++) {
@@ -296,7 +297,7 @@ struct many_inserts {
     uint32_t done;
 };
 
-/* Eight rows over both shards in one statement; a key is used once. */
+/* Inserts batches of eight new rows, which span both shards. */
 static void insert_many(struct test_cluster_fiber *fiber) {
     const struct table *table = test_cluster_table(fiber->cluster, "t");
     struct many_inserts *inserts = fiber->argument;
@@ -322,8 +323,8 @@ static void insert_many(struct test_cluster_fiber *fiber) {
     }
 }
 
-/* One shard's part was done, the other one's refused: what is there is undone before all is sent
- * again. */
+/* One shard accepts its rows while the other refuses. The accepted rows must be undone before the
+ * retry, which would otherwise find them as duplicates. */
 Test(txn, a_write_over_shards_that_a_fail_over_interrupts_does_not_meet_itself) {
     for (uint64_t messages = 30; messages < 330; messages += 7) {
         struct test_cluster *test_cluster = test_cluster_open(&twin);
@@ -338,7 +339,7 @@ Test(txn, a_write_over_shards_that_a_fail_over_interrupts_does_not_meet_itself) 
     }
 }
 
-/* ---- whose locks go while nothing else happens ---- */
+/* ---- locks that are released while the shard is otherwise idle ---- */
 
 static void hold_until_closed(struct test_cluster_fiber *fiber) {
     const struct table *table = test_cluster_table(fiber->cluster, "t");
@@ -360,7 +361,8 @@ static void wait_for_row(struct test_cluster_fiber *fiber) {
     CHECK(test_cluster_commit(txn) == STATUS_OK);
 }
 
-/* X10: metad or not; and nobody else has to stir the shard. */
+/* The shard must release the locks without help from the controller and without any further request
+ * (X10). */
 Test(txn, locks_of_a_closed_connection_come_at_once_to_who_waits) {
     struct test_cluster *test_cluster = test_cluster_open(&wide);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, create_plain, NULL);
@@ -426,7 +428,7 @@ Test(txn, a_waiter_that_times_out_lets_those_behind_it_pass) {
     test_cluster_close(test_cluster);
 }
 
-/* One shard: its log takes records of half a segment. */
+/* A single shard. Its log records are limited to half a segment. */
 static const struct test_cluster_options single = {
     .storage_nodes = 1, .replicas = 1, .shards_per_node = 1, .sql_nodes = 1};
 
