@@ -1,9 +1,8 @@
-/* answer.c: what does the client get to hear at a statement's end?
+/* answer.c: the last packet of a statement's reply, and the recorder of result sets.
  *
- *   handler OK, no rows   -> OK packet      rows -> end of the result      failure -> error
- *
- * Errors that no diagnostics explain become what their status means. Session tracking goes with OK
- * packets.
+ * A failed statement ends with an error. A successful one ends its result set, or sends an OK
+ * packet if it had no result set. If a handler fails without leaving an error in the diagnostics,
+ * the error is derived from its status. Only successful replies carry session tracking data.
  */
 #include "sql/query/answer.h"
 
@@ -85,8 +84,8 @@ static struct recorder *recorder_of(struct result_sink *sink) {
     return CONTAINER_OF(sink, struct recorder, sink);
 }
 
-/* Names of ENUM and SET members are borrowed from the table, which may change before the rows are
- * read. */
+/* Copies the names of ENUM and SET members. The type borrows them from the table's definition,
+ * which may change before the recorded rows are read. */
 static const struct slice *members_copy(struct arena *arena, const struct column_type *type) {
     if (type->member_count == 0) return NULL;
     struct slice *members = arena_array(arena, struct slice, type->member_count);
@@ -144,7 +143,7 @@ static void recorder_ok(struct result_sink *sink, const struct result_ok *ok) {
     (void)ok;
 }
 
-/* Errors stay in the session's diagnostics. */
+/* Ignores the error, because the caller finds it in the session's diagnostics. */
 static void recorder_error(struct result_sink *sink, uint16_t number, const char *sqlstate,
                            struct slice message) {
     (void)sink;

@@ -1,18 +1,18 @@
-/* sql/query/answer.h: the reply, and results that are kept instead of sent.
- */
+/* answer.h: the reply to a statement, and the result sinks that record or convert rows. */
 #ifndef SQL_QUERY_ANSWER_H
 #define SQL_QUERY_ANSWER_H
 
 #include "sql/session/session.h"
 
-/* The reply to a handler's outcome (SQL-QUERY-1). */
+/* Ends the statement's reply: an error if `status` is not OK, otherwise an OK packet or the end of
+ * the result set (SQL-QUERY-1). */
 void answer_send(struct session *session, enum status status);
-/* Rows of the server's own making. */
+/* These two send a result set that a statement handler builds itself, without a plan. */
 void answer_columns(struct session *session, const struct result_column *columns, uint32_t count);
 MUST_USE enum status answer_row(struct session *session, const struct value *values,
                                 uint32_t count);
 
-/* Keeps a result in an arena instead of sending it. */
+/* A result sink that copies the columns and rows into an arena instead of sending them. */
 struct recorder {
     struct result_sink sink;
     struct arena *arena;
@@ -20,26 +20,28 @@ struct recorder {
     uint32_t column_count;
     struct value **rows;
     uint64_t row_count, row_capacity, row_max;
-    uint8_t is_over; /* more rows than row_max came */
+    uint8_t is_over; /* More than row_max rows arrived, and the excess was discarded. */
 };
 void recorder_open(struct recorder *recorder, struct arena *arena, uint64_t row_max);
 
-/* ---- track.c ---- */
+/* ---- session state tracking (track.c) ---- */
 
 void tracking_open(struct session *session);
-/* Before a reply: what has become of the transaction. */
+/* Adds any change of the transaction's state to the reply, if the client tracks that state. */
 void track_transaction(struct session *session);
 
-/* ---- charset_sink.c: between whoever makes rows and the client ---- */
+/* ---- conversion of results to the client's character set (charset_sink.c) ---- */
 
 void charset_sink_open(struct session *session);
 void charset_sink_close(struct session *session);
-/* The sink of the client's statement, in front of the client's own. */
+/* Returns the session's converting sink, which from now on forwards to `client`. */
 struct result_sink *charset_sink_for(struct session *session, struct result_sink *client);
-/* Rows of these columns will come although nobody calls columns: a cursor's. */
+/* Prepares the converting sink for rows of these columns. A cursor needs this call, because it
+ * sends rows without describing their columns again. The columns are borrowed. */
 void charset_sink_expect(struct session *session, const struct result_column *columns,
                          uint32_t count);
-/* Columns as the client is told of them. */
+/* Returns the column descriptions with names and collations converted for the client. The result is
+ * `columns` itself if nothing changes, and otherwise a copy in `arena`. */
 const struct result_column *charset_sink_describe(const struct session *session,
                                                   const struct result_column *columns,
                                                   uint32_t count, struct arena *arena);

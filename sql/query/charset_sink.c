@@ -1,10 +1,11 @@
-/* charset_sink.c: results in the character set that the client asked for (character_set_results).
+/* charset_sink.c: a result sink that converts to the client's character_set_results.
  *
  *   operators --columns, rows, messages--> charset_sink --converted--> the client's sink
  *
- * Rows carry texts in their columns' character sets, names and messages are utf8. What has no
- * counterpart is '?'. With NULL or binary, everything goes as it is. A result none of whose columns
- * needs work passes as it came.
+ * Strings in rows arrive in the character sets of their columns, while names and messages arrive in
+ * UTF-8. A character that the target set lacks becomes '?'. If character_set_results is NULL or
+ * binary, strings are sent in their own character sets. Rows are not copied if no column needs
+ * conversion.
  */
 #include "row/text/collation.h"
 #include "sql/query/answer.h"
@@ -26,7 +27,7 @@ static uint8_t results_charset(const struct session *session) {
     return session->settings->results_charset;
 }
 
-/* Are texts of `from` the same bytes in `to`, whatever they hold? */
+/* Returns whether every string in character set `from` can be sent unchanged as `to`. */
 static bool is_same(uint8_t from, uint8_t to) {
     if (charset_is_recoded(from) || charset_is_recoded(to)) return from == CHARSET_BINARY;
     if (from == to || from == CHARSET_BINARY || to == CHARSET_BINARY || from == CHARSET_ASCII)
@@ -43,7 +44,7 @@ static struct slice text_for_client(const struct session *session, uint8_t from,
     enum status status = charset_convert_yielding(from, to, text, work, &out);
     if (charset_is_recoded(to))
         status = charset_convert_yielding(to, CHARSET_BINARY, out, work, &out);
-    (void)status; /* '?' is what the client gets to see */
+    (void)status; /* The client receives '?' for a character that cannot be converted. */
     return out;
 }
 
@@ -51,7 +52,7 @@ static bool is_text_column(const struct column_type *type) {
     return column_kind_is_text(type->kind) || type->kind == COLUMN_ENUM || type->kind == COLUMN_SET;
 }
 
-/* Whether the client is to be told another collation than the column's. */
+/* Returns whether the column must be described with `collation` instead of its own. */
 static bool has_other_collation(const struct column_type *type, uint16_t collation) {
     return is_text_column(type) && type->collation != collation &&
            collation_charset(type->collation)->id != CHARSET_BINARY;
@@ -141,13 +142,13 @@ static enum status sink_row(struct result_sink *sink, const struct value *values
         if (arena_over_budget(&self->row_arena))
             return diagnostics_over_budget(self->session->frame->diagnostics);
         bool is_text = values[i].kind == VALUE_STRING || values[i].kind == VALUE_JSON;
-        if (is_text && values[i].size > 0 && row[i].size == 0) /* 4 GiB of utf32 */
+        if (is_text && values[i].size > 0 && row[i].size == 0) /* too long to convert */
             return diagnostics_error(self->session->frame->diagnostics, ER_TOO_LONG_STRING);
     }
     return self->client->row(self->client, row, count);
 }
 
-/* An idle connection must not stay charged for its last row. */
+/* Frees a large converted row, so that an idle connection is not charged for it. */
 static void forget_long_row(struct charset_sink *self) {
     if (self->row_arena.used_bytes > ARENA_CHUNK_BYTES) arena_reset(&self->row_arena);
 }

@@ -1,19 +1,24 @@
-/* entry.c: which plan does a text have?
+/* entry.c: finds the plan of a statement in the plan cache, or parses, binds and plans it.
  *
  *   text --normalise--> key + literals --> kept plan ------------------------+--> entry
  *                                    \--> parse, bind, plan --> keep it -->--+
  *
- *   (QUERY-ENTRY-1) The key of a plan: normalised text, database, modes, collation,
- *       div_precision_increment, planner's rules
- *       that are off, kinds of the parameters' values, types of a program's variables. The schema
- *       version is compared by the cache.
- *       The ranges that a plan reads may be of another size than those that it was made for: then
- *       the classes of their sizes are part of the key, too (plan/range.c).
- *   (QUERY-ENTRY-2) A plan into which a variable's value went (SELECT @@x) is not kept, nor one
- *       that was made before anything was known of its tables' sizes.
- *   (QUERY-ENTRY-3) Privileges are checked on each name before its lookup, on the columns and the
- *       contents of views before planning, and again at each execution, because accounts share
- *       plans.
+ * Normalising replaces the literals of the SQL text by placeholders, so that statements which
+ * differ only in their literals share one plan. The result is an entry (struct plan_entry), which
+ * holds the syntax tree, the bound statement and the plan.
+ *
+ *   (QUERY-ENTRY-1) The cache key contains everything that a plan depends on: the normalised text,
+ *       the default database, the SQL mode, the collation and character set,
+ *       div_precision_increment, the disabled planner rules, the kinds of the parameter values, and
+ *       the types of a stored program's variables. The cache compares the dictionary version
+ *       separately. If the values select ranges of a different size than the plan assumed, the size
+ *       classes of those ranges are appended to the key (sql/plan/range.c).
+ *   (QUERY-ENTRY-2) A plan is not cached if it depends on the value of a variable (SELECT @@x), or
+ *       if binding raised a warning. A cached plan is dropped when the sizes of its tables have
+ *       changed too much.
+ *   (QUERY-ENTRY-3) Privileges are checked on each name before its lookup, and on the columns and
+ *       the contents of views before planning. They are checked again at each execution, because
+ *       accounts share plans.
  */
 #include "sql/query/private.h"
 
@@ -35,7 +40,8 @@
 
 /* ---- normalising ---- */
 
-/* Most texts have few literals: room for all that one may have is taken when it has more. */
+/* Normalises with the caller's small array of literals, which suffices for most statements. If that
+ * array fills up, tries again with the largest array that the text could need. */
 static bool text_normalise(struct slice text, uint32_t mode, struct arena *arena,
                            struct normalised *normalised) {
     if (parse_normalise(text, mode, normalised)) return true;
@@ -88,18 +94,18 @@ static void put_types(struct writer *writer, const struct query *query) {
     }
 }
 
-/* Whose plan it is: everybody's, or of this session, whose temporary tables it reads
- * (TEMPORARY-2). */
+/* All sessions share a plan, unless it uses temporary tables of one session (TEMPORARY-2). */
 enum key_owner { KEY_OF_ALL, KEY_OF_SESSION };
 
-/* ACCESS-INTERVAL-5 */
+/* Returns the disabled planner rules. Key ranges on TIMESTAMP columns are also disabled if the
+ * session's time zone has no fixed offset (ACCESS-INTERVAL-5). */
 static uint64_t rules_off_of(const struct session *session) {
     const struct settings *settings = session->settings;
     bool is_fixed = settings->zone == NULL || time_zone_is_fixed(settings->zone);
     return settings->rules_off | (is_fixed ? 0 : BIT(RULE_TIMESTAMP_KEYS));
 }
 
-/* QUERY-ENTRY-1 */
+/* Builds the plan cache key in `arena` (QUERY-ENTRY-1). */
 static struct slice key_of(const struct session *session, const struct query *query,
                            enum key_owner owner, struct arena *arena) {
     struct slice database = session->frame->database;
@@ -137,7 +143,8 @@ static struct slice key_of(const struct session *session, const struct query *qu
 enum status query_parse_error(struct session *session, enum status status,
                               const struct parse_error *error) {
     if (status == STATUS_CANCELLED) return diagnostics_status(session->frame->diagnostics, status);
-    /* A syntax error quotes the statement, and clients write errors to their logs. */
+    /* Passwords are redacted, because a syntax error quotes the statement and clients log their
+     * errors. */
     struct arena *arena = session->frame->arena;
     struct slice text = slice_of_text(error->text), shown = redact_passwords(text, arena);
     const char *line = shown.data != text.data ? strrchr(error->text, '\'') : NULL;
@@ -179,13 +186,16 @@ static const struct table_statistics *statistics_of(void *context, const struct 
     return cluster_statistics(session_cluster(session), table);
 }
 
-/* The order of a join that is made without them may take a thousand times as long. */
+/* Returns a table's statistics, and waits for them if the SQL daemon has none yet. Joins use this
+ * variant, because a join order that is chosen without statistics can be a thousand times slower.
+ */
 static const struct table_statistics *statistics_first(void *context, const struct table *table) {
     struct session *session = context;
     return cluster_statistics_first(session_cluster(session), session->waiter, table);
 }
 
-/* Looked at once a second: what is known of tables is no younger. */
+/* Returns whether the sizes of the plan's tables have changed enough to plan again. It checks at
+ * most once a second, because the statistics are not refreshed more often. */
 static bool entry_is_outgrown(struct session *session, struct plan_entry *entry) {
     uint64_t now_us = session->server->wall_us;
     if (entry->plan->size_count == 0 || now_us < entry->sized_us + SIZES_US) return false;
@@ -194,12 +204,13 @@ static bool entry_is_outgrown(struct session *session, struct plan_entry *entry)
     return plan_is_outgrown(entry->plan, &input);
 }
 
-/* A plan that was made for the same text, and still fits. */
+/* Takes the cached plan for `key`, or returns NULL. A plan is unusable if a temporary table of this
+ * session hides one of its tables, or if its tables have changed much in size. */
 static struct plan_entry *entry_find(struct session *session, struct slice key) {
     struct plan_cache *cache = session->server->plans;
     struct plan_entry *entry = plan_cache_take(cache, key, schema_version(session->schema));
     if (entry != NULL && temporary_hides(session, entry->bound)) {
-        plan_cache_give(cache, entry); /* good for others */
+        plan_cache_give(cache, entry); /* The plan is still valid for other sessions. */
         return NULL;
     }
     if (entry == NULL || !entry_is_outgrown(session, entry)) return entry;
@@ -207,7 +218,8 @@ static struct plan_entry *entry_find(struct session *session, struct slice key) 
     return NULL;
 }
 
-/* What the planner evaluates bounds with: warnings are not told, and nobody waits. */
+/* Gives the planner a context in which it evaluates range bounds with the statement's values. That
+ * evaluation discards its warnings and never waits. */
 static void planning_values(struct session *session, const struct query *query,
                             struct plan_input *plan) {
     struct planning {
@@ -215,7 +227,7 @@ static void planning_values(struct session *session, const struct query *query,
         struct diagnostics unheard;
     } *planning = arena_new(session->frame->arena, struct planning);
     uint32_t count = query->literal_count + query->parameter_count;
-    if (count > 0 && query->parameters == NULL) return; /* PREPARE */
+    if (count > 0 && query->parameters == NULL) return; /* PREPARE has no values yet. */
     query_context(session, session->frame->arena, &planning->eval);
     diagnostics_open(&planning->unheard, session->frame->arena, 0);
     planning->eval.diagnostics = &planning->unheard;
@@ -225,6 +237,7 @@ static void planning_values(struct session *session, const struct query *query,
     plan->eval = &planning->eval;
 }
 
+/* Marks the bound statement if one of its writes fires a trigger. */
 static void note_triggers(struct session *session, struct bound_statement *bound) {
     static const uint32_t needs[] = {[AST_ON_INSERT] = NEED_INSERT,
                                      [AST_ON_UPDATE] = NEED_UPDATE,
@@ -263,8 +276,9 @@ static enum status check_privileges(struct session *session, const struct bound_
     return status;
 }
 
-/* QUERY-ENTRY-3. The binder may have stopped halfway, with an error about a column or a view's
- * table that the principal may not see. A refusal therefore replaces all that binding reported. */
+/* Checks the privileges after binding, even if binding failed (QUERY-ENTRY-3). The binder's error
+ * may name a column or a view's table that the principal must not see. A denial therefore replaces
+ * everything that the binder reported. */
 static enum status check_bound(struct session *session, const struct query *query,
                                struct bind_input input, const struct plan_entry *entry,
                                enum status bind_status) {
@@ -297,7 +311,8 @@ static enum status entry_bind(struct session *session, const struct query *query
     return check_bound(session, query, input, entry, status);
 }
 
-/* *is_lasting_out: the same text may be answered by this plan. */
+/* Parses, binds and plans the statement into `entry`. Sets *is_lasting_out if the plan may be
+ * cached (QUERY-ENTRY-2). */
 static enum status entry_compile(struct session *session, const struct query *query,
                                  struct plan_entry *entry, bool *is_lasting_out) {
     struct catalog catalog;
@@ -306,7 +321,8 @@ static enum status entry_compile(struct session *session, const struct query *qu
     if (status != STATUS_OK) return status;
     uint32_t warnings = session->frame->diagnostics->warning_count;
     status = entry_bind(session, query, &catalog, entry);
-    bool warns = session->frame->diagnostics->warning_count != warnings; /* it will each time */
+    /* A cached plan would not repeat the binder's warnings. */
+    bool warns = session->frame->diagnostics->warning_count != warnings;
     if (status == STATUS_OK && entry->bound->kind == BOUND_QUERY)
         status = into_check(session, entry->bound->query);
     if (status == STATUS_OK) status = system_table_check_writes(session, entry->bound);
@@ -331,8 +347,9 @@ static enum status entry_compile(struct session *session, const struct query *qu
     return status;
 }
 
-/* The plan again when it is for ranges of these sizes; else the one that is, or NULL, and its key.
- */
+/* Returns `entry` if it was planned for ranges of the sizes that the current values select.
+ * Otherwise releases it, appends the size classes to *key, and returns the plan that is cached
+ * under that key, or NULL. */
 static struct plan_entry *entry_for_values(struct session *session, const struct query *query,
                                            struct plan_entry *entry, struct slice *key) {
     struct arena *arena = session->frame->arena;
@@ -354,7 +371,7 @@ static enum status entry_take(struct session *session, const struct query *query
                               struct plan_entry **entry_out) {
     struct plan_cache *cache = session->server->plans;
     struct slice key = SLICE_EMPTY;
-    bool is_own = false; /* a plan of the session alone was found, for other values */
+    bool is_own = false; /* The cache has a plan that is private to this session. */
     if (query->key.size > 0) {
         key = key_of(session, query, KEY_OF_ALL, session->frame->arena);
         *entry_out = entry_find(session, key);
@@ -371,8 +388,8 @@ static enum status entry_take(struct session *session, const struct query *query
     struct plan_entry *entry = plan_entry_new(session_source(session)),
                       *outer = session->frame->entry;
     bool is_lasting = false;
-    session->frame->entry =
-        entry; /* goes with the session when the fiber is forgotten while it gives way */
+    /* The frame holds the entry, so that session_close frees it if the fiber is abandoned. */
+    session->frame->entry = entry;
     enum status status = entry_compile(session, query, entry, &is_lasting);
     session->frame->entry = outer;
     if (status != STATUS_OK) {
@@ -386,7 +403,7 @@ static enum status entry_take(struct session *session, const struct query *query
     return STATUS_OK;
 }
 
-/* May the session, and may it now? */
+/* Checks that the session may execute the plan: first its privileges, then the table locks. */
 static enum status entry_check(struct session *session, const struct query *query,
                                const struct plan_entry *entry) {
     const struct bound_statement *bound = entry->bound;
@@ -401,7 +418,8 @@ static enum status entry_check(struct session *session, const struct query *quer
     return table_lock_pass_accesses(session, bound);
 }
 
-/* Made again when the session had to wait for a table lock. */
+/* Loops because a wait for a table lock gives the session a newer dictionary, which needs a new
+ * plan. */
 enum status entry_open(struct session *session, const struct query *query,
                        struct plan_entry **entry_out) {
     for (;;) {
@@ -416,14 +434,15 @@ enum status entry_open(struct session *session, const struct query *query,
 
 /* ---- statements that are not run ---- */
 
-/* Of a statement that is not run: what it needs is asked of the account all the same. */
+/* Compiles a statement that will not be executed. Its privileges are checked as usual. */
 static enum status entry_look(struct session *session, const struct query *query,
                               struct plan_entry *entry) {
     bool is_lasting;
     enum status status = entry_compile(session, query, entry, &is_lasting);
     if (status != STATUS_OK) return status;
     const struct bound_statement *bound = entry->bound;
-    if (session->frame->made != NULL && bound->temporary_count > 0) /* TEMPORARY-1 */
+    /* A view cannot use a temporary table (TEMPORARY-1). */
+    if (session->frame->made != NULL && bound->temporary_count > 0)
         return diagnostics_error(
             session->frame->diagnostics, ER_VIEW_SELECT_TMPTABLE,
             arena_text(session->frame->arena, bound->temporaries[0]->definition->name));

@@ -1,9 +1,9 @@
-/* into.c: SELECT .. INTO @a, @b: the row goes into user variables instead of to the client.
+/* into.c: SELECT .. INTO @a, @b, which stores a row in user variables.
  *
- * A sink between the operators and nobody: the first row is assigned as it comes, a second one is
- * error 1172, and none at all is warning 1329, which leaves the variables as they are. INTO OUTFILE
- * and DUMPFILE would write files of this host, which is refused as MySQL refuses it where
- * secure_file_priv is NULL.
+ * A result sink assigns the first row as it arrives. A second row fails with ER_TOO_MANY_ROWS
+ * (1172). An empty result leaves the variables unchanged and raises the warning ER_SP_FETCH_NO_DATA
+ * (1329). INTO OUTFILE and INTO DUMPFILE would write files on the server, so they fail as they do
+ * in MySQL when secure_file_priv is NULL.
  */
 #include "sql/catalog/privilege.h"
 #include "sql/query/query.h"
@@ -56,7 +56,7 @@ static enum status into_row(struct result_sink *sink, const struct value *values
 
 struct result_sink *into_open(struct into *into, struct session *session,
                               const struct ast_into *targets) {
-    struct recorder refuser; /* whose refusals of all else are ours */
+    struct recorder refuser; /* It supplies the sink's other callbacks, which ignore or refuse. */
     recorder_open(&refuser, session->frame->arena, 0);
     *into = (struct into){.sink = refuser.sink, .session = session, .targets = targets};
     into->sink.columns = into_columns;

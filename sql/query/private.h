@@ -1,4 +1,4 @@
-/* sql/query/private.h: what the files on a query's way share. */
+/* private.h: declarations that only the files of sql/query share. */
 #ifndef SQL_QUERY_PRIVATE_H
 #define SQL_QUERY_PRIVATE_H
 
@@ -8,7 +8,8 @@
 
 /* ---- entry.c ---- */
 
-/* A plan that the session may execute, to be given back to the cache. */
+/* Finds or builds the statement's plan, and checks privileges and table locks. On success the
+ * caller must release the entry with plan_cache_give. */
 MUST_USE enum status entry_open(struct session *session, const struct query *query,
                                 struct plan_entry **entry_out);
 struct bind_input query_bind_input(const struct query *query, struct arena *arena,
@@ -16,10 +17,10 @@ struct bind_input query_bind_input(const struct query *query, struct arena *aren
 
 /* ---- value.c ---- */
 
-/* Two numbers for each RAND(n); never NULL. */
+/* Allocates the zeroed state of `count` RAND(n) calls, two numbers each. Never returns NULL. */
 uint64_t *query_rand_states(struct arena *arena, uint32_t count);
 
-/* The statement with the parameters of the session's current frame. */
+/* Returns a query for the syntax tree, with the parameters of the session's current frame. */
 struct query query_of_tree(const struct session *session, const struct ast_statement *ast);
 
 #endif

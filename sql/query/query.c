@@ -1,15 +1,19 @@
-/* query.c: from a query's or change's plan to its rows, as often as it takes.
+/* query.c: executes the plan of a query or DML statement, and retries it when that is safe.
  *
- *   (SQL-QUERY-2) A statement is run again after OLD_SCHEMA, and after a certain abort of its own
- *       transaction (X8), when the client has seen nothing of it.
- *   (SQL-QUERY-3) A table that is being changed refuses writes with OLD_SCHEMA until the change is
- *       over. It is waited for as a row lock is (1205); who holds locks, for which the change may
- *       be waiting, loses soon (1213).
- *   (SQL-QUERY-4) Only SELECT reads a snapshot. Other statements read the newest rows with shared
- *       locks, so that no stale value is written, with the exceptions that InnoDB makes.
- *   (SQL-QUERY-5) A statement that has locked in batches restarts row by row if it meets a lock
- *       (X16). So it does if it fails at a row and its transaction goes on, because InnoDB
- *       keeps the locks up to the failing row and no later ones.
+ *   (SQL-QUERY-2) A statement is run again if it met a newer table definition (OLD_SCHEMA), or if
+ *       it was the first of a transaction that certainly aborted (X8). Both require that the client
+ *       has received no part of its result.
+ *   (SQL-QUERY-3) During some schema changes a table refuses writes with OLD_SCHEMA. The statement
+ *       retries for as long as it would wait for a row lock, and then fails with
+ *       ER_LOCK_WAIT_TIMEOUT (1205). The change may in turn be waiting for the transaction's locks.
+ *       A transaction that has run earlier statements therefore gives up after two seconds with
+ *       ER_LOCK_DEADLOCK (1213).
+ *   (SQL-QUERY-4) Only SELECT reads from a snapshot. Other statements read the newest rows with
+ *       shared locks, so that they write no stale value. The exceptions are those of InnoDB.
+ *   (SQL-QUERY-5) A statement that locks rows in batches restarts, and then locks row by row, if it
+ *       meets another transaction's lock (X16). It also restarts if it fails at a row and its
+ *       transaction continues, because InnoDB keeps the locks up to the failing row and no later
+ *       ones.
  */
 #include "sql/query/private.h"
 
@@ -29,20 +33,23 @@
 
 /* ---- execution ---- */
 
+/* One execution of a statement. */
 struct attempt {
     struct session *session;
     const struct query *query;
     const struct plan_entry *entry;
     struct exec_result result;
-    bool may_restart; /* SQL-QUERY-5 */
+    bool may_restart; /* The statement may lock in batches, because it can restart (SQL-QUERY-5). */
 };
 
+/* The state that lasts across all attempts of a statement. */
 struct repetition {
     uint32_t attempts;
     uint64_t since_us;
-    bool is_blocked;         /* a trigger or function has met a table lock */
-    bool is_restart;         /* the last attempt was taken back (SQL-QUERY-5) */
-    struct id_memo *id_memo; /* NULL until an attempt may restart */
+    bool is_blocked; /* A trigger or function of the last attempt met a table lock. */
+    bool is_restart; /* The last attempt was undone so that it can restart (SQL-QUERY-5). */
+    /* The generated ids that a restart reuses. NULL until an attempt may restart. */
+    struct id_memo *id_memo;
 };
 
 static bool is_ignore(const struct bound_statement *bound) {
@@ -103,7 +110,8 @@ static void exec_context_fill(const struct attempt *attempt, struct eval_context
     };
 }
 
-/* DML-INSERT-1. As in MySQL, only INSERT and UPDATE report the argument of LAST_INSERT_ID(expr). */
+/* Updates LAST_INSERT_ID() and the id in the reply (DML-INSERT-1). As in MySQL, only INSERT and
+ * UPDATE put the argument of LAST_INSERT_ID(expr) into the reply. */
 static void insert_id_keep(const struct attempt *attempt, const struct eval_context *eval) {
     const struct bound_statement *bound = attempt->entry->bound;
     struct frame *frame = attempt->session->frame;
@@ -169,13 +177,15 @@ static enum status attempt_exec(struct attempt *attempt) {
     return status;
 }
 
-/* What made the failure known, below what the operators made of it. */
+/* Returns the original status of a failure. Operators return INVALID once they have reported an
+ * error, and the diagnostics remember the status that caused it. */
 static enum status cause_of(const struct session *session, enum status status) {
     enum status cause = session->frame->diagnostics->cause;
     return status == STATUS_INVALID && cause != STATUS_OK ? cause : status;
 }
 
-/* A READ ONLY transaction may change the session's own tables. FOR UPDATE counts as a write. */
+/* Returns whether a READ ONLY transaction must refuse the statement. Writes to temporary tables are
+ * allowed, and SELECT .. FOR UPDATE counts as a write. */
 static bool writes_for_others(const struct bound_statement *bound) {
     if (bound->kind == BOUND_QUERY) return bound->locks_for_update;
     if (bound->kind == BOUND_INSERT) return !bound_is_temporary(bound->insert->table);
@@ -190,8 +200,9 @@ static enum transaction_use use_of(const struct query *query, const struct bound
            (bound->has_routine ? TRANSACTION_HAS_INNER : 0);
 }
 
-/* SQL-QUERY-4, as observed on MySQL 8.4. READ COMMITTED reads its snapshot in INSERT .. SELECT and
- * in an UPDATE of one table. ALTER TABLE copies without locks, since its source is frozen. */
+/* Returns whether the statement's plain reads lock rows or use the snapshot (SQL-QUERY-4), as
+ * observed on MySQL 8.4. Under READ COMMITTED, INSERT .. SELECT and a single-table UPDATE read
+ * their snapshot. ALTER TABLE copies without locks, because nothing can write to its source. */
 static enum statement_reads reads_of(const struct session *session, const struct query *query,
                                      const struct bound_statement *bound) {
     if (bound->kind == BOUND_QUERY) return query->is_expression ? READS_LOCKED : READS_SNAPSHOT;
@@ -202,7 +213,8 @@ static enum statement_reads reads_of(const struct session *session, const struct
     return is_plain_update ? READS_LOCKED_IF_REPEATABLE : READS_LOCKED;
 }
 
-/* Once a statement of a client, whatever is repeated or done inside it. */
+/* Counts the statement for SHOW STATUS and against the account's MAX_UPDATES_PER_HOUR. Retries are
+ * not counted, and neither are statements that the server has built. */
 static enum status count_query(struct session *session, const struct query *query,
                                const struct plan_entry *entry) {
     if (query->is_own || principal_is_system(session_principal(session))) return STATUS_OK;
@@ -211,7 +223,8 @@ static enum status count_query(struct session *session, const struct query *quer
     return is_update && session->run == NULL ? limit_count(session, LIMITED_UPDATES) : STATUS_OK;
 }
 
-/* Whether the statement consumes something that it cannot read again, such as a client's file. */
+/* Returns whether the statement cannot be retried, because it copies rows for ALTER TABLE or
+ * consumes input that cannot be read again, such as a client's file. */
 static bool runs_once(const struct frame *frame) {
     return frame->copy != NULL || (frame->table != NULL && frame->table->next != NULL);
 }
@@ -221,7 +234,7 @@ static bool is_failure_of_row(enum status cause) {
            cause == STATUS_LOCK_NOWAIT;
 }
 
-/* SQL-QUERY-5 */
+/* Returns whether the attempt must be undone and run again, locking row by row (SQL-QUERY-5). */
 static bool must_restart(const struct attempt *attempt, enum status status) {
     const struct session *session = attempt->session;
     const struct transaction *transaction = session->transaction;
@@ -231,7 +244,8 @@ static bool must_restart(const struct attempt *attempt, enum status status) {
            status != STATUS_OK && is_failure_of_row(cause_of(session, status));
 }
 
-/* Runs a statement whose batches would change the order of its locks. */
+/* Runs a statement whose batches would take locks in a different order than InnoDB does. If it must
+ * restart, undoes the attempt, sets is_restart and returns LOCK_TIMEOUT. */
 static enum status attempt_exec_ordered(struct attempt *attempt, struct repetition *repetition) {
     struct session *session = attempt->session;
     if (repetition->id_memo == NULL)
@@ -275,7 +289,7 @@ static enum status query_attempt(struct session *session, const struct query *qu
             transaction_roll_back(session);
         else
             status = transaction_end_statement(session, status);
-    } else { /* the statement has not run, so it keeps no table */
+    } else { /* The statement did not run, so it releases its table uses. */
         table_lock_end_uses(session, use_count);
     }
     session->frame->entry = NULL;
@@ -283,7 +297,7 @@ static enum status query_attempt(struct session *session, const struct query *qu
     return status;
 }
 
-/* The daemon may not have heard of the newer version yet; a new primary may not be there yet. */
+/* Sleeps briefly before a retry, so that a newer dictionary or a new primary has time to arrive. */
 static enum status wait_before_repeat(struct session *session) {
     struct waiter *waiter = session->waiter;
     uint64_t before = waiter->deadline_us;
@@ -293,7 +307,8 @@ static enum status wait_before_repeat(struct session *session) {
     return result == WAIT_WOKEN ? STATUS_OK : STATUS_CANCELLED;
 }
 
-/* (SQL-QUERY-3) Whether the transaction has locks that the change may wait for in turn. */
+/* Returns whether the transaction may hold locks from earlier statements, for which a schema change
+ * could be waiting (SQL-QUERY-3). */
 static bool has_locks(const struct session *session) {
     const struct transaction *transaction = session->transaction;
     return transaction->txn != NULL && !transaction->is_autocommit &&
@@ -312,7 +327,8 @@ static bool may_repeat(const struct session *session, enum status status,
     return session->waiter->now_us - repetition->since_us < limit_us;
 }
 
-/* The change of the table did not end in time. */
+/* Reports that a schema change did not finish in time. A transaction that may be blocking the
+ * change is rolled back as a deadlock victim (SQL-QUERY-3). */
 static enum status tell_change(struct session *session, const struct repetition *repetition) {
     enum status status =
         has_locks(session) && !repetition->is_blocked ? STATUS_DEADLOCK : STATUS_LOCK_TIMEOUT;
@@ -321,7 +337,7 @@ static enum status tell_change(struct session *session, const struct repetition 
     return diagnostics_status(session->frame->diagnostics, status);
 }
 
-/* ---- statements inside of statements ---- */
+/* ---- nested statements ---- */
 
 static bool accesses_table(const struct bound_statement *bound, const struct bound_access *wanted) {
     for (uint32_t i = 0; i < bound->access_count; i++)
@@ -331,7 +347,8 @@ static bool accesses_table(const struct bound_statement *bound, const struct bou
     return false;
 }
 
-/* 1442: a function or trigger may not change what the statements around it are at. */
+/* Fails with ER_CANT_UPDATE_USED_TABLE_IN_SF_OR_TRG (1442) if a stored function or trigger would
+ * change a table that one of its calling statements uses. */
 static enum status check_free(struct session *session, const struct bound_statement *bound) {
     const uint32_t changes = NEED_INSERT | NEED_UPDATE | NEED_DELETE;
     for (uint32_t i = 0; i < bound->access_count; i++) {
@@ -355,7 +372,8 @@ bool query_is_at(const struct session *session, const struct table *temporary) {
     return false;
 }
 
-/* Whatever needs the statement to run again is for the outermost one. */
+/* Runs a statement of a stored function or trigger. It is not retried here, because only the
+ * outermost statement can be run again. */
 static enum status query_inside(struct session *session, const struct query *query) {
     struct attempt attempt = {.session = session, .query = query};
     struct plan_entry *entry;
@@ -368,7 +386,8 @@ static enum status query_inside(struct session *session, const struct query *que
     if (status == STATUS_OK)
         status = transaction_enter_statement(session, use_of(query, entry->bound), &outer);
     if (status == STATUS_OK) {
-        /* As in InnoDB, it locks only if the outermost statement does so, too. */
+        /* As in InnoDB, a nested statement locks the rows that it reads only if the outermost
+         * statement does. */
         enum statement_reads reads = reads_of(session, query, entry->bound);
         enum statement_reads outermost = session->transaction->outermost_reads;
         bool is_weaker = outermost == READS_SNAPSHOT || reads == READS_LOCKED;
@@ -418,7 +437,7 @@ enum status query_run(struct session *session, const struct query *query) {
 bool query_run_text(struct session *session, struct slice text, enum status *status_out) {
     struct query query;
     if (!query_normalise(session, text, session->frame->arena, &query)) return false;
-    if (query.parameter_count > 0) return false; /* only PREPARE knows ? */
+    if (query.parameter_count > 0) return false; /* Only a prepared statement may contain `?`. */
     *status_out = query_run(session, &query);
     return true;
 }

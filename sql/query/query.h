@@ -1,7 +1,8 @@
-/* sql/query/query.h: one statement on its way: its transaction, its plan, its execution, the reply.
+/* query.h: running a SELECT, INSERT, UPDATE or DELETE, from its plan and transaction to the reply.
  *
- *   (SQL-QUERY-1) A handler returns OK or leaves an error in the frame's diagnostics; answer_send
- *       replies, once a statement. A handler that sent rows says so in answer.has_rows.
+ *   (SQL-QUERY-1) A statement handler returns OK or leaves an error in the frame's diagnostics. It
+ *       does not end the reply, because answer_send does that once for each statement. A handler
+ *       that has sent a result set sets answer.has_rows.
  */
 #ifndef SQL_QUERY_QUERY_H
 #define SQL_QUERY_QUERY_H
@@ -20,57 +21,75 @@ enum query_purpose {
     QUERY_TO_LOCK_VIEW,   /* LOCK TABLES reads no row, and checks the view's tables itself. */
 };
 
-/* One statement to run through bind, plan and execution. */
+/* A statement to bind, plan and execute, with its parameters and options. */
 struct query {
-    struct slice text; /* of the statement */
-    struct slice key;  /* the plan cache's, without parameters' types; empty: not kept */
-    const struct ast_statement *ast; /* NULL: parse `text` with `parse_mode` */
+    struct slice text; /* The SQL text. */
+    /* The normalised text, which begins the plan cache key. If it is empty, the plan is not cached.
+     */
+    struct slice key;
+    const struct ast_statement *ast; /* If it is NULL, `text` is parsed with `parse_mode`. */
     uint32_t parse_mode;
+    /* The values of the `?` parameters and of the literals that normalising took out of the text.
+     */
     const struct value *parameters;
     uint32_t literal_count, parameter_count;
-    const struct column_type *parameter_types; /* as in struct bind_input */
+    /* The declared types, as in struct bind_input. May be NULL. */
+    const struct column_type *parameter_types;
     enum explain_format explain;
     enum query_purpose purpose;
-    uint8_t is_explained;  /* not run */
-    uint8_t is_analyzed;   /* run, and explained instead of answered */
-    uint8_t is_own;        /* of the server: limits that clients set are not for it */
-    uint8_t is_expression; /* it computes a value for SET, DO, CALL or a stored program's step */
-    uint8_t is_lenient;    /* a value that does not fit is made to, with a warning */
+    uint8_t is_explained; /* EXPLAIN: the plan is printed and not executed. */
+    /* EXPLAIN ANALYZE: the plan is executed, and printed instead of its rows. */
+    uint8_t is_analyzed;
+    /* The server issued the statement, so it is not counted and ignores sql_select_limit. */
+    uint8_t is_own;
+    /* The query computes a value for SET, DO, CALL or a step of a stored program. */
+    uint8_t is_expression;
+    /* Strict mode is off, so a value that does not fit is adjusted with a warning. */
+    uint8_t is_lenient;
 };
+/* Plans and executes the statement in the session's transaction, and sends its rows to the frame's
+ * sink. Retries when that is safe (SQL-QUERY-2). Suspends the fiber while it waits. */
 MUST_USE enum status query_run(struct session *session, const struct query *query);
-/* The same for a tree whose parameters are the frame's. */
+/* Like query_run, for a syntax tree that takes its parameters from the current frame. */
 MUST_USE enum status query_run_tree(struct session *session, const struct ast_statement *ast);
-/* Through the plan cache; false: it is not of that kind, nothing was done. */
+/* Runs SQL text through the plan cache and stores the result in *status_out. Returns false, having
+ * done nothing, if the text cannot be cached or contains a `?`. */
 bool query_run_text(struct session *session, struct slice text, enum status *status_out);
-/* Normalises: key and literals in the arena; false: not to be kept. */
+/* Splits SQL text into a normalised text and the values of its literals, both in `arena`. Returns
+ * false if the statement cannot be cached. */
 bool query_normalise(struct session *session, struct slice text, struct arena *arena,
                      struct query *query_out);
-/* Result columns of a statement that is not run. */
+/* Returns the result columns of a statement, in the frame's arena, without executing it. */
 MUST_USE enum status query_describe(struct session *session, const struct query *query,
                                     const struct result_column **columns_out, uint32_t *count_out);
-/* What it would touch, in the statement's arena; the privileges are checked. */
+/* Returns the tables that a statement would access, in the frame's arena, without executing it.
+ * Checks the privileges on them. */
 MUST_USE enum status query_accesses(struct session *session, const struct query *query,
                                     const struct bound_access **out, uint32_t *count_out);
-/* Does a statement that runs now, around a function or a trigger, use that temporary table? */
+/* Returns whether a running statement uses the temporary table. That includes the statements that
+ * called the current function or trigger. */
 bool query_is_at(const struct session *session, const struct table *temporary);
-/* A statement of the server's own, its rows into the recorder; the client's hears of nothing but
- * errors. */
+/* Runs a statement that the server has built and stores its rows in the recorder. The client
+ * receives none of the rows, and FOUND_ROWS() and LAST_INSERT_ID() keep their values. */
 MUST_USE enum status query_record(struct session *session, struct slice text,
                                   struct recorder *recorder);
 MUST_USE enum status query_record_query(struct session *session, const struct query *query,
                                         struct recorder *recorder);
+/* Fills a context for evaluating expressions with the session's settings and callbacks. */
 void query_context(struct session *session, struct arena *arena, struct eval_context *context);
-/* Is evaluating it a statement: does it hold a query, or call a stored function? */
+/* Returns whether the expression must be evaluated as a query, because it contains a subquery or
+ * calls a stored function. */
 bool query_is_needed(const struct ast_expr *expr);
+/* Evaluates an expression outside a query, as SET does. The value lives in the frame's arena. */
 MUST_USE enum status query_eval(struct session *session, const struct ast_expr *ast,
                                 struct value *value_out);
-/* Of parse_statement's status. */
+/* Puts the error of a failed parse_statement into the diagnostics, with passwords redacted. */
 MUST_USE enum status query_parse_error(struct session *session, enum status status,
                                        const struct parse_error *error);
 
 /* ---- into.c ---- */
 
-/* SELECT .. INTO @a, @b under way. */
+/* The state of a running SELECT .. INTO @a, @b. */
 struct into {
     struct result_sink sink;
     struct session *session;
@@ -78,25 +97,29 @@ struct into {
     const struct result_column *columns;
     uint64_t row_count;
 };
+/* Checks that the query's INTO clause, if it has one, names one user variable for each column. */
 MUST_USE enum status into_check(struct session *session, const struct bound_query *query);
-/* The sink that a query's rows go to. */
+/* Returns the sink that assigns the query's row to the target variables. */
 struct result_sink *into_open(struct into *into, struct session *session,
                               const struct ast_into *targets);
-/* After an execution that went well. */
+/* Completes the result after a successful execution, and warns if there was no row. */
 void into_end(const struct into *into, struct exec_result *result);
 
 /* ---- time_limit.c ---- */
 
-/* MAX_EXECUTION_TIME(n) among the hints; false: it is not. */
+/* Finds MAX_EXECUTION_TIME(n) among the optimizer hints. Returns false if it is absent. */
 bool time_limit_of_hints(struct slice hints, uint64_t *limit_ms_out);
+/* Starts the time limit of a SELECT, unless an outer statement has already started one. */
 void time_limit_begin(struct session *session, const struct ast_statement *statement);
-/* What the client is told: TIMEOUT (3024) when the limit ended it. */
+/* Removes the time limit. If the limit cancelled the statement, reports ER_QUERY_TIMEOUT (3024) and
+ * returns TIMEOUT. Otherwise returns `status`. */
 MUST_USE enum status time_limit_end(struct session *session, enum status status);
 
 /* ---- set_var.c ---- */
 
 struct variable_before;
-/* Sets what SET_VAR says; what is given back is to be set again behind the statement. */
+/* Applies the SET_VAR hints. Returns the old values, for set_var_end to restore after the
+ * statement. */
 struct variable_before *set_var_begin(struct session *session, struct slice hints);
 void set_var_end(struct session *session, struct variable_before *before);
 

@@ -1,8 +1,10 @@
-/* set_var.c: the hint SET_VAR(x = value): a system variable has another value for one statement.
+/* set_var.c: the optimizer hint SET_VAR(x = value), which changes a system variable for one
+ * statement.
  *
- * It is set before the statement is planned and set back behind it. MySQL lists which variables may
- * be; a value that a variable refuses, or another variable, is a warning, and the statement runs.
- * As in MySQL, the first hint for a variable wins, so there is at most one old value to restore.
+ * The variable is set before the statement is planned and restored after it ends. Only the
+ * variables in `settable` may be set this way. Any other variable, or an illegal value, raises a
+ * warning, and the statement still runs. As in MySQL, the first hint for a variable wins, so there
+ * is at most one old value to restore.
  */
 #include "base/text.h"
 #include "row/text/collation.h"
@@ -57,7 +59,7 @@ static const uint16_t settable[] = {
 struct variable_before {
     enum variable variable;
     struct value value;
-    struct variable_before *next; /* set before it */
+    struct variable_before *next; /* The variable of the previous hint. */
 };
 
 static bool may_set(struct session *session, enum variable variable, struct slice name) {
@@ -80,7 +82,8 @@ static struct value value_of_item(const struct hint_item *item) {
     return is_number ? value_of_uint(number) : value_of_string(item->text, COLLATION_DEFAULT);
 }
 
-/* An error becomes a warning. One of the privileges `needed` must be held, unless it is 0. */
+/* Sets the variable, and turns any error into a warning. Unless `needed` is 0, the principal must
+ * hold one of those privileges. */
 static enum status put(struct session *session, enum variable variable, const struct value *value,
                        uint64_t needed) {
     struct diagnostics *heard = session->frame->diagnostics, own;
@@ -127,6 +130,6 @@ struct variable_before *set_var_begin(struct session *session, struct slice hint
 void set_var_end(struct session *session, struct variable_before *before) {
     for (; before != NULL; before = before->next) {
         enum status status = put(session, before->variable, &before->value, 0);
-        CHECK(status == STATUS_OK); /* it had the value */
+        CHECK(status == STATUS_OK); /* The old value is legal, because the variable held it. */
     }
 }

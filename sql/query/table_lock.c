@@ -1,9 +1,9 @@
 /* table_lock.c: LOCK TABLES, UNLOCK TABLES and FLUSH TABLES WITH READ LOCK, and the DDL that a
  * session may run while it holds them.
  *
- *   (TABLE-LOCK-1) A session that drops or renames what it has locked keeps its locks on what is
- *       left, under the new names, which it has locked before they are there. When nothing is left
- *       it is without locks.
+ *   (TABLE-LOCK-1) A session that drops or renames a locked table keeps its locks on the remaining
+ *       tables. It locks the new names before the rename, so that a renamed table is never
+ *       unlocked. When no locked table remains, the session leaves LOCK TABLES mode.
  */
 #include "sql/query/table_lock_private.h"
 
@@ -41,7 +41,7 @@ static enum status lock_all(struct session *session, const struct table_access *
     return status == STATUS_OK ? STATUS_OK : table_lock_refused(session, status);
 }
 
-/* Replaces the list of a session that has been granted its locks. */
+/* Replaces the list of locked tables of a session that has already been granted its locks. */
 static enum status put(struct session *session, const struct table_access *tables, uint32_t count) {
     const struct table_lock_request request = {
         .tables = tables, .table_count = count, .stage = LOCK_SEALED};
@@ -53,7 +53,8 @@ void table_lock_release(struct session *session) {
     session->table_locks->has_locks = session->table_locks->has_read_lock = false;
 }
 
-/* The client must learn that its locks did not last until now. */
+/* Releases the session's locks. Fails if they had been lost earlier, because the client relied on
+ * them. */
 static enum status release_checked(struct session *session) {
     bool was_kept = table_lock_drop(session);
     table_lock_release(session);
@@ -68,7 +69,7 @@ enum status table_lock_release_for_begin(struct session *session) {
 
 /* ---- DDL ---- */
 
-/* Nobody else could use it. */
+/* Returns whether the name is a temporary table, which needs no lock because it is private. */
 static bool is_temporary(const struct session *session, const struct ast_name *name) {
     struct slice database = name->schema.size > 0 ? name->schema : session->frame->database;
     return temporary_find(session, database, name->object) != NULL;
@@ -91,7 +92,8 @@ static void own_list(struct session *session, struct wanted_locks *list) {
     }
 }
 
-/* The session's locked tables get these names next (TABLE-LOCK-1). */
+/* Adds the new names of a rename to the session's locks, before the rename happens (TABLE-LOCK-1).
+ */
 static enum status own_widen(struct session *session, const struct ast_names *names) {
     struct wanted_locks list = {0};
     if (!session->table_locks->has_locks) return STATUS_OK;
@@ -121,7 +123,7 @@ void table_lock_follow(struct session *session, const struct ast_statement *stat
             list.items[left++] = list.items[i];
     if (left == 0)
         table_lock_release(session);
-    else if (left < list.count) /* if this fails, the old names stay locked until UNLOCK TABLES */
+    else if (left < list.count) /* If this fails, the old names stay locked until UNLOCK TABLES. */
         (void)!put(session, list.items, left);
 }
 
@@ -146,7 +148,8 @@ static enum status pass_create(struct session *session, const struct ast_create_
     return pass_name(session, &create->like, TABLE_LOCK_READ);
 }
 
-/* `to` of an earlier part of the same RENAME is this session's. */
+/* Checks the source tables of RENAME TABLE against the locks. A source that is the target of an
+ * earlier pair in the same statement needs no check. */
 static enum status pass_rename(struct session *session, const struct ast_rename *rename) {
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < rename->from.count && status == STATUS_OK; i++) {
@@ -171,8 +174,8 @@ static enum status pass_alter(struct session *session, const struct ast_alter_ta
     return status;
 }
 
-/* Waits while another session holds FLUSH TABLES WITH READ LOCK. No table lock overlaps the
- * access. */
+/* Waits while another session holds FLUSH TABLES WITH READ LOCK. The access has no table name, so
+ * no other kind of lock conflicts with it. */
 static enum status pass_global(struct session *session) {
     const struct table_access nameless = {.mode = TABLE_LOCK_WRITE};
     if (session->table_locks->has_read_lock)
@@ -180,7 +183,8 @@ static enum status pass_global(struct session *session) {
     return session->table_locks->has_locks ? STATUS_OK : table_lock_pass(session, &nameless);
 }
 
-/* What concerns no table that could be locked. */
+/* Checks DDL on an object that LOCK TABLES cannot name, such as a database or a routine. Such DDL
+ * is refused under LOCK TABLES. */
 static enum status pass_other(struct session *session) {
     const struct table_lock_holder *holder = session->table_locks;
     if (!holder->has_locks || holder->has_read_lock) return pass_global(session);
@@ -228,7 +232,7 @@ enum status table_lock_pass_ddl(struct session *session, const struct ast_statem
 
 /* ---- the statements ---- */
 
-/* Tables that the server makes up never change under a reader. */
+/* Accepts a read lock on a virtual table without locking anything, and refuses a write lock. */
 static enum status access_virtual(struct session *session, const struct ast_table_lock *ast,
                                   struct slice database) {
     if (!ast->is_write) return STATUS_OK;
@@ -244,8 +248,9 @@ static bool may_lock(struct session *session, const struct bound_access *access)
     return (privilege_table(session, access->schema, access->table) & needed) == needed;
 }
 
-/* A table behind a view is locked only if the view's definer or the locking principal could lock it
- * directly. MySQL accepts the latter so that a dump can lock the views of all accounts. */
+/* Checks that a table which a view reads may be locked. Either the view's definer or the locking
+ * principal must be able to lock it directly. MySQL accepts the latter so that a dump can lock the
+ * views of all accounts. */
 static enum status check_behind_view(struct session *session, const struct bound_access *access) {
     struct principal definer;
     if (access->security == NULL || may_lock(session, access)) return STATUS_OK;
@@ -258,7 +263,7 @@ static enum status check_behind_view(struct session *session, const struct bound
                              arena_text(session->frame->arena, access->security->view));
 }
 
-/* The view and all that it reads. */
+/* Adds a view and all tables that it reads to the list of locks. */
 static enum status access_view(struct session *session, const struct ast_table_lock *ast,
                                struct slice database, struct wanted_locks *list) {
     struct buffer text = buffer_of(session->frame->arena);

@@ -19,9 +19,11 @@
 #include "sql/catalog/routine.h"
 #include "sql/query/transaction.h"
 
-#define NEED_CHANGE   (NEED_INSERT | NEED_UPDATE | NEED_DELETE)
-#define INNER_WAIT_US 1000000  /* after that the outermost statement gives up its version */
-#define REJOIN_US     10000000 /* for the next incarnation of this daemon to get the dictionary */
+#define NEED_CHANGE (NEED_INSERT | NEED_UPDATE | NEED_DELETE)
+/* A nested statement waits this long for a lock. Then the outermost one starts again. */
+#define INNER_WAIT_US 1000000
+/* The longest wait for the dictionary after this SQL daemon has rejoined the cluster. */
+#define REJOIN_US 10000000
 
 /* ---- the session's own locks ---- */
 
@@ -60,7 +62,8 @@ static struct table_access access_of(const struct bound_access *need) {
                                  writes ? TABLE_LOCK_WRITE : TABLE_LOCK_READ};
 }
 
-/* A session that has locked a view may use the tables behind it. */
+/* Checks the statement's tables against the session's own LOCK TABLES. Tables that are reached
+ * through a view are skipped, because locking the view has locked them. */
 static enum status check_own_all(struct session *session, const struct bound_statement *bound) {
     enum status status = table_lock_check_kept(session);
     for (uint32_t i = 0; i < bound->access_count && status == STATUS_OK; i++) {
@@ -72,25 +75,26 @@ static enum status check_own_all(struct session *session, const struct bound_sta
 
 /* ---- the locks of other sessions ---- */
 
-/* The strongest mode among the first `count` uses of the table; 0: there is none. */
+/* Returns the strongest mode in which the first `count` uses name the table, or 0 if none does. */
 static uint8_t use_mode(const struct table_uses *uses, uint32_t count, uint64_t table_id) {
     for (uint32_t i = count; i > 0; i--)
         if (uses->items[i - 1].table_id == table_id) return uses->items[i - 1].mode;
     return 0;
 }
 
-/* One statement at the gate. */
+/* The state of checking one statement against the table locks. */
 struct gate {
     struct session *session;
     const struct schema *newest;
     const struct table_lock *locks;
-    uint32_t kept_count; /* the uses that the transaction had before */
+    uint32_t kept_count; /* The number of uses that the transaction had before this statement. */
     bool writes;
-    bool is_outdated;                 /* TABLE-LOCK-GATE-4 */
-    const struct table_lock *blocker; /* NULL: none was found */
+    bool is_outdated; /* The plan has an old definition of a table (TABLE-LOCK-GATE-4). */
+    const struct table_lock *blocker; /* A lock that the statement must wait for, or NULL. */
 };
 
-/* `used` is the mode in which the transaction has used the table before, or 0. */
+/* Sets gate->blocker if a lock of another session blocks the access. `used` is the mode in which
+ * the transaction has used the table before, or 0. */
 static void gate_check(struct gate *gate, const struct table_access *access, uint8_t used) {
     struct session *session = gate->session;
     bool holds_nothing = gate->kept_count == 0 && !session->table_locks->has_locks &&
@@ -103,7 +107,8 @@ static void gate_check(struct gate *gate, const struct table_access *access, uin
             lock->access.mode == TABLE_LOCK_ALL_READ /* TABLE-LOCK-GATE-2 */
                 ? session->table_uses.is_writing
                 : used == TABLE_LOCK_WRITE || (used != 0 && lock->access.mode == TABLE_LOCK_WRITE);
-        /* A lock that conflicts with one that this session was granted has not been granted. */
+        /* If this session was granted a lock that covers the access, the conflicting lock cannot
+         * have been granted, so it is ignored. */
         if (is_awaited || table_lock_own_mode(session, access) >= access->mode) continue;
         gate->blocker = lock;
         return;
@@ -116,7 +121,8 @@ static struct slice triggers_in(const struct schema *schema, struct slice databa
     return schema_object(schema, database, key, &bytes) ? bytes : SLICE_EMPTY;
 }
 
-/* TABLE-LOCK-GATE-4 */
+/* Returns whether the planned table and its triggers are unchanged in the newest dictionary
+ * (TABLE-LOCK-GATE-4). */
 static bool is_current(const struct gate *gate, const struct table *table) {
     const struct table_definition *planned = table->definition;
     const struct table *now = schema_table(gate->newest, planned->database, planned->name);
@@ -151,7 +157,8 @@ static bool action_writes(uint8_t action) {
     return action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL;
 }
 
-/* A change reads the parents of the table, and reads or changes its children. */
+/* Records the uses that foreign keys add to a write. The write reads the parent tables, and reads
+ * the child tables or, with a cascading action, writes them. */
 static void gate_use_related(struct gate *gate, const struct table *table, uint32_t changes) {
     const struct schema *schema = gate->session->schema;
     const struct table_definition *definition = table->definition;
@@ -194,7 +201,7 @@ static void gate_use_all(struct gate *gate, const struct bound_statement *bound)
     for (uint32_t i = 0; i < bound->access_count; i++) {
         const struct bound_access *need = &bound->accesses[i];
         const struct table_access access = access_of(need);
-        if (need->base == NULL) { /* a view, which LOCK TABLES can name */
+        if (need->base == NULL) { /* A view has no use, but LOCK TABLES can name it. */
             if (gate->locks != NULL && !catalog_is_virtual(need->schema) && gate->kept_count == 0)
                 gate_check(gate, &access, 0);
             continue;
@@ -205,7 +212,8 @@ static void gate_use_all(struct gate *gate, const struct bound_statement *bound)
     }
 }
 
-/* OK: the uses are recorded. OLD_SCHEMA: the plan is outdated. BUSY: *blocker_out is in the way. */
+/* Checks the statement's tables without waiting. Returns OK if their uses are now recorded,
+ * OLD_SCHEMA if the plan is outdated, and BUSY if *blocker_out blocks the statement. */
 static enum status gate_pass(struct session *session, const struct bound_statement *bound,
                              const struct table_lock **blocker_out) {
     struct table_uses *uses = &session->table_uses;
@@ -223,7 +231,9 @@ static enum status gate_pass(struct session *session, const struct bound_stateme
     return gate.is_outdated ? STATUS_OLD_SCHEMA : STATUS_BUSY;
 }
 
-/* (V5) DDL has not waited for the transactions of an incarnation that has ended. */
+/* Aborts the transaction if it began before this SQL daemon was declared dead and rejoined the
+ * cluster, because DDL has not waited for such transactions (V5). Waits for the dictionary if the
+ * daemon has none yet. */
 static enum status check_incarnation(struct session *session) {
     struct cluster *cluster = session_cluster(session);
     struct table_uses *uses = &session->table_uses;
@@ -239,8 +249,9 @@ static enum status check_incarnation(struct session *session) {
     return STATUS_OK;
 }
 
-/* The outer statements use the session's dictionary version, so an inner one waits with it. It
- * does so only for a while, because the owner of the lock may be waiting for that version. */
+/* Waits for a table lock on behalf of a nested statement. The outer statements still use the
+ * session's dictionary version, so it cannot be released. The wait is short, because the owner of
+ * the lock may be waiting for that version to be released. */
 static enum status pass_inner(struct session *session, const struct bound_statement *bound,
                               const struct table_lock *blocker) {
     struct table_wait wait = table_wait_open(session);
@@ -258,7 +269,8 @@ static enum status pass_inner(struct session *session, const struct bound_statem
                               status == STATUS_TIMEOUT ? STATUS_OLD_SCHEMA : status);
 }
 
-/* The first lock of that session, or NULL if it has none or has changed its stage. */
+/* Finds the lock `like` again in the newest dictionary. Returns NULL if its owner has released it
+ * or changed its stage. */
 static const struct table_lock *lock_find(struct session *session, const struct table_lock *like) {
     for (const struct table_lock *lock = table_locks_of(session); lock != NULL; lock = lock->next)
         if (lock->owner.incarnation == like->owner.incarnation &&

@@ -23,7 +23,7 @@
 /* The locks in one version of the dictionary, decoded once for all sessions. */
 struct table_lock_list {
     struct arena arena;
-    uint32_t version; /* 0: none was decoded yet */
+    uint32_t version; /* The version that `first` was decoded from, or 0. */
     const struct table_lock *first;
 };
 
@@ -148,20 +148,21 @@ enum status table_lock_put(struct session *session, const struct table_lock_requ
     change.object = encode(owner, request, &holder->scratch);
     change.wait_s = session->settings->table_lock_wait_s;
     change.holds_lock = request->holds_lock;
-    change.outlasts_meta = 1; /* a request that is given up might still be carried out */
+    change.outlasts_meta = 1; /* An abandoned request might still be carried out. */
     change.held = session->schema;
     session->schema = NULL;
     holder->incarnation = owner.incarnation;
     enum status status = cluster_ddl(cluster, session->waiter, &change);
     session->schema = schema_hold(cluster);
     arena_reset(&holder->scratch);
-    if (status == STATUS_UNKNOWN_OUTCOME) return STATUS_UNAVAILABLE; /* the lock is not ours */
+    if (status == STATUS_UNKNOWN_OUTCOME) return STATUS_UNAVAILABLE; /* The lock was not granted. */
     if (status != STATUS_OK && !had_object) holder->incarnation = 0;
     return status;
 }
 
-/* No other session removes the lock of a live daemon, so this waits for meta without a limit. Meta
- * ends the incarnation of a daemon that stays cut off, and that ends the wait too. */
+/* No other session removes the lock of a live SQL daemon, so this function waits for the controller
+ * without a time limit. The controller declares a daemon dead if it stays unreachable, and that
+ * ends the wait too. */
 bool table_lock_drop(struct session *session) {
     struct table_lock_holder *holder = session->table_locks;
     struct cluster *cluster = session_cluster(session);
@@ -187,8 +188,8 @@ struct table_wait table_wait_open(const struct session *session) {
     return (struct table_wait){session->waiter->now_us + limit_us, REST_US_MIN};
 }
 
-/* The statement gives up its dictionary version while it rests, because the owner of the lock may
- * be waiting for that version to end. A statement inside another has to keep it. */
+/* The statement releases its dictionary version while it sleeps, because the owner of the lock may
+ * be waiting until no statement uses that version. A nested statement has to keep the version. */
 enum status table_wait_rest(struct session *session, struct table_wait *wait, const char *state) {
     struct cluster *cluster = session_cluster(session);
     struct waiter *waiter = session->waiter;
@@ -206,7 +207,9 @@ enum status table_wait_rest(struct session *session, struct table_wait *wait, co
     return status;
 }
 
-/* TABLE-LOCK-OBJECT-1. A failure needs no handling, because the caller finds the lock again. */
+/* Removes the lock of a dead SQL daemon (TABLE-LOCK-OBJECT-1). Querying all shards first makes sure
+ * that they refuse that daemon. A failure needs no handling, because the caller finds the lock
+ * again. */
 static void remove_abandoned(struct session *session, struct table_lock_owner owner) {
     struct cluster *cluster = session_cluster(session);
     struct arena *scratch = &session->table_locks->scratch;

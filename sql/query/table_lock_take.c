@@ -26,7 +26,7 @@
 #include "sql/catalog/sql_peer.h"
 
 #define SEAL_US            50000u
-#define SEAL_SHORT_COUNT   4u /* attempts before the time doubles */
+#define SEAL_SHORT_COUNT   4u /* Failed attempts before the seal's duration starts to double. */
 #define SEAL_DOUBLINGS_MAX 10u
 #define ANSWER_MS          1000
 
@@ -34,8 +34,10 @@ struct taking {
     struct session *session;
     const struct table_lock_request *request;
     struct table_wait wait;
-    uint32_t failed_count;      /* seals that transactions have outlasted */
-    struct branch_table branch; /* that was last found in the way; txn_number 0: none */
+    /* The number of seals that ended while transactions still used the tables. */
+    uint32_t failed_count;
+    /* The prepared XA branch that last blocked the lock. Its txn_number is 0 if none did. */
+    struct branch_table branch;
 };
 
 static const char *state_of(const struct taking *taking) {
@@ -57,8 +59,8 @@ static bool owner_is_lower(struct table_lock_owner a, struct table_lock_owner b)
                                           : a.session_id < b.session_id;
 }
 
-/* The conflicting lock with the lowest name, or NULL. A session that is in the queue itself does
- * not wait for the others in it. */
+/* Returns the conflicting lock whose owner sorts first, or NULL. A session that has stored its own
+ * request ignores requests that are only queued. */
 static const struct table_lock *rival_of(const struct taking *taking) {
     struct session *session = taking->session;
     const struct table_lock *rival = NULL;
@@ -70,8 +72,8 @@ static const struct table_lock *rival_of(const struct taking *taking) {
     return rival;
 }
 
-/* OK if no SQL daemon has a conflicting use from before that version. BUSY if one has, or has not
- * answered. */
+/* Returns OK if no SQL daemon has a conflicting table use that began before the dictionary version.
+ * Returns BUSY if one has, or if one did not answer. */
 static enum status ask_daemons(struct taking *taking, uint32_t before_version) {
     struct session *session = taking->session;
     struct arena *scratch = &session->table_locks->scratch;
@@ -94,7 +96,8 @@ static enum status ask_daemons(struct taking *taking, uint32_t before_version) {
     return status;
 }
 
-/* The shards know a table by the ids of its partitions and hidden tables. */
+/* Returns a prepared XA branch that holds locks in the table, or NULL. The shards report the ids of
+ * partitions and index tables, so all of those are compared. */
 static const struct branch_table *branch_in_table(const struct table *table,
                                                   const struct branch_table_list *list) {
     struct stored_table stored = {0};
@@ -119,7 +122,8 @@ static const struct branch_table *branch_in(const struct schema *schema,
 
 enum branch_search { ANY_BRANCH, SAME_BRANCH };
 
-/* OK if no prepared branch holds locks in the tables, or the one that was last found has ended. */
+/* Returns BUSY if a prepared XA branch holds locks in the requested tables, and OK if none does.
+ * SAME_BRANCH considers only the branch that was found last. */
 static enum status ask_shards(struct taking *taking, enum branch_search search) {
     struct session *session = taking->session;
     struct arena *scratch = &session->table_locks->scratch;
@@ -150,7 +154,9 @@ static enum status wait_for_rivals(struct taking *taking) {
     return status;
 }
 
-/* OK: the lock is granted. LOCK_NOWAIT: a rival is in the way. BUSY: transactions are. */
+/* Stores the sealed lock, and polls for a limited time until nothing conflicts with it. Returns OK
+ * if the lock is granted, LOCK_NOWAIT if another session's lock conflicts, and BUSY if transactions
+ * still use the tables. */
 static enum status seal(struct taking *taking) {
     struct session *session = taking->session;
     enum status status = table_lock_put(session, taking->request);
@@ -171,7 +177,8 @@ static enum status seal(struct taking *taking) {
     return status;
 }
 
-/* Lifts the seal, and waits for the transactions that outlasted it. */
+/* Lets blocked transactions proceed again, and waits for the transactions that outlasted the seal.
+ */
 static enum status step_back(struct taking *taking) {
     struct session *session = taking->session;
     struct table_lock_request queued = *taking->request;
@@ -228,8 +235,9 @@ static bool holds_all(struct session *session, const struct ddl_lock *lock) {
     return true;
 }
 
-/* OLD_SCHEMA: the statement has waited, so it must check its change against the dictionary again.
- * It keeps the lock for that, unless other DDL has changed the table first. */
+/* Takes the lock of a DDL statement. Returns OLD_SCHEMA if it had to wait, because the statement
+ * must then check its change against the newer dictionary. The lock stays for that retry, unless
+ * other DDL has changed the table first. */
 static enum status take_for_ddl(struct session *session, const struct ddl_lock *lock) {
     struct table_lock_request request = {.tables = lock->tables,
                                          .table_count = lock->table_count,
@@ -250,7 +258,8 @@ static enum status take_for_ddl(struct session *session, const struct ddl_lock *
     return is_checked ? STATUS_OK : STATUS_OLD_SCHEMA;
 }
 
-/* LOCK TABLES .. WRITE has already waited for the transactions. */
+/* Checks that the session's LOCK TABLES covers the DDL's tables. No wait is needed, because LOCK
+ * TABLES .. WRITE has already waited for the open transactions. */
 static enum status check_locked(struct session *session, const struct ddl_lock *lock) {
     enum status status = table_lock_check_kept(session);
     for (uint32_t i = 0; i < lock->table_count && status == STATUS_OK; i++)
@@ -270,7 +279,8 @@ enum status table_lock_change(struct session *session, const struct ddl_lock *lo
             holder->has_locks ? check_locked(session, lock) : take_for_ddl(session, lock);
         if (status == STATUS_OK) status = dictionary_change(session, change);
         if (status != STATUS_LOCK_NOWAIT) return status;
-        /* The job of another change is in the way (DICTIONARY-8). The next seal waits for it. */
+        /* Another schema change job blocks this change (DICTIONARY-8). The lock is released, and
+         * the next attempt to take it waits for that job. */
         if (!holder->has_locks) table_lock_drop(session);
         if (session->waiter->now_us >= until_us) return STATUS_TIMEOUT;
     }

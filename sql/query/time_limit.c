@@ -1,9 +1,9 @@
-/* time_limit.c: how long may a SELECT run?
+/* time_limit.c: the execution time limit of a SELECT.
  *
- * max_execution_time, or the hint MAX_EXECUTION_TIME(n) of its first query block, in milliseconds;
- * 0 is without end. The limit is the waiter's (WAIT-5): it ends waiting and, by the pauses of the
- * operators, computing. What was cut off so is told as error 3024, whatever the place that noticed
- * it made of it.
+ * The limit is max_execution_time, or the hint MAX_EXECUTION_TIME(n) in the first query block. It
+ * is in milliseconds, and 0 means no limit. The session's waiter enforces it (WAIT-5), so it
+ * interrupts every wait and, because operators yield regularly, computation too. The client
+ * receives ER_QUERY_TIMEOUT (3024), whichever error the interrupted code reported.
  */
 #include "sql/query/query.h"
 
@@ -32,7 +32,7 @@ static size_t skip_spaces(struct slice text, size_t at) {
     return at;
 }
 
-/* The number in "(n)" at `at`; false: there is none. */
+/* Parses "(n)" at offset `at` into *out. Returns false if the text there has another form. */
 static bool read_argument(struct slice text, size_t at, uint64_t *out) {
     at = skip_spaces(text, at);
     if (at == text.size || text.data[at] != '(') return false;
@@ -69,7 +69,7 @@ void time_limit_begin(struct session *session, const struct ast_statement *state
     if (limit_ms > 0) waiter->limit_us = waiter->now_us + limit_ms * 1000;
 }
 
-/* What the place that was interrupted said (1317). */
+/* Removes the error that the interrupted code reported, usually ER_QUERY_INTERRUPTED (1317). */
 static void forget_error(struct diagnostics *diagnostics) {
     bool is_last = diagnostics->count > 0 &&
                    diagnostics->conditions[diagnostics->count - 1].level == CONDITION_ERROR;

@@ -1,12 +1,14 @@
-/* track.c: what a client that tracks its session is told of it with the reply.
+/* track.c: reports the transaction's state to clients that set session_track_transaction_info.
  *
- *   session_track_state_change       "1" when anything below, a variable, the database or a
- *                                    statement of the session changed
- *   session_track_transaction_info   STATE: eight letters; CHARACTERISTICS also the statements that
- *                                    would begin it anew
+ * With STATE, a reply carries eight letters whenever they have changed. CHARACTERISTICS adds the
+ * statements that would start an equivalent transaction. A letter is '_' if it does not apply, and
+ * the positions that are not listed here are always '_':
  *
- * letters: | T explicit, I implicit | r | R read | w | W written | s | S rows were sent |
- *          | L tables locked |, _ where it is not.
+ *     0  T or I  an explicit or implicit transaction is open
+ *     2  R       it has read a table
+ *     4  W       it has written a table
+ *     6  S       it has sent a result set
+ *     7  L       the session holds table locks
  */
 #include "sql/query/answer.h"
 #include "sql/query/table_lock.h"
@@ -16,8 +18,8 @@
 #define STATE_LETTERS 8
 
 struct tracking {
-    char letters[STATE_LETTERS]; /* what the client was last told */
-    size_t characteristics;      /* bytes of them */
+    char letters[STATE_LETTERS]; /* The state that the client last received. */
+    size_t characteristics;      /* The length of the characteristics that it last received. */
 };
 
 void tracking_open(struct session *session) {

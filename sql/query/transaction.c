@@ -1,21 +1,21 @@
-/* transaction.c: which transaction does a statement run in, and what ends it?
+/* transaction.c: opens and ends the transactions of a session, with savepoints and XA branches.
  *
- *        autocommit on                          BEGIN, or autocommit off
- *   none --statement--> open --its end--> none      none --> open --statement--> open --COMMIT-->
- *                                                   none
+ *     autocommit:                none --statement begins--> open --statement ends--> none
+ *     BEGIN, or autocommit off:  none --> open --statements--> open --COMMIT--> none
  *
- *   (TRANSACTION-1) A failing statement undoes itself and only itself (X9). DEADLOCK and ABORTED
- *       have ended the whole transaction.
- *   (TRANSACTION-2) An error means that nothing was committed. When that is not certain, the
- *       connection is closed without an answer.
- *   (TRANSACTION-3) A statement that is its transaction's first, is certainly aborted and has sent
- *       nothing is run again (X8), in a transaction like the one that it ended: what follows it
- *       until COMMIT still belongs to it. SAVEPOINT and WITH CONSISTENT SNAPSHOT count as
- *       statements, since they have left something in the transaction.
- *   (TRANSACTION-4) A transaction of several statements never ends unsaid: an error that leaves it
- *       open is told only when it is.
- *   (TRANSACTION-5) A branch (XA START) ends by XA statements alone. Who rolls it back otherwise, a
- *       deadlock or a lost shard, leaves its name, and the client hears of it by what comes next.
+ *   (TRANSACTION-1) A failing statement undoes only itself (X9). The exceptions are DEADLOCK and
+ *       ABORTED, which have ended the whole transaction.
+ *   (TRANSACTION-2) An error tells the client that nothing was committed. If that is not certain,
+ *       the connection is closed without a reply.
+ *   (TRANSACTION-3) The first statement of a transaction is run again if the transaction certainly
+ *       aborted and no result was sent (X8). The retry opens a transaction with the same options,
+ *       and later statements belong to that one. SAVEPOINT and WITH CONSISTENT SNAPSHOT count as
+ *       statements, because a retry would lose their effect.
+ *   (TRANSACTION-4) A transaction of several statements never ends silently. If it was lost, the
+ *       client receives an error that says so, instead of an error that would leave it open.
+ *   (TRANSACTION-5) Only XA statements end an XA branch. If a deadlock or a lost shard rolls the
+ *       branch back, the session keeps its name, and the client's next statements report the
+ *       rollback.
  */
 #include "sql/query/transaction.h"
 
@@ -25,11 +25,11 @@
 #include "sql/query/table_lock.h"
 
 struct savepoint {
-    struct savepoint *next; /* the one before */
+    struct savepoint *next; /* The next older savepoint. */
     struct slice name;
     uint32_t number;
-    uint32_t use_count; /* tables that the transaction had used */
-    bool is_at_start;   /* it had used no table, and had no snapshot and no XA name */
+    uint32_t use_count; /* The number of table uses when the savepoint was set. */
+    bool is_at_start;   /* The transaction had used no table, and had no snapshot and no XA name. */
 };
 
 static struct transaction *transaction_of(struct session *session) {
@@ -111,7 +111,7 @@ static enum status refuse_in_branch(struct session *session) { /* TRANSACTION-5 
     return is_in ? transaction_refuse_phase(session) : STATUS_OK;
 }
 
-/* After the txn is gone. */
+/* Resets the session's transaction state after the cluster's handle has been freed. */
 static void transaction_forget(struct session *session) {
     struct transaction *transaction = transaction_of(session);
     transaction->txn = NULL;
@@ -135,7 +135,7 @@ static enum status transaction_commit(struct session *session) {
         return STATUS_OK;
     }
     enum status status = table_lock_pass_commit(session);
-    if (status != STATUS_OK) return status; /* it stays open */
+    if (status != STATUS_OK) return status; /* The transaction stays open. */
     status = txn_commit(transaction->txn, &transaction->floor);
     session->counts.transactions.commits++;
     transaction_forget(session);
@@ -215,8 +215,8 @@ void transaction_order_locks(struct session *session, struct id_memo *memo) {
     session->restartable_txn = transaction->txn;
 }
 
-/* Taken while the transaction is there: whoever ends it forgets how many statements it
- * had (TRANSACTION-3). */
+/* Records how to retry the current statement (TRANSACTION-3). It must be called before the
+ * transaction ends, because ending it resets the statement count. */
 static struct transaction_again again_of(const struct transaction *transaction) {
     CHECK(transaction->txn != NULL);
     return (struct transaction_again){
@@ -227,8 +227,8 @@ static struct transaction_again again_of(const struct transaction *transaction) 
     };
 }
 
-/* Whatever the statement says of itself, the client must hear that its transaction is
- * gone (TRANSACTION-4). */
+/* Replaces the statement's own error, because the client must learn that its whole transaction was
+ * rolled back (TRANSACTION-4). */
 static enum status tell_aborted(struct session *session) {
     diagnostics_clear(session->frame->diagnostics);
     return diagnostics_status(session->frame->diagnostics, STATUS_ABORTED);
@@ -298,7 +298,8 @@ void transaction_repeat(struct session *session) {
     struct transaction *transaction = transaction_of(session);
     const struct transaction_again again = transaction->again;
     transaction->again = (struct transaction_again){0};
-    if (transaction->txn != NULL || !again.is_possible) return; /* only the statement is undone */
+    /* Only the statement was undone, or no retry is possible. */
+    if (transaction->txn != NULL || !again.is_possible) return;
     transaction->next_isolation = again.isolation;
     transaction->next_access = again.access;
     if (!again.is_explicit) return;
@@ -386,7 +387,7 @@ enum status begin_run(struct session *session, const struct ast_statement *state
     return diagnostics_status(session->frame->diagnostics, status);
 }
 
-/* COMMIT AND CHAIN: the next one has the same isolation and access. */
+/* Opens the next transaction of COMMIT AND CHAIN, with the same isolation level and access mode. */
 static enum status transaction_chain(struct session *session, uint8_t isolation, uint8_t access) {
     struct transaction *transaction = transaction_of(session);
     transaction->next_isolation = isolation;
@@ -416,7 +417,7 @@ enum status end_run(struct session *session, const struct ast_statement *stateme
     return status;
 }
 
-/* ---- branches ---- */
+/* ---- XA branches ---- */
 
 enum status transaction_begin_branch(struct session *session, struct slice name) {
     struct transaction *transaction = transaction_of(session);
@@ -449,7 +450,8 @@ void transaction_set_branch_phase(struct session *session, enum branch_phase pha
     transaction->branch_error = 0;
 }
 
-/* 1402: it is certain that nothing of it stays. */
+/* Reports a failed XA PREPARE or one-phase commit as ER_XA_RBROLLBACK (1402). That error promises a
+ * rollback, so an unknown outcome closes the connection instead. */
 static enum status tell_rolled_back(struct session *session, enum status status) {
     if (status == STATUS_OK) return STATUS_OK;
     if (status == STATUS_UNKNOWN_OUTCOME) {
@@ -464,7 +466,7 @@ enum status transaction_prepare(struct session *session) {
     struct transaction *transaction = transaction_of(session);
     CHECK(transaction->txn != NULL && transaction->branch_phase == BRANCH_IS_IDLE);
     enum status status = table_lock_pass_commit(session);
-    if (status != STATUS_OK) return status; /* it stays as it is */
+    if (status != STATUS_OK) return status; /* The branch stays idle. */
     status = txn_prepare(transaction->txn, session->quota.account->key, &transaction->floor);
     session->counts.transactions.prepares++;
     transaction->branch_phase = BRANCH_IS_NONE;
@@ -476,7 +478,8 @@ enum status transaction_commit_branch(struct session *session) {
     struct transaction *transaction = transaction_of(session);
     CHECK(transaction->branch_phase == BRANCH_IS_IDLE);
     enum status status = transaction_commit(session);
-    if (transaction->txn != NULL) return status; /* it stays as it is */
+    /* The commit did not start, so the branch stays idle. */
+    if (transaction->txn != NULL) return status;
     transaction->branch_phase = BRANCH_IS_NONE;
     return tell_rolled_back(session, status);
 }

@@ -1,5 +1,4 @@
-/* sql/query/transaction.h: the transaction that statements run in.
- */
+/* transaction.h: the session's transaction: autocommit, statement boundaries and XA states. */
 #ifndef SQL_QUERY_TRANSACTION_H
 #define SQL_QUERY_TRANSACTION_H
 
@@ -7,97 +6,123 @@
 
 struct savepoint;
 
-/* Whether and as what the transaction of a failed statement can begin anew. */
+/* Whether, and with which options, a failed statement's transaction can be opened again for a
+ * retry. */
 struct transaction_again {
-    uint8_t is_possible; /* the statement was its first */
-    uint8_t is_explicit; /* other statements follow */
+    uint8_t is_possible; /* The statement was the first of its transaction. */
+    uint8_t is_explicit; /* The transaction continues after the statement. */
     uint8_t isolation, access;
 };
 
-/* Of the branch of a distributed transaction that the session works for (XA START):
+/* The state of the session's XA branch, which is its part of a distributed transaction.
  *
  *   none --begin--> active --XA END--> idle --prepared, committed, rolled back--> none
- *                      '---deadlock------+--> rolled back --XA ROLLBACK--> none       */
+ *                      '---deadlock------+--> rolled back --XA ROLLBACK--> none
+ */
 enum branch_phase { BRANCH_IS_NONE, BRANCH_IS_ACTIVE, BRANCH_IS_IDLE, BRANCH_IS_ROLLED_BACK };
-#define BRANCH_NAME_MAX 137 /* | u64 format | u8 size | global part | qualifier | */
+#define BRANCH_NAME_MAX 137 /* An encoded XID: u64 format id, u8 size of the gtrid, gtrid, bqual. */
 
-/* Only transaction.c writes it. */
+/* The transaction state of a session. Only transaction.c writes it. */
 struct transaction {
+    /* The cluster's handle of the open transaction, or NULL. */
     struct txn *txn;
     struct savepoint *savepoints;
+    /* The session's commit timestamp floor, which orders its next transaction after its last
+     * commit. */
     uint64_t floor;
     uint64_t started_us;
-    uint8_t is_explicit;   /* BEGIN, or autocommit is off and a table was used */
-    uint8_t is_read_only;  /* of the one that is open */
-    uint8_t is_autocommit; /* the open one ends with its statement */
-    uint8_t is_single;     /* which is one alone: a request may commit with itself */
-    uint8_t is_running;    /* a statement is under way: others that begin are part of it */
-    uint8_t is_begun;      /* by START TRANSACTION; else by a table's use */
-    uint8_t has_read, has_written, has_sent_rows; /* for clients that track it (track.c) */
+    /* BEGIN opened it, or autocommit is off and a statement has used a table. */
+    uint8_t is_explicit;
+    uint8_t is_read_only;  /* The open transaction is READ ONLY. */
+    uint8_t is_autocommit; /* The open transaction ends with its statement. */
+    /* That statement has no nested ones, so a write request may also carry the commit. */
+    uint8_t is_single;
+    uint8_t is_running; /* A statement is running, so any statement that begins is nested in it. */
+    uint8_t is_begun;   /* START TRANSACTION opened it, as opposed to the first use of a table. */
+    /* These are reported by session tracking (track.c). */
+    uint8_t has_read, has_written, has_sent_rows;
     uint32_t statement_count;
-    enum statement_reads outermost_reads; /* of the statement that is under way */
-    struct id_memo *id_memo;              /* of that statement; NULL: it cannot restart */
-    /* SET TRANSACTION without SESSION: of the next one only. */
+    enum statement_reads outermost_reads; /* How the outermost running statement reads. */
+    /* The generated ids of that statement, or NULL if it cannot restart. */
+    struct id_memo *id_memo;
+    /* The options of SET TRANSACTION without a scope, which apply to one transaction only. */
     uint8_t next_isolation, next_access; /* enum ast_isolation, enum ast_access */
-    struct transaction_again again;      /* of the last statement that ended */
+    struct transaction_again again;      /* How to retry the last statement that ended. */
     uint8_t branch_phase;                /* enum branch_phase */
     uint8_t branch_name_size;
-    uint16_t branch_error; /* ROLLED_BACK: what XA END is told; 0: it was */
+    /* The error that XA END reports for a branch that was rolled back, or 0 once it was reported.
+     */
+    uint16_t branch_error;
     uint8_t branch_name[BRANCH_NAME_MAX];
 };
 
 void transaction_open_part(struct session *session);
 
-enum transaction_use { /* bits */
+enum transaction_use { /* The values are bit flags. */
                        TRANSACTION_READS = 0,
                        TRANSACTION_WRITES = 1,
-                       TRANSACTION_HAS_INNER = 2 /* it will run statements inside it */
+                       /* The statement calls stored functions or triggers. */
+                       TRANSACTION_HAS_INNER = 2
 };
-/* A statement that reads or writes tables begins. */
+/* Begins an outermost statement, and opens a transaction if none is open. Fails if the state of the
+ * XA branch or READ ONLY forbids the statement. */
 MUST_USE enum status transaction_begin_statement(struct session *session, enum transaction_use use);
-/* Chooses what the plain reads of that statement see. */
+/* Chooses whether the running statement's plain reads use the snapshot or lock rows. */
 void transaction_set_reads(struct session *session, enum statement_reads reads);
-/* Lets that statement restart after a lock conflict or, if the memo is replayed, makes it lock row
- * by row (X16). The memo is borrowed until the statement ends. */
+/* Allows the running statement to restart after a lock conflict. If this is the restart
+ * (memo->is_replayed), makes it lock row by row instead (X16). The memo is borrowed until the
+ * statement ends. */
 void transaction_order_locks(struct session *session, struct id_memo *memo);
-/* Its end: commits what ends with it, undoes what failed; the status that the client is told. */
+/* Ends the outermost statement, whose result was `status`. Commits under autocommit, and undoes a
+ * failed statement. Returns the status to report to the client. */
 MUST_USE enum status transaction_end_statement(struct session *session, enum status status);
-/* A statement inside of the one under way, of a stored function or a trigger. What it wrote is
- * undone when it fails; the transaction is the outer one's to end. */
+/* Begins a nested statement, which belongs to a stored function or trigger. If it fails,
+ * transaction_leave_statement undoes its writes. Only the outermost statement ends the transaction.
+ */
 MUST_USE enum status transaction_enter_statement(struct session *session, enum transaction_use use,
                                                  struct txn_outer *outer_out);
 MUST_USE enum status transaction_leave_statement(struct session *session,
                                                  const struct txn_outer *outer, enum status status);
-/* May the statement that failed so be run again from its start, unseen? */
+/* Returns whether a statement that failed with `status` can be retried without the client noticing.
+ */
 bool transaction_may_repeat(const struct session *session, enum status status);
-/* It will be: what was ended with it begins anew. */
+/* Prepares for that retry. If the failure ended the transaction, restores its options and reopens
+ * it. */
 void transaction_repeat(struct session *session);
-/* Is the transaction that is open, or would be, READ ONLY? */
+/* Returns whether the open transaction, or else the next one, is READ ONLY. */
 bool transaction_reads_only(const struct session *session);
-/* Rows of the open one went to the client. */
+/* Notes for session tracking that the open transaction has sent a result set. */
 void transaction_note_sent_rows(struct session *session);
-/* What somebody else has committed for the session is seen by its next transactions. */
+/* Makes the session's next transactions see a commit that was made on its behalf outside its own
+ * transaction. `floor` is that commit's timestamp floor. */
 void transaction_raise_floor(struct session *session, uint64_t floor);
-/* DDL and kin: what is open is committed first. */
+/* Commits the open transaction, as DDL does before it starts. Fails inside a stored function, a
+ * trigger or an XA branch. */
 MUST_USE enum status transaction_commit_implicitly(struct session *session);
 void transaction_roll_back(struct session *session);
-/* Rolls it back between two statements. The second must fail, and is not repeated. */
+/* Rolls the transaction back between two statements. The caller must fail the second statement,
+ * which is not retried. */
 void transaction_abort(struct session *session);
+/* Returns the RESULT_* status flags that describe autocommit and the open transaction. */
 uint16_t transaction_flags(const struct session *session);
 
 /* ---- XA ---- */
 
-/* (fiber) */
+/* Opens a transaction as the XA branch `name`. Suspends the fiber. Fails with ER_XAER_DUPID (1440)
+ * if the name is in use. */
 MUST_USE enum status transaction_begin_branch(struct session *session, struct slice name);
-struct slice transaction_branch(const struct session *session); /* empty: there is none */
-/* XA END, and back. */
+/* Returns the name of the session's XA branch, which is empty if it has none. */
+struct slice transaction_branch(const struct session *session);
+/* Sets the state of the XA branch, for example between active and idle. */
 void transaction_set_branch_phase(struct session *session, enum branch_phase phase);
-/* (fiber) Leaves it to its manager; the session is free. */
+/* Prepares the idle XA branch and detaches it from the session, so that any session can commit it.
+ * Suspends the fiber. */
 MUST_USE enum status transaction_prepare(struct session *session);
+/* Commits the idle XA branch in one phase. */
 MUST_USE enum status transaction_commit_branch(struct session *session);
-/* Whatever its phase. */
+/* Rolls back the session's XA branch, whatever its state, and forgets its name. */
 void transaction_end_branch(struct session *session);
-/* 1399 with the phase. */
+/* Fails with ER_XAER_RMFAIL (1399), whose message names the state of the XA branch. */
 MUST_USE enum status transaction_refuse_phase(struct session *session);
 
 /* The queries between these two calls read one snapshot and lock nothing, whatever the session's
@@ -105,9 +130,9 @@ MUST_USE enum status transaction_refuse_phase(struct session *session);
 void transaction_begin_reading(struct session *session);
 void transaction_end_reading(struct session *session);
 
-/* Several statements that are one to the client: all of them are undone when one fails. */
+/* A group of internal statements that the client sees as one. If one fails, all are undone. */
 struct transaction_span {
-    uint8_t is_own; /* the transaction ends with it */
+    uint8_t is_own; /* The span opened the transaction under autocommit, and ends it. */
     uint8_t has_savepoint;
     uint32_t savepoint;
 };

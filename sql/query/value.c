@@ -1,7 +1,8 @@
-/* value.c: what is an expression worth outside of a query: in SET, in a program's steps?
+/* value.c: evaluates expressions outside a query, as in SET and in the steps of stored programs.
  *
- * One that holds a query or calls a stored function is a query of one value; others are bound and
- * evaluated here. What both see of the session is query_context.
+ * An expression that contains a subquery or calls a stored function runs as a query of one value.
+ * Other expressions are bound and evaluated directly. In both cases query_context supplies the
+ * session's state.
  */
 #include "sql/query/private.h"
 
@@ -12,7 +13,8 @@
 #include "sql/session/named_lock.h"
 #include "sql/session/user_variable.h"
 
-/* CURRENT_USER(): in a stored program its definer, unless it runs as its invoker. */
+/* Returns the value of CURRENT_USER(). In a stored program that is the definer, unless the program
+ * has SQL SECURITY INVOKER. */
 static struct slice current_user(const struct session *session, struct arena *arena) {
     const struct account_name *account = &session_principal(session)->account;
     if (session_principal(session)->kind == PRINCIPAL_CLIENT)
@@ -91,7 +93,7 @@ bool query_is_needed(const struct ast_expr *expr) {
     return is_query || is_stored;
 }
 
-/* SET x = (SELECT ..) is SELECT (SELECT ..), a query of one value. */
+/* Evaluates the expression by running SELECT <expression> and recording its single value. */
 static enum status eval_query(struct session *session, const struct ast_expr *ast,
                               struct value *value_out) {
     struct arena *arena = session->frame->arena;
@@ -131,7 +133,7 @@ enum status query_eval(struct session *session, const struct ast_expr *ast,
     enum status status = bind_expression(&input, ast, &expr, &rand_state_count);
     if (status != STATUS_OK) return status;
     query_context(session, arena, &context);
-    context.mode &= ~(uint32_t)EVAL_STRICT; /* strict is how tables are written */
+    context.mode &= ~(uint32_t)EVAL_STRICT; /* Strict mode applies only to writes to tables. */
     context.rand_states = query_rand_states(arena, rand_state_count);
     context.parameters = session->frame->parameters;
     context.parameter_count = session->frame->parameter_count;
