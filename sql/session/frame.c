@@ -1,6 +1,4 @@
-/* session/frame.c: statements inside statements, and what the client is told besides the reply's
- * numbers.
- */
+/* frame.c: pushes and pops the frames of nested statements, and collects session tracking data. */
 #include "base/grow.h"
 #include "sql/session/session.h"
 
@@ -37,8 +35,9 @@ struct frame *frame_push_system(struct session *session) {
     return frame;
 }
 
-/* The usual budget is made for the usual max_allowed_packet. A value that is longer may be there
- * several times: as it was, as it is read, computed, converted, and in its new row. */
+/* The default statement budget assumes the default max_allowed_packet. A longer value needs extra
+ * memory several times over, because a statement may hold copies of it as stored, read, computed,
+ * converted and written. */
 #define USUAL_PACKET_BYTES (64 * MIB)
 #define LONG_VALUE_COPIES  6
 

@@ -1,23 +1,25 @@
-/* sql/session/frame.h: a statement under way, and the statements that it runs itself.
+/* frame.h: the stack of a session's running statements, with one frame for each.
  *
- * The client's own statement is the lowest frame of its session. One that runs another (EXECUTE,
- * SET @x = (SELECT ..), SHOW .. WHERE, the rows of ALTER TABLE) pushes a frame, says in it what the
- * inner statement has of its own, and pops it:
+ * The client's statement uses the lowest frame. A statement that runs another one pushes a frame,
+ * overrides the fields that the nested statement must not share, and pops the frame afterwards.
+ * Examples are EXECUTE, SET @x = (SELECT ..), SHOW .. WHERE and the row copy of ALTER TABLE. In
+ * this picture, '|' marks a field that is inherited from the line above:
  *
- *                        sink      answer    names' database   parameters   table
- *   EXECUTE s            client    client's  selected          -            -
- *   SET @x = (SELECT ?)  |         |         s was made in     s's          -
- *   SELECT ?             recorder  own       |                 |            -
+ *                          sink      answer    default database      parameters
+ *     EXECUTE s            client    client's  the session's         none
+ *     SET @x = (SELECT ?)  |         |         the one at PREPARE    those of s
+ *     SELECT ?             recorder  own       |                     |
  *
- *   CALL p()             client    client's  selected          -            -
- *   SELECT v             |         own       p's               p's v        -
+ *     CALL p()             client    client's  the session's         none
+ *     SELECT v             |         own       that of p             the variables of p
  *
- *   (FRAME-1) What runs is a tree, never its text a second time: a ? is a place among the
- *       parameters of the tree that it was parsed in, and these are the frame's.
- *   (FRAME-2) Frames are memory of the session: when a fiber is forgotten, session_close still
- *       finds what each of them held.
- *   (FRAME-3) Everything here dies with the statement. What outlives it is the session's, in a part
- *       that one file owns.
+ *   (FRAME-1) A nested statement runs from a syntax tree, and its text is never parsed again. A `?`
+ *       is an index into the parameters of the tree that it was parsed in, and the frame holds
+ *       those.
+ *   (FRAME-2) Frames live in the session's memory and not on the fiber's stack. If the fiber is
+ *       abandoned, session_close can therefore still free what each frame held.
+ *   (FRAME-3) Everything in a frame ends with its statement. State that lasts longer belongs to the
+ *       session, in a part that one file owns.
  */
 #ifndef SQL_SESSION_FRAME_H
 #define SQL_SESSION_FRAME_H
@@ -36,73 +38,87 @@ struct session;
 struct table;
 struct virtual_table;
 
-/* What the client will be told at the end. */
+/* The contents of the packet that will end the statement's reply. */
 struct answer {
     uint64_t affected_rows, last_insert_id;
     struct slice info;
     uint8_t has_rows;
-    uint8_t has_more;   /* results of the same client's statement follow */
-    uint16_t end_flags; /* cursors */
+    uint8_t has_more;   /* More result sets of the same client statement follow. */
+    uint16_t end_flags; /* Extra RESULT_* flags, for cursors and OUT parameters. */
     struct session_track *tracks;
     uint32_t track_count, track_capacity;
     uint8_t is_state_tracked;
-    uint8_t has_changed_dictionary; /* so KILL comes too late for the rest of its changes */
-    uint64_t lock_wait_until_us;    /* when its waits for table locks time out; 0: it had none */
+    /* The statement has changed the dictionary, so KILL no longer stops its remaining changes. */
+    uint8_t has_changed_dictionary;
+    /* The time at which its waits for table locks expire, or 0 if it has not waited. */
+    uint64_t lock_wait_until_us;
 };
 
-/* What later statements ask of those before: LAST_INSERT_ID(), FOUND_ROWS(), ROW_COUNT(), SET
- * insert_id. */
+/* The values that earlier statements leave for LAST_INSERT_ID(), FOUND_ROWS() and ROW_COUNT(), and
+ * the value of SET insert_id. */
 struct recall {
     uint64_t last_insert_id, found_rows;
-    uint64_t insert_id_next; /* 0: none was set */
+    uint64_t insert_id_next; /* The value of SET insert_id, or 0 if none is pending. */
     int64_t row_count;
 };
 
-/* The first group is shared with the frame below unless it is given anew; the second begins
- * empty. */
+/* The context of one running statement. A new frame inherits the fields from `arena` to
+ * `parameter_types` from the frame below it. The other pointers start as NULL. */
 struct frame {
-    struct arena *arena; /* the statement's memory */
+    struct arena *arena; /* The statement's memory. */
     struct diagnostics *diagnostics;
     struct answer *answer;
     struct recall *recall;
     struct result_sink *sink;
-    struct slice database;          /* of names without one; empty: none */
-    struct slice selected;          /* what DATABASE() gives */
+    struct slice database;          /* The database of unqualified names, or empty. */
+    struct slice selected;          /* The value of DATABASE(). */
     struct principal *principal;    /* Read it with session_principal (PRINCIPAL-1). */
-    const struct value *parameters; /* (FRAME-1) */
+    const struct value *parameters; /* The values of `?` or of a program's variables (FRAME-1). */
     uint32_t parameter_count;
-    const struct column_type *parameter_types; /* of a program's variables; NULL: of the values */
+    /* The declared types of a stored program's variables. If NULL, the values determine the types.
+     */
+    const struct column_type *parameter_types;
 
-    /* made for this statement: what SHOW .. WHERE filters, the file that LOAD DATA reads */
+    /* A virtual table that exists for this statement only, such as the rows that SHOW .. WHERE
+     * filters or the file that LOAD DATA reads. */
     const struct virtual_table *table;
-    const struct ast_name *made; /* the view that is checked before it is there */
-    uint8_t is_made_read;        /* by what it reads: there is no such view yet */
-    /* The temporary table that CREATE .. SELECT fills. The query's names do not see it yet. */
+    const struct ast_name *made; /* The name of the view whose new definition is being checked. */
+    /* The definition refers to that name, although no such view exists yet. */
+    uint8_t is_made_read;
+    /* The temporary table that CREATE .. SELECT fills. Names in the SELECT do not resolve to it. */
     const struct table *filled;
-    struct exec_copy *copy;          /* where the rows of an ALTER TABLE go */
-    struct plan_entry *entry;        /* in use */
-    struct routine_run *run;         /* the stored program whose statement it is (sql/routine/) */
-    struct frame_arena *arenas;      /* its own; closed with it */
-    struct frame_triggers *triggers; /* of the tables that the statement changes, once they fire */
+    struct exec_copy *copy;   /* The destination of the rows that ALTER TABLE copies. */
+    struct plan_entry *entry; /* The plan that the statement is building or executing. */
+    struct routine_run *run;  /* The stored program that the statement belongs to (sql/routine/). */
+    struct frame_arena *arenas; /* The arenas that frame_pop closes. */
+    /* The triggers of the tables that the statement changes. They are loaded when the first one
+     * fires. */
+    struct frame_triggers *triggers;
 
-    struct frame *below, *above; /* above: made once, used again */
+    /* A popped frame stays linked as `above`, and the next push reuses it. */
+    struct frame *below, *above;
 };
 
-/* A statement inside the one that runs now. */
+/* Pushes a frame for a nested statement and returns it. */
 struct frame *frame_push(struct session *session);
 /* Pushes a frame for a statement that the server has built itself (PRINCIPAL-2). */
 struct frame *frame_push_system(struct session *session);
+/* Pops the current frame and closes its arenas. The frame must have released its plan. */
 void frame_pop(struct session *session);
-/* What a statement of the session may take: more where max_allowed_packet is raised. */
+/* Returns the memory budget of one statement. It grows if max_allowed_packet is above its default.
+ */
 uint64_t frame_budget_bytes(const struct session *session);
-/* Memory that goes with the frame. */
+/* Returns a new arena, which is closed when the current frame is popped. */
 struct arena *frame_add_arena(struct session *session);
-/* Gives the frame's statement memory of its own, for work that comes in parts. */
+/* Replaces the frame's inherited arena by a new one, so that a pop frees the memory of a batch of
+ * work. */
 void frame_take_arena(struct session *session);
 
-/* Something that the client is told with the reply: kind as in struct session_track. */
+/* Adds a session tracking item to the reply, if the client supports tracking. `kind` is as in
+ * struct session_track. The name and the value are copied. */
 void answer_track(struct session *session, uint8_t kind, struct slice name, struct slice value);
-/* "1", once a statement, to who tracks that something has changed. */
+/* Tells a client that has set session_track_state_change that its session has changed. It does so
+ * at most once for each statement. */
 void answer_track_state(struct session *session);
 
 #endif

@@ -1,14 +1,17 @@
-/* memory.c: the limits on a connection's memory. The rules are MEMORY-1 to MEMORY-4. */
+/* memory.c: enforces the limits on a connection's memory. memory.h states the rules. */
 #include "sql/session/memory.h"
 
 #include "sql/session/session.h"
 
-/* MEMORY-4. An idle connection is charged about 100 KiB. */
+/* A connection up to this size is never refused (MEMORY-4). An idle one is charged about 100 KiB.
+ */
 #define SMALL_CONNECTION_BYTES (160 * KIB)
-#define SMALL_ACCOUNT_DIVISOR  64 /* of the total */
-/* MEMORY-3. It is enough for the network buffers of the statements that free memory again. */
+/* An account is small if it uses at most this fraction of the total. */
+#define SMALL_ACCOUNT_DIVISOR 64
+/* A connection that is beyond a limit may grow by this much before it is closed (MEMORY-3). That is
+ * enough for the network buffers of statements that free memory again. */
 #define OVERDRAFT_BYTES MIB
-/* memory_require leaves this much, so that the next small statements still fit. */
+/* memory_require keeps this much free, so that the next small statements still fit. */
 #define HEADROOM_BYTES (4 * METER_STEP_BYTES)
 
 /* Temporary tables may take half of the connections' memory, up to this. */
@@ -56,7 +59,8 @@ static bool fits(const struct session *session, uint64_t size) {
     return check_limits(session, size).limit == MEMORY_FITS;
 }
 
-/* As fits, but a refusal is remembered for the client. */
+/* Returns whether `size` more bytes fit. If not, remembers the limit for the client's error
+ * message. */
 static bool request(struct session *session, uint64_t size) {
     const struct memory_refusal refusal = check_limits(session, size);
     if (refusal.limit == MEMORY_FITS) return true;

@@ -29,32 +29,35 @@ enum memory_limit {
 /* A limit that a request did not fit into. */
 struct memory_refusal {
     enum memory_limit limit;
-    enum quota_resource resource; /* With MEMORY_OF_QUOTA, as is the verdict. */
+    enum quota_resource resource; /* This field and `verdict` are valid with MEMORY_OF_QUOTA. */
     enum quota_verdict verdict;
-    uint64_t wanted_bytes; /* With the other limits: the use that the request would have caused. */
+    /* With the other limits, the total use that the request would have caused. */
+    uint64_t wanted_bytes;
 };
 
 struct session_memory {
-    struct meter *meter; /* The driver's, or own_meter. */
+    struct meter *meter; /* The connection's meter, or own_meter if there is no connection. */
     struct meter own_meter, temporary_meter;
     struct meter_owner owner, temporary_owner;
-    struct spill_files charged_files; /* spill_quota.c */
+    struct spill_files charged_files; /* The wrapper that charges spill files (spill_quota.c). */
     struct spill_files *spill_files;  /* charged_files, or NULL if the server has no files. */
     uint64_t bytes_max;               /* connection_memory_limit; settings.c keeps it current. */
     uint64_t overdrawn_bytes; /* The use when a statement first ended beyond a limit, or 0. */
     struct memory_refusal last_refusal;
     bool is_refused; /* The running statement has met last_refusal. */
-    bool must_close; /* MEMORY-3 */
+    bool must_close; /* The connection kept growing beyond a limit (MEMORY-3). */
 };
 
 /* Sets the totals of memory, temporary tables and spill files from the server's options. */
 void memory_set_totals(struct sql_server *server);
 
-/* `meter` may be NULL. Nothing is limited until memory_begin_limits. */
+/* Opens the session's meters. `meter` is the connection's meter, or NULL. Nothing is limited until
+ * memory_begin_limits. */
 void memory_open_meters(struct session *session, struct meter *meter);
-/* The session's quota holder must be open. */
+/* Starts to charge and limit the session's memory. The session's quota holder must be open. */
 void memory_begin_limits(struct session *session);
-/* Called first when the session closes, so that nothing cancels its rollback. */
+/* Stops limiting the memory. A closing session calls it first, so that nothing cancels its
+ * rollback. */
 void memory_end_limits(struct session *session);
 
 /* Fails with the limit's error unless `size` more bytes fit (MEMORY-3). */
@@ -64,13 +67,14 @@ void memory_note_quota(struct session *session, enum quota_resource resource,
                        enum quota_verdict verdict);
 /* Puts the error of last_refusal into the diagnostics and returns its status. */
 MUST_USE enum status memory_refuse(struct session *session);
-/* The layers below the session only know that they were cancelled or had no room. If a limit was
- * the cause, this replaces their error by the one that names the limit. */
+/* Replaces the statement's error by one that names the limit, if a limit caused the failure. The
+ * layers below the session only know that they were cancelled or that an allocation was refused. */
 void memory_explain_failure(struct session *session);
-/* Called between two statements if is_refused. It may set must_close (MEMORY-3). */
+/* Clears the refusal between two statements. Sets must_close if the connection keeps growing beyond
+ * a limit (MEMORY-3). */
 void memory_settle(struct session *session);
 
-/* spill_quota.c: prepares spill_files, which charges the server's files to the session's quota. */
+/* Prepares memory.spill_files, which charges the server's spill files to the session's quota. */
 void spill_quota_open(struct session *session);
 
 #endif

@@ -1,8 +1,8 @@
-/* named_lock.c: SLEEP and GET_LOCK with its family: calls of functions that wait.
+/* named_lock.c: SLEEP, GET_LOCK and the other named lock functions.
  *
- * Named locks live in the cluster's system shard, so they hold between all SQL daemons. The owner
- * is the connection id with the daemon's node above it. A session that ends, or is reset, gives all
- * its locks back.
+ * Named locks live in the cluster's system shard, so they exclude sessions of all SQL daemons. An
+ * owner's id has the daemon's node number in its upper 16 bits and the connection id in the rest. A
+ * session releases all of its locks when it ends or is reset.
  */
 #include "sql/session/named_lock.h"
 
@@ -22,8 +22,8 @@ void named_lock_open(struct session *session) {
     named_lock_owner_open(&session->lock_owner, id, session->waiter);
 }
 
-/* SELECT SLEEP (n) that is interrupted goes on and gives 1; in a query of tables it is the query
- * that ends. */
+/* Returns whether an interruption ends only the SLEEP call. As in MySQL, SLEEP then returns 1 if
+ * the statement reads no table. A statement that reads tables fails instead. */
 static bool is_alone(const struct session *session) {
     enum cancel_cause cause = session->waiter->cancel;
     bool is_statement = cause == CANCEL_QUERY || cause == CANCEL_TIMEOUT;
@@ -37,7 +37,8 @@ static enum status call_sleep(struct session *session, const struct waiting_call
                               struct value *out) {
     double seconds = 0;
     struct waiter *waiter = session->waiter;
-    bool is_null = value_is_null(&call->args[0]); /* 'a' is 0 seconds */
+    /* A string that is not a number means 0 seconds. */
+    bool is_null = value_is_null(&call->args[0]);
     bool is_wrong =
         is_null || value_to_double(&call->args[0], &seconds) == STATUS_OUT_OF_RANGE || seconds < 0;
     if (is_wrong)
@@ -60,7 +61,7 @@ static enum status call_sleep(struct session *session, const struct waiting_call
     return STATUS_OK;
 }
 
-#define LOCK_NAME_BYTES_TOLD 1024 /* more than a name has, and than an error shows */
+#define LOCK_NAME_BYTES_TOLD 1024 /* Longer than any legal name, and than an error message shows. */
 
 static enum status lock_name(struct session *session, const struct value *arg,
                              struct slice *name_out) {
@@ -77,8 +78,9 @@ static enum status lock_name(struct session *session, const struct value *arg,
     return STATUS_OK;
 }
 
-/* A lock counts once, however often its holder takes it. The system shard's table of locks is
- * divided evenly among the SQL daemons, so that each can count by itself. */
+/* Takes a named lock and charges it to the account once, however often its holder takes it. The
+ * capacity of the system shard is divided evenly among the SQL daemons, so that each can count
+ * without messages. */
 static enum status lock_take(struct session *session, struct slice name, uint32_t wait_ms) {
     struct cluster *cluster = session_cluster(session);
     struct sql_server *server = session->server;

@@ -1,5 +1,4 @@
-/* sql/session/named_lock.h: GET_LOCK and its family, and SLEEP.
- */
+/* named_lock.h: the SQL functions that wait: SLEEP, GET_LOCK and the other named lock functions. */
 #ifndef SQL_SESSION_NAMED_LOCK_H
 #define SQL_SESSION_NAMED_LOCK_H
 
@@ -8,8 +7,11 @@
 struct session;
 
 void named_lock_open(struct session *session);
+/* Evaluates one of these functions for the session, and may suspend the fiber. It is the wait_call
+ * callback of struct eval_context. */
 MUST_USE enum status named_lock_call(void *session, const struct waiting_call *call,
                                      struct value *out);
+/* Releases all named locks of a session that ends or is reset. */
 void named_lock_release_all(struct session *session);
 
 #endif

@@ -1,13 +1,9 @@
-/* plan_cache.c: which plans are kept, and how long?
+/* plan_cache.c: a plan cache with least-recently-used eviction.
  *
- * Text and prepared statements share it: the key holds the normalised text, database, modes,
- * collation and the kinds of the parameters' values (query/query.c); the schema version is
- * compared. An entry lives while it is in the map or an execution uses it. The least recently used
- * go when a new entry needs room. An entry in use is not evicted, and one that was dropped counts
- * until it is freed, so every plan is charged either to the cache or to a session.
- *
- *   map (kept) --- take ---> use_count > 0 --- give ---> back
- *        \--- evicted or of an old schema: out of the map, freed by the last give
+ * Text statements and prepared statements share the cache. sql/query/entry.c builds the keys, and a
+ * lookup also compares the dictionary version. An entry lives while it is in the map or an
+ * execution uses it. An entry in use is not evicted, and a dropped entry counts against the cache
+ * until it is freed. Every plan is therefore charged either to the cache or to a session.
  */
 #include "sql/session/plan_cache.h"
 
@@ -16,12 +12,13 @@
 #include "base/slice_map.h"
 
 #define PLAN_BYTES_MAX (16 * MIB)
-#define SKIPPED_MAX    64 /* entries in use that one search for room passes over */
+/* An eviction gives up after skipping this many entries that are in use. */
+#define SKIPPED_MAX 64
 
 struct plan_cache {
     struct chunk_source *source;
     struct slice_map entries;
-    struct list by_use; /* most recent first */
+    struct list by_use; /* The most recently used entry is first. */
     uint64_t bytes_max;
     struct plan_cache_counts counts;
 };
@@ -42,7 +39,7 @@ struct plan_cache_counts plan_cache_counts(const struct plan_cache *cache) {
 static void entry_free(struct plan_cache *cache, struct plan_entry *entry) {
     cache->counts.bytes -= entry->cached_bytes;
     arena_close(&entry->sets);
-    struct arena arena = entry->arena; /* the entry is in it */
+    struct arena arena = entry->arena; /* A copy, because the entry lives in its own arena. */
     arena_close(&arena);
 }
 
@@ -100,8 +97,8 @@ struct plan_entry *plan_entry_new(struct chunk_source *source) {
     return entry;
 }
 
-/* Plans of versions that are over are never asked for again under their texts when these name
- * tables that are gone. */
+/* Drops a few of the least recently used plans if they belong to an older dictionary version. A
+ * lookup would drop them too, but a statement on a dropped table is rarely sent again. */
 static void drop_old(struct plan_cache *cache, uint32_t schema_version) {
     for (int i = 0; i < 4; i++) {
         struct plan_entry *last = CONTAINER_OF(list_last(&cache->by_use), struct plan_entry, link);
@@ -129,7 +126,7 @@ static bool make_room(struct plan_cache *cache, uint64_t size) {
 
 void plan_cache_keep(struct plan_cache *cache, struct plan_entry *entry, struct slice key) {
     CHECK(!entry->is_kept && entry->use_count == 1);
-    if (slice_map_find(&cache->entries, key) != NULL) return; /* another session was faster */
+    if (slice_map_find(&cache->entries, key) != NULL) return; /* Another session was faster. */
     entry->key = arena_copy(&entry->arena, key);
     if (!make_room(cache, entry->arena.used_bytes)) return;
     meter_move_arena(&entry->arena, cache->source);
@@ -149,6 +146,7 @@ void plan_cache_give(struct plan_cache *cache, struct plan_entry *entry) {
 }
 
 void plan_cache_drop(struct plan_cache *cache, struct plan_entry *entry) {
-    if (entry->is_kept) entry_drop(cache, entry); /* freed below: it is in use */
+    /* This does not free the entry, which is still in use. */
+    if (entry->is_kept) entry_drop(cache, entry);
     plan_cache_give(cache, entry);
 }

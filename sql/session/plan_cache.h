@@ -1,20 +1,21 @@
-/* sql/session/plan_cache.h: plans that are kept for the next statement of the same text.
- */
+/* plan_cache.h: the cache of execution plans that the sessions of a SQL daemon share. */
 #ifndef SQL_SESSION_PLAN_CACHE_H
 #define SQL_SESSION_PLAN_CACHE_H
 
 #include "sql/plan/plan.h"
 
+/* A compiled statement: its syntax tree, bound statement and plan. */
 struct plan_entry {
-    struct arena arena; /* of all below, and of this */
-    struct arena sets;  /* while the plan is made */
+    struct arena arena; /* Holds this struct and everything that it points to. */
+    struct arena sets;  /* The planner's scratch memory, which is closed after planning. */
     struct list_link link;
     struct slice key;
     uint32_t schema_version;
-    uint32_t use_count; /* executions under way */
+    uint32_t use_count; /* The number of executions that use the entry. */
+    /* The entry is in the cache's map. */
     uint8_t is_kept;
-    uint64_t cached_bytes; /* It counts in the cache with these until it is freed. */
-    uint64_t sized_us;     /* when its tables' sizes were last looked at */
+    uint64_t cached_bytes; /* The bytes that are charged to the cache until the entry is freed. */
+    uint64_t sized_us;     /* The time at which the sizes of its tables were last checked. */
     const struct ast_statement *ast;
     struct bound_statement *bound;
     struct plan *plan;
@@ -28,17 +29,21 @@ struct plan_cache_counts {
 struct plan_cache *plan_cache_open(struct arena *arena, struct chunk_source *source, uint64_t seed);
 void plan_cache_close(struct plan_cache *cache);
 struct plan_cache_counts plan_cache_counts(const struct plan_cache *cache);
-/* Taken for an execution, or NULL; one of another schema version is dropped. */
+/* Returns the entry for `key` with its use count raised, or NULL. An entry that was planned for
+ * another dictionary version is dropped. */
 struct plan_entry *plan_cache_take(struct plan_cache *cache, struct slice key,
                                    uint32_t schema_version);
-/* The entry is memory of the session whose source this is, until the cache keeps it. */
+/* Returns a new entry with one use. Its memory is charged to `source` until the cache takes it
+ * over. */
 struct plan_entry *plan_entry_new(struct chunk_source *source);
-/* Keeps the entry if the cache has room for it. */
+/* Adds the entry to the cache, unless it does not fit or the key is already there. The caller keeps
+ * its use. */
 void plan_cache_keep(struct plan_cache *cache, struct plan_entry *entry, struct slice key);
-/* All are made anew. */
+/* Empties the cache. Entries that are in use are freed when they are released. */
 void plan_cache_forget(struct plan_cache *cache);
+/* Releases one use of the entry. The last release frees an entry that is not in the cache. */
 void plan_cache_give(struct plan_cache *cache, struct plan_entry *entry);
-/* Gives an entry that nobody is to take again. */
+/* Releases one use of the entry, and removes it from the cache. */
 void plan_cache_drop(struct plan_cache *cache, struct plan_entry *entry);
 
 #endif

@@ -9,7 +9,7 @@
 
 #include "sql/session/session.h"
 
-/* The reserve is this fraction of a total. */
+/* The reserve for administrators is this fraction of a total. */
 #define RESERVE_DIVISOR 16
 /* Administrators may open this many connections beyond max_connections. MySQL allows one. */
 #define RESERVED_CONNECTIONS 8
@@ -49,7 +49,8 @@ static struct quota_limits with_reserve(uint64_t total) {
     return (struct quota_limits){.ordinary_max = total - reserve, .total = total};
 }
 
-/* For a resource that the cluster bounds by itself, far above `ordinary_max`. */
+/* Returns limits without a total, for a resource that the cluster itself bounds far above
+ * `ordinary_max`. */
 static struct quota_limits with_open_reserve(uint64_t ordinary_max) {
     return (struct quota_limits){.ordinary_max = ordinary_max, .total = QUOTA_UNLIMITED};
 }

@@ -41,28 +41,31 @@ enum quota_resource {
 #define QUOTA_UNLIMITED             ((uint64_t)INT64_MAX)
 
 struct quota_limits {
-    uint64_t share;        /* of one ordinary account */
-    uint64_t ordinary_max; /* of all accounts together, if an ordinary account asks */
+    uint64_t share; /* The limit of one ordinary account. */
+    /* The limit on the use of all accounts together, for requests of an ordinary account. */
+    uint64_t ordinary_max;
     uint64_t total;
 };
 
-/* The use of one account at this daemon. The entry exists while a holder refers to it. */
+/* The resources that one account uses on this SQL daemon. The entry exists while a holder refers to
+ * it. */
 struct quota_account {
-    struct arena arena; /* the entry is in it */
+    struct arena arena; /* It holds this struct, too. */
     struct slice key;
     struct account_name name;
     uint64_t used[QUOTA_DAEMON_RESOURCE_COUNT];
     uint32_t holder_count;
-    /* Of XA PREPAREs, for catalog/quota.c. */
-    uint32_t branch_credit; /* how many may begin before the cluster's branches are counted again */
+    /* The state with which sql/catalog/quota.c limits prepared XA branches. */
+    /* The number of XA PREPAREs that may begin before the cluster's branches are counted again. */
+    uint32_t branch_credit;
     uint64_t branches_begun, branches_ended;
 };
 
 struct quotas {
     struct quota_limits limits[QUOTA_RESOURCE_COUNT];
-    uint64_t totals[QUOTA_RESOURCE_COUNT]; /* as quota_set_total gave them */
+    uint64_t totals[QUOTA_RESOURCE_COUNT]; /* The values given to quota_set_total. */
     uint64_t used[QUOTA_DAEMON_RESOURCE_COUNT];
-    struct slice_map accounts; /* struct quota_account */
+    struct slice_map accounts; /* Maps an account's key to its struct quota_account. */
 };
 
 /* A session, or a run of an event, as a user of resources. */
@@ -70,12 +73,14 @@ struct quota_holder {
     struct quotas *quotas;
     struct quota_account *account;
     uint64_t held[QUOTA_DAEMON_RESOURCE_COUNT];
-    bool is_administrator; /* QUOTA-2; catalog/role.c keeps it current */
+    /* The holder has no share (QUOTA-2). sql/catalog/role.c keeps this current. */
+    bool is_administrator;
 };
 
 /* ---- the daemon ---- */
 
-/* The server's global variables must be open. Every total starts as QUOTA_UNLIMITED. */
+/* Opens the daemon's quotas, with every total at QUOTA_UNLIMITED. The global variables must be
+ * open. */
 void quotas_open(struct sql_server *server);
 void quotas_close(struct quotas *quotas);
 /* Sets how much of a resource exists. quota.c derives the reserve and the default share. */
@@ -86,7 +91,8 @@ void quotas_renew(struct sql_server *server);
 const char *quota_resource_name(enum quota_resource resource);
 /* Returns the name of the variable that sets the resource's share. */
 const char *quota_share_name(enum quota_resource resource);
-/* Returns | user | 0 | host in lower case | in the arena. Shards and meta store these keys. */
+/* Returns the account's key in `arena`: the user, a zero byte, and the host in lower case. The
+ * shards and the controller store these keys. */
 struct slice quota_account_key(const struct account_name *name, struct arena *arena);
 /* Returns the account of a key. The name borrows the key's bytes. */
 struct account_name quota_account_name(struct slice key);
@@ -95,14 +101,15 @@ struct account_name quota_account_name(struct slice key);
 
 void quota_holder_open(struct quota_holder *holder, struct quotas *quotas,
                        const struct account_name *account);
-void quota_holder_close(struct quota_holder *holder); /* QUOTA-3 */
+/* Returns everything that the holder still holds (QUOTA-3). */
+void quota_holder_close(struct quota_holder *holder);
 
 enum quota_verdict {
     QUOTA_FITS,
     QUOTA_EXCEEDS_SHARE,
-    QUOTA_EXCEEDS_TOTAL, /* for an ordinary account, the total without the reserve */
+    QUOTA_EXCEEDS_TOTAL, /* For an ordinary account, the total excludes the reserve. */
 };
-/* What would be in use after a request was granted. */
+/* The amounts that would be in use if a request were granted. */
 struct quota_demand {
     uint64_t of_account, of_all;
     bool is_administrator;

@@ -1,5 +1,4 @@
-/* sql/session/server.h: what the sessions of one SQL daemon thread share.
- */
+/* server.h: the state that all sessions of one SQL daemon thread share. */
 #ifndef SQL_SESSION_SERVER_H
 #define SQL_SESSION_SERVER_H
 
@@ -26,52 +25,57 @@ struct trigger_row;
 struct routine_host;
 struct table_lock_list;
 
-/* For SHOW STATUS. */
+/* The transaction counters of SHOW STATUS. */
 struct transaction_counts {
     uint64_t commits, rollbacks, prepares, savepoints, savepoint_rollbacks;
     uint64_t tables_passed,
-        tables_waited; /* a statement's tables, by whether LOCK TABLES held it up */
+        tables_waited; /* The tables that statements used at once, and the waits for table locks. */
 };
 
-/* A session counts what it does for itself alone; the server's are added up when they are asked
- * for. Nothing but uint64_t. */
+/* The counters of SHOW STATUS. Each session has its own, and the global values are summed on
+ * demand. All members must be uint64_t, because work_counts_add treats the struct as an array. */
 struct work_counts {
     uint64_t questions;
     struct exec_counts executed;
     struct transaction_counts transactions;
-    uint64_t tallies[TALLY_COUNT + 1]; /* statements */
+    uint64_t tallies[TALLY_COUNT + 1]; /* Statement counts, indexed by enum tally. */
 };
 void work_counts_add(struct work_counts *sum, const struct work_counts *more);
 
 struct sql_server {
     struct sql_server_options options;
-    struct chunk_source *source; /* Only for what sessions share: see session_source. */
+    /* Only for shared data. A session allocates from session_source. */
+    struct chunk_source *source;
     struct arena arena;
     uint64_t wall_us;
     struct sql_counters counters;
     struct random random;
-    struct list sessions; /* in the order of their opening */
+    struct list sessions; /* The oldest session is first. */
     struct map sessions_by_id;
     uint64_t statement_bytes_max, memory_bytes;
     uint64_t connections_bytes_max; /* global_connection_memory_limit */
-    struct work_counts handed_in;   /* by sessions that have ended, or begun to count anew */
+    /* The counts of sessions that have ended or reset their counters. */
+    struct work_counts handed_in;
     struct quotas quotas;
 
-    struct variable_store globals;    /* settings.c: what differs from the list's defaults */
+    /* The global variables that differ from their defaults (settings.c). */
+    struct variable_store globals;
     struct persisted_list *persisted; /* catalog/persisted.c */
     struct plan_cache *plans;
     struct account_list *accounts;
     struct limit_list *limits;           /* catalog/limit.c */
     struct table_lock_list *table_locks; /* query/table_lock.c */
     struct info_schema *info;
-    /* A stored function in an expression: routine/function.c. */
+    /* Calls a stored function from an expression (sql/routine/function.c). */
     enum status (*call_routine)(void *session, const struct routine_call *call, struct value *out);
-    enum status (*fire)(void *session, const struct trigger_row *row); /* exec_context's */
-    struct routine_cache *routines;                                    /* routine/compile.c */
-    const struct routine_host *routine_host; /* what runs a stored program's statements */
-    struct event_scheduler *events;          /* statement/event_plan.c */
+    /* Fires the triggers of one row. It becomes exec_context.fire. */
+    enum status (*fire)(void *session, const struct trigger_row *row);
+    struct routine_cache *routines; /* routine/compile.c */
+    /* The callbacks through which a stored program runs its statements. */
+    const struct routine_host *routine_host;
+    struct event_scheduler *events; /* statement/event_plan.c */
     struct waiter
-        *events_waiter; /* it sleeps until something is due or changes; NULL: it does not */
+        *events_waiter; /* The event scheduler's waiter while it sleeps, and otherwise NULL. */
 };
 
 #endif

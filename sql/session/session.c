@@ -1,4 +1,4 @@
-/* session/session.c: what any statement may do to its session. */
+/* session.c: small operations on a session: its database, dictionary version and counters. */
 #include "sql/session/session.h"
 
 #include "row/text/collation.h"
@@ -7,7 +7,7 @@
 void session_set_database(struct session *session, struct slice name) {
     struct value value = value_of_string(name, COLLATION_UTF8MB4_BIN);
     kept_value_set(&session->database, &session->arena, &value);
-    /* the old name's memory is used again */
+    /* The new name has overwritten the old one's memory, so the frame's slices are stale. */
     session->frame->database = session->frame->selected = session_database(session);
 }
 

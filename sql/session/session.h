@@ -1,19 +1,15 @@
-/* sql/session/session.h: a client's session: what lives as long as its connection.
+/* session.h: the state of a client's session, which lives as long as its connection.
  *
- * Its parts belong to one file each, which alone writes them. What others may read is a pointer to
- * const; what is no business of theirs has no body outside its file.
+ * Each part of the session belongs to one file, which the field's comment names, and only that file
+ * writes it. Other files see a pointer to const, or a type without a body. State that ends with a
+ * statement is in its frame (frame.h).
  *
- *   frame.h       the statement under way, and those inside it: what dies with it is there, not
- *                 here
- *   settings.h    system variables            user_variable.h   @x
- *   named_lock.h  GET_LOCK                    plan_cache.h      plans that all sessions share
- *   variable.h    the list of variables       server.h          what sessions share
+ * Memory has four lifetimes. `arena` lasts until the session closes, and `state_arena` until it is
+ * reset. The lowest frame's arena lasts from the start of a statement to its reply. The diagnostics
+ * alternate between two arenas, so that SHOW WARNINGS can read those of the previous statement.
  *
- *   - The lowest frame's arena lives from a statement's begin to its reply; the diagnostics' arenas
- *     alternate, so that SHOW WARNINGS finds what the statement before left; state_arena until the
- *     session is reset.
- *   (SESSION-1) A statement holds one dictionary version from bind to end (schema); DDL gives it
- *       away.
+ *   (SESSION-1) A statement holds one dictionary version (`schema`) from binding to its end. DDL
+ *       releases that version before it requests its change.
  */
 #ifndef SQL_SESSION_SESSION_H
 #define SQL_SESSION_SESSION_H
@@ -25,7 +21,7 @@
 #include "sql/session/settings.h"
 #include "sql/session/table_use.h"
 
-/* Bits of the client's capabilities that the session asks for. */
+/* The capability flags of the MySQL protocol that the session tests. */
 enum client_capability {
     CLIENT_FOUND_ROWS = 1 << 1,
     CLIENT_LOCAL_FILES = 1 << 7,
@@ -38,11 +34,12 @@ enum client_capability {
 
 struct account;
 
-/* Who is connected, how: as the login left it. */
+/* The user and the connection's properties, as established at login. */
 struct identity {
-    struct slice user, host; /* as the client gave, and came from */
+    /* The name that the client sent, and the host that it connected from. */
+    struct slice user, host;
     struct account_name account;
-    struct slice user_at_host, current_user; /* as USER() and CURRENT_USER() give them */
+    struct slice user_at_host, current_user; /* The values of USER() and CURRENT_USER(). */
     struct slice attributes;
     const char *tls_version, *tls_cipher; /* NULL without TLS */
     uint32_t capabilities;
@@ -50,16 +47,17 @@ struct identity {
 };
 
 enum command_kind { COMMAND_SLEEPS, COMMAND_QUERY, COMMAND_PREPARE, COMMAND_EXECUTE };
-/* What the client waits for, or since when it is silent. */
+/* The command that the session is running, as the process list shows it. An idle session has
+ * COMMAND_SLEEPS. */
 struct command {
     enum command_kind kind;
-    struct slice text; /* as it came */
+    struct slice text; /* The SQL text as the client sent it. */
     uint64_t since_wall_us;
-    int64_t now_us; /* NOW() */
+    int64_t now_us; /* The value of NOW() for this statement. */
     uint8_t has_more_results;
 };
 
-/* Accounts whose privileges count together: one, and the roles that it uses. */
+/* An account and its active roles, whose privileges are combined. */
 struct holders {
     const struct account **items;
     uint32_t count, capacity;
@@ -68,49 +66,60 @@ struct holders {
 struct session {
     struct sql_server *server;
     struct waiter *waiter;
-    struct list_link link; /* of server->sessions */
+    struct list_link link; /* The link in server->sessions. */
     struct arena arena, state_arena;
     uint64_t id;
     uint32_t capabilities;
     uint8_t must_close;
-    uint8_t is_in_doubt;    /* see session_doubt */
-    const char *wait_state; /* for the process list, while it waits for a table lock; or NULL */
+    uint8_t is_in_doubt; /* A commit has an unknown outcome (session_doubt). */
+    /* The state that the process list shows during a wait for a table lock, or NULL. */
+    const char *wait_state;
     struct random random;
-    struct schema *schema; /* (SESSION-1) NULL between statements */
+    /* The statement's dictionary version, or NULL between statements (SESSION-1). */
+    struct schema *schema;
 
-    struct frame *frame; /* the innermost; never NULL */
-    struct frame lowest; /* the client's own statement */
+    struct frame *frame; /* The frame of the innermost running statement. It is never NULL. */
+    struct frame lowest; /* The frame of the client's own statement. */
     struct frame_arena *free_arenas;
 
-    /* sql/statement/session_lifecycle.c: the principal of the lowest frame */
+    /* The principal of the lowest frame (sql/statement/session_lifecycle.c). */
     struct principal client;
-    const struct identity *identity;       /* sql/statement/session_lifecycle.c */
-    const struct command *command;         /* statement/statement.c */
-    const struct diagnostics *previous;    /* statement/statement.c: what SHOW WARNINGS shows */
+    const struct identity *identity; /* sql/statement/session_lifecycle.c */
+    const struct command *command;   /* statement/statement.c */
+    /* The diagnostics that SHOW WARNINGS shows (sql/statement/statement.c). */
+    const struct diagnostics *previous;
     const struct settings *settings;       /* settings.c */
     const struct transaction *transaction; /* query/transaction.c */
-    struct txn *restartable_txn; /* query/transaction.c: its statement may restart; or NULL */
-    struct kept_value database;  /* session.c: selected by USE; empty: none */
-    struct holders holders; /* catalog/role.c: of the identity, in the list of accounts_version */
+    /* The transaction, while its running statement may restart, or NULL (sql/query/transaction.c).
+     */
+    struct txn *restartable_txn;
+    struct kept_value database; /* The database that USE selected, or empty (session.c). */
+    /* The client's account and roles, resolved in dictionary version accounts_version
+     * (sql/catalog/role.c). */
+    struct holders holders;
     uint32_t accounts_version;
-    struct account_use *use; /* catalog/limit.c: NULL: its account has no limits */
+    /* The account's counters, or NULL if it has no resource limits (sql/catalog/limit.c). */
+    struct account_use *use;
     struct quota_holder quota;
     struct session_memory memory; /* memory.c */
     uint8_t must_change_password;
     struct named_lock_owner lock_owner; /* named_lock.c */
     struct user_variables *user_variables;
-    bool has_retired_variables;      /* user_variable.c */
-    struct locals *locals;           /* catalog/temporary.c: temporary tables; NULL: none so far */
-    uint32_t locals_version;         /* of their names and definitions */
-    struct prepared_list *prepared;  /* statement/prepared.c */
-    struct open_tables *open_tables; /* statement/handler.c */
+    bool has_retired_variables; /* user_variable.c */
+    /* The temporary tables, or NULL before the first one (sql/catalog/temporary.c). */
+    struct locals *locals;
+    uint32_t locals_version; /* Changes whenever a temporary table's name or definition does. */
+    struct prepared_list *prepared;        /* statement/prepared.c */
+    struct open_tables *open_tables;       /* statement/handler.c */
     struct charset_sink *charset_sink;     /* query/charset_sink.c */
     struct table_lock_holder *table_locks; /* query/table_lock.c */
     struct table_uses table_uses;          /* query/table_lock_gate.c */
     struct tracking *tracking;             /* query/track.c */
-    struct routine_run *run;   /* routine/run.c: the innermost stored program under way, or NULL */
-    uint32_t run_steps;        /* of all its programs, since they gave way */
-    struct work_counts counts; /* whoever does what is counted */
+    /* The innermost running stored program, or NULL (sql/routine/run.c). */
+    struct routine_run *run;
+    /* The steps that stored programs have run since the session last yielded. */
+    uint32_t run_steps;
+    struct work_counts counts; /* The counters of SHOW STATUS, which any file may raise. */
 };
 
 /* Returns the principal of the running statement, which is never NULL. */
@@ -124,17 +133,19 @@ static inline struct chunk_source *session_source(const struct session *session)
 static inline struct cluster *session_cluster(const struct session *session) {
     return session->server->options.cluster;
 }
-/* Selected by the client. Names without a database mean the frame's, and so does DATABASE(). */
+/* Returns the database that the client has selected. Name resolution and DATABASE() use the frame's
+ * database instead, which differs inside a stored program. */
 static inline struct slice session_database(const struct session *session) {
     return value_slice(&session->database.value);
 }
 void session_set_database(struct session *session, struct slice name);
-/* What `id IS NULL` asks for (sql_auto_is_null); 0: nothing. */
+/* Returns the id that `auto_increment_column IS NULL` matches under sql_auto_is_null, or 0 for
+ * none. */
 static inline uint64_t session_id_asked_by_null(const struct session *session) {
     return session->settings->null_is_inserted_id ? session->frame->recall->last_insert_id : 0;
 }
-/* The statement fails, but it may have committed. An error would tell the client that it has not,
- * so the connection is closed without an answer (X7). */
+/* Marks the session as in doubt: its statement has failed but may have committed. An error would
+ * tell the client that nothing was committed, so the connection is closed without a reply (X7). */
 static inline void session_doubt(struct session *session) {
     session->must_close = session->is_in_doubt = 1;
 }
@@ -143,18 +154,20 @@ static inline void session_doubt(struct session *session) {
 static inline void session_note_side_effect(struct session *session) {
     if (session->restartable_txn != NULL) txn_forbid_restart(session->restartable_txn);
 }
-/* Whether the running statement has met a lock and must restart. No handler may catch that. */
+/* Returns whether the running statement has met a lock and must restart. A stored program's
+ * condition handler must not catch that failure. */
 static inline bool session_must_restart(const struct session *session) {
     return session->restartable_txn != NULL && txn_has_conflict(session->restartable_txn);
 }
-/* Its counts become the server's, and begin at zero. */
+/* Adds the session's status counters to the server's, and resets them. */
 void session_hand_in_counts(struct session *session);
-/* Holds the dictionary's newest version instead of the one at hand. */
+/* Releases the session's dictionary version and holds the newest one. */
 void session_renew_schema(struct session *session);
-/* `name`, "name" under ANSI_QUOTES, or bare without sql_quote_show_create. */
+/* Appends a name as SHOW CREATE prints it: in backticks, in double quotes under ANSI_QUOTES, or
+ * bare if sql_quote_show_create is off. */
 void session_quote_name(const struct session *session, struct buffer *out, struct slice name);
 
-/* Runs a statement: OK, or an error that is in the frame's diagnostics. */
+/* Runs one kind of statement. Returns OK, or leaves an error in the frame's diagnostics. */
 typedef enum status statement_handler(struct session *session,
                                       const struct ast_statement *statement);
 

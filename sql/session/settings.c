@@ -1,12 +1,13 @@
-/* settings.c: what do the system variables mean to a session's statements, and what happens when
- * one changes?
+/* settings.c: the values of system variables, and the effects of changing them.
  *
- *   list's default <- server's store (SET GLOBAL) <- session's store (SET)
+ * A lookup tries the session's store (SET), then the server's store (SET GLOBAL), and then the
+ * default in variable.def.
  *
- *   (SETTINGS-1) A session has the server's values as they were when it began: SET GLOBAL first
- *       writes the old value into the store of every session that has none of its own.
- *   (SETTINGS-2) `settings` is computed from the stores after each change; statements read nothing
- *       else.
+ *   (SETTINGS-1) A session keeps the global values that it started with. To achieve that, SET
+ *       GLOBAL first copies the old value into the store of every session that has no value of its
+ *       own.
+ *   (SETTINGS-2) struct settings is recomputed from the stores after each change, so that running a
+ *       statement needs no lookup.
  */
 #include "sql/session/settings.h"
 
@@ -21,7 +22,9 @@
 struct settings_store {
     struct settings settings;
     struct variable_store variables;
-    struct arena zone_arenas[2]; /* the zone is in one; SET makes the next in the other */
+    /* One arena holds the current time zone. SET loads the next into the other, so a failure
+     * changes nothing. */
+    struct arena zone_arenas[2];
     uint8_t zone_place;
 };
 
@@ -172,7 +175,7 @@ static void settings_load(struct session *session) {
     settings->locale = locale_find(value_slice(&locale));
     settings->cte_rounds_max = number_of(session, VARIABLE_cte_max_recursion_depth);
     uint8_t cipher = (uint8_t)word_of(session, VARIABLE_block_encryption_mode);
-    settings->cipher_mode = cipher / 3; /* three sizes of key for each mode */
+    settings->cipher_mode = cipher / 3; /* Each mode has three key sizes. */
     settings->cipher_key_bytes = (uint8_t)(16 + 8 * (cipher % 3));
     settings->tracks_transaction =
         (uint8_t)word_of(session, VARIABLE_session_track_transaction_info);
@@ -203,7 +206,8 @@ static enum status unknown_charset(struct session *session, struct slice name) {
                              arena_text(session->frame->arena, name));
 }
 
-/* Clients cannot speak in units of two or four bytes. */
+/* Returns whether the character set is UCS-2, UTF-16 or UTF-32, in which a client cannot send SQL.
+ */
 static bool is_wide(const struct charset *charset) {
     return charset->id >= CHARSET_UCS2 && charset->id <= CHARSET_UTF32;
 }
@@ -251,7 +255,8 @@ enum status settings_put_names(struct session *session, struct slice name, struc
     return STATUS_OK;
 }
 
-/* SET CHARACTER SET x: the connection's is that of the database. */
+/* Implements SET CHARACTER SET. Unlike SET NAMES, it gives the connection the character set of the
+ * database. */
 enum status settings_put_charset(struct session *session, struct slice name) {
     const struct charset *charset =
         name.size == 0 ? charset_find(CHARSET_UTF8MB4) : charset_find_name(name);
@@ -288,7 +293,8 @@ static bool is_collation_variable(enum variable variable) {
            variable == VARIABLE_collation_database;
 }
 
-/* The other one of a pair follows: character_set_connection and collation_connection and so on. */
+/* Returns the variable that changes together with this one, or VARIABLE_COUNT. For example,
+ * character_set_connection and collation_connection are partners. */
 static enum variable partner_of(enum variable variable) {
     switch ((int)variable) {
     case VARIABLE_character_set_connection: return VARIABLE_collation_connection;
@@ -301,7 +307,8 @@ static enum variable partner_of(enum variable variable) {
     return VARIABLE_COUNT;
 }
 
-/* A name or an id: as its canonical name; the partner's value too. */
+/* Replaces the name of a character set or collation by its canonical spelling, and returns the
+ * matching value of the partner variable. */
 static enum status check_charset(struct session *session, enum variable variable,
                                  struct value *value, struct value *partner_out) {
     struct slice name = value_slice(value);
@@ -360,7 +367,7 @@ static enum status put_zone(struct session *session, const struct value *value) 
 
 /* ---- changes ---- */
 
-/* Values that live in the session itself. True: it was one. */
+/* Sets a variable whose value lives outside the stores. Returns false for any other variable. */
 static bool put_own(struct session *session, enum variable variable, const struct value *value) {
     switch ((int)variable) {
     case VARIABLE_identity:
@@ -378,7 +385,8 @@ static bool is_tracked(const struct session *session, const char *name) {
     return variable_word_find(words, slice_of_text(name)) >= 0;
 }
 
-/* Messages are English only. */
+/* Validates a locale's name. lc_messages must be English, because error messages have no
+ * translations. */
 static enum status check_locale(struct session *session, enum variable variable,
                                 struct value *value) {
     struct slice name = value_is_null(value) ? SLICE_EMPTY : value_slice(value);
@@ -395,7 +403,8 @@ static enum status check_locale(struct session *session, enum variable variable,
     return STATUS_OK;
 }
 
-/* The value becomes all flags, those that it does not name as they are in `before`. */
+/* Expands a change of optimizer_switch or tessera_switch to the full list of flags. Flags that it
+ * does not name keep their state from `before`. */
 static enum status complete_switch(struct session *session, enum variable variable,
                                    struct value before, struct value *value) {
     struct diagnostics *diagnostics = session->frame->diagnostics;
@@ -411,7 +420,8 @@ static enum status complete_switch(struct session *session, enum variable variab
     return STATUS_OK;
 }
 
-/* DISABLED is for the start of a daemon alone, and stays. */
+/* Validates a value of event_scheduler. DISABLED can only be chosen when a daemon starts, and SET
+ * cannot leave that state. */
 static enum status check_scheduler(struct session *session, struct value before,
                                    const struct value *value) {
     const struct slice disabled = SLICE_LITERAL("DISABLED");
@@ -427,7 +437,8 @@ static enum status check_scheduler(struct session *session, struct value before,
                              "DISABLED");
 }
 
-/* What the list cannot say about texts. `before`: the variable's value. */
+/* Validates the string variables whose legal values variable.def cannot express. `before` is the
+ * variable's current value. */
 static enum status check_text(struct session *session, enum variable variable, struct value before,
                               struct value *value) {
     if (variable == VARIABLE_lc_time_names || variable == VARIABLE_lc_messages)
@@ -462,7 +473,8 @@ static enum status put_checked(struct session *session, enum variable variable,
     return STATUS_OK;
 }
 
-/* The output of mysqlbinlog names character sets and collations by the number of a collation. */
+/* Translates a collation id into the name of a collation or character set. The output of
+ * mysqlbinlog sets these variables by number. */
 static enum status name_of_number(struct session *session, enum variable variable,
                                   const struct value *number, struct value *name_out) {
     const struct collation *collation =
@@ -496,7 +508,7 @@ enum status settings_put(struct session *session, enum variable variable,
     return STATUS_OK;
 }
 
-/* SETTINGS-1 */
+/* Copies the current global value into the sessions that still inherit it (SETTINGS-1). */
 static void keep_old_value(struct sql_server *server, enum variable variable) {
     struct value old = settings_global(server, variable);
     if (variable_info(variable)->scope != VARIABLE_BOTH) return;
@@ -507,7 +519,7 @@ static void keep_old_value(struct sql_server *server, enum variable variable) {
     }
 }
 
-/* What the sessions hold is looked up anew. */
+/* Makes every session resolve its roles and privileges again. */
 static void forget_holders(struct sql_server *server) {
     LIST_EACH(link, &server->sessions) {
         struct session *session = CONTAINER_OF(link, struct session, link);
@@ -544,7 +556,8 @@ bool settings_knows(enum variable variable, const struct value *value) {
     return !is_name || locale_find(value_slice(value)) != NULL;
 }
 
-/* Of a value that was checked: the collation for a character set, and the other way round. */
+/* Returns the default collation of a validated character set, or the character set of a collation.
+ */
 static struct value partner_value(enum variable variable, const struct value *value) {
     if (is_charset_variable(variable)) {
         const struct charset *charset = charset_find_name(value_slice(value));
@@ -559,7 +572,7 @@ void settings_take_global(struct sql_server *server, enum variable variable,
     const struct value before = settings_global(server, variable);
     if (variable == VARIABLE_event_scheduler &&
         slice_equal(value_slice(&before), SLICE_LITERAL("DISABLED")))
-        return; /* it stays so, whatever the other daemons do */
+        return; /* DISABLED stays, even if SET GLOBAL on another SQL daemon changes the variable. */
     keep_old_value(server, variable);
     variable_store_put(&server->globals, variable, value);
     quotas_renew(server);
@@ -590,8 +603,9 @@ void settings_open(struct session *session, uint16_t collation_id) {
     const struct collation *collation = collation_find(collation_id);
     struct value zone = settings_global(session->server, VARIABLE_time_zone);
     if (settings_zone(session->server, value_slice(&zone), &store->zone_arenas[0],
+                      /* SET GLOBAL validated the zone, but its file may have been removed since. */
                       &store->settings.zone) != STATUS_OK)
-        store->settings.zone = NULL; /* SET GLOBAL has checked it; its file may be gone */
+        store->settings.zone = NULL;
     bool may_speak = collation != NULL && collation->id != COLLATION_BINARY &&
                      !is_wide(collation_charset(collation->id));
     if (may_speak) {

@@ -1,5 +1,4 @@
-/* sql/session/settings.h: what the system variables mean to a session's statements.
- */
+/* settings.h: reading and setting system variables, and their decoded values for a session. */
 #ifndef SQL_SESSION_SETTINGS_H
 #define SQL_SESSION_SETTINGS_H
 
@@ -18,12 +17,13 @@ enum track_transaction {
     TRACK_TRANSACTION_CHARACTERISTICS
 };
 
-/* Computed anew after every change; only settings.c writes it. */
+/* The session's system variables in decoded form. Only settings.c writes them, after every change.
+ */
 struct settings {
     uint64_t sql_mode;
     uint32_t parse_mode, eval_mode, temporal_flags;
     uint16_t connection_collation;
-    uint8_t client_charset, results_charset; /* enum charset_id; BINARY: as it is */
+    uint8_t client_charset, results_charset; /* enum charset_id. BINARY means no conversion. */
     uint8_t is_autocommit, isolation, is_read_only, completion;
     uint8_t null_is_inserted_id; /* sql_auto_is_null */
     uint8_t safe_updates, notes, quote_names, require_primary_key, checks_foreign_keys;
@@ -33,43 +33,53 @@ struct settings {
     uint32_t lock_wait_ms, max_execution_ms, conditions_max;
     uint32_t wait_timeout_s, interactive_timeout_s;
     uint32_t table_lock_wait_s; /* lock_wait_timeout */
-    uint64_t rules_off;         /* bits of enum plan_rule: optimizer_switch, tessera_switch */
+    /* The disabled planner rules, as bits of enum plan_rule, from optimizer_switch and
+     * tessera_switch. */
+    uint64_t rules_off;
     uint64_t long_query_us;
-    uint64_t keep_bytes; /* tmp_table_size: of an operator, before it writes files */
+    /* tmp_table_size: the memory that an operator may use before it spills to files. */
+    uint64_t keep_bytes;
     uint64_t select_limit, auto_increment_increment, auto_increment_offset;
     uint64_t group_concat_bytes_max, packet_bytes_max, cte_rounds_max;
-    int64_t fixed_now_us;         /* SET timestamp; 0: the clock */
-    const struct time_zone *zone; /* NULL: UTC */
+    int64_t fixed_now_us;         /* The value of SET timestamp, or 0 to use the clock. */
+    const struct time_zone *zone; /* NULL means UTC. */
     const struct locale *locale;  /* lc_time_names */
 };
 
-/* In the session's state arena, with the values that the server has now. */
+/* Opens the session's variables in its state arena, with the current global values. `collation_id`
+ * is the collation from the client's handshake. */
 void settings_open(struct session *session, uint16_t collation_id);
 void settings_close(struct session *session);
 struct value settings_global(const struct sql_server *server, enum variable variable);
-/* As SELECT @@x reads it; those that are computed too. */
+/* Returns the value of SELECT @@x, including computed variables such as warning_count. */
 struct value settings_read(struct session *session, enum ast_scope scope, enum variable variable);
 /* Returns the bits of enum parse_mode for a value of sql_mode. */
 uint32_t settings_parse_mode_of(struct slice sql_mode);
-/* Checks what the list cannot (names of time zones, collations), keeps it and its effects. */
+/* Validates a value and sets the session's variable. Beyond the checks of variable_accept, it
+ * verifies the names of time zones, character sets, collations and locales. */
 MUST_USE enum status settings_put(struct session *session, enum variable variable,
                                   const struct value *value);
+/* Validates a value and sets the global variable on this SQL daemon only. */
 MUST_USE enum status settings_put_global(struct session *session, enum variable variable,
                                          const struct value *value);
-/* What settings_put_global would keep: the value is legal. */
+/* Validates a value for a global variable and returns its canonical form, without setting anything.
+ */
 MUST_USE enum status settings_check_global(struct session *session, enum variable variable,
                                            const struct value *given, struct value *value_out);
-/* The same for a value that another daemon has checked, maybe of another release. */
+/* Returns whether this daemon knows the character set, collation or locale that the value names.
+ * The value was validated by another SQL daemon, which may run another release. */
 bool settings_knows(enum variable variable, const struct value *value);
-/* The value is one that was checked. */
+/* Sets a global variable on this SQL daemon to a value that has already been validated. */
 void settings_take_global(struct sql_server *server, enum variable variable,
                           const struct value *value);
+/* Implements SET NAMES. An empty `charset` or `collation` means the default. */
 MUST_USE enum status settings_put_names(struct session *session, struct slice charset,
                                         struct slice collation);
-/* character_set_database and collation_database. */
+/* Sets character_set_database and collation_database. */
 void settings_put_database(struct session *session, uint16_t collation);
 MUST_USE enum status settings_put_charset(struct session *session, struct slice charset);
-/* NULL zone: UTC. NOT_FOUND. */
+/* Loads a time zone by name or offset into `arena`. A NULL zone means UTC. Returns NOT_FOUND for an
+ * unknown name. */
 MUST_USE enum status settings_zone(const struct sql_server *server, struct slice name,
                                    struct arena *arena, const struct time_zone **zone_out);
 

@@ -1,7 +1,7 @@
-/* switch.c: what does SET optimizer_switch = 'semijoin=off' leave of the other flags?
+/* switch.c: applies a partial assignment such as SET optimizer_switch = 'semijoin=off'.
  *
- * All that is not named stays as it is; `default` says it of these, wherever it stands. A flag may
- * be named once.
+ * Flags that the assignment does not name keep their state. The item `default`, at any position,
+ * resets those flags instead. A flag may be named only once.
  */
 #include "sql/session/switch.h"
 
@@ -9,7 +9,7 @@ struct flag {
     struct slice name, state;
 };
 
-/* Cuts the next item off. */
+/* Removes the first comma-separated item from *rest and returns it. */
 static struct slice item_next(struct slice *rest) {
     size_t size = 0;
     while (size < rest->size && rest->data[size] != ',') size++;
@@ -25,7 +25,8 @@ static struct flag flag_of(struct slice item) {
                          slice_part(item, MIN(size + 1, item.size), item.size)};
 }
 
-/* The state that a list gives the flag; empty: none. */
+/* Returns the state that the list gives the flag, or an empty slice if it does not name the flag.
+ */
 static struct slice state_in(struct slice list, struct slice name) {
     while (list.size > 0) {
         struct flag flag = flag_of(item_next(&list));

@@ -1,5 +1,4 @@
-/* sql/session/switch.h: variables that are a list of flags: "index_merge=on,semijoin=off,..".
- */
+/* switch.h: system variables that are a list of flags, such as "index_merge=on,semijoin=off". */
 #ifndef SQL_SESSION_SWITCH_H
 #define SQL_SESSION_SWITCH_H
 
@@ -7,10 +6,11 @@
 
 struct switch_change {
     enum variable variable;
-    struct slice before;   /* all its flags */
-    struct slice commands; /* what SET says: "default", "flag=on", "flag=default", .. */
+    struct slice before;   /* The current value, which lists all flags. */
+    struct slice commands; /* The value given to SET, with items such as "flag=on" or "default". */
 };
-/* All flags as they are then. INVALID: *out is the part that is wrong. */
+/* Applies the commands and returns the full list of flags in *out. After INVALID, *out is the
+ * illegal command. */
 MUST_USE enum status switch_change(const struct switch_change *change, struct arena *arena,
                                    struct slice *out);
 

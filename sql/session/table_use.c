@@ -1,4 +1,4 @@
-/* table_use.c: the search for open transactions that are in the way of a table lock. */
+/* table_use.c: the search for open transactions that block a table lock. */
 #include "sql/session/table_use.h"
 
 #include "base/grow.h"
@@ -25,11 +25,11 @@ static bool use_conflicts(const struct schema *schema, const struct table_uses *
 bool table_use_exists(const struct sql_server *server, const struct table_use_question *question) {
     const struct schema *schema = schema_current(server->options.cluster);
     uint32_t incarnation = cluster_incarnation(server->options.cluster);
-    if (schema == NULL) return false; /* no transaction has begun in this incarnation */
+    if (schema == NULL) return false; /* No transaction has begun since this daemon joined. */
     LIST_EACH(link, &server->sessions) {
         const struct table_uses *uses = &CONTAINER_OF(link, struct session, link)->table_uses;
         if (uses == question->own) continue;
-        if (uses->incarnation != incarnation) continue; /* the transaction cannot commit (V5) */
+        if (uses->incarnation != incarnation) continue; /* That transaction cannot commit (V5). */
         for (uint32_t i = 0; i < uses->count; i++) {
             const struct table_use *use = &uses->items[i];
             if (use->since_version >= question->before_version) break;
@@ -45,7 +45,7 @@ static void append_u32(struct buffer *out, uint32_t value) {
     buffer_append(out, slice_of(bytes, sizeof bytes));
 }
 
-/* | u32 before_version |, then for each lock | u8 mode | database | table |. */
+/* The format is a u32 before_version, and then a u8 mode, a database and a table for each lock. */
 void table_use_encode(const struct table_use_question *question, struct buffer *out) {
     append_u32(out, question->before_version);
     for (uint32_t i = 0; i < question->lock_count; i++) {

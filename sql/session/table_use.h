@@ -16,13 +16,13 @@ struct sql_server;
 enum table_lock_mode { TABLE_LOCK_READ = 1, TABLE_LOCK_WRITE = 2, TABLE_LOCK_ALL_READ = 3 };
 
 /* A table that a statement wants to read, write or lock. An empty `table` stands for all tables of
- * the database. Both names are empty with TABLE_LOCK_ALL_READ. */
+ * the database. Both names are empty with TABLE_LOCK_ALL_READ, the global read lock. */
 struct table_access {
     struct slice database, table;
     enum table_lock_mode mode;
 };
 
-/* Whether the two name a common table. Neither is a TABLE_LOCK_ALL_READ. */
+/* Returns whether the two accesses name a common table. Neither may be a TABLE_LOCK_ALL_READ. */
 static inline bool table_access_overlaps(const struct table_access *a,
                                          const struct table_access *b) {
     return slice_equal(a->database, b->database) &&
@@ -31,29 +31,31 @@ static inline bool table_access_overlaps(const struct table_access *a,
 
 struct table_use {
     uint64_t table_id;
-    uint32_t since_version; /* the newest version of the dictionary when the use began */
+    uint32_t since_version; /* The newest dictionary version when the use began. */
     uint8_t mode;           /* TABLE_LOCK_READ or TABLE_LOCK_WRITE */
 };
 
-/* sql/query/table_lock_gate.c writes it. A table that was read and then written is in it twice. */
+/* The table uses of a transaction, in order. A table that was read and then written appears twice.
+ * sql/query/table_lock_gate.c writes the list. */
 struct table_uses {
-    struct table_use *items; /* in the session's arena, reused by the next transaction */
+    struct table_use *items; /* In the session's arena, and reused by the next transaction. */
     uint32_t count, capacity;
-    uint32_t incarnation; /* of the SQL daemon when the first use began */
-    uint8_t is_writing;   /* a statement that writes, or the commit of writes, is under way */
+    uint32_t incarnation; /* The SQL daemon's incarnation when the first use began. */
+    uint8_t is_writing;   /* A writing statement, or the commit of writes, is running. */
 };
 
-/* Asks for the uses that conflict with these locks and began before a dictionary version. */
+/* A search for table uses that conflict with the locks and began before a dictionary version. */
 struct table_use_question {
     const struct table_access *locks;
     uint32_t lock_count;
     uint32_t before_version;
-    const struct table_uses *own; /* of the session that asks, which do not count; or NULL */
+    const struct table_uses *own; /* The requesting session's uses, which are ignored, or NULL. */
 };
-/* Whether any session of this SQL daemon has such a use. */
+/* Returns whether any session of this SQL daemon has a use that matches the search. */
 bool table_use_exists(const struct sql_server *server, const struct table_use_question *question);
 void table_use_encode(const struct table_use_question *question, struct buffer *out);
-/* Answers an encoded question of another SQL daemon: BUSY if there is such a use, OK, CORRUPT. */
+/* Runs the encoded search of another SQL daemon. Returns BUSY if a use matches, OK if none does,
+ * and CORRUPT if the request is malformed. */
 MUST_USE enum status table_use_answer(const struct sql_server *server, struct reader *question,
                                       struct arena *arena);
 

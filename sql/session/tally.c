@@ -1,7 +1,8 @@
-/* session/tally.c: under which of MySQL's names is a statement counted?
+/* tally.c: maps a statement to its Com_* counter.
  *
- * By its kind, but for those that MySQL tells apart: changes with a SELECT or of several
- * tables, SHOW, XA. What MySQL has no counter for (SHOW PARSE_TREE) is not counted.
+ * The statement's kind usually decides. MySQL has separate counters for DML with a SELECT or with
+ * several tables, and for each form of SHOW, XA and HANDLER. A statement for which MySQL has no
+ * counter, such as SHOW PARSE_TREE, is not reported.
  */
 #include "sql/session/tally.h"
 
@@ -155,7 +156,7 @@ static const uint8_t by_handler[] = {
     [AST_HANDLER_CLOSE] = TALLY_ha_close,
 };
 
-/* Of several tables. */
+/* Returns whether the list of table references is a join. */
 static bool is_joined(const struct ast_table_refs *tables) {
     return tables->count > 1 || (tables->count == 1 && tables->items[0]->kind != AST_TABLE_NAMED);
 }
@@ -168,7 +169,7 @@ enum tally tally_of(const struct ast_statement *statement) {
     case AST_UPDATE:
         return is_joined(&statement->update->tables) ? TALLY_update_multi : TALLY_update;
     case AST_DELETE: return statement->delete->is_multi ? TALLY_delete_multi : TALLY_delete;
-    case AST_EXPLAIN: /* of a statement: that is counted */
+    case AST_EXPLAIN: /* The explained statement is counted instead. */
         return statement->explain->statement != NULL ? TALLY_COUNT : TALLY_explain_other;
     case AST_GRANT:
         return statement->grant->level == AST_GRANT_ROLE ? TALLY_grant_roles : TALLY_grant;

@@ -1,4 +1,4 @@
-/* session/tally.h: how often was each statement asked for? SHOW STATUS tells it as Com_select, ..
+/* tally.h: the per-statement counters that SHOW STATUS reports as Com_select, Com_insert and so on.
  */
 #ifndef SQL_SESSION_TALLY_H
 #define SQL_SESSION_TALLY_H
@@ -8,7 +8,7 @@
 #define TALLY(name) TALLY_##name,
 enum tally {
 #include "sql/session/tally.def"
-    TALLY_COUNT /* what has no name there */
+    TALLY_COUNT /* Also stands for a statement that has no counter. */
 };
 #undef TALLY
 

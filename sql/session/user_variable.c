@@ -25,17 +25,18 @@ struct long_value {
 };
 
 struct user_variable {
-    struct slice name; /* lower case */
+    struct slice name; /* In lower case. */
     struct kept_value kept;
-    struct long_value *long_value; /* NULL: kept.memory is in the state arena. */
-    struct kept_value short_kept;  /* Its memory in the state arena, while it has a long value. */
+    struct long_value *long_value; /* If it is NULL, kept.memory is in the state arena. */
+    /* The variable's buffer in the state arena, set aside while it has a long value. */
+    struct kept_value short_kept;
     uint64_t shrunk_round;
 };
 
 struct user_variables {
-    struct slice_map by_name;         /* struct user_variable */
-    struct list long_values, retired; /* struct long_value */
-    uint64_t long_bytes;              /* of both lists */
+    struct slice_map by_name;         /* Maps a name to its struct user_variable. */
+    struct list long_values, retired; /* Lists of struct long_value. */
+    uint64_t long_bytes;              /* The memory of both lists. */
     uint64_t round; /* It begins at 1, and grows whenever the retired arenas are closed. */
 };
 
@@ -85,7 +86,8 @@ enum status user_variable_get(void *context, struct slice name, struct value *ou
     return STATUS_OK;
 }
 
-/* Kinds that only a column's type can print are kept as what the variable's type says (type_of). */
+/* Converts a value to one of the few kinds that a user variable can hold (see type_of). Other kinds
+ * need a column type to be printed, which a variable does not keep. */
 static struct value plain_value(const struct value *value, struct arena *arena) {
     switch ((enum value_kind)value->kind) {
     case VALUE_YEAR:
@@ -142,8 +144,9 @@ static void keep_long(struct session *session, struct user_variable *variable,
     session->user_variables->long_bytes += arena.used_bytes;
 }
 
-/* A variable shrinks at most once in a statement of the client. A loop that alternates between long
- * and short values would otherwise retire an arena in each round. */
+/* Stores the value, and retires the variable's arena if it is too small or much too large. A
+ * variable shrinks at most once in each client statement. Otherwise a loop that alternates between
+ * long and short values would retire an arena in every iteration. */
 static void keep(struct session *session, struct user_variable *variable,
                  const struct value *value) {
     size_t size = bytes_of(value), capacity = variable->kept.capacity;
@@ -190,7 +193,7 @@ static struct column_type type_of(const struct value *value) {
         uint32_t length = VARCHAR_LENGTH_MAX / 4;
         return coerce_text_type(value->size <= length ? length : UINT32_MAX / 4, value->collation);
     }
-    default: UNREACHABLE(); /* plain_value made none of them */
+    default: UNREACHABLE(); /* plain_value returns no other kind. */
     }
 }
 

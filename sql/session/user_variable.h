@@ -1,5 +1,7 @@
-/* sql/session/user_variable.h: @x of a session. The first argument is the session, as struct
- * eval_context asks for it.
+/* user_variable.h: the user variables (@x) of a session.
+ *
+ * user_variable_get and user_variable_set take the session as a void pointer, because they are
+ * callbacks of struct eval_context.
  */
 #ifndef SQL_SESSION_USER_VARIABLE_H
 #define SQL_SESSION_USER_VARIABLE_H
@@ -14,7 +16,7 @@ void user_variables_free_retired(struct session *session);
 void user_variables_close(struct session *session);
 MUST_USE enum status user_variable_get(void *session, struct slice name, struct value *out);
 MUST_USE enum status user_variable_set(void *session, struct slice name, const struct value *value);
-/* NOT_FOUND: it is not set, or NULL. */
+/* Returns the type of the variable's current value, or NOT_FOUND if it is unset or NULL. */
 MUST_USE enum status user_variable_type(const struct session *session, struct slice name,
                                         struct column_type *type_out);
 

@@ -1,8 +1,8 @@
-/* variable.c: what may a system variable hold, and how is it written?
+/* variable.c: looks up system variables, and validates and prints their values.
  *
- * The list is variable.def, ascending by name, so finding one is a binary search. Accepting follows
- * MySQL: numbers out of range are cut with a warning, words are taken by name or by place, and a
- * wrong kind of value is error 1232.
+ * variable.def is sorted by name, so a lookup is a binary search. Validation follows MySQL. A
+ * number that is out of range is clamped with a warning, a word may be given by name or by index,
+ * and a value of the wrong type fails with ER_WRONG_TYPE_FOR_VAR (1232).
  */
 #include "sql/session/variable.h"
 
@@ -80,7 +80,8 @@ static uint32_t word_count(const char *words) {
     return count;
 }
 
-/* Cuts the next word off a list; false at its end. */
+/* Removes the first word from a comma-separated list and trims its spaces. Returns false at the
+ * end. */
 static bool word_next(struct slice *rest, struct slice *word_out) {
     if (rest->size == 0) return false;
     size_t size = 0;
@@ -176,7 +177,7 @@ struct slice variable_text(enum variable variable, const struct value *value, st
     return arena_copy(arena, value_text(value, memory));
 }
 
-/* ---- accepting ---- */
+/* ---- validation ---- */
 
 struct accept {
     enum variable variable;
@@ -259,7 +260,7 @@ static enum status accept_enum(const struct accept *accept, const struct value *
     return STATUS_OK;
 }
 
-/* ANSI and TRADITIONAL stand for modes, which are listed before them. */
+/* Adds the modes that the combination modes ANSI and TRADITIONAL stand for. */
 static uint64_t sql_mode_expand(uint64_t bits) {
     if (bits & SQL_MODE_ANSI) {
         bits |= SQL_MODE_REAL_AS_FLOAT | SQL_MODE_PIPES_AS_CONCAT | SQL_MODE_ANSI_QUOTES |

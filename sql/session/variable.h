@@ -1,12 +1,14 @@
-/* sql/session/variable.h: the system variables: what they are called, what they may hold, what they
- * hold.
+/* variable.h: the names, types and legal values of system variables, and stores for their values.
  *
- * variable.def lists them; enum variable names each. A value is kept as
- *   BOOL   INT 0 or 1       INT    UINT               DOUBLE  DOUBLE of six places
- *   TEXT   STRING or NULL   ENUM   STRING: the word   SET     STRING: words, in the list's order
+ * variable.def lists the variables, and enum variable numbers them. Each type is stored as one kind
+ * of value:
  *
- * A store holds values that differ from those below it: the server's from the defaults, a session's
- * from the server's as they were when the session began (set.c keeps that true).
+ *     BOOL    INT, 0 or 1                  TEXT  STRING or NULL
+ *     INT     UINT                         ENUM  STRING with the word
+ *     DOUBLE  DOUBLE with six decimals     SET   STRING with the words in their declared order
+ *
+ * A store holds only the values that were set. The server's store overrides the defaults, and a
+ * session's store overrides the server's (settings.c).
  */
 #ifndef SQL_SESSION_VARIABLE_H
 #define SQL_SESSION_VARIABLE_H
@@ -14,7 +16,8 @@
 #include "row/type/value.h"
 #include "sql/common/error.h"
 
-#define VARIABLE_SET_BYTES_MAX (64 * KIB) /* of a text; longer ones are 1231 */
+/* A longer string fails with ER_WRONG_VALUE_FOR_VAR (1231). */
+#define VARIABLE_SET_BYTES_MAX (64 * KIB)
 
 enum variable_scope { VARIABLE_GLOBAL = 1, VARIABLE_SESSION = 2, VARIABLE_BOTH = 3 };
 enum variable_type {
@@ -26,10 +29,11 @@ enum variable_type {
     VARIABLE_SET
 };
 enum variable_change {
-    VARIABLE_FIXED,        /* 1238 */
-    VARIABLE_TAKES,        /* has an effect here */
-    VARIABLE_DEFAULT_ONLY, /* any other value is 1235 */
-    VARIABLE_ALLOWED       /* what it tunes does not exist here, so any legal value is true */
+    VARIABLE_FIXED,        /* Read-only: SET fails with ER_INCORRECT_GLOBAL_LOCAL_VAR (1238). */
+    VARIABLE_TAKES,        /* The value has an effect in Tessera. */
+    VARIABLE_DEFAULT_ONLY, /* Any other value fails with ER_NOT_SUPPORTED_YET (1235). */
+    /* Any legal value is accepted, because the feature that it tunes does not exist here. */
+    VARIABLE_ALLOWED
 };
 
 #define V(name, scope, type, text, min, max, words, change) VARIABLE_##name,
@@ -40,33 +44,36 @@ enum variable {
 #undef V
 
 struct variable_info {
-    const char *name, *text; /* default; "NULL" is none */
-    const char *words;       /* ENUM, SET */
-    uint64_t min, max;       /* INT, DOUBLE */
+    const char *name, *text; /* `text` is the default, where "NULL" means NULL. */
+    const char *words;       /* The comma-separated words of an ENUM or SET. */
+    uint64_t min, max;       /* The range of an INT or DOUBLE. */
     uint8_t scope, type, change;
 };
 const struct variable_info *variable_info(enum variable variable);
-/* Without regard to case; VARIABLE_COUNT when there is none. */
+/* Finds a variable by name, ignoring case. Returns VARIABLE_COUNT if there is none. */
 enum variable variable_find(struct slice name);
-/* What is listed as its default; texts are borrowed from the list. */
+/* Returns the variable's default value. A string points to static memory. */
 struct value variable_default(enum variable variable);
-/* The type of @@name as a result column. */
+/* Returns the type of @@name as a result column. */
 struct column_type variable_column_type(enum variable variable);
-/* As SHOW VARIABLES prints it; in the arena. */
+/* Returns the value as SHOW VARIABLES prints it. The result may borrow from `value` or live in
+ * `arena`. */
 struct slice variable_text(enum variable variable, const struct value *value, struct arena *arena);
-/* The value as it is kept, or error 1231 or 1232; what is too small or large is cut with warning
- * 1292, as MySQL does. */
+/* Converts a value to the form in which the variable stores it. Fails with ER_WRONG_VALUE_FOR_VAR
+ * (1231) or ER_WRONG_TYPE_FOR_VAR (1232). As in MySQL, a number that is out of range is clamped,
+ * with the warning ER_TRUNCATED_WRONG_VALUE (1292). */
 MUST_USE enum status variable_accept(enum variable variable, const struct value *value,
                                      struct arena *arena, struct diagnostics *diagnostics,
                                      struct value *out);
-/* Place of a word in a list "a,b,c" without regard to case; -1: none. */
+/* Returns the index of a word in a list such as "a,b,c", ignoring case, or -1 if it is absent. */
 int32_t variable_word_find(const char *words, struct slice word);
-/* The word at a place; empty past the last. */
+/* Returns the word at an index of the list, or an empty slice past its end. */
 struct slice variable_word_at(const char *words, uint32_t place);
-/* Bits of SET's text by places in the list; unknown words are left out. */
+/* Returns a bit for each word of `text`, at the word's index in `words`. Unknown words are ignored.
+ */
 uint64_t variable_set_bits(const char *words, struct slice text);
 
-/* A value in memory that is used again when it changes. */
+/* A value with its own buffer, which is reused when the value changes. */
 struct kept_value {
     struct value value;
     uint8_t *memory;
@@ -84,7 +91,7 @@ struct variable_store {
     uint32_t count, capacity;
 };
 void variable_store_open(struct variable_store *store, struct arena *arena);
-/* NULL: it has none. */
+/* Returns the stored value, or NULL if the store has none for the variable. */
 const struct value *variable_store_find(const struct variable_store *store, enum variable variable);
 void variable_store_put(struct variable_store *store, enum variable variable,
                         const struct value *value);
