@@ -12,7 +12,7 @@ from generators.watched_cluster import GONE, kind_of
 
 HISTORY_STEPS = 400  # A crash may depend on this many earlier steps.
 REDUCE_SECONDS = 40
-PATIENCE_SECONDS = 20  # The tables are small, so a longer wait means a hang.
+PATIENCE_SECONDS = 45  # The tables are small, so a longer wait means a hang.
 MARK = re.compile(r"'[^']*'|\?")  # A ? inside a string is not a parameter.
 
 

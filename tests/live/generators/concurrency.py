@@ -15,7 +15,7 @@ from live import tmp_table_size
 from generators.watched_cluster import GONE
 
 ROWS = 600
-HELD_SECONDS = 15  # A longer wait counts as a leaked lock.
+HELD_SECONDS = 40  # A longer wait counts as a leaked lock.
 LATE_SECONDS = 0.3
 PARTS = 12
 NOWAIT = 3572

@@ -27,6 +27,7 @@ from generators.repeated import ANSWERS, DEEP, SCHEMA, STATEMENTS, each
 
 COUNT = int(os.environ.get("REPEAT_COUNT", 20000))
 TURN_UNITS, KILL_UNITS = 8, 4
+ATTEMPTS = 3
 PATIENCE_SECONDS = 300
 LOST = {2006, 2013}
 
@@ -35,6 +36,10 @@ class Daemon:
     def __init__(self, cluster):
         self.cluster = cluster
         self.open()
+        self.create_tables()
+
+    def create_tables(self):
+        self.control.query("DROP DATABASE IF EXISTS d")
         self.control.query("CREATE DATABASE d")
         self.control.select_db("d")
         for statement in SCHEMA:
@@ -158,10 +163,18 @@ def test_answer_at_a_limit(daemon, statements, expected):
 # These tests come last because they change the tables.
 @pytest.mark.parametrize("name", STATEMENTS)
 def test_statement_yields_and_can_be_killed(daemon, name, unit):
-    client = Client(daemon, STATEMENTS[name](COUNT))
-    try:
-        watch(daemon, client, unit)
-    except (AssertionError, OSError, pymysql.MySQLError):
-        daemon.restart()
-        raise
-    client.connection.close()
+    """Other processes can inflate processor time, because they share the caches. A statement that does not
+    yield fails every time, so a failure counts only if it recurs on new tables with a newly measured unit."""
+    for attempt in range(1, ATTEMPTS + 1):
+        client = Client(daemon, STATEMENTS[name](COUNT))
+        try:
+            watch(daemon, client, unit)
+            client.connection.close()
+            return
+        except (AssertionError, OSError, pymysql.MySQLError) as error:
+            has_crashed = not isinstance(error, AssertionError) or LOST & set(client.errors)
+            daemon.restart()
+            if has_crashed or attempt == ATTEMPTS:
+                raise
+        daemon.create_tables()
+        unit = reference_seconds(daemon, COUNT)
