@@ -15,6 +15,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/wait.h>
+#include <time.h>
 
 #include "server/tool/supervisor.h"
 #include "server/tool/tool.h"
@@ -141,8 +142,23 @@ enum start_outcome starts_await(const struct deployment *deployment, struct star
     }
 }
 
+/* Waits until the supervisor that `start` has spawned holds its lock file or has exited.
+ * supervisor_end finds a supervisor through that lock, so it would miss one that is starting. */
+static void await_supervisor(const struct deployment *deployment, const struct start *start) {
+    const struct timespec pause = {.tv_nsec = LOOK_NS};
+    uint64_t end_us = clock_monotonic_us() + TIMEOUT_US;
+    while (waitpid(start->supervisor_pid, NULL, WNOHANG) == 0 && clock_monotonic_us() < end_us) {
+        struct supervisor_view supervisor;
+        supervisor_look(deployment, &start->node, &supervisor);
+        if (supervisor.pid != 0) return;
+        nanosleep(&pause, NULL);
+    }
+}
+
 void starts_undo(const struct deployment *deployment, const struct start *starts, uint32_t count) {
-    for (uint32_t i = count; i-- > 0;)
-        if (starts[i].supervisor_pid != 0 && !starts[i].was_running)
-            supervisor_end(deployment, &starts[i].node, SUPERVISOR_KILL_NODE);
+    for (uint32_t i = count; i-- > 0;) {
+        if (starts[i].supervisor_pid == 0 || starts[i].was_running) continue;
+        await_supervisor(deployment, &starts[i]);
+        supervisor_end(deployment, &starts[i].node, SUPERVISOR_KILL_NODE);
+    }
 }
