@@ -15,6 +15,7 @@ import pytest
 from live import BUILD, Cluster
 
 ACCOUNTS = 50
+ER_LOCK_DEADLOCK = 1213
 TABLES = f"""CREATE DATABASE h; USE h; CREATE TABLE journal (id INT AUTO_INCREMENT PRIMARY KEY);
 CREATE TABLE account (bank INT, id INT, money INT, notes VARCHAR(1000), PRIMARY KEY (bank, id)) PARTITION BY KEY (bank);
 INSERT INTO account VALUES {",".join(f"(1, {i}, 0, REPEAT('a', 1000))" for i in range(ACCOUNTS))}"""
@@ -84,7 +85,12 @@ def pay_until_the_backup_reads(cluster, cursor):
     until = time.monotonic() + 240
     while max(backup_reads(cluster).values()) < 500:
         assert time.monotonic() < until, backup_reads(cluster)
-        pay_and_count(cursor, 20)
+        try:
+            pay_and_count(cursor, 20)
+        except pymysql.OperationalError as error:
+            # An overloaded shard can answer a PREPARE so late that the other shard aborts the transaction (X4).
+            if error.args[0] != ER_LOCK_DEADLOCK:
+                raise
 
 
 @pytest.mark.usefixtures("load")

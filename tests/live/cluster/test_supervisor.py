@@ -21,7 +21,7 @@ NODES = ["meta1", "store1", "store2", "sql1"]
 OLD_LOCK_FILE = "keeper"
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def cluster():
     with Cluster("--memory", "512M") as cluster:
         cluster.mysql("CREATE DATABASE d; CREATE TABLE d.t (id INT PRIMARY KEY)")

@@ -4,6 +4,7 @@ The environment variable BUILD names the build directory (default: build). Every
 the loopback interface, and is stopped by the test that started it.
 """
 import contextlib
+import fcntl
 import glob
 import importlib
 import json
@@ -173,9 +174,11 @@ def node_program(name, *arguments):
     """Runs programs/NAME with Node.js and returns its output. All npm packages are installed in one
     command, because npm removes the packages that a command does not name."""
     live = os.path.dirname(PROGRAMS)
-    if not all(os.path.isdir(os.path.join(live, "node_modules", package.split("@")[0])) for package in NODE_PACKAGES):
-        output_of(["npm", "install", "--no-save", "--no-package-lock", "--no-audit", "--no-fund", *NODE_PACKAGES], cwd=live,
-                  timeout=400)
+    with open(__file__) as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # Two test files may get here at the same time.
+        if not all(os.path.isdir(os.path.join(live, "node_modules", package.split("@")[0])) for package in NODE_PACKAGES):
+            output_of(["npm", "install", "--no-save", "--no-package-lock", "--no-audit", "--no-fund", *NODE_PACKAGES], cwd=live,
+                      timeout=400)
     return output_of(["node", os.path.join(PROGRAMS, name), *arguments])
 
 

@@ -63,10 +63,12 @@ def document():
     return text_of("docs/reference/mysql-compatibility.md")
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def cursor(cluster):
+    """A session in an empty database."""
     cursor = pymysql.connect(host="127.0.0.1", port=cluster.port, user="root", autocommit=True, read_timeout=60).cursor()
-    cursor.execute("CREATE DATABASE walk")
+    for sql in ("DROP DATABASE IF EXISTS walk", "CREATE DATABASE walk", "USE walk"):
+        cursor.execute(sql)
     return cursor
 
 
@@ -87,4 +89,7 @@ def test_cited_tests_exist(document):
 
 @pytest.mark.parametrize("kind", USES)
 def test_items_work_or_are_documented_as_refused(cursor, document, kind):
+    if kind == "function":
+        cursor.execute("CREATE TABLE t (id INT PRIMARY KEY, a INT, j JSON, s TEXT, FULLTEXT (s))")
+        cursor.execute("INSERT INTO t VALUES (1, 1, '[1]', 'one')")
     walk(cursor, kind, listed()[kind], refusals(document, kind))

@@ -13,6 +13,7 @@ import pytest
 from live import Cluster, wait_until
 from queries import error_of, run
 
+LAYOUT = ("--storage", "4", "--shards", "4", "--sql", "2")
 TRIES = 400
 CLIENTS, KEYS = 4, 12
 COUNT = "ON DUPLICATE KEY UPDATE n = n + 1"
@@ -23,7 +24,14 @@ BY_TWO = "id INT AUTO_INCREMENT PRIMARY KEY, k INT UNIQUE, u INT UNIQUE, n INT"
 
 @pytest.fixture(scope="module")
 def cluster():
-    with Cluster("--storage", "4", "--shards", "4", "--sql", "2") as cluster:
+    with Cluster(*LAYOUT) as cluster:
+        yield cluster
+
+
+@pytest.fixture
+def own_cluster():
+    """After a restart the controller moves primaries, which would abort the transactions of other tests."""
+    with Cluster(*LAYOUT) as cluster:
         yield cluster
 
 
@@ -173,7 +181,8 @@ def test_a_cached_range_belongs_to_one_daemon(cluster, ports):
     assert ids == list(range(ids[0], ids[0] + 4)) and ids[0] > 200, f"{ids}"
 
 
-def test_a_lowered_counter_survives_a_restart(cluster, ports):
+def test_a_lowered_counter_survives_a_restart(own_cluster):
+    cluster, ports = own_cluster, own_cluster.sql_ports()
     fresh(cluster, BY_UNIQUE, "AUTO_ID_CACHE = 10")
     connections = [connect(port) for port in ports]
     for i in range(6):
