@@ -1,7 +1,8 @@
-/* admin.c: statements about the server rather than about data: FLUSH, ANALYZE and kin.
+/* admin.c: FLUSH, RESET PERSIST, HELP, and table maintenance such as ANALYZE and CHECK TABLE.
  *
- *   (ADMIN-1) FLUSH of what has no cache or log here does what it promises already: privileges are
- *       always those of the dictionary, tables are never cached apart from it.
+ *   (ADMIN-1) FLUSH succeeds without doing anything if Tessera has no such cache or log, because
+ *       its promise already holds. Privileges and table definitions, for example, are always read
+ *       from the current dictionary.
  */
 #include "row/text/collation.h"
 #include "sql/catalog/catalog.h"
@@ -28,8 +29,8 @@ static enum status flush_word(struct session *session, struct slice word) {
         arena_printf(session->frame->arena, "FLUSH %s", arena_text(session->frame->arena, word)));
 }
 
-/* FLUSH TABLES a, b WITH READ LOCK: nothing of a table is kept apart from its shards, so this is
- * the lock. */
+/* Runs FLUSH TABLES a, b WITH READ LOCK as LOCK TABLES .. READ. There is nothing to flush, because
+ * a SQL daemon buffers no table data. */
 static enum status flush_locked(struct session *session, const struct ast_names *tables) {
     const struct ast_statement statement = flush_as_lock_tables(session, tables);
     if (table_lock_is_held(session))
@@ -56,7 +57,7 @@ enum status flush_run(struct session *session, const struct ast_statement *state
     return status;
 }
 
-/* Of what MySQL resets only persisted variables are there. */
+/* Runs RESET PERSIST. MySQL's other forms of RESET concern replication and are not supported. */
 enum status reset_run(struct session *session, const struct ast_statement *statement) {
     const struct ast_flush *reset = statement->flush;
     struct diagnostics *diagnostics = session->frame->diagnostics;
@@ -95,11 +96,11 @@ static void maintain_columns(struct session *session) {
 
 struct maintenance {
     const char *op;
-    bool checks; /* reads the whole table */
-    bool counts; /* plans know the tables' sizes of now */
+    bool checks; /* CHECK and REPAIR read the whole table. */
+    bool counts; /* ANALYZE refreshes the statistics. */
 };
 
-/* Rows of the table as an index has them. */
+/* Counts the table's rows through one of its indexes. */
 static enum status count_rows(struct session *session, const struct table_definition *table,
                               uint32_t index, uint64_t *count_out) {
     struct arena *arena = session->frame->arena;
@@ -120,8 +121,8 @@ static enum status count_rows(struct session *session, const struct table_defini
     return status;
 }
 
-/* Names of the table and its indexes: who waits for a table lock gives the dictionary's version
- * away, and what it holds. */
+/* Copies the names of the table and its indexes. A wait for a table lock releases the session's
+ * dictionary version, which frees the original definition. */
 static const struct table_definition *names_copy(struct arena *arena,
                                                  const struct table_definition *definition) {
     struct table_definition *copy = arena_new(arena, struct table_definition);
@@ -137,8 +138,8 @@ static const struct table_definition *names_copy(struct arena *arena,
     return copy;
 }
 
-/* Every fragment is read through the primary key and through each index: all must hold as many
- * rows. They are read at one snapshot, because other sessions may be writing. */
+/* Counts the rows through the primary key and through each index, and sets *damage_out if the
+ * counts differ. All counts use one snapshot, because other sessions may be writing. */
 static enum status check_table(struct session *session, const struct table *table,
                                const char **damage_out) {
     const struct table_definition *definition =
@@ -185,7 +186,8 @@ static enum status maintain_row(struct session *session, const struct maintenanc
     return answer_row(session, row, ARRAY_COUNT(row));
 }
 
-/* ALTER TABLE .. ANALYZE PARTITION and kin: the whole table, once the names are known. */
+/* Runs ALTER TABLE .. ANALYZE, CHECK, OPTIMIZE or REPAIR PARTITION. It validates the partition
+ * names, and then works on the whole table. */
 static enum status maintain_partitions(struct session *session, const struct ast_name *name,
                                        const struct ast_alter *action) {
     static const struct {
@@ -224,9 +226,9 @@ enum status alter_table_run(struct session *session, const struct ast_statement 
                           : ddl_alter_table_run(session, statement);
 }
 
-/* Space is given back by itself, so for OPTIMIZE there is nothing to be done, and what is told is
- * true. No row is ever in a wrong partition, which is all that REPAIR mends of an InnoDB table: it
- * checks. */
+/* Runs ANALYZE, CHECK, OPTIMIZE or REPAIR TABLE. OPTIMIZE has nothing to do, because the shards
+ * reclaim space continuously. REPAIR only checks: in InnoDB it moves rows out of wrong partitions,
+ * and Tessera never stores a row in one. */
 enum status maintain_run(struct session *session, const struct ast_statement *statement) {
     const struct ast_maintain *maintain = statement->maintain;
     const struct maintenance what = {.op = statement->kind == AST_ANALYZE_TABLE    ? "analyze"
@@ -248,7 +250,8 @@ enum status maintain_run(struct session *session, const struct ast_statement *st
 
 /* ---- CHECKSUM TABLE ---- */
 
-/* The sum over all rows of a hash of their columns: their order does not matter. */
+/* Builds the query that computes a table's checksum. It sums a hash of each row, so the order of
+ * the rows does not matter. */
 static struct slice checksum_text(const struct table_definition *table, struct arena *arena) {
     struct buffer text = buffer_of(arena);
     buffer_append(&text, SLICE_LITERAL("SELECT CAST(COALESCE(SUM(CRC32(CONCAT_WS(','"));
@@ -265,7 +268,8 @@ static struct slice checksum_text(const struct table_definition *table, struct a
     return buffer_slice(&text);
 }
 
-/* QUICK is the checksum that a table has at hand: none, so it is NULL. */
+/* Returns whether the statement has the option QUICK. That asks for a stored checksum, which no
+ * table has, so the result is NULL. */
 static bool wants_quick(const struct ast_maintain *maintain) {
     for (uint32_t i = 0; i < maintain->options.count; i++)
         if (slice_equal(maintain->options.items[i], SLICE_LITERAL("QUICK"))) return true;
@@ -315,7 +319,7 @@ enum status checksum_run(struct session *session, const struct ast_statement *st
 
 /* ---- HELP ---- */
 
-/* The help tables are empty: nothing is found under any name. */
+/* Runs HELP. Tessera has no help tables, so the result is always empty. */
 enum status help_run(struct session *session, const struct ast_statement *statement) {
     (void)statement;
     struct result_column *columns = arena_array(session->frame->arena, struct result_column, 2);

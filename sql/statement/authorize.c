@@ -31,7 +31,8 @@ static enum status any_in_database(struct session *session, struct slice written
     return status == STATUS_OK ? privilege_check_use(session, database) : status;
 }
 
-/* The name means a table or view of the dictionary, even if a temporary table has it too. */
+/* Checks privileges on a table or view of the dictionary, even if a temporary table hides its name.
+ */
 static enum status on_stored(struct session *session, uint64_t needed,
                              const struct ast_name *name) {
     struct slice database;
@@ -45,7 +46,7 @@ static bool is_temporary(const struct session *session, const struct ast_name *n
     return temporary_find(session, database, name->object) != NULL;
 }
 
-/* A session needs no privileges on its own temporary tables. */
+/* Checks privileges on a table. A session needs none on its own temporary tables. */
 static enum status on_table(struct session *session, uint64_t needed, const struct ast_name *name) {
     return is_temporary(session, name) ? STATUS_OK : on_stored(session, needed, name);
 }
@@ -57,7 +58,7 @@ static enum status for_describe(struct session *session, const struct ast_name *
     return privilege_check_describe(session, database, name->object);
 }
 
-/* The privileges may be held on the table or on any of its columns. */
+/* Checks that the privileges are held on the table or on at least one of its columns. */
 static enum status on_some_column(struct session *session, uint64_t needed,
                                   const struct ast_name *written) {
     struct ast_name name = {.object = written->object};
@@ -133,7 +134,7 @@ enum status needs_for_index(struct session *session, const struct ast_statement 
                                                         : &statement->drop_index->table);
 }
 
-/* DROP TABLE, DROP VIEW and TRUNCATE. */
+/* Checks DROP TABLE, DROP VIEW and TRUNCATE. */
 enum status needs_for_drop(struct session *session, const struct ast_statement *statement) {
     const struct ast_names *names = &statement->drop->names;
     enum status status = STATUS_OK;
@@ -247,9 +248,9 @@ enum status needs_for_create_trigger(struct session *session,
     return on_stored(session, PRIVILEGE(TRIGGER), &table);
 }
 
-/* The privilege belongs to the trigger's table, so the trigger has to be looked up first. An
- * account with no privilege in the database is refused even if there is no such trigger
- * (AUTHORIZE-2). *table_out is a name that the account may be told. */
+/* Returns whether the principal holds TRIGGER on the trigger's table, which requires looking the
+ * trigger up first. An account with no privilege in the database is refused even if there is no
+ * such trigger (AUTHORIZE-2). *table_out receives a name that an error message may reveal. */
 static bool may_use_trigger(struct session *session, struct slice database, struct slice name,
                             struct slice *table_out) {
     struct stored_triggers triggers;
@@ -285,7 +286,8 @@ enum status needs_for_describe(struct session *session, const struct ast_stateme
     return for_describe(session, &statement->describe->table);
 }
 
-/* The handler also requires SHOW VIEW if the name turns out to be a view. */
+/* Checks SHOW CREATE TABLE. The handler also requires SHOW VIEW if the name turns out to be a view.
+ */
 static enum status for_show_create_table(struct session *session, const struct ast_name *name) {
     struct slice database;
     enum status status = catalog_database(session, name->schema, &database);

@@ -22,7 +22,7 @@ typedef enum status statement_authorizer(struct session *session,
 
 /* ---- authorize.c: databases and their objects ---- */
 
-/* The statement concerns only the session's own state. */
+/* For statements that concern only the session's own state, and so need no privilege. */
 statement_authorizer needs_nothing;
 /* The binder checks the statement's tables, columns and functions (QUERY-ENTRY-3). */
 statement_authorizer needs_what_it_binds;
@@ -36,16 +36,18 @@ statement_authorizer needs_for_create_table, needs_for_alter_table, needs_for_in
 
 statement_authorizer needs_for_set, needs_for_set_transaction, needs_for_flush, needs_for_reset,
     needs_for_xa, needs_for_backup_lock, needs_for_shutdown;
-/* The LOCK TABLES .. READ that FLUSH TABLES .. WITH READ LOCK amounts to. */
+/* Returns the LOCK TABLES .. READ statement that is equivalent to FLUSH TABLES .. WITH READ LOCK.
+ */
 struct ast_statement flush_as_lock_tables(struct session *session, const struct ast_names *tables);
-/* The daemon that serves the other connection decides, because only it knows the owner. */
+/* Checks nothing for KILL. The SQL daemon that serves the target connection decides, because only
+ * it knows the connection's account. */
 statement_authorizer needs_to_own_connection;
 
 /* ---- authorize_account.c: accounts, roles and grants ---- */
 
 statement_authorizer needs_for_create_user, needs_for_alter_user, needs_for_drop_user,
     needs_for_rename_user, needs_for_set_password, needs_for_default_role, needs_for_grant;
-/* SHOW GRANTS and SHOW CREATE USER. */
+/* Checks the privileges for SHOW GRANTS and SHOW CREATE USER. */
 MUST_USE enum status needs_for_show_account(struct session *session, const struct ast_show *show);
 
 #endif

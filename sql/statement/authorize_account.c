@@ -14,7 +14,8 @@ static bool is_own(struct session *session, const struct ast_account *name) {
     return account != NULL && account == role_own_account(session);
 }
 
-/* CREATE USER, or the privilege that the same change of the grant tables would need. */
+/* Requires CREATE USER, or the privilege on the database `mysql` that would allow the same change
+ * of MySQL's grant tables. */
 static enum status manages_accounts(struct session *session, uint64_t on_grant_tables) {
     if ((privilege_database(session, SYSTEM_DATABASE) & on_grant_tables) != 0) return STATUS_OK;
     return privilege_check_global(session, PRIVILEGE(CREATE_USER));
@@ -33,8 +34,9 @@ static enum status may_change_all(struct session *session, const struct ast_acco
     return status;
 }
 
-/* A new account would adopt the views and programs that name it as their definer. So an account
- * that has such objects can appear or disappear only by an administrator's decision. */
+/* Refuses to create, drop or rename an account that a view or stored program names as its definer,
+ * unless the principal is an administrator. A new account of that name would lend its privileges to
+ * those objects. */
 static enum status may_orphan_or_adopt(struct session *session, const char *operation,
                                        const struct ast_account *ast) {
     const uint64_t enough = PRIVILEGE(SUPER) | PRIVILEGE(ALLOW_NONEXISTENT_DEFINER);
@@ -47,8 +49,9 @@ static enum status may_orphan_or_adopt(struct session *session, const char *oper
                              operation, user_text(session, ast), object);
 }
 
-/* MySQL looks only at the role's own privileges. A role that reaches SYSTEM_USER through another
- * role confers just as much, so it is protected too. */
+/* Checks that the principal may grant a role. A role that has SYSTEM_USER requires SYSTEM_USER.
+ * MySQL looks only at the role's own privileges, but a role that inherits SYSTEM_USER confers just
+ * as much, so it is protected too. */
 static enum status may_give_role(struct session *session, const struct ast_account *name) {
     uint64_t held = privilege_global(session);
     struct slice user, host;
@@ -66,7 +69,8 @@ static enum status may_give_role(struct session *session, const struct ast_accou
 
 /* ---- accounts ---- */
 
-/* CREATE USER and CREATE ROLE. DEFAULT ROLE grants the roles that it names. */
+/* Checks CREATE USER and CREATE ROLE. DEFAULT ROLE grants the roles that it names, so it needs the
+ * right to grant them. */
 enum status needs_for_create_user(struct session *session, const struct ast_statement *statement) {
     const struct ast_user *ast = statement->user;
     enum status status =
@@ -84,8 +88,9 @@ enum status needs_for_create_user(struct session *session, const struct ast_stat
     return status;
 }
 
-/* An account may set its own password and default roles. It may not choose its plugin or store a
- * hash, because either would bypass the password policies. */
+/* Returns whether ALTER USER only sets the principal's own password or default roles, which needs
+ * no privilege. Choosing a plugin or storing a hash does not qualify, because either would bypass
+ * the password policies. */
 static bool is_self_service(struct session *session, const struct ast_user *ast,
                             const struct ast_user_spec *spec) {
     bool sets_roles =
@@ -127,7 +132,8 @@ enum status needs_for_alter_user(struct session *session, const struct ast_state
     return status;
 }
 
-/* DROP USER and DROP ROLE. The privilege DROP ROLE covers only accounts that cannot log in. */
+/* Checks DROP USER and DROP ROLE. The privilege DROP ROLE covers only accounts that cannot log in.
+ */
 enum status needs_for_drop_user(struct session *session, const struct ast_statement *statement) {
     const struct ast_user_specs *users = &statement->user->users;
     bool is_role = statement->kind == AST_DROP_ROLE;
@@ -158,7 +164,8 @@ enum status needs_for_rename_user(struct session *session, const struct ast_stat
     return status;
 }
 
-/* Without FOR the statement means the client's account, even in a definer's program. */
+/* Checks SET PASSWORD. Without FOR it means the client's account, even inside a definer's program.
+ */
 enum status needs_for_set_password(struct session *session, const struct ast_statement *statement) {
     const struct ast_set_password *set = statement->set_password;
     const struct ast_account client = {.user = session->client.account.user,
@@ -184,7 +191,7 @@ enum status needs_for_default_role(struct session *session, const struct ast_sta
     return status == STATUS_OK ? may_change_all(session, names) : status;
 }
 
-/* GRANT and REVOKE. */
+/* Checks GRANT and REVOKE. */
 enum status needs_for_grant(struct session *session, const struct ast_statement *statement) {
     const struct ast_grant *grant = statement->grant;
     enum status status = STATUS_OK;

@@ -13,7 +13,8 @@ static enum status for_persist_only(struct session *session) {
                              "SYSTEM_VARIABLES_ADMIN and PERSIST_RO_VARIABLES_ADMIN");
 }
 
-/* As in MySQL, a variable that cannot be set in this scope gets the handler's error instead. */
+/* Checks the privileges for setting one system variable. As in MySQL, a variable that cannot be set
+ * in this scope passes here, and gets the handler's error instead. */
 static enum status for_system_variable(struct session *session, const struct ast_setting *setting) {
     enum variable variable = variable_find(setting->name);
     if (variable == VARIABLE_COUNT || variable_info(variable)->change == VARIABLE_FIXED)
@@ -54,7 +55,8 @@ enum status needs_for_set_transaction(struct session *session,
 
 /* ---- FLUSH and RESET ---- */
 
-/* RELOAD allows every option. The table lists the narrower privileges that also do. */
+/* Checks the options of FLUSH. RELOAD allows all of them, and some also have a narrower privilege.
+ */
 static enum status for_options(struct session *session, const struct ast_identifiers *options) {
     static const struct {
         const char *option;
@@ -100,8 +102,8 @@ enum status needs_for_reset(struct session *session, const struct ast_statement 
 
 /* ---- other statements ---- */
 
-/* As in MySQL, knowing the name of a prepared branch is enough to end it, and only the list of
- * names is protected. */
+/* Checks an XA statement. Only XA RECOVER needs a privilege here. The handler checks who may commit
+ * or roll back a prepared branch (XA-2). */
 enum status needs_for_xa(struct session *session, const struct ast_statement *statement) {
     switch (statement->xa->kind) {
     case AST_XA_START:

@@ -21,8 +21,8 @@
 #include "sql/catalog/system_table.h"
 
 #define DEATHS_MAX    3
-#define TRIES_MAX     3       /* of a transaction on the table of attempts */
-#define ALONE_US      1000000 /* EVENT-GUARD-3: the longest wait for one other run */
+#define TRIES_MAX     3       /* Tries of one transaction on mysql.event_attempt. */
+#define ALONE_US      1000000 /* The longest wait for one other run (EVENT-GUARD-3). */
 #define ALONE_LOOK_US 10000
 
 static struct cluster *cluster_of(const struct event_guard *guard) {
@@ -31,6 +31,7 @@ static struct cluster *cluster_of(const struct event_guard *guard) {
 
 enum attempt_step { ATTEMPT_COUNT, ATTEMPT_BEGIN, ATTEMPT_END };
 
+/* Runs one step on mysql.event_attempt. A step that keeps failing is skipped. */
 static void guard_ask(struct event_guard *guard, enum attempt_step step) {
     enum status status = STATUS_UNAVAILABLE;
     for (uint32_t i = 0; i < TRIES_MAX && status != STATUS_OK; i++) {
@@ -38,7 +39,8 @@ static void guard_ask(struct event_guard *guard, enum attempt_step step) {
         const struct event_runs runs = {cluster_of(guard), guard->waiter,
                                         system_table_find(schema, SYSTEM_EVENT_ATTEMPT),
                                         guard->arena};
-        if (step == ATTEMPT_END) waiter_clear_cancel(guard->waiter); /* a KILL was for the body */
+        /* A KILL applied only to the event's body. */
+        if (step == ATTEMPT_END) waiter_clear_cancel(guard->waiter);
         if (runs.table == NULL)
             status = STATUS_OK;
         else if (step == ATTEMPT_COUNT)
@@ -64,7 +66,7 @@ static void note_live_nodes(struct event_guard *guard) {
     }
 }
 
-/* The incarnation of a node that has died since the run began; 0 if none has. */
+/* Returns the incarnation of a node that has died since the run began, or 0 if none has. */
 static uint32_t dead_incarnation(const struct event_guard *guard) {
     for (uint32_t i = 0; i < guard->node_count; i++) {
         const struct event_guard_node *then = &guard->nodes[i];
@@ -76,7 +78,8 @@ static uint32_t dead_incarnation(const struct event_guard *guard) {
 
 /* ---- a run ---- */
 
-/* EVENT-GUARD-1. If the change fails, the event's next run tries it again. */
+/* Disables the event, unless it was altered meanwhile (EVENT-GUARD-1). If the change fails, the
+ * event's next run tries it again. */
 static void disable(struct event_guard *guard, struct slice database,
                     const struct stored_routine *event) {
     struct schema *schema = schema_hold(cluster_of(guard));
@@ -98,7 +101,7 @@ static void disable(struct event_guard *guard, struct slice database,
     (void)!event_disable(&how, database, &now, reason);
 }
 
-/* EVENT-GUARD-3 */
+/* Waits until no other suspected event has recently started on this daemon (EVENT-GUARD-3). */
 static void wait_for_turn(struct event_guard *guard) {
     struct waiter *waiter = guard->waiter;
     enum status status = STATUS_OK;

@@ -1,11 +1,11 @@
-/* sql/statement/event_guard.h: counts the deaths of daemons during an event's runs, and disables
- * the event after several in a row. */
+/* event_guard.h: disables a scheduled event if daemons die during several of its runs in a row. */
 #ifndef SQL_STATEMENT_EVENT_GUARD_H
 #define SQL_STATEMENT_EVENT_GUARD_H
 
 #include "sql/catalog/event.h"
 
-/* The run of a suspected event that other suspected events of this daemon wait for. */
+/* A short lease that keeps the runs of suspected events on one SQL daemon apart (EVENT-GUARD-3).
+ * `token` identifies the run that holds it. */
 struct event_turn {
     uint64_t token, until_us;
 };
@@ -21,11 +21,12 @@ struct event_guard {
     struct event_guard_node {
         uint16_t node;
         uint32_t incarnation;
-    } * nodes; /* the storage daemons and the controller that were live when the run began */
+    } * nodes; /* The storage daemons and controllers that were live when the run began. */
     uint32_t node_count;
 };
 
-/* (fiber) Returns false if the event must not run. Otherwise call event_guard_end after the run. */
+/* Records that a run begins, and may suspend the fiber. Returns false if the event must not run.
+ * Otherwise the caller must call event_guard_end after the run. */
 bool event_guard_begin(struct event_guard *guard, struct slice database,
                        const struct stored_routine *event);
 void event_guard_end(struct event_guard *guard, enum status outcome);

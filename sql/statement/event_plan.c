@@ -1,25 +1,25 @@
-/* statement/event_plan.c: which event runs next, here or on another SQL daemon, and how?
+/* event_plan.c: the event scheduler, which runs on every SQL daemon without a leader.
  *
- *   dictionary --> plan: when is each due? --> sleep --> take the run (catalog/event_run.c)
- *                                                          | ours              | another's
- *                                                          v                   v
- *                                          a session of its definer     the next time
- *                                          |
- *                                          the last time, and not to be kept: DROP EVENT
+ *     dictionary --> compute the due times --> sleep --> claim the run (catalog/event_run.c)
+ *                                                          | won                | lost
+ *                                                          v                    v
+ *                                         run it as its definer        wait for the next time
+ *                                                          |
+ *                             drop the event after its last run, unless it is preserved
  *
- * Each daemon plans all events, from the same dictionary to the same moments. None leads: when one
- * dies, the others try at the next moment as they have always done.
+ * Every SQL daemon computes the same due times from the same dictionary, and they race to claim
+ * each run in a transaction. When one daemon dies, the others therefore need no failover.
  *
- *   (EVENT-PLAN-1) Nothing is asked of the cluster but when an event is due. Without events there
- *       is no table of runs, and a change of the dictionary costs one look for it.
- *   (EVENT-PLAN-2) Moments that pass while an event is late are left out, as in MySQL: the next one
- *       lies behind now. One that runs longer than its interval runs several times at once.
- *   (EVENT-PLAN-3) An event that is over is dropped by the daemon that ran it last, behind the run.
- *       If that daemon's life ends before, any other drops it.
- *   (EVENT-PLAN-SHARE) A daemon takes no run beyond the definer's share of running events. The run
- *       stays due, so another daemon may take it, or else it is late.
- *   (EVENT-PLAN-DEFINER) A run is killed when its definer is dropped. As in MySQL, a run outlasts
- *       DROP EVENT, because events drop themselves and a deployment replaces them while they run.
+ *   (EVENT-PLAN-1) The scheduler sends requests only when an event is due. Until the first event is
+ *       created there is no table of runs, and a dictionary change costs one lookup of that table.
+ *   (EVENT-PLAN-2) As in MySQL, due times that pass while an event is late are skipped, so the next
+ *       one is in the future. An event that runs longer than its interval overlaps with itself.
+ *   (EVENT-PLAN-3) An expired event is dropped by the daemon that ran it last, after that run. If
+ *       that daemon dies first, any other one drops it.
+ *   - EVENT-PLAN-SHARE: A daemon claims no run beyond the definer's quota of running events. The
+ *     run stays due, so another daemon may claim it, or else it is late.
+ *   - EVENT-PLAN-DEFINER: A run is killed when its definer is dropped. As in MySQL, a run outlasts
+ *     DROP EVENT, because events drop themselves and a deployment replaces them while they run.
  */
 #include "base/deadline.h"
 #include "row/text/collation.h"
@@ -31,52 +31,59 @@
 #include "sql/statement/event_guard.h"
 #include "sql/statement/statement.h"
 
-#define SLEEP_US_MAX    60000000 /* so a clock that is set is noticed */
+/* Bounds a sleep, so that the scheduler notices when the wall clock is set. */
+#define SLEEP_US_MAX    60000000
 #define RETRY_US        1000000
 #define SHARE_RETRY_US  250000
-#define SHARE_SPREAD_US 200 /* for each planned event */
+#define SHARE_SPREAD_US 200 /* The random spread of retries, for each scheduled event. */
 #define LOG_LINES_MAX   16
 
 /* ---- the plan ---- */
 
+/* An enabled event and its next due time. */
 struct planned {
-    struct deadline deadline; /* by the wall clock */
-    struct list_link link;    /* in `over` */
+    struct deadline deadline; /* In wall clock time. */
+    struct list_link link;    /* The link in the scheduler's list `over`. */
     struct slice database, name;
     struct account_name definer;
     struct stored_schedule schedule;
     const struct time_zone *zone;
     uint64_t altered_us;
-    int64_t due_s;  /* EVENT_NEVER: it is over */
-    uint64_t token; /* of an attempt whose outcome is not known; 0: there is none */
-    uint32_t owner; /* over: the daemon that ran it last; 0: not known yet */
+    int64_t due_s; /* The next due time, or EVENT_NEVER if the event has expired. */
+    /* Identifies a claim whose outcome is unknown, so that a retry recognises it. 0 if there is
+     * none. */
+    uint64_t token;
+    /* The incarnation of the SQL daemon that ran the event last, or 0 if that is not known yet. */
+    uint32_t owner;
 };
 
 struct event_scheduler {
     struct sql_server *server;
-    struct arena arena;        /* of the plan */
-    struct arena asking;       /* of a question to the table of runs */
-    struct map by_id;          /* struct planned */
-    struct deadline_heap due;  /* by the wall clock, too */
-    struct list over;          /* to be dropped, once nobody runs them */
-    struct list taken;         /* struct sql_event */
-    uint32_t version;          /* of the dictionary that the plan was made of; 0: there is none */
-    uint32_t definers_version; /* of the dictionary in which the runs' definers were looked up */
-    int64_t since_s;           /* when it was turned on: what was missed before is not done */
+    struct arena arena;       /* Holds the struct planned of all events. */
+    struct arena asking;      /* Memory for one request to mysql.event_run. */
+    struct map by_id;         /* Maps an event's id to its struct planned. */
+    struct deadline_heap due; /* The due times, in wall clock time. */
+    struct list over;         /* Expired events, which are dropped once no daemon runs them. */
+    struct list taken;        /* The claimed runs (struct sql_event). */
+    uint32_t version;         /* The dictionary version that the due times come from, or 0. */
+    /* The dictionary version in which the definers of the running events were last checked. */
+    uint32_t definers_version;
+    /* When the scheduler was turned on. Earlier runs of recurring events are skipped. */
+    int64_t since_s;
     struct event_turn turn;
     bool are_tables_checked;
 };
 
 struct sql_event {
     struct arena arena;
-    struct list_link link; /* in `taken` */
+    struct list_link link; /* The link in the scheduler's list `taken`. */
     struct event_scheduler *scheduler;
     struct slice database, name;
     uint64_t id, altered_us;
-    uint8_t runs; /* or is only dropped */
+    uint8_t runs; /* The body runs. If 0, the event is only dropped. */
     uint8_t is_dropped_after;
-    struct session *session;   /* while it runs */
-    struct quota_holder quota; /* of its definer, if it runs */
+    struct session *session;   /* The session of the running body, or NULL. */
+    struct quota_holder quota; /* Charges the run to its definer. */
 };
 
 struct event_scheduler *event_scheduler_open(struct sql_server *server) {
@@ -113,7 +120,7 @@ static int64_t now_s(const struct event_scheduler *scheduler) {
     return (int64_t)(scheduler->server->wall_us / 1000000);
 }
 
-/* When it is due at or behind `from_s`. */
+/* Schedules the event for its first due time at or after `from_s`, or notes that it has expired. */
 static void plan_at(struct event_scheduler *scheduler, struct planned *planned, int64_t from_s) {
     planned->due_s = event_due_s(&planned->schedule, planned->zone, from_s);
     planned->token = 0;
@@ -123,8 +130,9 @@ static void plan_at(struct event_scheduler *scheduler, struct planned *planned, 
         list_push_last(&scheduler->over, &planned->link);
 }
 
-/* One that was planned before goes on from where it was. One that was made or changed since is due
- * from then on: a moment that has been taken is taken. */
+/* Schedules an event of a new dictionary version. An unchanged event keeps its due time from
+ * `before`. A new or altered one is due from the time of that change. No run is repeated, because
+ * each due time can be claimed only once. */
 static void plan_event(struct event_scheduler *scheduler, const struct stored_routine *event,
                        struct slice database, const struct planned *before) {
     struct arena *arena = &scheduler->arena;
@@ -195,7 +203,7 @@ static void plan_renew_on(struct event_scheduler *scheduler, const struct schema
     scheduler->version = schema_version(schema);
 }
 
-/* EVENT-PLAN-DEFINER */
+/* Kills the running events whose definer has been dropped (EVENT-PLAN-DEFINER). */
 static void kill_runs_without_definer(struct event_scheduler *scheduler,
                                       const struct schema *schema) {
     struct account_list *accounts = scheduler->server->accounts;
@@ -210,11 +218,12 @@ static void kill_runs_without_definer(struct event_scheduler *scheduler,
     }
 }
 
-/* EVENT-PLAN-1 */
+/* Brings the due times up to date with the newest dictionary, without any request (EVENT-PLAN-1).
+ */
 static void plan_renew(struct event_scheduler *scheduler) {
     struct sql_server *server = scheduler->server;
     struct schema *schema = schema_hold(server->options.cluster);
-    persisted_renew(server, schema); /* event_scheduler, too */
+    persisted_renew(server, schema); /* This may change event_scheduler. */
     plan_renew_on(scheduler, schema);
     if (scheduler->definers_version != schema_version(schema))
         kill_runs_without_definer(scheduler, schema);
@@ -222,7 +231,7 @@ static void plan_renew(struct event_scheduler *scheduler) {
     schema_release(server->options.cluster, schema);
 }
 
-/* ---- taking ---- */
+/* ---- claiming runs ---- */
 
 static struct sql_event *event_make(struct event_scheduler *scheduler,
                                     const struct planned *planned) {
@@ -243,11 +252,12 @@ void sql_event_close(struct sql_event *event) {
     if (event->session != NULL) session_close(event->session);
     if (event->quota.account != NULL) quota_holder_close(&event->quota);
     list_remove(&event->link);
-    struct arena arena = event->arena; /* the event is in it */
+    struct arena arena = event->arena; /* A copy, because the event lives in its own arena. */
     arena_close(&arena);
 }
 
-/* Asks the table of runs; `wanted` without a moment: who ran it last? */
+/* Tries to claim the run `wanted` in mysql.event_run. If its due time is 0, only reads the last
+ * run. */
 static enum status ask_runs(struct event_scheduler *scheduler, struct waiter *waiter,
                             const struct event_run *wanted, struct event_run *last_out) {
     struct cluster *cluster = scheduler->server->options.cluster;
@@ -263,7 +273,8 @@ static enum status ask_runs(struct event_scheduler *scheduler, struct waiter *wa
     return status;
 }
 
-/* NULL: the run is not ours. */
+/* Claims the event's due run and schedules the next one. Returns NULL if another daemon has claimed
+ * the run, or if the claim failed and will be retried. */
 static struct sql_event *take(struct event_scheduler *scheduler, struct waiter *waiter,
                               struct planned *planned) {
     struct sql_server *server = scheduler->server;
@@ -292,8 +303,8 @@ static struct sql_event *take(struct event_scheduler *scheduler, struct waiter *
     return event;
 }
 
-/* EVENT-PLAN-SHARE. No session exists yet, so only the definer's own privileges exempt it from the
- * share, and not those of its roles. */
+/* Claims the due run if it fits in the definer's quota (EVENT-PLAN-SHARE). No session exists yet,
+ * so only the definer's own privileges exempt it from the quota, and not those of its roles. */
 static struct sql_event *take_within_share(struct event_scheduler *scheduler, struct waiter *waiter,
                                            struct planned *planned) {
     struct sql_server *server = scheduler->server;
@@ -307,7 +318,8 @@ static struct sql_event *take_within_share(struct event_scheduler *scheduler, st
     holder.is_administrator =
         quota_is_administrator(&(struct holders){.items = &account, .count = account != NULL});
     bool fits = quota_check(&holder, QUOTA_RUNNING_EVENTS, 1) == QUOTA_FITS;
-    quota_holder_close(&holder); /* the fiber may be abandoned while it waits */
+    /* Closed before the wait, during which the fiber may be abandoned. */
+    quota_holder_close(&holder);
     if (!fits) {
         /* The retries of many events are spread out, so that they take little of the thread. */
         uint64_t spread_us =
@@ -329,7 +341,8 @@ static bool is_taken_here(const struct event_scheduler *scheduler, uint64_t id) 
     return false;
 }
 
-/* EVENT-PLAN-3 */
+/* Returns whether this daemon may drop an expired event, because no daemon is running it
+ * (EVENT-PLAN-3). */
 static bool is_left_alone(struct event_scheduler *scheduler, struct waiter *waiter,
                           struct planned *planned) {
     struct cluster *cluster = scheduler->server->options.cluster;
@@ -338,7 +351,7 @@ static bool is_left_alone(struct event_scheduler *scheduler, struct waiter *wait
     if (is_taken_here(scheduler, planned->schedule.id)) return false;
     if (planned->owner == 0) {
         enum status status = ask_runs(scheduler, waiter, &question, &last);
-        if (status == STATUS_NOT_FOUND) return true; /* its times passed while nobody was there */
+        if (status == STATUS_NOT_FOUND) return true; /* It expired without ever running. */
         if (status != STATUS_OK) return false;
         planned->owner = last.incarnation;
     }
@@ -373,8 +386,9 @@ static enum status sleep_until_due(struct event_scheduler *scheduler, struct wai
     return status;
 }
 
-/* No statement can damage the system tables, so it is enough to check them when the scheduler is
- * first turned on. Returns false if a repair is needed and has failed. */
+/* Checks the scheduler's system tables, and repairs them if necessary. No statement can damage
+ * them, so one check when the scheduler is first turned on is enough. Returns false if a repair has
+ * failed. */
 static bool check_tables(struct event_scheduler *scheduler, struct waiter *waiter) {
     struct cluster *cluster = scheduler->server->options.cluster;
     if (scheduler->are_tables_checked || scheduler->since_s == 0) return true;
@@ -439,7 +453,7 @@ static void log_outcome(const struct event_log *log, const struct diagnostics *d
     if (status != STATUS_OK) log_line(log, "event execution failed.", SLICE_EMPTY);
 }
 
-/* Results of an event are for nobody. */
+/* Discards the columns of a result set, because an event has no client. */
 static void ignore_columns(struct result_sink *sink, const struct result_column *columns,
                            uint32_t count) {
     (void)sink;
@@ -447,7 +461,8 @@ static void ignore_columns(struct result_sink *sink, const struct result_column 
     (void)count;
 }
 
-/* As it is now: it may have been altered since it was planned. False: it is gone. */
+/* Loads the event's current definition, which may have changed since it was scheduled. Returns
+ * false if the event was dropped. */
 static bool load(struct sql_event *event, struct stored_routine *stored_out,
                  struct slice *bytes_out) {
     struct cluster *cluster = event->scheduler->server->options.cluster;
@@ -478,7 +493,7 @@ static enum status run_body(struct sql_event *event, const struct stored_routine
     return status;
 }
 
-/* EVENT-PLAN-3 */
+/* Drops an expired event and its row in mysql.event_run (EVENT-PLAN-3). */
 static void drop(struct sql_event *event, struct waiter *waiter) {
     struct cluster *cluster = event->scheduler->server->options.cluster;
     struct stored_routine stored;
@@ -487,7 +502,7 @@ static void drop(struct sql_event *event, struct waiter *waiter) {
     while (status == STATUS_UNAVAILABLE ||
            (status == STATUS_UNKNOWN_OUTCOME && waiter->cancel == CANCEL_NOT)) {
         bool is_same = load(event, &stored, &bytes) && stored.altered_us == event->altered_us;
-        if (!is_same) return; /* it has another schedule */
+        if (!is_same) return; /* It was altered or dropped meanwhile. */
         const struct ddl_change change = {.kind = DDL_DROP_OBJECT,
                                           .database = event->database,
                                           .name =
@@ -522,7 +537,7 @@ void sql_event_run(struct sql_event *event, struct waiter *waiter, uint64_t conn
                                                 .collation_id = COLLATION_DEFAULT};
         event->session = session_open(event->scheduler->server, &options);
         enum status status = run_body(event, &stored, bytes);
-        waiter_clear_cancel(waiter); /* a KILL was for the body */
+        waiter_clear_cancel(waiter); /* A KILL applied only to the event's body. */
         session_close(event->session);
         event->session = NULL;
         event_guard_end(&guard, status);

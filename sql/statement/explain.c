@@ -1,6 +1,7 @@
-/* explain.c: EXPLAIN of a statement or of what another connection is doing, EXPLAIN ANALYZE.
+/* explain.c: the statements EXPLAIN, EXPLAIN ANALYZE and EXPLAIN FOR CONNECTION.
  *
- * The format is the one named, else explain_format's, else TRADITIONAL; ANALYZE knows TREE alone.
+ * The FORMAT clause chooses the output, or else the variable explain_format does. EXPLAIN ANALYZE
+ * supports only TREE. sql/explain/ prints the plans.
  */
 #include "sql/explain/explain.h"
 #include "sql/catalog/privilege.h"
@@ -45,7 +46,9 @@ static bool may_see(struct session *session, const struct session *other) {
            principal_is_account(session_principal(session), &other->identity->account);
 }
 
-/* A session of the same account may be inside a routine, which reads its definer's tables. */
+/* Checks that the session may see another session's plan. Being the same account is not enough
+ * while the other session runs a routine as its definer, because the plan shows the definer's
+ * tables. */
 static enum status check_plan(struct session *session, const struct session *other,
                               const struct bound_statement *bound) {
     enum status status = STATUS_OK;
@@ -54,7 +57,8 @@ static enum status check_plan(struct session *session, const struct session *oth
     return status == STATUS_OK ? privilege_check_explain(session, bound) : status;
 }
 
-/* The other statement's plan stays as long as it is looked at, even when that one ends. */
+/* Runs EXPLAIN FOR CONNECTION. It raises the use count of the other session's plan, so that the
+ * plan stays valid even if that statement ends. */
 static enum status explain_connection(struct session *session, const struct ast_explain *explain,
                                       enum explain_format format) {
     struct diagnostics *diagnostics = session->frame->diagnostics;

@@ -1,15 +1,13 @@
-/* handler.c: HANDLER: rows of a table one after the other, as an index has them.
+/* handler.c: the HANDLER statement, which reads a table row by row in the order of an index.
  *
- *   OPEN: nowhere -- READ i FIRST, LAST, = (..) --> at a row of i -- NEXT, PREV --> at another
+ * No cursor stays open in the shards. The session remembers the key of the last row, and each READ
+ * runs a SELECT with ORDER BY and LIMIT for the rows after that key (keyset pagination).
  *
- * Each READ is a SELECT with an order and a LIMIT: what comes behind the row where the last one
- * ended.
- *
- *   (HANDLER-1) The key columns and those of the primary key tell all rows apart, so the place is
- *       their values. A row that others delete meanwhile is one to stand at all the same.
- *   (HANDLER-2) A table that was changed, dropped or made anew is open no longer.
- *   (HANDLER-3) A READ that runs out of rows stands beyond that end of the index: there is nothing
- *       further, and the way back begins with the outermost row.
+ *   (HANDLER-1) The position consists of the values of the index's columns and of the primary key,
+ *       which together identify a row. It stays valid if another session deletes that row.
+ *   (HANDLER-2) A handler is closed when its table has been altered, dropped or created again.
+ *   (HANDLER-3) A READ that runs out of rows leaves the position beyond that end of the index.
+ *       Reading further returns nothing, and reading back starts with the outermost row.
  */
 #include "base/grow.h"
 #include "sql/catalog/catalog.h"
@@ -23,14 +21,14 @@
 enum position { POSITION_NONE, POSITION_BEFORE_FIRST, POSITION_AT_ROW, POSITION_AFTER_LAST };
 
 struct open_table {
-    struct list_link link; /* of open_tables->list */
-    struct arena arena;    /* it lies there */
-    struct arena place;    /* of the values */
+    struct list_link link; /* The link in open_tables->list. */
+    struct arena arena;    /* It holds this struct, too. */
+    struct arena place;    /* Holds `values`. */
     struct slice alias, database, name;
     uint64_t table_id, schema_version;
-    uint32_t index_id; /* where it stands */
+    uint32_t index_id; /* The index that `position` refers to. */
     enum position position;
-    struct value *values; /* AT_ROW: of the key's columns */
+    struct value *values; /* With POSITION_AT_ROW, the key of that row (HANDLER-1). */
 };
 struct open_tables {
     struct list list;
@@ -46,7 +44,7 @@ static void close_table(struct session *session, struct open_table *open) {
     list_remove(&open->link);
     session->open_tables->count--;
     arena_close(&open->place);
-    struct arena arena = open->arena; /* it is in there */
+    struct arena arena = open->arena; /* A copy, because the struct lives in its own arena. */
     arena_close(&arena);
 }
 
@@ -102,7 +100,7 @@ struct reading {
     const struct ast_table_handler *ast;
     const struct table_definition *table;
     const struct index_definition *index;
-    uint16_t *columns; /* HANDLER-1 */
+    uint16_t *columns; /* The columns of the position (HANDLER-1). */
     uint32_t column_count;
     bool is_backward;
     struct buffer text;
@@ -129,7 +127,8 @@ static void put_operator(struct reading *read, uint32_t place, const char *opera
     read->types[read->parameter_count++] = read->table->columns[read->columns[place]].type;
 }
 
-/* Behind the place in the first column that differs; NULL comes before all values. */
+/* Appends the condition that one column lies after the position, in the direction of reading. NULL
+ * sorts before all values. */
 static void put_behind(struct reading *read, uint32_t place) {
     bool is_null = value_is_null(&read->open->values[place]);
     if (is_null && read->is_backward) {
@@ -146,9 +145,10 @@ static void put_behind(struct reading *read, uint32_t place) {
     }
 }
 
+/* Appends the condition that a row lies after the position: (a > ? OR (a <=> ? AND (b > ? ..))). */
 static void put_place(struct reading *read) {
     bool has_bound = !read->is_backward && !value_is_null(&read->open->values[0]);
-    if (has_bound) { /* says once more where the index is to be read */
+    if (has_bound) { /* This bound is redundant, but it gives the planner a range of the index. */
         put_operator(read, 0, ">=");
         buffer_append(&read->text, SLICE_LITERAL(" AND "));
     }
@@ -165,7 +165,8 @@ static void put_place(struct reading *read) {
         buffer_append(&read->text, SLICE_LITERAL("))"));
 }
 
-/* (a, b) >= (1, 2), for an index whose columns follow each other in one direction. */
+/* Appends the condition of a READ by key, such as (a, b) >= (1, 2). All columns of the index must
+ * be ascending. */
 static enum status put_key(struct reading *read) {
     static const char *const operators[] = {[AST_EXPR_EQUAL] = "=",
                                             [AST_EXPR_LESS] = "<",
@@ -252,7 +253,7 @@ static enum status put_text(struct reading *read) {
     return status;
 }
 
-/* The place is that of the last row, or an end (HANDLER-3). */
+/* Moves the position to the last row that was read, or beyond an end of the index (HANDLER-3). */
 static void keep_place(struct reading *read, const struct recorder *recorder,
                        uint64_t wanted_count) {
     struct open_table *open = read->open;
@@ -297,7 +298,7 @@ static enum status ask(struct reading *read) {
     return status;
 }
 
-/* ---- which index ---- */
+/* ---- choosing the index ---- */
 
 static const struct index_definition *index_of(const struct reading *read) {
     if (read->ast->index.size == 0) return &read->table->indexes[0];
@@ -307,7 +308,7 @@ static const struct index_definition *index_of(const struct reading *read) {
     return NULL;
 }
 
-/* One whose order is that of its columns. */
+/* Returns whether the index is complete and sorts by whole, visible columns in ascending order. */
 static bool is_plain(const struct table_definition *table, const struct index_definition *index) {
     if (index->kind == INDEX_INVERTED || index->state != INDEX_PUBLIC) return false;
     for (uint32_t i = 0; i < index->part_count; i++) {

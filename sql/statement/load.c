@@ -1,20 +1,20 @@
-/* load.c: LOAD DATA LOCAL INFILE: rows of a client's file into a table.
+/* load.c: LOAD DATA LOCAL INFILE, which loads a file of the client into a table.
  *
- *   client --pieces--> load_reader --fields--> #own.rows, read row by row --> INSERT .. SELECT
+ *     client --packets--> load_reader --fields--> virtual table --rows--> INSERT .. SELECT
  *
- * The statement is INSERT [IGNORE] or REPLACE .. SELECT over a table that has a text column for
- * each target, so columns, SET, defaults, AUTO_INCREMENT, batches and the transaction are those of
- * INSERT. User variables of the list are set as their row is read, which is before SET's
- * expressions look at them, since rows are pulled one at a time.
+ * The statement runs as INSERT IGNORE .. SELECT or REPLACE .. SELECT over a virtual table that has
+ * a string column for each target. Conversions, SET, defaults, AUTO_INCREMENT and batching are
+ * therefore those of INSERT. Rows are pulled one at a time, so the user variables of the column
+ * list are set before the expressions of SET read them. Files on the server are never read: without
+ * LOCAL the statement fails as it does in MySQL when secure_file_priv is NULL.
  *
- *   (LOAD-1) LOCAL counts as IGNORE, as in MySQL: nothing can stop the client, so what is wrong
- *       with a row is a warning.
- *   (LOAD-2) The client is asked for its file when the first row is wanted: errors of names come
- *       before. Once it was asked, all that it sends is taken before it is answered.
- *   (LOAD-3) The text can be read once, so the statement is never run again. It is run for a chunk
- *       of rows after the other, each with memory of its own, in one transaction: a LOAD is undone
- *       as a whole.
- *   - Files of this host are not read (1290), as where secure_file_priv is NULL.
+ *   (LOAD-1) As in MySQL, LOCAL implies IGNORE. The server cannot stop the client's transfer, so a
+ *       bad row raises a warning instead of an error.
+ *   (LOAD-2) The file is requested when the first row is needed, so errors in names come before the
+ *       transfer. After the request, the server reads all that the client sends before it replies.
+ *   (LOAD-3) The file can be read only once, so the statement is never retried. The INSERT runs
+ *       once for each chunk of rows, which bounds its memory. All chunks are in one transaction, so
+ *       a failed LOAD DATA is undone as a whole.
  */
 #include "row/text/collation.h"
 #include "row/type/temporal.h"
@@ -31,19 +31,19 @@
 struct load_target {
     struct slice name;
     bool is_variable;
-    struct load_field absent; /* what a row that is too short has there */
+    struct load_field absent; /* The value for a row that has too few fields. */
 };
 
 struct load {
     struct virtual_table base;
     struct session *session;
     const struct ast_load *ast;
-    const struct table_definition *definition; /* of the table or view */
+    const struct table_definition *definition; /* The target table or view. */
     struct load_target *targets;
     uint32_t target_count;
     struct load_reader reader;
     struct arena row_arena;
-    uint8_t charset; /* of the file */
+    uint8_t charset; /* The character set of the file. */
     bool is_asked, is_over;
     uint32_t chunk_left;
     uint64_t row_count, affected_rows, first_id;
@@ -53,7 +53,7 @@ static struct load *load_of(const struct virtual_table *table) {
     return CONTAINER_OF((struct virtual_table *)table, struct load, base);
 }
 
-/* ---- what is loaded ---- */
+/* ---- the target table and columns ---- */
 
 static enum status refuse(struct session *session, const struct ast_load *ast) {
     struct diagnostics *diagnostics = session->frame->diagnostics;
@@ -122,7 +122,8 @@ static struct slice now_text(const struct session *session, struct arena *arena)
     return arena_copy(arena, value_text(&value, memory));
 }
 
-/* The column's default as a text, or what counts as nothing. */
+/* Returns the field that replaces a missing one: the column's default as a string, or else NULL,
+ * zero or the empty string. */
 static struct load_field absent_of(const struct load *load,
                                    const struct column_definition *column) {
     struct arena *arena = load->session->frame->arena;
@@ -144,7 +145,8 @@ static enum status listed_target(struct load *load, const struct ast_expr *ast,
     if (ast->kind == AST_EXPR_USER_VARIABLE) {
         *out = (struct load_target){.name = ast->variable.name, .is_variable = true};
         const struct value empty = value_of_string(SLICE_EMPTY, COLLATION_DEFAULT);
-        return user_variable_set(session, out->name, &empty); /* so that it is a text */
+        /* This makes the binder see a string variable. */
+        return user_variable_set(session, out->name, &empty);
     }
     int32_t place = table_find_column(load->definition, ast->column.column);
     if (place < 0)
@@ -157,7 +159,7 @@ static enum status listed_target(struct load *load, const struct ast_expr *ast,
     return STATUS_OK;
 }
 
-/* The list, or all columns that SELECT * shows. */
+/* Resolves the targets: those of the column list, or else all visible columns. */
 static enum status find_targets(struct load *load) {
     const struct table_definition *definition = load->definition;
     const struct ast_exprs *list = &load->ast->targets;
@@ -200,12 +202,13 @@ static struct value value_of_field(struct load *load, const struct load_field *f
     if (!charset_is_part_of_utf8mb4(load->charset)) {
         enum status status =
             charset_convert(load->charset, CHARSET_UTF8MB4, text, &load->row_arena, &text);
-        (void)status; /* '?' for bytes that are none */
+        (void)status; /* Invalid bytes become '?'. */
     }
     return value_of_string(text, COLLATION_UTF8MB4_BIN);
 }
 
-/* One of the row's fields, or what stands for it. */
+/* Reads the line's next field, or its substitute if the line is too short. Assigns it if the target
+ * is a user variable. */
 static enum status next_value(struct load *load, uint32_t place, struct value *out) {
     struct load_field field;
     const struct load_target *target = &load->targets[place];
@@ -230,7 +233,7 @@ static enum status end_line(struct load *load) {
     enum status status = load_reader_field(&load->reader, &load->row_arena, &field);
     if (status == STATUS_END) return STATUS_OK;
     bool is_nothing = status == STATUS_OK && field.text.size == 0 && load->reader.line_is_over;
-    if (is_nothing) return STATUS_OK; /* the line ends with a field's terminator */
+    if (is_nothing) return STATUS_OK; /* The line ends with a field terminator. */
     diagnostics_warn(load->session->frame->diagnostics, CONDITION_WARNING, ER_WARN_TOO_MANY_RECORDS,
                      (long)load->row_count);
     while (status == STATUS_OK) status = load_reader_field(&load->reader, &load->row_arena, &field);
@@ -317,7 +320,8 @@ static const struct ast_statement *insert_of(const struct load *load) {
     return insert;
 }
 
-/* LOAD-2 */
+/* Discards the rest of the client's file, so that the client can receive the reply (LOAD-2). Closes
+ * the connection if that fails. */
 static void finish_reading(struct load *load) {
     struct waiter *waiter = load->session->waiter;
     bool is_over = load->reader.is_at_end && load->reader.status == STATUS_OK;
@@ -345,7 +349,7 @@ static void tell(struct load *load) {
     if (load->first_id != 0) load->session->frame->recall->last_insert_id = load->first_id;
 }
 
-/* LOAD-3 */
+/* Inserts the next CHUNK_ROWS rows, and then frees the memory of that statement (LOAD-3). */
 static enum status run_chunk(struct load *load, const struct query *query) {
     struct session *session = load->session;
     struct frame *frame = session->frame;
@@ -367,7 +371,8 @@ static enum status run_chunks(struct load *load) {
     const struct query query = {.ast = insert_of(load),
                                 .parse_mode = session->settings->parse_mode,
                                 .is_lenient = 1,
-                                .is_own = 1}; /* (LOAD-1) for REPLACE */
+                                /* is_lenient gives REPLACE the warnings of IGNORE (LOAD-1). */
+                                .is_own = 1};
     frame_push(session)->table = &load->base;
     frame_take_arena(session);
     enum status status = STATUS_OK;

@@ -1,19 +1,20 @@
-/* load_reader.c: where does a field end, where a line, and what was in it?
+/* load_reader.c: the tokenizer of LOAD DATA, which finds lines and fields and removes escapes.
  *
- *   line:   [starting by] field (terminated by field)* (terminated by | end)
- *   field:  enclosed text enclosed | text
- *   An escape takes the special meaning of the byte behind it.
+ *     line:   [starting by] field (field terminator field)* (line terminator | end of file)
+ *     field:  quote text quote | text
  *
- *   (LOAD-READER-1) Terminators of any length are found by looking ahead: `need` brings that many
- *       bytes into the window.
- *   (LOAD-READER-2) \N is NULL, and so is the bare word NULL where fields may be enclosed. Without
- *       an escape NULL cannot be written.
- *   (LOAD-READER-3) Inside enclosed text the enclosing byte ends it only before a terminator or the
- *       end; doubled it stands for itself.
- *   (LOAD-READER-5) A file whose terminators are others than those that were named is one field:
- *       what no row can hold of it is not kept.
- *   (LOAD-READER-4) In sjis and kin the second byte of a character may be a backslash: such a
- *       file is made into text as its pieces come.
+ * The escape character removes the special meaning of the byte after it.
+ *
+ *   (LOAD-READER-1) Terminators of any length are found by lookahead. `need` brings the required
+ *       number of bytes into the window.
+ *   (LOAD-READER-2) \N means NULL, and so does the unquoted word NULL if ENCLOSED BY is set. With
+ *       neither an escape nor a quote character, NULL cannot be written.
+ *   (LOAD-READER-3) A quote ends a quoted field only before a terminator or the end of the file. A
+ *       doubled quote stands for one quote.
+ *   (LOAD-READER-4) In character sets such as sjis, the second byte of a character may equal a
+ *       backslash. Such a file is decoded as its pieces arrive, before it is searched for escapes.
+ *   (LOAD-READER-5) A file that lacks the stated terminators is one huge field. To bound memory,
+ *       the bytes of a field beyond FIELD_BYTES_MAX are discarded.
  */
 #include "sql/statement/load_reader.h"
 
@@ -39,7 +40,8 @@ void load_reader_close(struct load_reader *reader) {
 
 /* ---- bytes ---- */
 
-/* LOAD-READER-4 */
+/* Decodes a piece of the file, and keeps an incomplete last character for the next piece
+ * (LOAD-READER-4). */
 static struct slice text_of_piece(struct load_reader *reader, struct slice piece,
                                   struct arena *arena) {
     struct buffer bytes = buffer_of(arena);
@@ -54,7 +56,7 @@ static struct slice text_of_piece(struct load_reader *reader, struct slice piece
     return text;
 }
 
-/* Another piece behind what is left of the window. */
+/* Appends the file's next piece to the unread bytes. Returns false at the end of the file. */
 static bool take_piece(struct load_reader *reader) {
     struct slice piece = SLICE_EMPTY;
     if (reader->is_at_end) return false;
@@ -74,7 +76,8 @@ static bool take_piece(struct load_reader *reader) {
     return true;
 }
 
-/* (LOAD-READER-1) Are there so many bytes? */
+/* Reads ahead until the window has `count` bytes. Returns false if the file ends first
+ * (LOAD-READER-1). */
 static bool need(struct load_reader *reader, size_t count) {
     while ((size_t)(reader->end - reader->at) < count)
         if (!take_piece(reader)) return false;
@@ -142,7 +145,7 @@ static uint8_t unescaped(uint8_t byte) {
     return byte;
 }
 
-/* At the end of a field or a line? Takes the terminator. */
+/* Consumes a field or line terminator if one is next. Returns whether the field has ended. */
 static bool take_terminator(struct load_reader *reader) {
     if (take(reader, reader->format.field_end)) return true;
     bool ends_line = take(reader, reader->format.line_end) || !need(reader, 1);
@@ -150,7 +153,7 @@ static bool take_terminator(struct load_reader *reader) {
     return ends_line;
 }
 
-/* (LOAD-READER-3) The enclosing byte was seen: does it end the field? */
+/* Consumes a quote, and returns whether it ends the field (LOAD-READER-3). */
 static bool closes(struct load_reader *reader) {
     reader->at++;
     return is_next(reader, reader->format.field_end) || is_next(reader, reader->format.line_end) ||
@@ -160,15 +163,15 @@ static bool closes(struct load_reader *reader) {
 struct field_state {
     struct buffer text;
     bool is_enclosed;
-    bool is_escaped_null; /* the field is \N */
+    bool is_escaped_null; /* The field so far is \N. */
 };
 
-/* (LOAD-READER-5) */
+/* Appends a byte, unless the field is already too long (LOAD-READER-5). */
 static void keep_byte(struct field_state *field, uint8_t byte) {
     if (field->text.size <= FIELD_BYTES_MAX) buffer_append_byte(&field->text, byte);
 }
 
-/* The byte at hand goes into the field. */
+/* Moves the next byte or escape sequence into the field. */
 static void take_byte(struct load_reader *reader, struct field_state *field) {
     struct slice escape = reader->format.escape;
     bool is_escape = escape.size > 0 && *reader->at == escape.data[0] && need(reader, 2);
@@ -197,7 +200,7 @@ static void read_enclosed(struct load_reader *reader, struct field_state *field)
             return;
         }
         bool is_doubled = take(reader, quote);
-        (void)is_doubled; /* alone it stands for itself as well */
+        (void)is_doubled; /* A single quote inside the field stands for itself, too. */
         keep_byte(field, quote.data[0]);
     }
     reader->line_is_over = 1;

@@ -1,6 +1,4 @@
-/* sql/statement/load_reader.h: lines and fields of a text that comes in pieces, by the FIELDS and
- * LINES options of LOAD DATA.
- */
+/* load_reader.h: splits a streamed file into lines and fields, by the options of LOAD DATA. */
 #ifndef SQL_STATEMENT_LOAD_READER_H
 #define SQL_STATEMENT_LOAD_READER_H
 
@@ -13,33 +11,37 @@ struct load_field {
 };
 
 struct load_reader {
-    struct result_sink *sink;      /* gives the pieces */
-    struct ast_file_format format; /* with the defaults filled in */
-    struct arena windows[2];       /* bytes that are not read yet; one of the two, in turn */
+    struct result_sink *sink; /* Supplies the file, one piece at a time. */
+    /* The FIELDS and LINES options, with their defaults filled in. */
+    struct ast_file_format format;
+    struct arena windows[2]; /* The unread bytes are in one of these arenas, which alternate. */
     uint8_t window;
-    uint8_t charset;  /* of the file; BINARY: the bytes as they are */
-    struct slice cut; /* bytes of a character whose rest is in the next piece */
+    uint8_t charset;  /* The file's character set. BINARY means no conversion. */
+    struct slice cut; /* The start of a character that continues in the next piece. */
     const uint8_t *at, *end;
-    struct waiter *waiter; /* gives way in long lines; NULL: never */
+    /* The reader yields through it in long lines. If NULL, it never yields. */
+    struct waiter *waiter;
     uint32_t since_yield;
-    uint8_t is_at_end; /* the last piece has come */
+    uint8_t is_at_end; /* The last piece has arrived. */
     uint8_t line_is_over;
-    enum status status; /* of the last piece */
+    enum status status; /* The result of reading the last piece. */
 };
 
-/* Options that are not given have MySQL's defaults; `escape` is theirs. */
+/* Opens a reader. Options that `format` omits get MySQL's defaults, and `escape` is the default for
+ * ESCAPED BY. */
 void load_reader_open(struct load_reader *reader, struct result_sink *sink,
                       struct chunk_source *source, const struct ast_file_format *format,
                       struct slice escape);
 void load_reader_close(struct load_reader *reader);
-/* Past the next end of a line, whatever is before it. END: there was none. */
+/* Skips past the next line terminator, ignoring quotes and escapes. Returns END if there is none.
+ */
 MUST_USE enum status load_reader_skip_line(struct load_reader *reader);
-/* Begins a line: OK, or END. */
+/* Starts the next line, after its STARTING BY prefix. Returns END at the end of the file. */
 MUST_USE enum status load_reader_line(struct load_reader *reader);
-/* The next field of the line, in the arena: OK, or END: the line has no more. */
+/* Reads the line's next field into `arena`. Returns END if the line has no more fields. */
 MUST_USE enum status load_reader_field(struct load_reader *reader, struct arena *arena,
                                        struct load_field *field_out);
-/* Takes what the client still sends, so that it hears the answer. */
+/* Discards the rest of the file, because the client reads no reply until it has sent all of it. */
 MUST_USE enum status load_reader_drain(struct load_reader *reader);
 
 #endif

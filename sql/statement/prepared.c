@@ -1,16 +1,17 @@
-/* prepared.c: prepared statements of both kinds: the protocol's, by number, and PREPARE's, by name;
- * and read cursors.
+/* prepared.c: prepared statements and read-only cursors.
  *
- *   prepare: parse, normalise, describe      execute: lifted literals + the client's values -->
- *                                            query_run (plan cache)
+ * The binary protocol identifies a prepared statement by a number, and the PREPARE statement by a
+ * name. Preparing parses and normalises the text and checks its names, but keeps no plan. Executing
+ * passes the text's literals and the client's values to query_run, which uses the shared plan
+ * cache.
  *
- *   (PREPARED-1) A query keeps its key and the literals lifted from its text, so it shares plans
- *       with the same text sent plainly.
- *   (PREPARED-3) Names without a database mean the one that was selected when the statement was
- *       prepared, whatever USE has said since.
- *   (PREPARED-2) A cursor is the whole result, kept in the statement's cursor arena until it is
- *       read, closed or executed anew. It may be longer than a statement's other memory: drivers
- *       read large tables so.
+ *   (PREPARED-1) A prepared query keeps its normalised text and the literals that were taken out of
+ *       it. It therefore finds its plan in the cache without being parsed again.
+ *   (PREPARED-2) A cursor materializes the whole result in the statement's cursor arena, where it
+ *       stays until the statement is reset, closed or executed again. That arena may exceed a
+ *       statement's usual budget, because drivers read large tables through cursors.
+ *   (PREPARED-3) Unqualified names refer to the database that was selected when the statement was
+ *       prepared, regardless of any later USE.
  */
 #include "row/text/collation.h"
 #include "sql/catalog/privilege.h"
@@ -19,13 +20,14 @@
 #include "sql/statement/statement.h"
 
 struct prepared_statement {
-    struct arena arena; /* of all below, and of this */
-    struct slice name;  /* of PREPARE, lower case */
-    uint32_t id;        /* of the protocol */
+    /* Holds this struct and everything that it points to, except the cursor's rows. */
+    struct arena arena;
+    struct slice name; /* The name given to PREPARE, in lower case. */
+    uint32_t id;       /* The id in the binary protocol. */
     struct slice text;
-    struct slice database; /* (PREPARED-3) */
+    struct slice database; /* The default database (PREPARED-3). */
     const struct ast_statement *ast;
-    struct query query; /* PREPARED-1; without the client's values */
+    struct query query; /* The query without the client's values (PREPARED-1). */
     struct arena cursor_arena;
     struct recorder cursor;
     uint64_t cursor_at;
@@ -34,7 +36,8 @@ struct prepared_statement {
 
 /* ---- memory ---- */
 
-#define CURSOR_SHARE 8 /* times a statement's budget, within the connection's limits */
+/* A cursor may use this many times a statement's budget, within the connection's limits. */
+#define CURSOR_SHARE 8
 
 void prepared_open_all(struct session *session) {
     struct prepared_list *list = session->prepared =
@@ -51,8 +54,9 @@ static void prepared_free(struct prepared_statement *prepared) {
 
 static void prepared_close(struct session *session, struct prepared_statement *prepared) {
     quota_give(&session->quota, QUOTA_PREPARED_STATEMENTS, 1);
+    /* The running statement has closed itself, so prepared_run frees it. */
     if (prepared->is_executing)
-        prepared->is_doomed = 1; /* EXECUTE of something that deallocates it */
+        prepared->is_doomed = 1;
     else
         prepared_free(prepared);
 }
@@ -62,7 +66,7 @@ void prepared_close_all(struct session *session) {
     uint32_t cursor = 0;
     struct prepared_list *list = session->prepared;
     struct prepared_statement *prepared;
-    /* One that was executing when its fiber was forgotten is closed like the others. */
+    /* A statement that was executing when its fiber was abandoned is closed like the others. */
     while ((prepared = map_next(&list->by_id, &at, NULL)) != NULL) {
         prepared->is_executing = 0;
         prepared_close(session, prepared);
@@ -169,7 +173,8 @@ static enum status check_settings(struct session *session,
     return status;
 }
 
-/* MySQL resolves the names in these statements when it prepares them, so errors come early. */
+/* Resolves the names in a statement that is not a query, where MySQL does so at prepare time.
+ * Errors then come as early as they do in MySQL. */
 static enum status check_names(struct session *session, const struct prepared_statement *prepared) {
     const struct ast_statement *ast = prepared->ast;
     if (ast->kind == AST_CALL || ast->kind == AST_CREATE_TABLE || ast->kind == AST_SHOW) {
@@ -190,7 +195,7 @@ static enum status check_names(struct session *session, const struct prepared_st
     return status;
 }
 
-/* Columns and errors of names, as far as they show before execution. */
+/* Describes the statement's parameters and result columns, and reports errors in its names. */
 static enum status prepared_describe(struct session *session, struct prepared_statement *prepared,
                                      struct prepared_describe *describe) {
     describe->parameter_count = prepared->ast->parameter_count;
@@ -210,8 +215,8 @@ static enum status prepared_describe(struct session *session, struct prepared_st
 enum status session_prepare(struct session *session, struct slice text, struct result_sink *sink,
                             struct prepared_describe *describe_out) {
     struct prepared_statement *prepared;
-    /* What the description says must live until the caller has sent it: the arena is reset by the
-     * next statement. */
+    /* The description must live until the caller has sent it. So this function leaves the arena as
+     * it is when it ends, and resets it here instead. */
     arena_reset(session->frame->arena);
     statement_begin(session, sink, text, COMMAND_PREPARE);
     *describe_out = (struct prepared_describe){0};
@@ -221,7 +226,8 @@ enum status session_prepare(struct session *session, struct slice text, struct r
         if (status != STATUS_OK) prepared_close(session, prepared);
     }
     if (status == STATUS_OK) {
-        do prepared->id = ++session->prepared->id_last; /* 32 bits, so it wraps around */
+        /* The id has 32 bits, so it wraps around. */
+        do prepared->id = ++session->prepared->id_last;
         while (prepared->id == 0 || map_find(&session->prepared->by_id, prepared->id) != NULL);
         map_put(&session->prepared->by_id, prepared->id, prepared);
         describe_out->statement_id = prepared->id;
@@ -235,15 +241,16 @@ enum status session_prepare(struct session *session, struct slice text, struct r
 
 /* ---- execute ---- */
 
-/* utf8mb3 and utf8mb4 are left to whoever checks them. */
+/* Returns whether a parameter needs conversion. Between utf8mb3 and utf8mb4 it does not, because
+ * the code that uses the string validates it. */
 static bool is_converted(uint8_t from, uint8_t to) {
     bool is_left = (from == CHARSET_UTF8MB3 || from == CHARSET_UTF8MB4) &&
                    (to == CHARSET_UTF8MB3 || to == CHARSET_UTF8MB4);
     return !is_left;
 }
 
-/* Lifted literals first, then the client's values, texts in a character set that the binder knows
- * as ours. */
+/* Returns the values for one execution: the literals of the text, and then the client's parameters.
+ * String parameters are converted to the connection's collation, as literals are. */
 static const struct value *values_of(struct session *session,
                                      const struct prepared_statement *prepared,
                                      const struct value *given) {
@@ -262,7 +269,7 @@ static const struct value *values_of(struct session *session,
             const struct charset_work work = {arena, session->waiter};
             enum status status =
                 charset_convert_yielding(from, collation_charset(collation)->id, text, work, &text);
-            (void)status; /* '?' for what it does not have */
+            (void)status; /* A missing character becomes '?'. */
         }
         *value = value_of_string(text, collation);
     }
@@ -297,7 +304,7 @@ static void cursor_close(struct prepared_statement *prepared) {
     arena_reset(&prepared->cursor_arena);
 }
 
-/* PREPARED-2 */
+/* Executes the statement into its cursor, and sends only the columns to the client (PREPARED-2). */
 static enum status cursor_run(struct session *session, struct prepared_statement *prepared,
                               const struct value *values) {
     struct result_sink *sink = session->frame->sink;
@@ -318,7 +325,8 @@ static enum status cursor_run(struct session *session, struct prepared_statement
     return STATUS_OK;
 }
 
-/* Texts that a client sends are its bytes in character_set_client, whatever it said at login. */
+/* Tags a string parameter with the current character_set_client, which may have changed since
+ * login. */
 static struct value text_as_kept(struct session *session, const struct value *value) {
     uint8_t client = session->settings->client_charset;
     bool is_text = value->kind == VALUE_STRING && value->collation != COLLATION_BINARY;
@@ -406,7 +414,7 @@ static enum status prepare_text(struct session *session, const struct ast_prepar
     }
     status = charset_convert(collation_charset(value.collation)->id, CHARSET_UTF8MB4, *text_out,
                              session->frame->arena, text_out);
-    (void)status; /* what is no text is for the parser to say */
+    (void)status; /* The parser reports invalid text. */
     return STATUS_OK;
 }
 
@@ -455,7 +463,7 @@ enum status execute_run(struct session *session, const struct ast_statement *sta
         if (status != STATUS_OK) return status;
         if (!arena_has_room(arena, value.size))
             return diagnostics_over_budget(session->frame->diagnostics);
-        values[i] = value_copy(&value, arena); /* the statement may set it */
+        values[i] = value_copy(&value, arena); /* The statement may change the variable. */
     }
     return prepared_run(session, prepared, values);
 }

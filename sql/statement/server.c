@@ -1,7 +1,8 @@
-/* server.c: what the sessions of one SQL daemon thread share, and how accounts come to be.
+/* server.c: opens the state that a SQL daemon's sessions share, and bootstraps the accounts.
  *
- * A pool without a database `mysql` is new: the first daemon makes it, with root@localhost, who has
- * no password. Two daemons that do so at once find what the other made.
+ * A cluster without a database `mysql` is new. The first SQL daemon creates that database and the
+ * account root@localhost, which has no password. Two daemons may do so at once, because each
+ * accepts what the other has created.
  */
 #include "base/hash.h"
 #include "base/text.h"
@@ -30,7 +31,8 @@ static struct slice server_uuid(struct sql_server *server) {
                                       low & 0xffffffffffff));
 }
 
-/* What server/ knows: port, socket, datadir; and what the build knows. */
+/* Sets the global variables that come from the daemon's configuration, such as port, socket and
+ * datadir, and those that identify it. Unknown names and illegal values are skipped. */
 static void globals_load(struct sql_server *server, const struct sql_server_options *options) {
     struct diagnostics diagnostics;
     diagnostics_open(&diagnostics, &server->arena, 0);
@@ -101,7 +103,7 @@ void sql_server_close(struct sql_server *server) {
     limit_list_close(server->limits);
     account_list_close(server->accounts);
     map_close(&server->sessions_by_id);
-    struct arena arena = server->arena; /* the server is in it */
+    struct arena arena = server->arena; /* A copy, because the server lives in its own arena. */
     arena_close(&arena);
 }
 
@@ -122,7 +124,8 @@ bool sql_server_has_connection(const struct sql_server *server, uint64_t connect
 static enum status put(struct sql_server *server, struct waiter *waiter,
                        const struct ddl_change *change) {
     enum status status = cluster_ddl(server->options.cluster, waiter, change);
-    if (status == STATUS_UNKNOWN_OUTCOME) return STATUS_UNAVAILABLE; /* it is safe to repeat */
+    /* The change is safe to repeat. */
+    if (status == STATUS_UNKNOWN_OUTCOME) return STATUS_UNAVAILABLE;
     return status == STATUS_DUPLICATE ? STATUS_OK : status;
 }
 
@@ -149,7 +152,8 @@ static enum status put_account(struct sql_server *server, struct waiter *waiter,
     return status;
 }
 
-/* Also what is set for the whole cluster: a session begins with it. */
+/* Loads the accounts and the persisted variables of the newest dictionary, so that a new session
+ * starts with both. */
 static void accounts_renew(struct sql_server *server) {
     struct schema *schema = schema_hold(server->options.cluster);
     account_list_renew(server->accounts, schema);
@@ -172,7 +176,7 @@ enum status sql_server_bootstrap(struct sql_server *server, struct waiter *waite
     return status == STATUS_OK ? sql_peers_join(server, waiter) : status;
 }
 
-/* The account gets a new id, so open sessions of the old one, which may be an intruder's, lose
+/* The root account gets a new id, so open sessions of the old one, which may be an intruder's, lose
  * their privileges. */
 enum status sql_server_reset_root(struct sql_server *server, struct waiter *waiter,
                                   struct slice password) {
@@ -200,7 +204,7 @@ static bool is_expired(const struct sql_server *server, const struct account *ac
 
 enum status sql_account_find(struct sql_server *server, struct waiter *waiter, struct slice user,
                              struct slice host, struct sql_account *account_out) {
-    (void)waiter; /* the list is in memory */
+    (void)waiter; /* The accounts are in memory. */
     *account_out = (struct sql_account){0};
     accounts_renew(server);
     const struct account *account = account_list_match(server->accounts, user, host);

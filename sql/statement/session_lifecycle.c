@@ -1,12 +1,11 @@
-/* sql/statement/session_lifecycle.c: the life of a client's session, and the way of a text through
- * it.
+/* session_lifecycle.c: opens, resets and closes a session, and runs the SQL text of COM_QUERY.
  *
- *   session_open -> (query | prepare | execute | use ..)* -> session_close
- *   session_reset: anew, on the same connection
+ *     session_open -> (query | prepare | execute | use | reset ..)* -> session_close
  *
- * Texts come in the client's character set and are converted to utf8mb4 once. A text that the plan
- * cache knows how to normalise is one query; any other is parsed, statement by statement, each with
- * its own reply. */
+ * SQL text arrives in the client's character set and is converted to utf8mb4 first. Text that can
+ * be normalised for the plan cache is a single query, and skips the parser if its plan is cached.
+ * Any other text is parsed statement by statement, and each statement gets its own reply.
+ */
 #include "row/text/collation.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/privilege.h"
@@ -29,7 +28,7 @@ static struct slice at_host(struct session *session, struct slice user, struct s
     return buffer_slice(&name);
 }
 
-/* What a reset makes anew. */
+/* Opens the parts of the session that session_reset opens again. */
 static void state_open(struct session *session) {
     random_open(&session->random, random_u64(&session->server->random));
     session->capabilities = session->identity->capabilities;
@@ -42,7 +41,7 @@ static void state_open(struct session *session) {
 }
 
 static void state_close(struct session *session) {
-    transaction_end_branch(session); /* or whatever is open */
+    transaction_end_branch(session); /* This also rolls back an ordinary transaction. */
     temporary_close_all(session);
     handler_close_part(session);
     prepared_close_all(session);
@@ -69,7 +68,8 @@ static const struct identity *identity_of(struct session *session,
     return identity;
 }
 
-/* PRINCIPAL-4 */
+/* Returns the client's principal, which is bound to the account's id and not to its name
+ * (PRINCIPAL-4). */
 static struct principal client_of(struct session *session, const struct session_options *options) {
     struct principal client = {.kind = PRINCIPAL_CLIENT,
                                .account = session->identity->account,
@@ -125,7 +125,8 @@ struct session *session_open(struct sql_server *server, const struct session_opt
     return session;
 }
 
-/* Without a fiber the daemon ends, and its incarnation with it. */
+/* Releases the session's table locks, which needs a fiber to wait on. A session closes without a
+ * fiber only when the daemon stops, and other sessions remove the locks of a stopped daemon. */
 static void release_tables(struct session *session) {
     if (table_lock_is_held(session) && fiber_is_live(session->waiter->fiber))
         table_lock_release(session);
@@ -147,7 +148,7 @@ void session_close(struct session *session) {
     arena_close(&session->state_arena);
     quota_holder_close(&session->quota);
     meter_move_arena(&session->arena, server->source);
-    struct arena arena = session->arena; /* the session is in it */
+    struct arena arena = session->arena; /* A copy, because the session lives in its own arena. */
     arena_close(&arena);
 }
 
@@ -161,7 +162,7 @@ void session_reset(struct session *session) {
     statement_forget(session);
 }
 
-/* ---- texts ---- */
+/* ---- SQL text ---- */
 
 struct slice statement_in_utf8(struct session *session, struct slice text) {
     uint8_t charset = session->settings->client_charset;
@@ -172,10 +173,11 @@ struct slice statement_in_utf8(struct session *session, struct slice text) {
     if (charset_is_recoded(charset)) {
         enum status status = charset_convert_yielding(CHARSET_BINARY, charset, text, work, &text);
         CHECK(status == STATUS_OK);
-        if (charset == connection) return text; /* its literals are what they were */
+        /* The literals are already in the connection's character set. */
+        if (charset == connection) return text;
     }
     enum status status = charset_convert_yielding(charset, CHARSET_UTF8MB4, text, work, &converted);
-    (void)status; /* '?' for bytes that are none */
+    (void)status; /* Invalid bytes become '?'. */
     return converted;
 }
 
@@ -207,7 +209,7 @@ static enum status refuse_more(struct session *session, struct slice text, size_
 
 #define STATEMENT_WORK (WAIT_TURN_BYTES / 64)
 
-/* The statement at *offset; moves it behind. */
+/* Parses and runs the statement that starts at *offset, and advances *offset past it. */
 static enum status run_next(struct session *session, struct slice text, size_t *offset) {
     struct parse_input input = {.text = text,
                                 .offset = *offset,
@@ -272,7 +274,7 @@ void session_refuse_for_memory(struct session *session, struct result_sink *sink
     statement_end(session);
 }
 
-/* ---- facts ---- */
+/* ---- KILL, and accessors for the connection ---- */
 
 enum status session_kill(struct session *killer, uint64_t connection_id, enum kill_kind kind) {
     bool holds = killer->schema == NULL;

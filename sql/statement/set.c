@@ -1,8 +1,8 @@
-/* set.c: SET: system variables, user variables, NAMES, CHARACTER SET.
+/* set.c: the SET statement, for system variables, user variables, NAMES and CHARACTER SET.
  *
- * All values of the list are computed before the first takes effect, from left to right; so an
- * error in any of them leaves everything as it was, but for errors that only taking effect can
- * find.
+ * SET first evaluates all of its values from left to right, and then assigns them. An error during
+ * evaluation therefore changes nothing. An error during assignment, such as an illegal value,
+ * leaves the earlier assignments in effect.
  */
 #include "sql/statement/statement.h"
 
@@ -33,7 +33,8 @@ static bool scope_is_kept(enum ast_scope scope) {
     return scope == AST_SCOPE_PERSIST || scope == AST_SCOPE_PERSIST_ONLY;
 }
 
-/* These limits are the administrator's. A session keeps the values with which it began. */
+/* Returns whether only SET GLOBAL can change the variable. These are the administrator's limits, so
+ * a session keeps the values with which it began. */
 static bool is_fixed_in_session(enum variable variable) {
     return variable == VARIABLE_max_allowed_packet || variable == VARIABLE_max_user_connections ||
            variable == VARIABLE_net_buffer_length;
@@ -60,7 +61,8 @@ static enum status check_scope(struct session *session, const struct ast_setting
     return STATUS_OK;
 }
 
-/* Who sets mandatory_roles gives roles to everybody. */
+/* Validates a value of mandatory_roles. It requires ROLE_ADMIN, because it grants roles to every
+ * account. */
 static enum status check_mandatory_roles(struct session *session, const struct value *value) {
     struct arena *arena = session->frame->arena;
     struct slice text = value->kind == VALUE_STRING ? value_slice(value) : SLICE_EMPTY, rest = text;
@@ -112,7 +114,8 @@ static enum status compute(struct session *session, const struct ast_setting *se
     UNREACHABLE();
 }
 
-/* SET PERSIST, SET PERSIST_ONLY: everywhere, or nowhere. */
+/* Runs SET PERSIST or SET PERSIST_ONLY. The value is stored in the dictionary, so it reaches either
+ * all SQL daemons or none. */
 static enum status persist(struct session *session, enum ast_scope scope,
                            const struct setting_value *computed) {
     struct value value;
@@ -125,13 +128,14 @@ static enum status persist(struct session *session, enum ast_scope scope,
     return status == STATUS_OK ? STATUS_OK : ddl_refused(session, status);
 }
 
-/* SET GLOBAL: at all daemons that run. */
+/* Runs SET GLOBAL on this SQL daemon, and then sends the value to the other running ones. */
 static enum status set_global(struct session *session, const struct setting_value *computed) {
     enum status status = settings_put_global(session, computed->variable, &computed->value);
     return status == STATUS_OK ? sql_peers_set(session, computed->variable) : status;
 }
 
-/* Autocommit was turned on, which commits; where that is refused it stays off. */
+/* Commits the open transaction after autocommit was turned on. If the commit fails, turns
+ * autocommit off again. */
 static enum status commit_for_autocommit(struct session *session) {
     const struct value off = value_of_int(0);
     enum status status = transaction_commit_implicitly(session);

@@ -1,12 +1,11 @@
-/* show.c: SHOW: columns of its own over the rows of virtual tables.
+/* show.c: the SHOW statements that list the rows of an information_schema table.
  *
- *   virtual table --its rows--> wanted database and table?
- *       --> SHOW's columns --> LIKE --> the client
- *                          \--> WHERE: a virtual table of its own, read by a query
+ *     virtual table --> rows of the requested database and table --> SHOW's columns
+ *         --> LIKE --> the client
+ *         --> or WHERE: a second virtual table, which a query reads
  *
- * Each SHOW is a line of the list below: where its rows come from, which of the source's columns
- * are shown under which names, and which column LIKE is about. What is no list of rows is in
- * show_other.c.
+ * Each such SHOW is a line of `lists`, which names the source table, the columns to show and their
+ * titles. The other SHOW statements are in show_other.c.
  */
 #include "sql/statement/show.h"
 
@@ -144,18 +143,18 @@ const struct show_list *show_list_of(const struct ast_show *show) {
 
 /* ---- rows ---- */
 
-/* One SHOW on its way. */
+/* The state of one running SHOW. */
 struct show {
     struct session *session;
     const struct ast_show *ast;
     const struct show_list *list;
-    struct slice database, table; /* of which it is; empty: of all */
+    struct slice database, table; /* The database and table to list. An empty name means all. */
 };
 
-/* From the source's row to SHOW's. */
+/* The state for turning rows of the source table into rows of the SHOW statement. */
 struct projection {
     const struct show *show;
-    struct slice like; /* from name_pattern */
+    struct slice like; /* The LIKE pattern, shortened by name_pattern. */
     struct value *values;
     enum status (*emit)(void *to, const struct value *values);
     void *to;
@@ -206,14 +205,14 @@ static bool is_wanted(const struct projection *projection, const struct value *v
                                               : slice_equal(name, show->table);
 }
 
-/* SHOW PROCESSLIST without FULL shows the first 100 characters. */
+/* Truncates the statement text to 100 characters, as SHOW PROCESSLIST does without FULL. */
 static void cut_info(const struct ast_show *show, struct value *value) {
     bool cuts = show->kind == AST_SHOW_PROCESSLIST && !show->is_full;
     if (cuts && value->kind == VALUE_STRING)
         value->size = (uint32_t)charset_offset(CHARSET_UTF8MB4, value_slice(value), 100);
 }
 
-/* What LIKE is about; nearly always the first column. */
+/* Returns the column that LIKE filters, which is usually the first. */
 static uint32_t like_column(const struct show_list *list) {
     switch ((int)list->kind) {
     case AST_SHOW_PROCEDURE_STATUS:
@@ -336,7 +335,7 @@ static enum status virtual_rows(const struct virtual_table *base,
     return projection_rows(&projection);
 }
 
-/* SELECT * FROM the rows of this SHOW WHERE .. */
+/* Runs SHOW .. WHERE as SELECT * .. WHERE over a virtual table that has the rows of the SHOW. */
 static enum status run_where(struct show *show) {
     struct session *session = show->session;
     struct table_definition *definition = definition_of(show);

@@ -1,5 +1,4 @@
-/* sql/statement/show.h: statements that make a table or a database again.
- */
+/* show.h: the output of SHOW CREATE TABLE and SHOW CREATE DATABASE. */
 #ifndef SQL_STATEMENT_SHOW_H
 #define SQL_STATEMENT_SHOW_H
 
@@ -8,8 +7,8 @@
 struct session;
 struct table;
 
-/* The statement that makes the table, MySQL's to the byte. `base` is NULL for virtual ones. May
- * suspend. */
+/* Returns the CREATE TABLE statement in the frame's arena, exactly as MySQL prints it. `base` is
+ * NULL for a virtual table. May suspend the fiber to read the AUTO_INCREMENT counter. */
 struct slice show_create_table(struct session *session, const struct table_definition *definition,
                                const struct table *base);
 enum show_form { SHOW_PLAIN, SHOW_IF_NOT_EXISTS };

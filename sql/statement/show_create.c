@@ -1,5 +1,7 @@
-/* show_create.c: a table's definition back as MySQL writes it, to the byte: dumps are restored from
- * it, and SQLAlchemy reads it with regular expressions.
+/* show_create.c: prints the definition of a table or database exactly as MySQL does.
+ *
+ * The exact form matters, because dumps are restored from it and tools such as SQLAlchemy parse it
+ * with regular expressions.
  *
  *   CREATE TABLE `t` (
  *     `a` int NOT NULL AUTO_INCREMENT,
@@ -8,8 +10,8 @@
  *     KEY `b` (`b`(4))
  *   ) ENGINE=InnoDB AUTO_INCREMENT=4 DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_0900_ai_ci
  *
- * The rules of what is left out: a collation equal to the table's; a character set equal to the
- * table's; DEFAULT NULL of TEXT, BLOB and JSON; USING BTREE, always.
+ * As in MySQL, the output omits a character set or collation that equals the table's, and DEFAULT
+ * NULL on TEXT, BLOB and JSON columns.
  */
 #include "row/text/collation.h"
 #include "row/type/temporal.h"
@@ -27,7 +29,7 @@ static void append(struct buffer *out, const char *text) {
     buffer_append(out, slice_of_text(text));
 }
 
-/* MySQL doubles quotes and escapes what a literal cannot hold. */
+/* Appends a string literal as MySQL prints it, with doubled quotes and backslash escapes. */
 static void append_string(struct buffer *out, struct slice text) {
     buffer_append_byte(out, '\'');
     for (size_t i = 0; i < text.size; i++) {
@@ -54,7 +56,7 @@ static void put_collation(struct buffer *out, const struct table_definition *def
     const struct charset *charset = collation_charset(type->collation);
     bool is_same_charset = charset == collation_charset(definition->collation);
     if (!is_same_charset) buffer_printf(out, " CHARACTER SET %s", charset->name);
-    /* A collation that the character set does not imply is named. */
+    /* The collation is printed unless the table or the character set implies it. */
     bool is_implied = is_same_charset ? type->collation == definition->collation
                                       : type->collation == charset->collation_default;
     bool is_utf8mb4_default = !is_same_charset && charset->id == CHARSET_UTF8MB4;
@@ -131,7 +133,8 @@ static void put_column(struct session *session, struct buffer *out,
 static void put_parts(struct session *session, struct buffer *out,
                       const struct table_definition *definition,
                       const struct index_definition *index) {
-    uint32_t first = index->kind == INDEX_INVERTED ? 1 : 0; /* before it: the words themselves */
+    /* The first part of a full-text index is a hidden column of words. */
+    uint32_t first = index->kind == INDEX_INVERTED ? 1 : 0;
     append(out, " (");
     for (uint32_t i = first; i < index->part_count; i++) {
         const struct index_part *part = &index->parts[i];
@@ -208,7 +211,8 @@ static void put_checks(struct session *session, struct buffer *out,
     }
 }
 
-/* `next`: the counter's value, which is told when it is not the first. */
+/* Appends the table options. `next` is the next AUTO_INCREMENT value, which is printed if it is
+ * above 1. */
 static void put_options(struct buffer *out, const struct table_definition *definition,
                         uint64_t next) {
     const struct collation *collation = collation_find(definition->collation);

@@ -1,8 +1,9 @@
-/* show_other.c: SHOW of what is no list of the catalog: CREATE TABLE, WARNINGS, and what
- * replication would fill.
+/* show_other.c: the SHOW statements that have no virtual table, such as SHOW WARNINGS and SHOW
+ * CREATE.
  *
- * What asks for the state of a binary log or of replicas gives no rows, which is what MySQL without
- * them gives: there is no binary log here. */
+ * Tessera has no binary log and no MySQL replicas. The statements about them answer as MySQL does
+ * when it has neither, mostly with an empty result.
+ */
 #include "row/text/collation.h"
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/privilege.h"
@@ -86,7 +87,8 @@ static enum status show_condition_count(struct session *session, const struct as
 
 /* ---- CREATE ---- */
 
-/* As a table that could be made: its columns have no defaults of their own. */
+/* Returns a virtual table's definition for SHOW CREATE TABLE. NOT NULL columns lose their defaults,
+ * so that the printed statement is valid. */
 static struct table_definition virtual_definition(struct session *session,
                                                   const struct virtual_table *table) {
     struct table_definition definition = *table->definition;
@@ -170,7 +172,7 @@ static enum status show_database(struct session *session, const struct ast_show 
     return answer_row(session, row, ARRAY_COUNT(row));
 }
 
-/* ---- what there is none of ---- */
+/* ---- features that Tessera lacks ---- */
 
 static enum status show_nothing(struct session *session, const struct text_column *columns,
                                 uint32_t count) {
@@ -187,7 +189,7 @@ static enum status show_log_status(struct session *session) {
     return show_nothing(session, columns, ARRAY_COUNT(columns));
 }
 
-/* Only the default channel exists. Its name is empty. */
+/* Fails unless the statement names the default replication channel, whose name is empty. */
 static enum status check_channel(struct session *session, const struct ast_show *show) {
     if (show->channel.size == 0) return STATUS_OK;
     return diagnostics_error(session->frame->diagnostics, ER_REPLICA_CHANNEL_DOES_NOT_EXIST,

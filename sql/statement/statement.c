@@ -1,14 +1,16 @@
-/* statement.c: which function runs which kind of statement, and what goes on around each.
+/* statement.c: the table of statement kinds, and the steps that surround every statement.
  *
- *   begin: diagnostics, clock, dictionary version -- implicit commit -- privileges -- handler
- *       -- reply -- end
+ *     statement_begin      new diagnostics, NOW(), the dictionary version
+ *     statement_dispatch   implicit commit, privileges, table locks, the kind's handler
+ *     answer_send          the reply
+ *     statement_end        releases the dictionary version and the memory
  *
- *   (STATEMENT-1) Kinds without a handler answer 1235 with their name: the table below is the list
- *       of what is executed.
- *   (STATEMENT-2) Statements that change the dictionary, accounts or locks commit what is open
- *       first, and so do LOCK TABLES and others of MySQL's list (RULE_COMMITS).
- *   (STATEMENT-3) CREATE and DROP TEMPORARY TABLE are part of the open transaction's time, but not
- *       undone with it.
+ *   (STATEMENT-1) A kind without a handler fails with ER_NOT_SUPPORTED_YET (1235). The table
+ *       `rules` is therefore the list of supported statements.
+ *   (STATEMENT-2) As in MySQL, DDL, account management, LOCK TABLES and some administrative
+ *       statements first commit the open transaction (RULE_COMMITS).
+ *   (STATEMENT-3) CREATE and DROP TEMPORARY TABLE do not commit the open transaction, and its
+ *       rollback does not undo them.
  */
 #include "sql/statement/statement.h"
 
@@ -27,12 +29,15 @@
 #define DIAGNOSTICS_BYTES_MAX MIB
 
 enum rule_flag {
-    RULE_COMMITS = 1,    /* STATEMENT-2 */
-    RULE_UNPREPARED = 2, /* 1295 in PREPARE */
-    RULE_QUERY = 4,      /* bound, planned, executed */
-    RULE_CHANGES = 8,    /* 1792 in a READ ONLY transaction; the executor sees to it for queries */
-    /* 1295 in PREPARE, as in MySQL. The protocol accepts it, so that a driver which prepares all
-     * of its statements needs no fallback. */
+    RULE_COMMITS = 1,    /* It commits the open transaction first (STATEMENT-2). */
+    RULE_UNPREPARED = 2, /* Preparing it fails with ER_UNSUPPORTED_PS (1295). */
+    RULE_QUERY = 4,      /* It runs through query_run. */
+    /* A READ ONLY transaction refuses it. transaction_begin_statement checks queries and DML
+     * instead. */
+    RULE_CHANGES = 8,
+    /* The PREPARE statement refuses it with ER_UNSUPPORTED_PS (1295), as in MySQL. The binary
+     * protocol accepts it, so that a driver which prepares all of its statements needs no fallback.
+     */
     RULE_NO_SQL_PREPARE = 16,
 };
 #define RULE_DDL (RULE_COMMITS | RULE_CHANGES)
@@ -151,14 +156,15 @@ bool statement_is_preparable_by_name(const struct ast_statement *statement) {
 
 /* ---- begin and end ---- */
 
-/* What the lowest frame points to. */
+/* The objects that the lowest frame points to. */
 struct client_statement {
     struct command command;
     struct arena arena;
     struct answer answer;
     struct recall recall;
     struct arena diagnostics_arenas[2];
-    struct diagnostics diagnostics[2]; /* of this statement, and of the one before; in turn */
+    /* Those of this statement and of the previous one, which swap places. */
+    struct diagnostics diagnostics[2];
     uint8_t place;
 };
 
@@ -201,7 +207,7 @@ void statement_forget(struct session *session) {
 
 void statement_close(struct session *session) {
     struct client_statement *own = own_of(session);
-    for (;; frame_pop(session)) { /* (FRAME-2) */
+    for (;; frame_pop(session)) { /* An abandoned fiber leaves its frames behind (FRAME-2). */
         struct frame *frame = session->frame;
         if (frame->entry != NULL) plan_cache_give(session->server->plans, frame->entry);
         routine_abandon(session, frame);
@@ -214,7 +220,6 @@ void statement_close(struct session *session) {
     arena_close(&own->arena);
 }
 
-/* SHOW WARNINGS and its kin ask for what the statement before left. */
 bool statement_keeps_diagnostics(const struct ast_statement *statement) {
     if (statement->kind == AST_GET_DIAGNOSTICS) return true;
     if (statement->kind != AST_SHOW) return false;
@@ -235,7 +240,8 @@ static void diagnostics_renew(struct session *session) {
     diagnostics_open(&own->diagnostics[own->place], arena, session->settings->conditions_max);
 }
 
-/* After a diagnostic statement that went well: what it showed stays. */
+/* Makes the previous statement's diagnostics current again, so that a successful SHOW WARNINGS does
+ * not clear what it showed. */
 static void diagnostics_restore(struct session *session) {
     struct client_statement *own = own_of(session);
     own->place ^= 1;
@@ -273,10 +279,10 @@ enum status statement_check_password(struct session *session, enum ast_kind kind
 }
 
 enum status statement_admit(struct session *session) {
-    if (session->lock_owner.has_lost) /* X14 */
+    if (session->lock_owner.has_lost) /* The session has lost its named locks (X14). */
         return diagnostics_status(session->frame->diagnostics, STATUS_CANCELLED);
     if (session->memory.must_close) return memory_refuse(session); /* MEMORY-3 */
-    (void)role_holders(session); /* whose limits may have changed */
+    (void)role_holders(session); /* This reloads the account, whose limits may have changed. */
     return limit_count(session, LIMITED_QUERIES);
 }
 
@@ -303,7 +309,7 @@ void statement_end(struct session *session) {
 
 /* ---- one statement ---- */
 
-/* STATEMENT-3 */
+/* Returns the rule's flags, without RULE_COMMITS for DDL on a temporary table (STATEMENT-3). */
 static uint32_t flags_of(const struct statement_rule *rule, const struct ast_statement *statement) {
     bool is_own = (statement->kind == AST_CREATE_TABLE && statement->create_table->is_temporary) ||
                   (statement->kind == AST_DROP_TABLE && statement->drop->is_temporary);
@@ -318,7 +324,8 @@ static bool sets_autocommit(const struct ast_set *set) {
     return false;
 }
 
-/* What a function or a trigger may not do, for it is part of a statement. */
+/* Refuses statements that a stored function or trigger may not run, because it is itself part of a
+ * running statement. */
 static enum status refuse_inner(struct session *session, const struct ast_statement *statement) {
     struct diagnostics *diagnostics = session->frame->diagnostics;
     bool commits = (flags_of(&rules[statement->kind], statement) & RULE_COMMITS) != 0;
@@ -346,7 +353,8 @@ static enum status refuse_inner(struct session *session, const struct ast_statem
     return commits ? diagnostics_error(diagnostics, ER_COMMIT_NOT_ALLOWED_IN_SF_OR_TRG) : STATUS_OK;
 }
 
-/* Whether a failed statement has made some of its changes, and was interrupted before the rest. */
+/* Returns whether a failed statement was interrupted after some of its dictionary changes and
+ * before the rest. */
 static bool is_left_half_done(const struct session *session) {
     uint16_t error = session->frame->diagnostics->error.number;
     return session->frame->answer->has_changed_dictionary &&
@@ -401,7 +409,7 @@ static bool begin_in_routine(struct session *session, const struct ast_statement
     return statement_keeps_diagnostics(statement);
 }
 
-/* SHOW WARNINGS there is about the program's statements. */
+/* Runs a statement of a stored program. SHOW WARNINGS there shows the program's own diagnostics. */
 static enum status run_in_routine(struct session *session, const struct ast_statement *statement) {
     const struct diagnostics *previous = session->previous;
     session->previous = session->frame->diagnostics;
@@ -412,7 +420,7 @@ static enum status run_in_routine(struct session *session, const struct ast_stat
 
 const struct routine_host statement_routine_host = {begin_in_routine, run_in_routine, refuse_inner};
 
-/* ---- small ones ---- */
+/* ---- DO, USE and KILL ---- */
 
 enum status do_run(struct session *session, const struct ast_statement *statement) {
     const struct ast_call_statement *call = statement->call;

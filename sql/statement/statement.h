@@ -1,4 +1,4 @@
-/* sql/statement/statement.h: which function runs which statement. */
+/* statement.h: the start, dispatch and end of a statement, and the handlers of this module. */
 #ifndef SQL_STATEMENT_STATEMENT_H
 #define SQL_STATEMENT_STATEMENT_H
 
@@ -8,36 +8,45 @@
 
 /* ---- statement.c ---- */
 
-/* The part of a session that its statements take turns in. */
+/* Allocates the arenas and diagnostics that the session's statements reuse. */
 void statement_open(struct session *session);
 void statement_close(struct session *session);
-/* As if the session had run none. */
+/* Clears the diagnostics, LAST_INSERT_ID() and the other traces of earlier statements. */
 void statement_forget(struct session *session);
+/* Runs a parsed statement: the implicit commit, the privilege check, and then its handler. */
 MUST_USE enum status statement_dispatch(struct session *session,
                                         const struct ast_statement *statement);
 /* Checks the privileges that the statement table declares for the statement. Dispatching does this;
  * protocol commands that stand for a statement call it themselves. */
 MUST_USE enum status statement_authorize(struct session *session,
                                          const struct ast_statement *statement);
-/* Does the kind run through query_run? */
+/* Returns whether statements of this kind run through query_run. */
 bool statement_is_query(enum ast_kind kind);
 bool statement_is_preparable(enum ast_kind kind);
-/* The PREPARE statement accepts fewer statements than the protocol does. */
+/* Returns whether the PREPARE statement accepts the statement. It accepts fewer than the protocol
+ * does. */
 bool statement_is_preparable_by_name(const struct ast_statement *statement);
-/* The client's own statement: from here to statement_end it has the lowest frame. */
+/* Begins a statement of the client in the lowest frame. It holds the newest dictionary version
+ * until statement_end, and its results go to `client`. */
 void statement_begin(struct session *session, struct result_sink *client, struct slice text,
                      enum command_kind kind);
 enum more_results { LAST_RESULT, MORE_RESULTS };
-/* Whether the client's text has another statement behind this one. */
+/* Records whether another statement follows this one in the client's text. */
 void statement_announce_more(struct session *session, enum more_results more);
 void statement_end(struct session *session);
-/* Whether the account may have one more in this hour: OK, or 1226. */
+/* Checks that the session may run another statement, and counts it against MAX_QUERIES_PER_HOUR.
+ * Fails with ER_USER_LIMIT_REACHED (1226) above that limit, and also if the connection must close.
+ */
 MUST_USE enum status statement_admit(struct session *session);
-/* 1820: an expired password is good for another one alone. */
+/* Fails with ER_MUST_CHANGE_PASSWORD (1820) if the password has expired, unless the statement can
+ * set a new one. */
 MUST_USE enum status statement_check_password(struct session *session, enum ast_kind kind);
-/* The same, but what was made for the reply stays until the next statement. */
+/* Like statement_end, but keeps the statement's arena, so that the caller can still send its reply.
+ */
 void statement_end_keeping(struct session *session);
 extern const struct routine_host statement_routine_host;
+/* Returns whether the statement reads the previous statement's diagnostics, as SHOW WARNINGS does.
+ */
 bool statement_keeps_diagnostics(const struct ast_statement *statement);
 
 statement_handler set_run, show_run, use_run, describe_run, explain_run, kill_run, flush_run,
@@ -54,11 +63,12 @@ void event_scheduler_close(struct event_scheduler *scheduler);
 /* The prepared statements of a session. */
 struct prepared_list {
     struct map by_id;
-    struct slice_map by_name; /* lower case */
+    struct slice_map by_name; /* The keys are in lower case. */
     uint32_t id_last;
 };
 
-/* The client's text, or what it is in utf8mb4. */
+/* Converts SQL text from the client's character set to utf8mb4. Returns `text` itself if it needs
+ * no conversion. */
 struct slice statement_in_utf8(struct session *session, struct slice text);
 void prepared_open_all(struct session *session);
 void prepared_close_all(struct session *session);
@@ -68,7 +78,8 @@ void prepared_close_all(struct session *session);
 void handler_open_part(struct session *session);
 void handler_close_part(struct session *session);
 
-/* May the session select this database? 1044, 1049. */
+/* Checks that the session may select the database. Fails with ER_DBACCESS_DENIED_ERROR (1044) or
+ * ER_BAD_DB_ERROR (1049). */
 MUST_USE enum status use_check(struct session *session, struct slice name);
 
 #endif

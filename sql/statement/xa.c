@@ -1,14 +1,16 @@
-/* xa.c: XA: branches of distributed transactions, as MySQL has them with xa_detach_on_prepare=ON.
+/* xa.c: the XA statements, as MySQL has them with xa_detach_on_prepare=ON.
  *
- *   XA START -> statements -> XA END -> XA PREPARE --> (the branch waits, the session is free)
- *                                  '-> XA COMMIT .. ONE PHASE, XA ROLLBACK
- *   XA COMMIT, XA ROLLBACK of any session: what was prepared ends
+ *     XA START -> statements -> XA END -> XA PREPARE -> (the branch is detached from the session)
+ *                                    '--> XA COMMIT .. ONE PHASE, or XA ROLLBACK
  *
- *   (XA-1) What the session has open is ended as such; every other name is looked for among those
- *       that are prepared, which only a session without a transaction may do.
+ * Any session can later end a prepared branch with XA COMMIT or XA ROLLBACK. That decision is
+ * carried out even if its client disconnects or is killed while it waits.
+ *
+ *   (XA-1) XA COMMIT and XA ROLLBACK end the session's own branch if they name it. Any other name
+ *       is looked up among the prepared branches, which requires that the session has no open
+ *       transaction.
  *   (XA-2) Only the account that prepared a branch, or one with XA_RECOVER_ADMIN, can decide it.
  *       Otherwise an account could roll back the work of another by guessing its XID.
- *   - A client that is gone, or killed, while it waits for a decision: the decision is made.
  */
 #include "row/text/collation.h"
 #include "sql/catalog/privilege.h"
@@ -25,7 +27,7 @@ static enum status refuse(struct session *session, enum mysql_error error) {
     return diagnostics_error(session->frame->diagnostics, error);
 }
 
-/* See BRANCH_NAME_MAX. */
+/* Encodes an XID as a branch name: u64 format id, u8 size of the gtrid, gtrid, bqual. */
 static struct slice name_of(struct session *session, const struct ast_xa *xa) {
     struct buffer name = buffer_of(session->frame->arena);
     uint8_t head[FORMAT_BYTES + 1];
@@ -34,11 +36,11 @@ static struct slice name_of(struct session *session, const struct ast_xa *xa) {
     buffer_append(&name, slice_of(head, sizeof head));
     buffer_append(&name, xa->gtrid);
     buffer_append(&name, xa->bqual);
-    CHECK(name.size <= BRANCH_NAME_MAX); /* the parser has looked at both parts */
+    CHECK(name.size <= BRANCH_NAME_MAX); /* The parser has limited the size of both parts. */
     return buffer_slice(&name);
 }
 
-/* ---- of this session ---- */
+/* ---- the session's own branch ---- */
 
 static enum status start_run(struct session *session, const struct ast_xa *xa, struct slice name) {
     const struct transaction *transaction = session->transaction;
@@ -71,7 +73,7 @@ static enum status prepare_run_of(struct session *session, struct slice name) {
         return transaction_refuse_phase(session);
     if (!slice_equal(transaction_branch(session), name)) return refuse(session, ER_XAER_NOTA);
     enum status status = quota_branch_begin(session);
-    if (status != STATUS_OK) return status; /* the branch stays IDLE */
+    if (status != STATUS_OK) return status; /* The branch stays idle. */
     status = transaction_prepare(session);
     quota_branch_end(session);
     return status;
@@ -87,7 +89,7 @@ static enum status end_own(struct session *session, const struct ast_xa *xa) {
     return xa->one_phase ? transaction_commit_branch(session) : transaction_refuse_phase(session);
 }
 
-/* ---- prepared ones ---- */
+/* ---- prepared branches ---- */
 
 static enum status list_branches(struct session *session, struct slice name,
                                  struct prepared_branches *list_out) {
@@ -98,7 +100,8 @@ static enum status list_branches(struct session *session, struct slice name,
                                : diagnostics_status(session->frame->diagnostics, status);
 }
 
-/* XA-2. A branch that a release without owners has prepared stays open to every account. */
+/* Returns whether the session may commit or roll back a prepared branch (XA-2). Any account may
+ * decide a branch whose record names no owner, as those of earlier releases do. */
 static bool may_decide(struct session *session, const struct prepared_branch *branch) {
     return branch->owner.size == 0 || slice_equal(branch->owner, session->quota.account->key) ||
            (privilege_global(session) & PRIVILEGE(XA_RECOVER_ADMIN)) != 0;
