@@ -386,8 +386,12 @@ static enum status check_named(struct binder *binder, const struct ast_insert *a
         return diagnostics_error(binder->diagnostics, ER_NON_INSERTABLE_TABLE,
                                  bind_text(binder, named->alias), what);
     insert->table = named->view->select->tables[0];
-    if (named->view->select->table_count == 1 || ast->columns.count > 0) return STATUS_OK;
-    return diagnostics_error(binder->diagnostics, ER_VIEW_NO_INSERT_FIELD_LIST,
+    if (named->view->select->table_count == 1) return STATUS_OK;
+    /* REPLACE may delete a row, and a join view allows no deletion. */
+    if (ast->columns.count > 0 && !ast->is_replace) return STATUS_OK;
+    return diagnostics_error(binder->diagnostics,
+                             ast->is_replace ? ER_VIEW_DELETE_MERGE_VIEW
+                                             : ER_VIEW_NO_INSERT_FIELD_LIST,
                              bind_text(binder, named->schema), bind_text(binder, named->name));
 }
 

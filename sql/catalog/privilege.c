@@ -334,6 +334,16 @@ enum status privilege_check_system_user(struct session *session, struct slice us
     return privilege_check_global(session, PRIVILEGE(SYSTEM_USER));
 }
 
+enum status privilege_check_system_definer(struct session *session, struct slice user,
+                                           struct slice host) {
+    if ((privilege_global(session) & PRIVILEGE(SYSTEM_USER)) != 0) return STATUS_OK;
+    struct account_list *list = session->server->accounts;
+    const struct account *account = account_list_find(list, user, host);
+    if (account == NULL || !privilege_reaches_system_user(list, account, session->frame->arena))
+        return STATUS_OK;
+    return privilege_check_global(session, PRIVILEGE(SYSTEM_USER));
+}
+
 bool privilege_reaches_system_user(struct account_list *list, const struct account *account,
                                    struct arena *arena) {
     const struct account *first[] = {account};

@@ -101,6 +101,10 @@ MUST_USE enum status privilege_check_routine(struct session *session, uint64_t n
 /* Requires SYSTEM_USER if the named account holds it. */
 MUST_USE enum status privilege_check_system_user(struct session *session, struct slice user,
                                                  struct slice host);
+/* Requires SYSTEM_USER if the named definer holds it, directly or through any role. Roles count
+ * here, because a stored program can activate any role of its definer. */
+MUST_USE enum status privilege_check_system_definer(struct session *session, struct slice user,
+                                                    struct slice host);
 /* After binding failed on an unknown column: an account that may read only some columns gets
  * ER_COLUMNACCESS_DENIED_ERROR (1143), so that it cannot probe for the names of the others. */
 MUST_USE enum status privilege_check_unknown_columns(struct session *session,

@@ -45,13 +45,7 @@ static enum status check_other_definer(struct session *session, struct slice use
         return STATUS_OK;
     enum status status =
         privilege_check_global(session, PRIVILEGE(SUPER) | PRIVILEGE(SET_ANY_DEFINER));
-    if (status != STATUS_OK) return status;
-    /* A role counts here, because a stored program can activate any role of its definer. */
-    struct account_list *list = session->server->accounts;
-    const struct account *account = account_list_find(list, user, host);
-    if (account == NULL || !privilege_reaches_system_user(list, account, session->frame->arena))
-        return STATUS_OK;
-    return privilege_check_global(session, PRIVILEGE(SYSTEM_USER));
+    return status == STATUS_OK ? privilege_check_system_definer(session, user, host) : status;
 }
 
 /* Naming another account as the definer lends its privileges to the object. */
@@ -252,7 +246,7 @@ static enum status check_dropped(struct session *session, const struct ast_name 
     if (view_find(session, database, name->object, &view)) {
         struct slice user, host;
         view_definer(&view, session->frame->arena, &user, &host);
-        return privilege_check_system_user(session, user, host);
+        return privilege_check_system_definer(session, user, host);
     }
     if (missing->size > 0) buffer_append_byte(missing, ',');
     buffer_append(missing, database);

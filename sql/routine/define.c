@@ -169,8 +169,8 @@ static enum status find_own(struct session *session, const struct ast_routine *a
     enum status status = catalog_database(session, ast->name.schema, database_out);
     if (status != STATUS_OK) return status;
     if (routine_find(session, ast->kind, &ast->name, stored_out, NULL))
-        return privilege_check_system_user(session, stored_out->definer.user,
-                                           stored_out->definer.host);
+        return privilege_check_system_definer(session, stored_out->definer.user,
+                                              stored_out->definer.host);
     const char *kind = routine_kind_name(ast->kind);
     const char *name = full_name(session, *database_out, ast->name.object);
     if (!ast->if_exists)

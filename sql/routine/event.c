@@ -232,7 +232,7 @@ enum status event_drop(struct session *session, const struct ast_routine *ast) {
                          text_of(session, ast->name.object));
         return STATUS_OK;
     }
-    status = privilege_check_system_user(session, stored.definer.user, stored.definer.host);
+    status = privilege_check_system_definer(session, stored.definer.user, stored.definer.host);
     if (status == STATUS_OK) status = drop_object(session, database, ast->name.object);
     const struct event_runs runs = runs_of(session);
     if (status != STATUS_OK || runs.table == NULL) return status;
@@ -308,7 +308,7 @@ enum status event_alter(struct session *session, const struct ast_routine *ast) 
     if (!routine_find(session, AST_EVENT, &ast->name, &stored, NULL))
         return unknown(session, ast->name.object);
     bool was_enabled = stored.schedule.status == AST_EVENT_ENABLED;
-    status = privilege_check_system_user(session, stored.definer.user, stored.definer.host);
+    status = privilege_check_system_definer(session, stored.definer.user, stored.definer.host);
     if (status == STATUS_OK) status = change(session, ast, database, &stored);
     if (status == STATUS_OK && !was_enabled && stored.schedule.status == AST_EVENT_ENABLED)
         status = forget_deaths(session, stored.schedule.id);

@@ -380,7 +380,8 @@ static enum status find_place(struct show *show) {
     if ((flags & (SHOW_IN_DATABASE | SHOW_IN_TABLE)) == 0) return STATUS_OK;
     enum status status = catalog_database(session, named, &show->database);
     if (status != STATUS_OK) return status;
-    if (!catalog_is_virtual(show->database) &&
+    /* As in MySQL, SHOW EVENTS returns no rows for a missing database instead of an error. */
+    if (show->ast->kind != AST_SHOW_EVENTS && !catalog_is_virtual(show->database) &&
         !schema_has_database(session->schema, show->database))
         return diagnostics_error(session->frame->diagnostics, ER_BAD_DB_ERROR,
                                  arena_text(session->frame->arena, show->database));
