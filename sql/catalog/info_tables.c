@@ -495,11 +495,13 @@ static enum status row_of_one(struct info_row *row, const struct table *base, ui
     return info_emit(row);
 }
 
+/* As in MySQL, a view and a table without partitions each have one row. */
 static enum status row_of_partition(struct info_row *row, const struct table_definition *definition,
                                     const struct table *base) {
-    if (base == NULL) return STATUS_OK;
+    if (base == NULL && (definition->options & TABLE_VIEW) == 0) return STATUS_OK;
     enum status status = STATUS_OK;
-    uint32_t count = base->partitions == NULL ? 0 : base->partitions->partitioning->count;
+    bool is_partitioned = base != NULL && base->partitions != NULL;
+    uint32_t count = is_partitioned ? base->partitions->partitioning->count : 0;
     for (uint32_t i = 0; i < count && status == STATUS_OK; i++) status = row_of_one(row, base, i);
     if (count > 0) return status;
     info_literal(row, CATALOG);

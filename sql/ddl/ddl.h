@@ -260,6 +260,9 @@ struct slice ddl_index_name(const struct ddl_table *table, struct slice wanted);
  * there, its rows. */
 MUST_USE enum status ddl_select_columns(struct ddl_table *table,
                                         const struct ast_create_table *create);
+/* Checks the names and privileges in the query of CREATE TABLE .. SELECT, without running it. */
+MUST_USE enum status ddl_select_check(struct session *session,
+                                      const struct ast_create_table *create);
 MUST_USE enum status ddl_select_rows(struct ddl_table *table, const struct ast_create_table *create,
                                      const struct table *made);
 

@@ -100,14 +100,25 @@ static bool is_selected(const struct result_column *columns, uint32_t count, str
     return false;
 }
 
-enum status ddl_select_columns(struct ddl_table *table, const struct ast_create_table *create) {
-    const struct frame *frame = table->session->frame;
-    const struct query query = {.ast = ast_make_query(table->arena, create->query),
+static enum status describe(struct session *session, const struct ast_create_table *create,
+                            const struct result_column **columns_out, uint32_t *count_out) {
+    const struct frame *frame = session->frame;
+    const struct query query = {.ast = ast_make_query(frame->arena, create->query),
                                 .parameters = frame->parameters,
                                 .parameter_count = frame->parameter_count};
+    return query_describe(session, &query, columns_out, count_out);
+}
+
+enum status ddl_select_check(struct session *session, const struct ast_create_table *create) {
     const struct result_column *columns;
     uint32_t count;
-    enum status status = query_describe(table->session, &query, &columns, &count);
+    return create->query == NULL ? STATUS_OK : describe(session, create, &columns, &count);
+}
+
+enum status ddl_select_columns(struct ddl_table *table, const struct ast_create_table *create) {
+    const struct result_column *columns;
+    uint32_t count;
+    enum status status = describe(table->session, create, &columns, &count);
     if (status != STATUS_OK) return status;
     const struct ast_columns *given = &create->elements.columns;
     if (count > COLUMNS_MAX || given->count > COLUMNS_MAX)

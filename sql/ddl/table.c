@@ -391,6 +391,9 @@ static enum status copy_definition(struct ddl_table *table, const struct ast_cre
 
 static enum status table_exists(struct session *session, const struct ast_create_table *create) {
     const char *name = arena_text(session->frame->arena, create->table.object);
+    /* As in MySQL, a fault in the query is reported before the existing table. */
+    enum status status = ddl_select_check(session, create);
+    if (status != STATUS_OK) return status;
     if (!create->if_not_exists)
         return diagnostics_error(session->frame->diagnostics, ER_TABLE_EXISTS_ERROR, name);
     diagnostics_warn(session->frame->diagnostics, CONDITION_NOTE, ER_TABLE_EXISTS_ERROR, name);
@@ -437,9 +440,12 @@ enum status ddl_create_table_run(struct session *session, const struct ast_state
     enum status status = catalog_database(session, create->table.schema, &database);
     if (status == STATUS_OK) status = ddl_check_table_name(session, create->table.object);
     if (status != STATUS_OK) return status;
-    if (!schema_has_database(session->schema, database))
+    if (!schema_has_database(session->schema, database)) {
+        status = ddl_select_check(session, create);
+        if (status != STATUS_OK) return status;
         return diagnostics_error(session->frame->diagnostics, ER_BAD_DB_ERROR,
                                  arena_text(session->frame->arena, database));
+    }
     if (create->is_temporary) return create_temporary(session, create, database);
     bool is_there = schema_table(session->schema, database, create->table.object) != NULL ||
                     catalog_view(session, database, create->table.object, &ignored);
