@@ -4,7 +4,7 @@ import functools
 
 import experiments
 from case import LOST, Case, is_error
-from rules import Difference, rule_for
+from rules import DENIALS, Difference, number_of, rule_for
 
 
 @dataclasses.dataclass
@@ -36,15 +36,21 @@ def recorded_retries(difference):
     return [retry] if (retry := difference.case.retries.get(difference.at)) else []
 
 
+def confirms(retry, difference):
+    """Returns whether MySQL answered under the experiment as Tessera did, except for a difference that a rule excuses."""
+    if retry.experiment == "own-definer-roles" and {number_of(retry.outcome), number_of(difference.tessera)} <= set(DENIALS):
+        return True  # Without its active roles, the session may be refused before it reaches the program, so the names may differ.
+    return agree(retry.outcome, difference.tessera) or rule_for(difference.with_mysql(retry.outcome))
+
+
 def excuse(difference, verdict, retries):
-    """Returns the name of the rule or experiment that excuses the difference, or None. A rule may also excuse what remains of
-    the difference under an experiment."""
+    """Returns the name of the rule or experiment that excuses the difference, or None."""
     if difference.tessera == LOST:
         return None
     if rule := rule_for(difference):
         return rule
     for retry in retries(difference):
-        if agree(retry.outcome, difference.tessera) or rule_for(difference.with_mysql(retry.outcome)):
+        if confirms(retry, difference):
             verdict.case = dataclasses.replace(verdict.case, retries={**verdict.case.retries, difference.at: retry})
             return retry.experiment
     return None

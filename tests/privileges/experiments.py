@@ -13,6 +13,7 @@ from shared import SqlError
 
 DATA_PRIVILEGES = {"SELECT", "INSERT", "UPDATE", "DELETE"}
 EXPLAINS_VIEW = re.compile(r"EXPLAIN .*\.v\d")
+TABLE_GRANT = re.compile(r"GRANT .* ON `(\w+)`\.`(\w+)` TO")
 SHOWS_GRANTS = re.compile(r"GRANTS|_PRIVILEGES|_ROLES?\b|^SET ROLE")
 
 
@@ -101,12 +102,16 @@ def replace_roles(mysql, step):
 
 
 def move_grants_to_tables(mysql, step):
-    """Replaces SELECT, INSERT, UPDATE and DELETE on databases and on *.* by the same privileges on each table and view."""
+    """Replaces SELECT, INSERT, UPDATE and DELETE on databases and on *.* by the same privileges on each table and view.
+
+    A database is left alone unless the user also holds a grant on one of its tables, because only then can MySQL overlook one."""
     tables = mysql.root.query(f"SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.TABLES WHERE TABLE_SCHEMA IN {DATABASES}")
     for user in USERS:
+        if not (mixed := {literal(grant[1]) for line in grants_of(mysql, user) if (grant := TABLE_GRANT.match(line))}):
+            continue
         replace_patterns(mysql, user, grants_of(mysql, user), rank_without_roles)
         for line in grants_of(mysql, user):
-            if not (grant := re.match(r"GRANT (.*) ON (\S+\.\*) TO", line)):
+            if not (grant := re.match(r"GRANT (.*) ON (\S+\.\*) TO", line)) or grant[2] not in ("*.*", *mixed):
                 continue
             if moved := ", ".join(DATA_PRIVILEGES if grant[1] == "ALL PRIVILEGES" else DATA_PRIVILEGES & set(grant[1].split(", "))):
                 mysql.root.query(f"REVOKE {moved} ON {grant[2]} FROM {user}")
@@ -119,13 +124,19 @@ def move_grants_to_tables(mysql, step):
 def revoke_from_reader(mysql, step):
     """Revokes the account's grants on the tables and views that the step does not name. Fewer grants must never allow more."""
     for line in grants_of(mysql, step.account) if step.account != ADMIN else ():
-        if (grant := re.match(r"GRANT .* ON `(\w+)`\.`(\w+)` TO", line)) and f"{grant[1]}.{grant[2]}" not in step.sql:
+        if (grant := TABLE_GRANT.match(line)) and f"{grant[1]}.{grant[2]}" not in step.sql:
             attempt(mysql.root, f"REVOKE ALL ON {grant[1]}.{grant[2]} FROM {step.account}")
 
 
 def use_default_roles(mysql, step):
+    """SET ROLE NONE comes first, because SET ROLE DEFAULT alone keeps the global privileges of roles if there is no default role."""
     if session := mysql.sessions.get(step.account):
-        attempt(session, "SET ROLE DEFAULT")
+        attempt(session, "SET ROLE NONE; SET ROLE DEFAULT")
+
+
+def grant_execute(mysql, step):
+    attempt(mysql.root, f"GRANT EXECUTE ON *.* TO {step.account}")
+    refresh(mysql.sessions.get(step.account))
 
 
 def after_changes(mysql, difference, *changes):
@@ -178,7 +189,17 @@ def own_definer_roles(mysql, difference):
     is_definer = difference.follows(f"^CREATE DEFINER = {account} {program}") or difference.follows(f"^CREATE {program}", account)
     if not is_definer or not difference.may_run_others:
         return None
-    return after_changes(mysql, difference, use_default_roles)
+    return after_changes(mysql, difference, empty_caches, use_default_roles)
+
+
+def functions_of_inner_views(mysql, difference):
+    """The creator of a view gets EXECUTE, which only the definer of the inner view should need."""
+    inner = re.findall(r"\w+\.v\d", difference.step.sql.partition(" AS ")[2])
+    if not re.match(r"(CREATE|ALTER) .*VIEW", difference.step.sql) or re.search(r"\.f\d\(", difference.step.sql):
+        return None
+    if not any(difference.follows(rf"^CREATE (?!.*INVOKER).*VIEW {view} ") for view in inner):
+        return None
+    return after_changes(mysql, difference, grant_execute)
 
 
 def explain_runs_functions(mysql, difference):
@@ -205,6 +226,7 @@ EXPERIMENTS = {
     "mixed-levels": mixed_levels,
     "reader-hides-columns": reader_hides_columns,
     "own-definer-roles": own_definer_roles,
+    "functions-of-inner-views": functions_of_inner_views,
     "explain-runs-functions": explain_runs_functions,
     "failed-statements": failed_statements,
 }

@@ -1,6 +1,6 @@
 """The rules that excuse a deliberate difference from MySQL by looking at the text of the case.
 
-Each rule has a row with its name in docs/reference/mysql-privileges.md. Only the last three rules excuse a statement that Tessera
+Each rule has a row with its name in docs/reference/mysql-privileges.md. Only the last four rules excuse a statement that Tessera
 runs and MySQL refuses. Every other difference in which Tessera allows more needs an experiment (experiments.py).
 """
 import dataclasses
@@ -12,7 +12,8 @@ from case import ADMIN, NO_ROWS, OK, Case, is_error
 DATABASE_DENIED, ACCOUNT_DENIED, TABLE_DENIED, COLUMN_DENIED, NEEDS_PRIVILEGE, ROUTINE_DENIED = 1044, 1045, 1142, 1143, 1227, 1370
 DENIALS = (DATABASE_DENIED, ACCOUNT_DENIED, TABLE_DENIED, COLUMN_DENIED, NEEDS_PRIVILEGE, ROUTINE_DENIED)
 NO_SUCH_DATABASE, CANNOT_REOPEN, NOT_UPDATABLE, NO_SUCH_ROUTINE, NO_EXPLAIN, VIEW_INVALID = 1049, 1137, 1288, 1305, 1345, 1356
-NAMED_TWICE, NO_SUCH_GRANT, WRONG_OBJECT, ACCOUNT_FAULT = 1066, 1147, 1347, 1396
+NAMED_TWICE, NO_SUCH_GRANT, WRONG_OBJECT, TEMPORARY_IN_VIEW, ACCOUNT_FAULT = 1066, 1147, 1347, 1352, 1396
+VIEW_READS_TARGET = 1443
 UNWRITABLE = (NOT_UPDATABLE, 1348, 1393, 1394, 1395, 1471)  # Each of these errors gives a reason why a view cannot be changed.
 
 
@@ -46,8 +47,8 @@ class Difference:
 
     @property
     def may_run_others(self):
-        """Whether the step may run a routine, a trigger, an event or a prepared statement."""
-        if re.search(r"\b[fp]\d\(|^(EXECUTE|INSERT|REPLACE|UPDATE|DELETE)", self.step.sql) or self.step.runs_event:
+        """Whether the step may run or prepare a routine, a trigger, an event or a prepared statement."""
+        if re.search(r"\b[fp]\d\(|^(EXECUTE|INSERT|REPLACE|UPDATE|DELETE|LOCK|EXPLAIN UPDATE)", self.step.sql) or self.step.runs_event:
             return True
         return bool(re.search(r"\.v\d", self.step.sql)) and self.follows(r"VIEW .*\.f\d\(")
 
@@ -96,17 +97,23 @@ def dropped_account(difference):
 def both_refuse(difference):
     """The statement fails on both servers, and Tessera's error tells the account nothing that MySQL withholds.
 
-    Where MySQL denies access, this rule never excuses an error about the existence or the structure of an object."""
+    Where MySQL denies access to a whole object, this rule never excuses an error about the existence or the structure of an object."""
     mysql, tessera = number_of(difference.mysql), number_of(difference.tessera)
     if mysql is None or tessera is None:
         return False
     names_no_more = names_of(difference.tessera) <= names_of(difference.mysql)
+    if tessera == VIEW_INVALID and mysql in (VIEW_INVALID, COLUMN_DENIED) and not re.search(r"\.v\d", difference.step.sql):
+        # A stored program uses the view. Tessera names that view, and MySQL sometimes names a table in its place.
+        if any(name[0] == "t" for name in names_of(difference.mysql)) and len(names_of(difference.tessera)) == 1:
+            return True
     if mysql == VIEW_INVALID:  # This error hides the view's contents, so Tessera may only deny access or refuse to change the view.
         return names_no_more and tessera in (*DENIALS, *UNWRITABLE)
     if mysql not in DENIALS:
         return names_no_more or tessera in (*DENIALS, VIEW_INVALID) or mysql in UNWRITABLE and tessera in UNWRITABLE
     if tessera == VIEW_INVALID:  # This error confirms that the view exists, so MySQL's error must confirm that too.
         return names_no_more and (mysql in (COLUMN_DENIED, ROUTINE_DENIED) or bool(names_of(difference.mysql)))
+    if mysql == COLUMN_DENIED and tessera in UNWRITABLE:  # The account may write other columns, so it can learn this on MySQL too.
+        return names_no_more
     return names_no_more and tessera in DENIALS
 
 
@@ -116,8 +123,12 @@ def needs_select(difference):
         return False
     if re.match(r"(CREATE|ALTER) .*VIEW", difference.step.sql):
         return difference.follows(r"GRANT (?!SELECT|CREATE VIEW|role)\w+ .*ON ")
-    if difference.runs(r"(CHECKSUM|ANALYZE|OPTIMIZE) TABLE|CREATE TABLE \S+ LIKE|NATURAL JOIN|USING \(id") and difference.follows(r"GRANT SELECT \("):
+    if difference.runs(r"(CHECKSUM|ANALYZE|OPTIMIZE|LOCK) TABLE|CREATE TABLE \S+ LIKE|NATURAL JOIN|USING \(id") and difference.follows(r"GRANT SELECT \("):
         return True
+    if re.match(r"(ANALYZE|OPTIMIZE) TABLE", difference.step.sql):
+        return difference.follows(r"GRANT INSERT \(")
+    if re.match(r"SHOW CREATE TABLE \S+\.v\d", difference.step.sql):
+        return difference.follows("GRANT SHOW VIEW")
     return re.match(r"CHECK TABLE|HANDLER|EXPLAIN .*\.v\d", difference.step.sql) or difference.runs(r"JOIN \S+ y SET")
 
 
@@ -153,6 +164,8 @@ def dropped_routine(difference):
 
 def update_semantics(difference):
     """The servers differ in which views an UPDATE can change, and in the order of its rows. Privileges play no part in this."""
+    if number_of(difference.mysql) == VIEW_READS_TARGET:
+        return difference.runs(r"UPDATE \S+ x JOIN \S+\.v\d") and difference.follows(r"VIEW .* FROM (\S+) y\) AS col_b FROM \1")
     if difference.is_refused_with(NOT_UPDATABLE):
         reads_itself_or_view = r"VIEW .* FROM ((\S+) y\) AS col_b FROM \2|\S+\.v\d x JOIN|\S+ x JOIN \S+\.v\d)"
         return difference.runs(r"UPDATE \S+\.v\d |, \S+\.v\d y SET") and difference.follows(reads_itself_or_view)
@@ -178,18 +191,20 @@ def grant_with_update(difference):
 
 
 def temporary_tables(difference):
-    """The statement names a temporary table of its own session, on which no privilege is needed."""
+    """The statement uses a temporary table of its own session, on which no privilege is needed."""
     mysql, tessera = number_of(difference.mysql), number_of(difference.tessera)
 
     def is_on_own_table(pattern):
-        table = re.match(pattern, difference.step.sql)
-        return table and difference.follows(f"CREATE TEMPORARY TABLE {table[1]} ", difference.step.account)
+        """The group of the pattern holds the table's name. Without a group, any table of the statement counts."""
+        match = re.match(pattern, difference.step.sql)
+        tables = match and (match.groups() or re.findall(r"\w+\.\w+", difference.step.sql))
+        return any(difference.follows(f"CREATE TEMPORARY TABLE {table} ", difference.step.account) for table in tables or ())
 
     if mysql == tessera == CANNOT_REOPEN:
         return True
-    return (tessera == WRONG_OBJECT and is_on_own_table(r"ALTER VIEW \w+\.t\d .* FROM (\S+)")
+    return (mysql == TABLE_DENIED and tessera in (WRONG_OBJECT, TEMPORARY_IN_VIEW) and is_on_own_table(r"(?:CREATE|ALTER) .*VIEW ")
             or mysql is None and is_on_own_table(r"SHOW COLUMNS FROM (\S+)")
-            or mysql == CANNOT_REOPEN and is_on_own_table(r"UPDATE (\S+) SET col_a = \S+\.f\d\(")
+            or mysql == CANNOT_REOPEN and difference.may_run_others and difference.follows("^CREATE TEMPORARY", difference.step.account)
             or mysql == NO_SUCH_DATABASE and is_on_own_table(r"ALTER TABLE (\S+)")
             or mysql == NAMED_TWICE and is_on_own_table(r"CREATE TABLE (\S+) LIKE \1"))
 
@@ -217,10 +232,10 @@ RULES = {
     "password-in-procedure": password_in_procedure,
     "missing-account": missing_account,
     "dropped-routine": dropped_routine,
-    "update-semantics": update_semantics,
     "locks-through-views": locks_through_views,
     "nested-system-user": nested_system_user,
     "grant-with-update": grant_with_update,
+    "update-semantics": update_semantics,
     "temporary-tables": temporary_tables,
     "revoke-references": revoke_references,
     "grant-on-invalid-view": grant_on_invalid_view,
