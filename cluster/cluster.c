@@ -44,17 +44,17 @@ struct cluster *cluster_open(const struct cluster_options *options, uint64_t now
     route_open(&cluster->route, options->source);
     rpc_table_open(&cluster->rpcs, options->source);
     leader_checks_open(&cluster->leader_checks, options->source);
-    spread_open(&cluster->spread, options->source);
+    read_balancer_open(&cluster->read_balancer, options->source);
     schemas_open(&cluster->schemas, options->source);
     cluster->schemas.skips_changes = options->skips_changes != 0;
     snapshots_open(&cluster->snapshots);
     low_watermark_open(&cluster->low_watermark);
-    name_claims_open(&cluster->name_claims, options->source);
+    name_requests_open(&cluster->name_requests, options->source);
     struct list *lists[] = {
         &cluster->open_calls,     &cluster->free_calls,      &cluster->open_scans,
         &cluster->txns,           &cluster->free_txns,       &cluster->free_scans,
         &cluster->free_parts,     &cluster->free_committers, &cluster->committers,
-        &cluster->change_waiters, &cluster->consultations};
+        &cluster->change_waiters, &cluster->incoming_queries};
     for (size_t i = 0; i < ARRAY_COUNT(lists); i++) list_open(lists[i]);
     map_open(&cluster->sequences.counters, options->source);
     map_open(&cluster->statistics, options->source);
@@ -71,10 +71,10 @@ void cluster_close(struct cluster *cluster) {
     scans_close(cluster);
     committers_close(cluster);
     statistics_close(cluster);
-    name_claims_close(&cluster->name_claims);
+    name_requests_close(&cluster->name_requests);
     map_close(&cluster->sequences.counters);
     schemas_close(&cluster->schemas);
-    spread_close(&cluster->spread);
+    read_balancer_close(&cluster->read_balancer);
     leader_checks_close(&cluster->leader_checks);
     rpc_table_close(&cluster->rpcs);
     route_close(&cluster->route);
@@ -109,7 +109,7 @@ struct message *cluster_message(struct cluster *cluster, enum message_kind kind,
     header->from_node = cluster->options.node;
     header->from_incarnation = cluster->incarnation;
     header->to_node = to_node;
-    header->shown = cluster->shown;
+    header->timestamp_seen = cluster->timestamp_seen;
     cluster->request_count++;
     return message;
 }
@@ -206,13 +206,14 @@ enum status cluster_wait_ready(struct cluster *cluster, struct waiter *waiter,
 /* ---- events ---- */
 
 void cluster_on_rpc_done(struct cluster *cluster, struct rpc *rpc) {
-    if (rpc->state == RPC_ANSWERED) cluster->shown = MAX(cluster->shown, rpc->answer.header.shown);
+    if (rpc->state == RPC_ANSWERED)
+        cluster->timestamp_seen = MAX(cluster->timestamp_seen, rpc->answer.header.timestamp_seen);
     switch ((enum rpc_owner)rpc->owner) {
     case RPC_OF_FIBER: waiter_wake(rpc->waiter); return;
     case RPC_OF_COMMITTER: committer_on_answer(rpc); return;
     case RPC_OF_SNAPSHOT: snapshot_on_answer(cluster); return;
     case RPC_OF_REPORT: snapshot_on_reported(cluster); return;
-    case RPC_OF_NAMED_LOCK: name_claims_on_answer(cluster, rpc); return;
+    case RPC_OF_NAMED_LOCK: name_requests_on_answer(cluster, rpc); return;
     case RPC_OF_STATISTICS: statistics_on_answer(cluster, rpc); return;
     case RPC_OF_SEQUENCE: sequences_on_answer(cluster, rpc); return;
     }
@@ -225,7 +226,7 @@ static void on_answer(struct cluster *cluster, const struct message *message) {
         leader_check_on_reply(cluster, message);
         return;
     }
-    spread_hear(&cluster->spread, &message->header, cluster->now_us);
+    read_balancer_note_load(&cluster->read_balancer, &message->header, cluster->now_us);
     struct rpc *rpc = rpc_on_answer(cluster, message);
     if (rpc != NULL) cluster_on_rpc_done(cluster, rpc);
 }
@@ -254,9 +255,9 @@ static void on_peer(struct cluster *cluster, const struct peer *peer) {
 
 /* Requests the whole dictionary after an update was lost or reordered, by reporting version 0 to
  * the controller. If that cannot be sent now, it is sent after the next registration. */
-static void cluster_ask_for_whole(struct cluster *cluster) {
-    cluster->is_whole_to_ask = cluster->incarnation == 0 || !cluster_sees_meta(cluster);
-    if (cluster->is_whole_to_ask) return;
+static void cluster_request_dictionary(struct cluster *cluster) {
+    cluster->needs_dictionary = cluster->incarnation == 0 || !cluster_sees_meta(cluster);
+    if (cluster->needs_dictionary) return;
     struct message *message = cluster_message(cluster, MESSAGE_LEARNED, cluster->options.meta_node);
     message->learned =
         (struct learned){cluster->options.node, 0, schemas_in_use(&cluster->schemas)};
@@ -277,7 +278,7 @@ static void on_registered(struct cluster *cluster, const struct registered *regi
     }
     cluster->register_at_us = UINT64_MAX;
     cluster_report_schema(cluster);
-    if (cluster->is_whole_to_ask) cluster_ask_for_whole(cluster);
+    if (cluster->needs_dictionary) cluster_request_dictionary(cluster);
     snapshot_on_configuration(cluster);
     cluster_changed(cluster);
 }
@@ -285,7 +286,7 @@ static void on_registered(struct cluster *cluster, const struct registered *regi
 /* Registers as a new incarnation, because the controller has declared this daemon dead. The shards
  * resolve or roll back the old incarnation's transactions, so the daemon drops its state for them
  * (V5). */
-static void cluster_begin_anew(struct cluster *cluster) {
+static void cluster_reregister(struct cluster *cluster) {
     cluster->incarnation = 0;
     cluster->nonce = random_u64(&cluster->random);
     uint32_t cursor = 0;
@@ -299,7 +300,7 @@ static void cluster_begin_anew(struct cluster *cluster) {
     committers_forget(cluster);
     snapshot_forget(cluster);
     sequences_forget(cluster);
-    name_claims_lose(cluster);
+    name_requests_lose(cluster);
     cluster->schemas.reported_version = 0;
     cluster_register(cluster);
 }
@@ -316,7 +317,7 @@ static void on_configuration(struct cluster *cluster, const struct message *mess
     const struct configuration *pushed = &message->configuration;
     if (route_take(&cluster->route, pushed->configuration, pushed->revision) != STATUS_OK) return;
     if (cluster->incarnation != 0 && cluster_incarnation_is_over(cluster, cluster->incarnation)) {
-        cluster_begin_anew(cluster);
+        cluster_reregister(cluster);
     } else {
         sequences_on_configuration(cluster);
         cluster_lose_outdated(cluster);
@@ -328,7 +329,7 @@ static void on_configuration(struct cluster *cluster, const struct message *mess
     cluster_changed(cluster);
 }
 
-static void cluster_ask_for_part(struct cluster *cluster) {
+static void cluster_request_part(struct cluster *cluster) {
     struct message *message =
         cluster_message(cluster, MESSAGE_DICTIONARY_NEXT, cluster->options.meta_node);
     message->header.request_id = cluster->schemas.transfer_id;
@@ -338,12 +339,12 @@ static void cluster_ask_for_part(struct cluster *cluster) {
 static void on_dictionary(struct cluster *cluster, const struct message *message) {
     enum status status =
         schemas_take(&cluster->schemas, &message->dictionary, message->header.request_id);
-    if (status == STATUS_BUSY) cluster_ask_for_part(cluster);
+    if (status == STATUS_BUSY) cluster_request_part(cluster);
     if (status == STATUS_BUSY || status == STATUS_END) return;
     /* Force a report, because the controller expects a reply to every dictionary update. */
     cluster->schemas.reported_version = 0;
-    if (status == STATUS_OLD_SCHEMA || cluster->is_whole_to_ask)
-        cluster_ask_for_whole(cluster);
+    if (status == STATUS_OLD_SCHEMA || cluster->needs_dictionary)
+        cluster_request_dictionary(cluster);
     else
         cluster_report_schema(cluster);
     if (status == STATUS_OK) cluster_changed(cluster);
@@ -385,9 +386,9 @@ static void on_deadline(struct cluster *cluster) {
     if (cluster->retry_at_us <= cluster->now_us) {
         cluster->retry_at_us = UINT64_MAX;
         committers_on_deadline(cluster);
-        name_claims_retry(cluster);
+        name_requests_retry(cluster);
     }
-    if (cluster->leader_checks.look_at_us <= cluster->now_us) leader_checks_review(cluster);
+    if (cluster->leader_checks.review_at_us <= cluster->now_us) leader_checks_review(cluster);
     snapshot_on_deadline(cluster);
     low_watermark_on_deadline(cluster);
 }
@@ -395,7 +396,7 @@ static void on_deadline(struct cluster *cluster) {
 static void cluster_set_deadline(struct cluster *cluster) {
     uint64_t at_us = MIN(cluster->register_at_us, cluster->retry_at_us);
     at_us = MIN(at_us, MIN(cluster->snapshots.report_at_us, cluster->low_watermark.report_at_us));
-    effects_deadline(cluster->out, MIN(at_us, cluster->leader_checks.look_at_us));
+    effects_deadline(cluster->out, MIN(at_us, cluster->leader_checks.review_at_us));
 }
 
 void cluster_step(struct cluster *cluster, const struct event *event, struct effects *out) {

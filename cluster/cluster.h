@@ -172,22 +172,22 @@ struct schema_cursor schema_seek_object(const struct schema *schema, struct slic
 /* The temporary tables of one session. Their rows are in the SQL daemon's memory, but they are read
  * and written through the same scan and write functions as other tables. They are not in the
  * dictionary, so the session looks their names up here. */
-struct locals;
+struct temp_tables;
 /* The tables draw their memory from `source`. If that is a meter, they respect its limit. */
-struct locals *locals_open(struct cluster *cluster, struct chunk_source *source);
+struct temp_tables *temp_tables_open(struct cluster *cluster, struct chunk_source *source);
 /* Frees all the tables. The session must have no open transaction. */
-void locals_close(struct locals *locals);
+void temp_tables_close(struct temp_tables *temp_tables);
 /* Creates a temporary table from a copy of `definition`. The name must be unused. Returns NULL if
  * memory is exhausted, which is ER_RECORD_FILE_FULL (1114). */
-const struct table *local_table_create(struct locals *locals,
-                                       const struct table_definition *definition);
+const struct table *temp_table_create(struct temp_tables *temp_tables,
+                                      const struct table_definition *definition);
 /* Drops a table on which no scan is open. A later rollback does not bring it back. */
-void local_table_drop(struct locals *locals, const struct table *table);
-void local_table_rename(struct locals *locals, const struct table *table, struct slice database,
-                        struct slice name);
+void temp_table_drop(struct temp_tables *temp_tables, const struct table *table);
+void temp_table_rename(struct temp_tables *temp_tables, const struct table *table,
+                       struct slice database, struct slice name);
 /* Returns the session's temporary table of this name, or NULL. */
-const struct table *local_table_find(const struct locals *locals, struct slice database,
-                                     struct slice name);
+const struct table *temp_table_find(const struct temp_tables *temp_tables, struct slice database,
+                                    struct slice name);
 
 /* A schema change that waits for the caller to do its part. After DDL_REBUILD_TABLE or
  * DDL_EXCHANGE_PARTITION, the caller must copy the rows into a new table. After a DDL_ALTER_TABLE
@@ -699,7 +699,7 @@ MUST_USE enum status cluster_sequence_peek(struct cluster *cluster, struct waite
 struct named_lock_owner {
     uint64_t id; /* The id must be unique among all sessions of the cluster. */
     struct waiter *waiter;
-    struct list claims;
+    struct list requests;
     /* The daemon was declared dead while the session held a lock. The waiter has been cancelled
      * with CANCEL_CONNECTION, and the session must not run another statement. */
     bool has_lost;

@@ -30,16 +30,17 @@ struct cluster {
     uint64_t nonce; /* Identifies the registration request, so that a repeated one is recognized. */
     uint64_t register_at_us, retry_at_us;
     /* The daemon needs the whole dictionary, but could not tell the controller yet. */
-    bool is_whole_to_ask;
-    uint64_t shown; /* The largest timestamp in any reply so far. Every request carries it (T4). */
+    bool needs_dictionary;
+    uint64_t
+        timestamp_seen; /* The largest timestamp in any reply so far. Every request carries it (T4). */
     struct route route;
     struct rpc_table rpcs;
     struct leader_checks leader_checks;
-    struct spread spread;
+    struct read_balancer read_balancer;
     struct schemas schemas;
     struct snapshots snapshots;
     struct watermark_tracker low_watermark;
-    struct name_claims name_claims;
+    struct name_requests name_requests;
     struct sequences sequences;
     struct list txns; /* All open transactions. */
     struct list free_txns, free_scans, free_parts, free_committers;
@@ -47,16 +48,16 @@ struct cluster {
     struct list committers;
     struct list change_waiters; /* The fibers that wait in cluster_wait_change. */
     /* Queries from other SQL daemons that the answering fiber has not taken yet. */
-    struct list consultations;
+    struct list incoming_queries;
     uint32_t incoming_query_count;
-    struct waiter *peer_answer; /* The fiber that waits in cluster_next_peer_query, or NULL. */
-    struct map statistics;      /* Maps a table id to its struct statistics_entry. */
+    struct waiter *query_waiter; /* The fiber that waits in cluster_next_peer_query, or NULL. */
+    struct map statistics;       /* Maps a table id to its struct statistics_entry. */
     /* The number of unanswered STATISTICS requests, for all tables together. */
-    uint32_t statistics_asked;
+    uint32_t statistics_pending;
     /* The cursor in `statistics` at which the search for entries of dropped tables continues. */
-    uint64_t statistics_hand;
+    uint64_t statistics_cursor;
     /* The number of temporary tables created so far, from which their ids are derived. */
-    uint64_t local_count;
+    uint64_t temp_table_count;
     uint64_t commit_count, abort_count, request_count;
 };
 

@@ -323,7 +323,7 @@ enum status placement_propose(struct controller *controller, struct decision *de
     if (shard->term != message->header.term || shard->version != message->header.config_version)
         return STATUS_OLD_TERM; /* R2 */
     switch ((enum proposal_kind)propose->proposal_kind) {
-    case PROPOSAL_LIST: return propose_list(decision, shard, propose);
+    case PROPOSAL_ADD_IN_SYNC: return propose_list(decision, shard, propose);
     case PROPOSAL_REMOVE_IN_SYNC: return propose_remove_in_sync(decision, shard, propose);
     case PROPOSAL_SYNC:
         if (shard->durability == DURABILITY_SYNC) return STATUS_OK;

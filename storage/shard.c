@@ -177,7 +177,7 @@ void shard_on_request(struct shard *shard, const struct message *message, struct
     case MESSAGE_NAMED_LOCK:
     case MESSAGE_FETCH:
     case MESSAGE_FENCE: system_on_message(shard, message, out); return;
-    case MESSAGE_COVER: backup_read_on_cover(shard, message, out); return;
+    case MESSAGE_READ_INDEX: backup_read_on_cover(shard, message, out); return;
     case MESSAGE_LOCK_WAITS: wait_list_on_request(shard, message, out); return;
     case MESSAGE_LOW_WATERMARK: shard_on_low_watermark(shard, message, out); return;
     case MESSAGE_STATISTICS: shard_on_statistics(shard, message, out); return;
@@ -232,10 +232,10 @@ void shard_on_message(struct shard *shard, const struct message *message, struct
     case MESSAGE_HAS_REVISION: system_on_has_revision(shard, &message->has_revision); return;
     case MESSAGE_FENCED: shard_on_fenced(shard, message, out); return;
     case MESSAGE_CHECK_LEADER: leader_check_on_request(shard, message, out); return;
-    case MESSAGE_COVERED: backup_read_on_covered(shard, message); return;
+    case MESSAGE_READ_INDEX_REPLY: backup_read_on_covered(shard, message); return;
     case MESSAGE_READ: shard_on_read(shard, message, out); return;
     case MESSAGE_LOCK_WAITS:
-    case MESSAGE_COVER:
+    case MESSAGE_READ_INDEX:
     case MESSAGE_WRITE:
     case MESSAGE_CHANGE:
     case MESSAGE_ROLL_BACK:

@@ -61,7 +61,7 @@ enum peer_state { PEER_OPEN = 1, PEER_CLOSED = 2, PEER_DEAD = 3 };
 /* PROPOSE: a shard's primary -> controller. It asks to add a replica to the in-sync set, to remove
  * one, or to change the shard's durability mode (R1, R2, R7). The reply is DECIDED. The controller
  * also pushes the resulting configuration in a CONFIGURATION message. */
-enum proposal_kind { PROPOSAL_LIST = 1, PROPOSAL_REMOVE_IN_SYNC = 2, PROPOSAL_SYNC = 3 };
+enum proposal_kind { PROPOSAL_ADD_IN_SYNC = 1, PROPOSAL_REMOVE_IN_SYNC = 2, PROPOSAL_SYNC = 3 };
 #define PROPOSE_FIELDS(F) F(u8, proposal_kind) F(u16, node) F(u32, node_incarnation)
 #define DECIDED_FIELDS(F) F(u8, status) F(u8, proposal_kind) F(u16, node) F(u32, node_incarnation)
 

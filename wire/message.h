@@ -76,8 +76,8 @@
     M(67, COPIED, copied, COPIED_FIELDS)                                                           \
     M(68, CHECK_LEADER, check_leader, CHECK_LEADER_FIELDS)                                         \
     M(69, LEADER_CHECKED, leader_checked, LEADER_CHECKED_FIELDS)                                   \
-    M(70, COVER, cover, COVER_FIELDS)                                                              \
-    M(71, COVERED, covered, COVERED_FIELDS)                                                        \
+    M(70, READ_INDEX, read_index, READ_INDEX_FIELDS)                                               \
+    M(71, READ_INDEX_REPLY, read_index_reply, READ_INDEX_REPLY_FIELDS)                             \
     M(111, CHALLENGE, challenge, CHALLENGE_FIELDS)                                                 \
     M(80, HELLO, hello, HELLO_FIELDS)                                                              \
     M(81, PEER, peer, PEER_FIELDS)                                                                 \
@@ -131,8 +131,8 @@ enum message_kind { MESSAGE_LIST(MESSAGE_ENUM) };
     F(u32, map_version)                                                                            \
     F(u32, schema_version)                                                                         \
     F(u64, request_id)                                                                             \
-    F(u64, shown)                                                                                  \
-    F(u64, fence) F(u8, is_witnessed) F(u8, busy_percent) F(u16, spare) F(u32, reserved)
+    F(u64, timestamp_seen)                                                                         \
+    F(u64, fence) F(u8, caller_checks_leader) F(u8, busy_percent) F(u16, spare) F(u32, reserved)
 MESSAGE_STRUCT(message_header, HEADER_FIELDS)
 
 #define MESSAGE_HEADER_BYTES 64

@@ -56,8 +56,8 @@
 /* READ_INDEX: backup -> primary. The backup has received reads at snapshots up to `snapshot`, and
  * asks for a read index, as a follower does in Raft (T11). The reply, READ_INDEX_REPLY, says that
  * every commit which those reads may see is in the log up to `position`. */
-#define COVER_FIELDS(F)   F(u64, snapshot)
-#define COVERED_FIELDS(F) F(u8, status) F(u64, position)
+#define READ_INDEX_FIELDS(F)       F(u64, snapshot)
+#define READ_INDEX_REPLY_FIELDS(F) F(u8, status) F(u64, position)
 
 MESSAGE_STRUCT(append, APPEND_FIELDS)
 MESSAGE_STRUCT(confirm, CONFIRM_FIELDS)
@@ -67,7 +67,7 @@ MESSAGE_STRUCT(copy, COPY_FIELDS)
 MESSAGE_STRUCT(copied, COPIED_FIELDS)
 MESSAGE_STRUCT(check_leader, CHECK_LEADER_FIELDS)
 MESSAGE_STRUCT(leader_checked, LEADER_CHECKED_FIELDS)
-MESSAGE_STRUCT(cover, COVER_FIELDS)
-MESSAGE_STRUCT(covered, COVERED_FIELDS)
+MESSAGE_STRUCT(read_index, READ_INDEX_FIELDS)
+MESSAGE_STRUCT(read_index_reply, READ_INDEX_REPLY_FIELDS)
 
 #endif

@@ -24,14 +24,14 @@ struct backfill {
     struct cluster *cluster;
     struct waiter *waiter;
     const struct table *table;
-    const struct hidden_table *hidden;
+    const struct index_table *index_table;
     uint32_t index;
     struct entry_table entry;
     struct call_arena *batch_call, *position_call;
     struct arena *batch_arena, *position_arena;
     struct slice position; /* The primary key of the last finished row, or empty at the start. */
     struct row_write writes[FILL_ROWS];
-    struct slice hidden_keys[FILL_ROWS];
+    struct slice entry_keys[FILL_ROWS];
     uint32_t count;
 };
 
@@ -39,7 +39,7 @@ static void backfill_open(struct backfill *backfill, struct cluster *cluster, st
                           const struct table *table, uint32_t index) {
     *backfill =
         (struct backfill){.cluster = cluster, .waiter = waiter, .table = table, .index = index};
-    backfill->hidden = &schema_table_of(table)->hidden[index];
+    backfill->index_table = &schema_table_of(table)->index_tables[index];
     entry_table_open(&backfill->entry, table, index);
     backfill->batch_call = call_arena_take(cluster);
     backfill->position_call = call_arena_take(cluster);
@@ -56,12 +56,12 @@ static void backfill_close(struct backfill *backfill) {
 static void backfill_add(struct backfill *backfill, struct slice row) {
     struct buffer entry = buffer_of(backfill->batch_arena), key = buffer_of(backfill->batch_arena);
     if (key_row_has_null(backfill->table->index_keys[backfill->index], row)) return;
-    stub_project(backfill->table->layout, row, backfill->hidden->base_columns,
-                 backfill->hidden->layout, &entry);
-    key_of_row(backfill->hidden->key, buffer_slice(&entry), &key);
+    stub_project(backfill->table->layout, row, backfill->index_table->base_columns,
+                 backfill->index_table->layout, &entry);
+    key_of_row(backfill->index_table->key, buffer_slice(&entry), &key);
     backfill->writes[backfill->count] =
         (struct row_write){.kind = ROW_INSERT, .row = buffer_slice(&entry)};
-    backfill->hidden_keys[backfill->count++] = buffer_slice(&key);
+    backfill->entry_keys[backfill->count++] = buffer_slice(&key);
 }
 
 /* Locks and reads the next rows, and collects their index entries. Sets *last_out to the primary
@@ -107,7 +107,7 @@ static enum status backfill_read(struct backfill *backfill, struct txn *txn,
  * batch. Returns DUPLICATE if an entry belongs to another row (BACKFILL-1). */
 static enum status backfill_compare(struct backfill *backfill, struct txn *txn) {
     struct buffer points = buffer_of(backfill->batch_arena);
-    for (uint32_t i = 0; i < backfill->count; i++) pack_point(&points, backfill->hidden_keys[i]);
+    for (uint32_t i = 0; i < backfill->count; i++) pack_point(&points, backfill->entry_keys[i]);
     struct scan_spec spec = {.table = &backfill->entry.schema_table.table,
                              .position_kind = POSITION_POINTS,
                              .positions = buffer_slice(&points),

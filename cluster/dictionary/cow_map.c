@@ -10,7 +10,7 @@
 #define BLOCK_ENTRIES 128
 
 struct cow_map_block {
-    uint32_t foreign_key_count;
+    uint32_t ref_count;
     uint32_t count;
     struct schema_entry *entries[BLOCK_ENTRIES];
 };
@@ -32,7 +32,7 @@ struct schema_entry *schema_entry_make(struct chunk_source *source,
                                        const struct schema_entry *entry) {
     struct schema_entry *made = source->take(source, entry_bytes(entry));
     uint8_t *to = made->kept;
-    *made = (struct schema_entry){.foreign_key_count = 1, .table_id = entry->table_id};
+    *made = (struct schema_entry){.ref_count = 1, .table_id = entry->table_id};
     made->database = entry_keep(&to, entry->database);
     made->name = entry_keep(&to, entry->name);
     made->bytes = entry_keep(&to, entry->bytes);
@@ -40,8 +40,8 @@ struct schema_entry *schema_entry_make(struct chunk_source *source,
 }
 
 void schema_entry_release(struct chunk_source *source, struct schema_entry *entry) {
-    CHECK(entry->foreign_key_count > 0);
-    if (--entry->foreign_key_count > 0) return;
+    CHECK(entry->ref_count > 0);
+    if (--entry->ref_count > 0) return;
     if (entry->table != NULL) schema_table_close(entry->table);
     source->give(source, entry, entry_bytes(entry));
 }
@@ -50,14 +50,14 @@ void schema_entry_release(struct chunk_source *source, struct schema_entry *entr
 
 static struct cow_map_block *block_make(struct cow_map *cow_map) {
     struct cow_map_block *block = cow_map->source->take(cow_map->source, sizeof *block);
-    block->foreign_key_count = 1;
+    block->ref_count = 1;
     block->count = 0;
     return block;
 }
 
 static void block_release(struct cow_map *cow_map, struct cow_map_block *block) {
-    CHECK(block->foreign_key_count > 0);
-    if (--block->foreign_key_count > 0) return;
+    CHECK(block->ref_count > 0);
+    if (--block->ref_count > 0) return;
     for (uint32_t i = 0; i < block->count; i++)
         schema_entry_release(cow_map->source, block->entries[i]);
     cow_map->source->give(cow_map->source, block, sizeof *block);
@@ -66,12 +66,12 @@ static void block_release(struct cow_map *cow_map, struct cow_map_block *block) 
 /* Returns the block for writing, after copying it if another map shares it (COW-MAP-2). */
 static struct cow_map_block *block_own(struct cow_map *cow_map, uint32_t number) {
     struct cow_map_block *block = cow_map->blocks[number];
-    if (block->foreign_key_count == 1) return block;
+    if (block->ref_count == 1) return block;
     struct cow_map_block *own = block_make(cow_map);
     own->count = block->count;
     for (uint32_t i = 0; i < block->count; i++) {
         own->entries[i] = block->entries[i];
-        own->entries[i]->foreign_key_count++;
+        own->entries[i]->ref_count++;
     }
     block_release(cow_map, block);
     cow_map->blocks[number] = own;
@@ -119,7 +119,7 @@ void cow_map_copy(struct cow_map *cow_map, const struct cow_map *from) {
     size_t size = from->block_count * sizeof *from->blocks;
     cow_map->blocks = cow_map->source->take(cow_map->source, size);
     memcpy(cow_map->blocks, from->blocks, size);
-    for (uint32_t i = 0; i < cow_map->block_count; i++) cow_map->blocks[i]->foreign_key_count++;
+    for (uint32_t i = 0; i < cow_map->block_count; i++) cow_map->blocks[i]->ref_count++;
 }
 
 void cow_map_close(struct cow_map *cow_map) {
@@ -198,7 +198,7 @@ void cow_map_remove(struct cow_map *cow_map, const struct schema_entry *key) {
 
 void cow_map_put(struct cow_map *cow_map, struct schema_entry *entry) {
     /* Take the reference first, because the entry that is replaced may be this same one. */
-    entry->foreign_key_count++;
+    entry->ref_count++;
     cow_map_remove(cow_map, entry);
     if (cow_map->block_count == 0) { /* The first block is created with its entry (COW-MAP-1). */
         struct cow_map_block *first = block_make(cow_map);

@@ -19,7 +19,7 @@ struct schema_table;
 /* A database, table or other object in the encoding that the controller sent. Only `table` and the
  * reference count ever change. */
 struct schema_entry {
-    uint32_t foreign_key_count;  /* The reference count. */
+    uint32_t ref_count;          /* The reference count. */
     uint64_t table_id;           /* 0 if the entry is not about a table. */
     struct slice database, name; /* `name` is empty for a database. */
     /* The encoded table definition, or the contents of an object or of a database's options. */

@@ -68,7 +68,7 @@ struct ddl_call {
 };
 
 /* Sends the request until the controller replies, and stores the reply in call->done. */
-static enum status ddl_ask(struct ddl_call *call) {
+static enum status ddl_request(struct ddl_call *call) {
     struct cluster *cluster = call->cluster;
     uint64_t gone_since_us = 0;
     while (true) {
@@ -120,9 +120,9 @@ static bool ddl_defer_kill(struct ddl_call *call) {
 
 /* Exchanges requests with the controller until its reply is final. After BUSY it backfills the new
  * unique indexes and continues, unless the caller does that work. */
-static enum status ddl_converse(struct ddl_call *call) {
+static enum status ddl_exchange(struct ddl_call *call) {
     while (true) {
-        enum status status = ddl_ask(call);
+        enum status status = ddl_request(call);
         if (status == STATUS_CANCELLED) {
             if (!call->is_sent && !call->ignores_kill) return status;
             if (!ddl_defer_kill(call)) return STATUS_UNKNOWN_OUTCOME;
@@ -158,7 +158,7 @@ static enum status ddl_await(struct ddl_call *call) {
 
 static enum status ddl_run(struct ddl_call *call) {
     struct waiter *waiter = call->waiter;
-    enum status status = ddl_converse(call);
+    enum status status = ddl_exchange(call);
     if (status == STATUS_OK) status = ddl_await(call);
     if (call->killed > waiter->cancel) waiter_cancel(waiter, call->killed);
     return status;

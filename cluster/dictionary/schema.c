@@ -19,14 +19,15 @@ void schemas_open(struct schemas *schemas, struct chunk_source *source) {
 
 /* ---- tables ---- */
 
-static void hidden_open(struct schema_table *entry, uint32_t index, struct arena *arena) {
-    struct hidden_table *hidden = &entry->hidden[index];
+static void index_table_open(struct schema_table *entry, uint32_t index, struct arena *arena) {
+    struct index_table *index_table = &entry->index_tables[index];
     struct table_definition *definition =
-        table_of_unique_index(entry->table.definition, index, arena, &hidden->base_columns);
-    hidden->layout = row_layout_of_table(definition, arena);
-    hidden->key = key_layout_of_index(definition, 0, hidden->layout, KEY_INDEX_PARTS, arena);
-    hidden->partition = key_layout_of_partition(definition, hidden->layout, arena);
-    hidden->definition = definition;
+        table_of_unique_index(entry->table.definition, index, arena, &index_table->base_columns);
+    index_table->layout = row_layout_of_table(definition, arena);
+    index_table->key =
+        key_layout_of_index(definition, 0, index_table->layout, KEY_INDEX_PARTS, arena);
+    index_table->partition = key_layout_of_partition(definition, index_table->layout, arena);
+    index_table->definition = definition;
     entry->has_unique = true;
 }
 
@@ -43,8 +44,8 @@ static struct schema_table *table_open(const struct schema *schema, struct slice
     struct row_layout *layout = row_layout_of_table(definition, &arena);
     const struct key_layout **keys =
         arena_array(&arena, const struct key_layout *, definition->index_count);
-    entry->hidden = arena_array(&arena, struct hidden_table, definition->index_count);
-    memset(entry->hidden, 0, definition->index_count * sizeof *entry->hidden);
+    entry->index_tables = arena_array(&arena, struct index_table, definition->index_count);
+    memset(entry->index_tables, 0, definition->index_count * sizeof *entry->index_tables);
     bool is_system = slice_equal(definition->database, SLICE_LITERAL("mysql"));
     entry->table = (struct table){
         .definition = definition,
@@ -57,7 +58,7 @@ static struct schema_table *table_open(const struct schema *schema, struct slice
                                                      &arena, &entry->table.child_keys);
     for (uint32_t i = 0; i < definition->index_count; i++) {
         keys[i] = key_layout_of_index(definition, i, layout, KEY_INDEX_PARTS, &arena);
-        if (definition->indexes[i].kind == INDEX_UNIQUE) hidden_open(entry, i, &arena);
+        if (definition->indexes[i].kind == INDEX_UNIQUE) index_table_open(entry, i, &arena);
     }
     entry->table.partitions = partition_rule_of(definition, layout, &arena);
     entry->counts = &schema->schemas->counts;
@@ -89,7 +90,7 @@ static const struct table *entry_table(const struct schema *schema, struct schem
 
 static struct schema *schema_make(struct schemas *schemas, uint32_t version) {
     struct schema *schema = schemas->source->take(schemas->source, sizeof *schema);
-    *schema = (struct schema){.version = version, .foreign_key_count = 1, .schemas = schemas};
+    *schema = (struct schema){.version = version, .ref_count = 1, .schemas = schemas};
     cow_map_open(&schema->tables, schemas->source, COW_MAP_BY_NAME);
     cow_map_open(&schema->ids, schemas->source, COW_MAP_BY_ID);
     cow_map_open(&schema->databases, schemas->source, COW_MAP_BY_NAME);
@@ -121,9 +122,9 @@ static void schema_free(struct schemas *schemas, struct schema *schema) {
     schemas->source->give(schemas->source, schema, sizeof *schema);
 }
 
-static void schema_let_go(struct schemas *schemas, struct schema *schema) {
-    CHECK(schema->foreign_key_count > 0);
-    if (--schema->foreign_key_count > 0) return;
+static void schema_unref(struct schemas *schemas, struct schema *schema) {
+    CHECK(schema->ref_count > 0);
+    if (--schema->ref_count > 0) return;
     list_remove(&schema->link);
     schema_free(schemas, schema);
 }
@@ -135,7 +136,7 @@ static void schemas_set_newest(struct schemas *schemas, struct schema *schema) {
     list_push_last(&schemas->versions, &schema->link);
     schemas->newest = schema;
     schemas->opened_count = 0;
-    if (old != NULL) schema_let_go(schemas, old);
+    if (old != NULL) schema_unref(schemas, old);
 }
 
 static void schemas_drop_partial(struct schemas *schemas) {
@@ -226,7 +227,7 @@ static void note_name(struct constraint_notes *notes, enum constraint_kind kind,
 
 /* Replaces the entry of the foreign key's parent table by an undecoded one, so that its list of
  * child keys is built again (DICTIONARY-SCHEMA-4). */
-static void parent_begin_anew(struct schema *schema,
+static void parent_invalidate(struct schema *schema,
                               const struct foreign_key_definition *foreign_key) {
     struct schema_entry key = {.database = foreign_key->database, .name = foreign_key->table};
     const struct schema_entry *parent = cow_map_find(&schema->tables, &key);
@@ -246,7 +247,7 @@ static void note_foreign_key(struct constraint_notes *notes, uint32_t place) {
         .name = child_key_lookup_key(foreign_key->table, &child_key, &notes->arena)};
     note_name(notes, CONSTRAINT_FOREIGN_KEY, foreign_key->name);
     note_entry(notes, &notes->schema->child_keys, &key);
-    parent_begin_anew(notes->schema, foreign_key);
+    parent_invalidate(notes->schema, foreign_key);
 }
 
 static void note_constraints(struct schema *schema, const struct schema_entry *entry,
@@ -304,7 +305,7 @@ uint64_t schema_constraint(const struct schema *schema, struct slice database,
 static void table_remove(struct schema *schema, struct schema_entry *entry) {
     if (entry == NULL) return;
     /* Keep the entry alive, because it is also the key for the removals. */
-    entry->foreign_key_count++;
+    entry->ref_count++;
     cow_map_remove(&schema->tables, entry);
     cow_map_remove(&schema->ids, entry);
     note_constraints(schema, entry, NOTING_REMOVE);
@@ -313,7 +314,7 @@ static void table_remove(struct schema *schema, struct schema_entry *entry) {
 
 /* Empties the cache of decoded tables, by replacing the newest version with a copy in which no
  * table is decoded (DICTIONARY-SCHEMA-3). */
-static void schemas_begin_anew(struct schemas *schemas) {
+static void schemas_evict_tables(struct schemas *schemas) {
     schemas->counts.overflows++;
     const struct schema *old = schemas->newest;
     struct schema *schema = schema_copy(schemas, old, old->version);
@@ -450,13 +451,13 @@ struct schema_counts schema_counts(const struct cluster *cluster) {
 struct schema *schema_hold(struct cluster *cluster) {
     struct schemas *schemas = &cluster->schemas;
     CHECK(schemas->newest != NULL);
-    if (schemas->opened_count > TABLES_OPENED_MAX) schemas_begin_anew(schemas);
-    schemas->newest->foreign_key_count++;
+    if (schemas->opened_count > TABLES_OPENED_MAX) schemas_evict_tables(schemas);
+    schemas->newest->ref_count++;
     return schemas->newest;
 }
 
 void schema_release(struct cluster *cluster, struct schema *schema) {
-    schema_let_go(&cluster->schemas, schema);
+    schema_unref(&cluster->schemas, schema);
     cluster_report_schema(cluster);
 }
 
@@ -550,13 +551,13 @@ bool schema_next_object(const struct schema *schema, struct slice database,
 }
 
 void entry_table_open(struct entry_table *entry, const struct table *table, uint32_t index) {
-    const struct hidden_table *hidden = &schema_table_of(table)->hidden[index];
-    CHECK(hidden->definition != NULL);
-    *entry = (struct entry_table){.keys = {hidden->key}};
-    entry->schema_table.hidden = &entry->no_hidden;
-    entry->schema_table.table = (struct table){.definition = hidden->definition,
-                                               .layout = hidden->layout,
+    const struct index_table *index_table = &schema_table_of(table)->index_tables[index];
+    CHECK(index_table->definition != NULL);
+    *entry = (struct entry_table){.keys = {index_table->key}};
+    entry->schema_table.index_tables = &entry->no_index_table;
+    entry->schema_table.table = (struct table){.definition = index_table->definition,
+                                               .layout = index_table->layout,
                                                .index_keys = entry->keys,
-                                               .partition_key = hidden->partition,
+                                               .partition_key = index_table->partition,
                                                .map_number = table->map_number};
 }

@@ -25,7 +25,7 @@
 /* The internal table that enforces a unique index. It is sharded by the unique key, and each row
  * holds a unique key and the primary key of the base row. It is derived from the base table's
  * definition. */
-struct hidden_table {
+struct index_table {
     const struct table_definition *definition; /* NULL if the index is not unique. */
     const struct row_layout *layout;
     /* The layout of the index table's primary key, which is the unique key. */
@@ -37,8 +37,8 @@ struct hidden_table {
 };
 
 struct schema_table {
-    struct table table;          /* The public part, which sql/ sees. */
-    struct hidden_table *hidden; /* Parallel to definition->indexes. */
+    struct table table;               /* The public part, which sql/ sees. */
+    struct index_table *index_tables; /* Parallel to definition->indexes. */
     bool has_unique;
     struct schema_counts *counts;
     struct arena table_arena;
@@ -48,7 +48,7 @@ void schema_table_close(struct schema_table *table);
 struct schema {
     struct list_link link; /* In schemas->versions, which is sorted by version. */
     uint32_t version;
-    uint32_t foreign_key_count;
+    uint32_t ref_count;
     struct schemas *schemas;
     struct cow_map tables, ids; /* The same entries, sorted by name and by table id. */
     struct cow_map databases, objects;
@@ -92,7 +92,7 @@ uint32_t schemas_in_use(const struct schemas *schemas);
  * address it directly. It points into itself, so it must not be moved after entry_table_open. */
 struct entry_table {
     struct schema_table schema_table;
-    struct hidden_table no_hidden;
+    struct index_table no_index_table;
     const struct key_layout *keys[1];
 };
 void entry_table_open(struct entry_table *entry, const struct table *table, uint32_t index);

@@ -34,7 +34,7 @@
 struct statistics_entry {
     uint32_t table_id;
     /* When the last refresh began, and how long after that the next may begin. */
-    uint64_t asked_us, pause_us;
+    uint64_t refreshed_us, interval_us;
     struct table_statistics known; /* known.samples is NULL until the first refresh has finished. */
     struct arena known_arena;      /* Holds the histograms and sample rows of `known`. */
     struct statistics_round *round; /* The refresh in progress, or NULL. */
@@ -64,9 +64,9 @@ static struct statistics_entry *entry_of_dropped(struct cluster *cluster) {
     for (uint32_t i = 0; i < LOOKED_AT_ONCE; i++) {
         uint64_t id;
         struct statistics_entry *entry =
-            map_next(&cluster->statistics, &cluster->statistics_hand, &id);
+            map_next(&cluster->statistics, &cluster->statistics_cursor, &id);
         if (entry == NULL) {
-            cluster->statistics_hand = 0;
+            cluster->statistics_cursor = 0;
             continue;
         }
         bool is_there = schema_table_by_id(cluster->schemas.newest, (uint32_t)id) != NULL;
@@ -107,8 +107,8 @@ static uint32_t sampled_place(const struct table_definition *definition,
 
 /* Sends STATISTICS to every shard for one stored table, which is the base table, a partition or an
  * index table. */
-static void round_ask(struct cluster *cluster, struct statistics_round *round,
-                      const struct table *table, const struct stored_table *stored) {
+static void round_request(struct cluster *cluster, struct statistics_round *round,
+                          const struct table *table, const struct stored_table *stored) {
     const struct route_map *map = route_map_of(&cluster->route, table);
     struct statistics_request *rpcs =
         arena_array(&round->round_arena, struct statistics_request, map->shard_count);
@@ -135,7 +135,7 @@ static void round_close(struct statistics_round *round) {
 }
 
 static bool entry_may_refresh(const struct cluster *cluster, const struct statistics_entry *entry) {
-    return entry->round == NULL && cluster->statistics_asked < PENDING_MAX &&
+    return entry->round == NULL && cluster->statistics_pending < PENDING_MAX &&
            cluster->route.configuration != NULL;
 }
 
@@ -152,13 +152,13 @@ static void entry_refresh(struct cluster *cluster, struct statistics_entry *entr
     round->gathered.samples = arena_array(&round->gathered_arena, struct key_sample,
                                           definition->index_count * SAMPLED_SHARDS);
     entry->round = round;
-    entry->asked_us = cluster->now_us;
+    entry->refreshed_us = cluster->now_us;
     struct stored_table stored = {0};
     while (table_next_stored(definition, &stored))
         if (stored.partition > 0 || definition->partitioning == NULL)
-            round_ask(cluster, round, table, &stored);
-    entry->pause_us = MAX((uint64_t)REFRESH_US, round->pending * REFRESH_INTERVAL_US);
-    cluster->statistics_asked += round->pending;
+            round_request(cluster, round, table, &stored);
+    entry->interval_us = MAX((uint64_t)REFRESH_US, round->pending * REFRESH_INTERVAL_US);
+    cluster->statistics_pending += round->pending;
     if (round->pending == 0) round_close(round);
 }
 
@@ -194,7 +194,7 @@ void statistics_on_answer(struct cluster *cluster, struct rpc *rpc) {
     struct statistics_request *own = CONTAINER_OF(rpc, struct statistics_request, rpc);
     struct statistics_round *round = own->round;
     struct statistics_entry *entry = round->entry;
-    CHECK(round->pending > 0 && cluster->statistics_asked > 0);
+    CHECK(round->pending > 0 && cluster->statistics_pending > 0);
     const struct counted *counted = &rpc->answer.counted;
     if (rpc->state == RPC_ANSWERED && rpc->answer.header.kind == MESSAGE_COUNTED &&
         counted->status == STATUS_OK) {
@@ -204,7 +204,7 @@ void statistics_on_answer(struct cluster *cluster, struct rpc *rpc) {
             round->gathered.sample_rows[own->sampled] = counted->sample_rows;
         samples_gather(round, own->index, own->sampled, counted->samples);
     }
-    cluster->statistics_asked--;
+    cluster->statistics_pending--;
     if (--round->pending > 0) return;
     struct arena before = entry->known_arena;
     entry->known = round->gathered;
@@ -284,10 +284,11 @@ uint32_t statistics_rows(const struct table_statistics *statistics, const struct
 
 const struct table_statistics *cluster_statistics(struct cluster *cluster,
                                                   const struct table *table) {
-    if (table_is_local(table)) return local_statistics(table);
+    if (table_is_temporary(table)) return temp_statistics(table);
     if (cluster->route.configuration == NULL) return NULL;
     struct statistics_entry *entry = entry_of(cluster, table);
-    bool is_old = entry->asked_us == 0 || cluster->now_us >= entry->asked_us + entry->pause_us;
+    bool is_old =
+        entry->refreshed_us == 0 || cluster->now_us >= entry->refreshed_us + entry->interval_us;
     if (is_old && entry_may_refresh(cluster, entry)) entry_refresh(cluster, entry, table);
     return entry->known.samples != NULL ? &entry->known : NULL;
 }
@@ -308,14 +309,14 @@ const struct table_statistics *cluster_statistics_first(struct cluster *cluster,
 
 enum status cluster_statistics_refresh(struct cluster *cluster, struct waiter *waiter,
                                        const struct table *table) {
-    if (table_is_local(table)) return STATUS_OK;
+    if (table_is_temporary(table)) return STATUS_OK;
     struct statistics_entry *entry = entry_of(cluster, table);
     const uint64_t until_us = cluster->now_us + REFRESH_US;
     bool is_asked = false;
     while (cluster->now_us < until_us && !(is_asked && entry->round == NULL)) {
-        bool may_ask = !is_asked && entry_may_refresh(cluster, entry);
-        if (may_ask) entry_refresh(cluster, entry, table);
-        is_asked = is_asked || may_ask;
+        bool may_refresh = !is_asked && entry_may_refresh(cluster, entry);
+        if (may_refresh) entry_refresh(cluster, entry, table);
+        is_asked = is_asked || may_refresh;
         enum status status = cluster_wait_change(cluster, waiter, cluster->now_us + LOOK_AGAIN_US);
         if (status != STATUS_OK) return status;
     }

@@ -9,37 +9,38 @@
 
 #include "cluster/cluster_private.h"
 
-#define LOOK_US   10000
+#define ADJUST_US 10000
 #define SILENT_US 100000 /* A node that has sent no reply for this long counts as idle. */
 /* Backups get no reads for this long after one of them failed to serve a read. */
-#define REST_US 50000
+#define BACKOFF_US 50000
 
 enum { PARTS = 16, PARTS_MAX = 12, HOT_PERCENT = 80, MARGIN_PERCENT = 10 };
 
-struct share {
+struct read_split {
     uint32_t parts; /* Backups get this many of every PARTS reads. */
     /* Accumulates `parts` for each read. A backup gets the read at which it reaches PARTS. */
     uint32_t owed;
-    uint64_t look_at_us;
+    uint64_t review_at_us;
 };
 
-void spread_open(struct spread *spread, struct chunk_source *source) {
-    map_open(&spread->shares, source);
+void read_balancer_open(struct read_balancer *read_balancer, struct chunk_source *source) {
+    map_open(&read_balancer->splits, source);
 }
 
-void spread_close(struct spread *spread) { map_close(&spread->shares); }
+void read_balancer_close(struct read_balancer *read_balancer) { map_close(&read_balancer->splits); }
 
-void spread_hear(struct spread *spread, const struct message_header *header, uint64_t now_us) {
-    if (header->from_node >= ARRAY_COUNT(spread->nodes)) return;
-    spread->nodes[header->from_node].heard_us = now_us;
-    spread->nodes[header->from_node].busy_percent = header->busy_percent;
+void read_balancer_note_load(struct read_balancer *read_balancer,
+                             const struct message_header *header, uint64_t now_us) {
+    if (header->from_node >= ARRAY_COUNT(read_balancer->nodes)) return;
+    read_balancer->nodes[header->from_node].heard_us = now_us;
+    read_balancer->nodes[header->from_node].busy_percent = header->busy_percent;
 }
 
 static uint32_t busy_percent(const struct cluster *cluster, uint16_t node) {
-    const struct spread *spread = &cluster->spread;
-    bool is_known = node < ARRAY_COUNT(spread->nodes) &&
-                    cluster->now_us < spread->nodes[node].heard_us + SILENT_US;
-    return is_known ? spread->nodes[node].busy_percent : 0;
+    const struct read_balancer *read_balancer = &cluster->read_balancer;
+    bool is_known = node < ARRAY_COUNT(read_balancer->nodes) &&
+                    cluster->now_us < read_balancer->nodes[node].heard_us + SILENT_US;
+    return is_known ? read_balancer->nodes[node].busy_percent : 0;
 }
 
 static bool primary_needs_help(const struct cluster *cluster, const struct route_shard *route) {
@@ -51,34 +52,35 @@ static bool primary_needs_help(const struct cluster *cluster, const struct route
     return (all - primary) / (shard->replica_count - 1u) + MARGIN_PERCENT <= primary;
 }
 
-static void share_adjust(struct share *share, const struct cluster *cluster,
+static void split_adjust(struct read_split *split, const struct cluster *cluster,
                          const struct route_shard *route) {
-    if (cluster->now_us < share->look_at_us) return;
-    uint64_t looks = 1 + (cluster->now_us - share->look_at_us) / LOOK_US;
-    share->look_at_us = cluster->now_us + LOOK_US;
+    if (cluster->now_us < split->review_at_us) return;
+    uint64_t looks = 1 + (cluster->now_us - split->review_at_us) / ADJUST_US;
+    split->review_at_us = cluster->now_us + ADJUST_US;
     if (primary_needs_help(cluster, route))
-        share->parts = MIN(share->parts + 1, (uint32_t)PARTS_MAX);
+        split->parts = MIN(split->parts + 1, (uint32_t)PARTS_MAX);
     else
-        share->parts -= (uint32_t)MIN((uint64_t)share->parts, looks);
+        split->parts -= (uint32_t)MIN((uint64_t)split->parts, looks);
 }
 
 /* Returns the shard's split of reads, or NULL if its primary has never been overloaded. */
-static struct share *share_of(struct cluster *cluster, const struct route_shard *route) {
-    struct share *share = map_find(&cluster->spread.shares, route->shard);
-    if (share != NULL || !primary_needs_help(cluster, route)) return share;
-    share = arena_new(&cluster->cluster_arena, struct share);
-    map_put(&cluster->spread.shares, route->shard, share);
-    return share;
+static struct read_split *split_of(struct cluster *cluster, const struct route_shard *route) {
+    struct read_split *split = map_find(&cluster->read_balancer.splits, route->shard);
+    if (split != NULL || !primary_needs_help(cluster, route)) return split;
+    split = arena_new(&cluster->cluster_arena, struct read_split);
+    map_put(&cluster->read_balancer.splits, route->shard, split);
+    return split;
 }
 
-bool spread_choose(struct cluster *cluster, uint16_t shard, struct route_shard *backup_out) {
+bool read_balancer_choose(struct cluster *cluster, uint16_t shard, struct route_shard *backup_out) {
     const struct route_shard *route = route_shard_find(&cluster->route, shard);
-    struct share *share = route != NULL && route->has_all_backups ? share_of(cluster, route) : NULL;
-    if (share == NULL) return false;
-    share_adjust(share, cluster, route);
-    share->owed += share->parts;
-    if (share->owed < PARTS) return false;
-    share->owed -= PARTS;
+    struct read_split *split =
+        route != NULL && route->has_all_backups ? split_of(cluster, route) : NULL;
+    if (split == NULL) return false;
+    split_adjust(split, cluster, route);
+    split->owed += split->parts;
+    if (split->owed < PARTS) return false;
+    split->owed -= PARTS;
     /* Choose among all replicas but the last, and let the last stand in for the primary. */
     uint32_t last = route->configured->replica_count - 1u;
     uint32_t place = (uint32_t)random_below(&cluster->random, last);
@@ -87,7 +89,7 @@ bool spread_choose(struct cluster *cluster, uint16_t shard, struct route_shard *
     return true;
 }
 
-void spread_on_refusal(struct cluster *cluster, uint16_t shard) {
-    struct share *share = map_find(&cluster->spread.shares, shard);
-    *share = (struct share){.look_at_us = cluster->now_us + REST_US};
+void read_balancer_on_refusal(struct cluster *cluster, uint16_t shard) {
+    struct read_split *split = map_find(&cluster->read_balancer.splits, shard);
+    *split = (struct read_split){.review_at_us = cluster->now_us + BACKOFF_US};
 }

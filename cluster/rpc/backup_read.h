@@ -8,22 +8,23 @@
 
 #include "cluster/rpc/route.h"
 
-struct spread {
+struct read_balancer {
     /* Maps a shard to its split of reads. Only shards that were overloaded once have an entry. */
-    struct map shares;
+    struct map splits;
     struct {
         uint64_t heard_us;
         uint8_t busy_percent;
     } nodes[NODE_SQL_FIRST];
 };
 
-void spread_open(struct spread *spread, struct chunk_source *source);
-void spread_close(struct spread *spread);
+void read_balancer_open(struct read_balancer *read_balancer, struct chunk_source *source);
+void read_balancer_close(struct read_balancer *read_balancer);
 /* Records the load of the node that sent this reply. */
-void spread_hear(struct spread *spread, const struct message_header *header, uint64_t now_us);
+void read_balancer_note_load(struct read_balancer *read_balancer,
+                             const struct message_header *header, uint64_t now_us);
 /* Returns true and sets *backup_out if the next read of the shard should go to a backup. */
-bool spread_choose(struct cluster *cluster, uint16_t shard, struct route_shard *backup_out);
+bool read_balancer_choose(struct cluster *cluster, uint16_t shard, struct route_shard *backup_out);
 /* Sends all reads of the shard to its primary for a while, because a backup failed to serve one. */
-void spread_on_refusal(struct cluster *cluster, uint16_t shard);
+void read_balancer_on_refusal(struct cluster *cluster, uint16_t shard);
 
 #endif

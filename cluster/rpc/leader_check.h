@@ -26,10 +26,10 @@
 #include "cluster/rpc/rpc.h"
 
 struct leader_checks {
-    struct map panels; /* Maps a shard to the state of its leader checks. */
+    struct map by_shard; /* Maps a shard to the state of its leader checks. */
     struct list all;
     uint64_t turn;
-    uint64_t look_at_us; /* The time of the next search for rounds that take too long. */
+    uint64_t review_at_us; /* The time of the next search for rounds that take too long. */
 };
 
 void leader_checks_open(struct leader_checks *leader_checks, struct chunk_source *source);
@@ -46,7 +46,7 @@ static inline void leader_checks_on_turn(struct leader_checks *leader_checks) {
 void leader_checks_begin(struct cluster *cluster, struct rpc *rpc, struct message *request);
 void leader_check_on_reply(struct cluster *cluster, const struct message *message);
 /* Fails the rounds that are too slow or can no longer finish. Call it when the configuration or a
- * connection has changed, and at look_at_us. */
+ * connection has changed, and at review_at_us. */
 void leader_checks_review(struct cluster *cluster);
 
 #endif

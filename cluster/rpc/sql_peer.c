@@ -116,19 +116,19 @@ void sql_peer_on_query(struct cluster *cluster, const struct message *message) {
     incoming_query->message = message_copy(&memory->arena, message);
     incoming_query->topic = incoming_query->message->peer_query.topic;
     incoming_query->text = incoming_query->message->peer_query.text;
-    list_push_last(&cluster->consultations, &incoming_query->link);
+    list_push_last(&cluster->incoming_queries, &incoming_query->link);
     cluster->incoming_query_count++;
-    if (cluster->peer_answer != NULL) waiter_wake(cluster->peer_answer);
+    if (cluster->query_waiter != NULL) waiter_wake(cluster->query_waiter);
 }
 
 struct incoming_query *cluster_next_peer_query(struct cluster *cluster, struct waiter *waiter) {
     enum wait_result result = WAIT_WOKEN;
-    cluster->peer_answer = waiter;
-    while (list_is_empty(&cluster->consultations) && result == WAIT_WOKEN)
+    cluster->query_waiter = waiter;
+    while (list_is_empty(&cluster->incoming_queries) && result == WAIT_WOKEN)
         result = waiter_wait(waiter, WAIT_CLUSTER);
-    cluster->peer_answer = NULL;
+    cluster->query_waiter = NULL;
     if (result == WAIT_CANCELLED) return NULL;
-    struct list_link *link = list_pop_first(&cluster->consultations);
+    struct list_link *link = list_pop_first(&cluster->incoming_queries);
     cluster->incoming_query_count--;
     return CONTAINER_OF(link, struct incoming_query, link);
 }

@@ -93,7 +93,7 @@ static enum status part_fetch(const struct overflow *overflow, const struct stub
  * which may be as large again. */
 static enum status overflow_check_room(const struct overflow *overflow) {
     const struct scan *scan = overflow->part->scan;
-    size_t size = stub_whole_bytes(&overflow->stub, scan->home.program);
+    size_t size = stub_whole_bytes(&overflow->stub, scan->own_program.program);
     if (size > ROW_BYTES_MAX + overflow->stub.row.size) return STATUS_CORRUPT;
     return arena_has_room(scan->arena, 2 * size) ? STATUS_OK : STATUS_FULL;
 }
@@ -108,7 +108,7 @@ static enum status overflow_fetch(struct overflow *overflow) {
     key_of_row(table->index_keys[0], overflow->row, &key);
     overflow->key = buffer_slice(&key);
     overflow->row =
-        stub_expand(&overflow->stub, table->layout, scan->home.program, overflow->arena);
+        stub_expand(&overflow->stub, table->layout, scan->own_program.program, overflow->arena);
     struct stub_part part = {0};
     while (status == STATUS_OK && stub_next_part(&overflow->stub, &part)) {
         const struct slice hole = stub_part_place(table->layout, overflow->row, &part);
@@ -125,22 +125,22 @@ static enum status overflow_fetch(struct overflow *overflow) {
  * matched only this row. Returns END if the program produces nothing. */
 static enum status overflow_run(struct overflow *overflow) {
     const struct scan *scan = overflow->part->scan;
-    const struct scan_program *home = &scan->home;
+    const struct scan_program *own_program = &scan->own_program;
     struct buffer output = buffer_of(overflow->arena);
     struct program_run *run;
     bool accepts;
-    enum status status =
-        program_start(home->program, home->values, home->value_count, overflow->arena, &run);
+    enum status status = program_start(own_program->program, own_program->values,
+                                       own_program->value_count, overflow->arena, &run);
     if (status != STATUS_OK) return status;
     program_work(run)->waiter = overflow->txn->waiter;
     status = program_accepts(run, overflow->row, &accepts);
     if (status != STATUS_OK || !accepts) return status == STATUS_OK ? STATUS_END : status;
-    if (program_has_groups(home->program)) {
+    if (program_has_groups(own_program->program)) {
         status = program_collect_alone(run, overflow->row);
         if (status == STATUS_OK) status = program_finish(run);
         return status == STATUS_OK ? program_next(run, &overflow->row) : status;
     }
-    if (program_output_layout(home->program) == scan->spec.table->layout) return STATUS_OK;
+    if (program_output_layout(own_program->program) == scan->spec.table->layout) return STATUS_OK;
     return program_output(run, overflow->row, &output, &overflow->row);
 }
 
@@ -155,7 +155,7 @@ enum status overflow_finish(struct scan_part *part, struct scan_row *row_io) {
     if (scan->row_arena.used_bytes == 0) scan->row_arena.source = scan->arena->source;
     enum status status = scan_program_open(scan);
     if (status == STATUS_OK && is_stub) status = overflow_fetch(&overflow);
-    if (status == STATUS_OK && scan->home.program != NULL) status = overflow_run(&overflow);
+    if (status == STATUS_OK && scan->own_program.program != NULL) status = overflow_run(&overflow);
     row_io->bytes = overflow.row;
     return status;
 }

@@ -63,22 +63,23 @@ static struct scan *scan_take(struct cluster *cluster) {
         arena_open(&scan->scan_arena, cluster->options.source, 0);
         arena_open(&scan->row_arena, cluster->options.source, 0);
     }
-    scan->home.program = NULL;
+    scan->own_program.program = NULL;
     return scan;
 }
 
 enum status scan_program_open(struct scan *scan) {
     const struct scan_spec *spec = &scan->spec;
-    struct scan_program *home = &scan->home;
+    struct scan_program *own_program = &scan->own_program;
     struct program *program;
-    if (spec->program.size == 0 || home->program != NULL) return STATUS_OK;
+    if (spec->program.size == 0 || own_program->program != NULL) return STATUS_OK;
     enum status status = program_open(spec->program, spec->table->layout, scan->arena, &program);
     if (status != STATUS_OK) return status;
     uint32_t count = program_param_count(program);
     struct reader reader = reader_of(spec->parameters);
-    *home = (struct scan_program){program, arena_array(scan->arena, struct value, count + 1), 0};
-    while (home->value_count < count && reader_left(&reader) > 0 && !reader.failed)
-        home->values[home->value_count++] = value_decode(&reader, scan->arena);
+    *own_program =
+        (struct scan_program){program, arena_array(scan->arena, struct value, count + 1), 0};
+    while (own_program->value_count < count && reader_left(&reader) > 0 && !reader.failed)
+        own_program->values[own_program->value_count++] = value_decode(&reader, scan->arena);
     return reader.failed ? STATUS_CORRUPT : STATUS_OK;
 }
 
@@ -100,7 +101,7 @@ static struct scan_part *part_take(struct scan *scan, const struct scan_split *s
     part->positions = split->positions;
     part->position_count = split->position_count;
     part->ordinals = split->ordinals;
-    part->has_more = part->has_head = part->is_asked_ahead = false;
+    part->has_more = part->has_head = part->is_prefetching = false;
     part->rejected = buffer_of(&scan->scan_arena);
     part->resume = SLICE_EMPTY;
     part->since_us = 0;
@@ -202,7 +203,7 @@ static void part_fill_read(const struct scan_part *part, const struct txn_shard 
     read->wait_policy = (uint8_t)spec->wait_policy;
     read->lock_wait_ms = txn->options.lock_wait_ms;
     read->flags =
-        (uint8_t)(spec->flags | part->replica_flag | (part->asks_keys ? READ_WITH_KEYS : 0));
+        (uint8_t)(spec->flags | part->replica_flag | (part->requests_keys ? READ_WITH_KEYS : 0));
     read->lock_flags = scan->lock_flags;
     read->position_kind = (uint8_t)spec->position_kind;
     read->byte_limit =
@@ -230,11 +231,11 @@ static void part_forget_rpc(struct scan_part *part) {
 static struct message *part_address(struct scan_part *part, const struct txn_shard *entry) {
     struct cluster *cluster = part->scan->txn->cluster;
     struct route_shard backup;
-    bool is_spread = entry == NULL && !scan_is_locking(part->scan) &&
-                     !txn_reads_dirty(part->scan->txn) &&
-                     spread_choose(cluster, part->shard, &backup);
-    part->replica_flag = is_spread ? READ_AT_BACKUP : 0;
-    if (is_spread) return rpc_to_backup(cluster, &part->rpc, MESSAGE_READ, &backup);
+    bool is_at_backup = entry == NULL && !scan_is_locking(part->scan) &&
+                        !txn_reads_dirty(part->scan->txn) &&
+                        read_balancer_choose(cluster, part->shard, &backup);
+    part->replica_flag = is_at_backup ? READ_AT_BACKUP : 0;
+    if (is_at_backup) return rpc_to_backup(cluster, &part->rpc, MESSAGE_READ, &backup);
     struct message *message = rpc_to_shard(cluster, &part->rpc, MESSAGE_READ, part->shard);
     if (part->scan->is_newest) leader_checks_begin(cluster, &part->rpc, message);
     return message;
@@ -255,7 +256,7 @@ static enum status part_request(struct scan_part *part) {
         entry = txn_shard_find(txn, part->shard);
     }
     struct message *message = part_address(part, entry);
-    part->asks_keys = scan->merge == MERGE_BY_KEY || scan->merge == MERGE_UNDECIDED;
+    part->requests_keys = scan->merge == MERGE_BY_KEY || scan->merge == MERGE_UNDECIDED;
     bool is_ranged = scan->spec.position_kind == POSITION_RANGES;
     part->statement_below = is_ranged ? scan->statement : txn_coming_batch(txn);
     part_fill_read(part, entry, message);
@@ -264,12 +265,12 @@ static enum status part_request(struct scan_part *part) {
     arena_reset(&part->part_arena);
     /* Keep the cursor, in case the request must be repeated (SCAN-3). */
     part->resume = arena_copy(&part->part_arena, message->read.resume);
-    part->state = PART_ASKED;
+    part->state = PART_REQUESTED;
     return STATUS_OK;
 }
 
 /* Sends the next request of every idle part that is currently being read (SCAN-8). */
-static enum status scan_ask_idle(struct scan *scan) {
+static enum status scan_request_idle(struct scan *scan) {
     uint32_t end = scan->part_end;
     if (!scan_is_locking(scan)) /* Prefetch the first replies of the following partitions too. */
         end = MAX(end, MIN(scan->part_count, scan->part_first + SCAN_PARTS_AT_ONCE));
@@ -373,8 +374,8 @@ static enum status scan_need_snapshot(const struct scan *scan) {
 }
 
 /* Opens a scan of a temporary table, which needs no parts and no requests. */
-static enum status scan_open_local(struct txn *txn, const struct scan_spec *spec,
-                                   struct arena *arena, struct scan **scan_out) {
+static enum status scan_open_temporary(struct txn *txn, const struct scan_spec *spec,
+                                       struct arena *arena, struct scan **scan_out) {
     struct scan *scan = scan_take(txn->cluster);
     scan->txn = txn;
     scan->spec = *spec;
@@ -382,7 +383,7 @@ static enum status scan_open_local(struct txn *txn, const struct scan_spec *spec
     scan->part_count = scan->rows_given = 0;
     scan->lock_flags = 0;
     list_push_last(&txn->cluster->open_scans, &scan->link);
-    enum status status = local_scan_open(scan);
+    enum status status = temp_scan_open(scan);
     if (status != STATUS_OK) scan_close(scan);
     *scan_out = scan;
     return status;
@@ -392,7 +393,7 @@ enum status scan_open(struct txn *txn, const struct scan_spec *spec, struct aren
                       struct scan **scan_out) {
     struct cluster *cluster = txn->cluster;
     if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
-    if (table_is_local(spec->table)) return scan_open_local(txn, spec, arena, scan_out);
+    if (table_is_temporary(spec->table)) return scan_open_temporary(txn, spec, arena, scan_out);
     if (cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
     if (spec->lock_mode != LOCK_NONE) {
         enum status writable = txn_check_writable(spec->table);
@@ -404,7 +405,7 @@ enum status scan_open(struct txn *txn, const struct scan_spec *spec, struct aren
     uint32_t split_count;
     const struct scan_split *splits = scan_split(cluster, &split_spec, arena, &one, &split_count);
     struct scan *scan = scan_take(cluster);
-    scan->local = NULL;
+    scan->temp = NULL;
     scan->txn = txn;
     scan->spec = *spec;
     scan->spec.lock_mode = scan_lock_mode(txn, spec);
@@ -427,8 +428,8 @@ enum status scan_open(struct txn *txn, const struct scan_spec *spec, struct aren
     list_push_last(&cluster->open_scans, &scan->link);
     enum status status = STATUS_OK;
     if (!scan_is_locking(scan) && !scan->is_newest) status = scan_need_snapshot(scan);
-    bool asks_at_once = scan->locking.round == ROUND_NONE && !scan->locks_unique_key;
-    if (status == STATUS_OK && asks_at_once) status = scan_ask_idle(scan);
+    bool sends_at_once = scan->locking.round == ROUND_NONE && !scan->locks_unique_key;
+    if (status == STATUS_OK && sends_at_once) status = scan_request_idle(scan);
     if (status != STATUS_OK) {
         scan_close(scan);
         return status;
@@ -497,7 +498,7 @@ static enum status scan_repeat_at_snapshot(struct scan *scan) {
 static enum status part_refused(struct scan_part *part, enum status status) {
     struct scan *scan = part->scan;
     if (part->replica_flag == READ_AT_BACKUP) { /* The primary gets the request instead (SCAN-9). */
-        spread_on_refusal(scan->txn->cluster, part->shard);
+        read_balancer_on_refusal(scan->txn->cluster, part->shard);
         part->state = PART_IDLE;
         return STATUS_OK;
     }
@@ -530,7 +531,7 @@ static enum status part_prefetch(struct scan_part *part) {
     part->given_arena = answered;
     enum status status = part_request(part);
     part->state = PART_FULL;
-    part->is_asked_ahead = status == STATUS_OK;
+    part->is_prefetching = status == STATUS_OK;
     return status;
 }
 
@@ -549,7 +550,7 @@ static enum status part_meet_lock(struct scan_part *part) {
  * unless the scan fails. */
 static enum status part_absorb(struct scan_part *part) {
     struct scan *scan = part->scan;
-    CHECK(part->state == PART_ASKED && part->rpc.state != RPC_SENT);
+    CHECK(part->state == PART_REQUESTED && part->rpc.state != RPC_SENT);
     bool is_rows = part->rpc.state == RPC_ANSWERED && part->rpc.answer.header.kind == MESSAGE_ROWS;
     enum status status =
         part->rpc.state == RPC_ANSWERED ? rpc_status(&part->rpc) : STATUS_UNAVAILABLE;
@@ -571,7 +572,7 @@ static enum status part_absorb(struct scan_part *part) {
     scan->txn->read_bytes += rows->rows.size;
     part->has_more =
         rows->more != ROWS_MORE_NONE && scan->locking.round == ROUND_NONE && !is_blocked;
-    part->has_keys = part->asks_keys;
+    part->has_keys = part->requests_keys;
     part->is_unfinished = rows->has_stubs || scan->keeps_program;
     part->resume = rows->resume;
     part->has_head = false;
@@ -609,12 +610,12 @@ static enum status scan_absorb(struct scan *scan, bool *is_pending_out) {
     *is_pending_out = false;
     for (uint32_t i = scan->part_first; i < scan->part_end; i++) {
         struct scan_part *part = scan->parts[i];
-        if (part->state == PART_ASKED && part->rpc.state != RPC_SENT) {
+        if (part->state == PART_REQUESTED && part->rpc.state != RPC_SENT) {
             enum status status = part_absorb(part);
             if (status != STATUS_OK) return status;
         }
         if (part->state == PART_FULL && part->row_count == 0) scan_part_drained(part);
-        *is_pending_out |= part->state == PART_ASKED || part->state == PART_IDLE;
+        *is_pending_out |= part->state == PART_REQUESTED || part->state == PART_IDLE;
     }
     return STATUS_OK;
 }
@@ -623,7 +624,7 @@ static enum status scan_absorb(struct scan *scan, bool *is_pending_out) {
 static enum status scan_await(struct scan *scan) {
     for (uint32_t i = scan->part_first; i < scan->part_end; i++) {
         const struct scan_part *part = scan->parts[i];
-        bool is_answered = part->state == PART_ASKED && part->rpc.state != RPC_SENT;
+        bool is_answered = part->state == PART_REQUESTED && part->rpc.state != RPC_SENT;
         if (is_answered || part->state == PART_IDLE) return STATUS_OK;
     }
     if (waiter_wait(scan->txn->waiter, WAIT_CLUSTER) == WAIT_WOKEN) return STATUS_OK;
@@ -634,7 +635,7 @@ static enum status scan_await(struct scan *scan) {
 enum status scan_await_parts(struct scan *scan) {
     for (;;) {
         bool is_pending;
-        enum status status = scan_ask_idle(scan);
+        enum status status = scan_request_idle(scan);
         if (status == STATUS_OK) status = scan_absorb(scan, &is_pending);
         if (status != STATUS_OK || !is_pending) return status;
         status = scan_await(scan);
@@ -686,7 +687,7 @@ static enum status scan_give_batch(struct scan *scan, struct scan_batch *batch_o
 
 /* Reads the unique key with a lock. If `waited` is NULL, it asks all parts and does not wait for
  * locks. Otherwise it asks only that part and waits. Returns NOT_FOUND if no row came back. */
-static enum status unique_key_ask(struct scan *scan, const struct scan_part *waited) {
+static enum status unique_key_read(struct scan *scan, const struct scan_part *waited) {
     scan->spec.wait_policy = waited == NULL ? WAIT_NOWAIT : WAIT_TIMEOUT;
     scan->locking.lock_round = scan->txn->attempt_round;
     scan->locking.blocked = NULL;
@@ -704,14 +705,14 @@ static enum status unique_key_ask(struct scan *scan, const struct scan_part *wai
 /* Tries to lock the row with the unique key, and waits for nothing but the key's entry in the index
  * table. Returns NOT_FOUND with locking.blocked set if another transaction has locked the row. */
 static enum status unique_key_try(struct scan *scan) {
-    enum status status = unique_key_ask(scan, NULL);
+    enum status status = unique_key_read(scan, NULL);
     if (status != STATUS_NOT_FOUND || scan->locking.blocked != NULL || !scan->locks_absent_key)
         return status;
     bool is_there;
     const struct absent_key key = scan_absent_key(&scan->spec);
     status = absent_lock(scan->txn, &key, scan->arena, &is_there);
     if (status != STATUS_OK) return scan_fail(scan, status);
-    return is_there ? unique_key_ask(scan, NULL) : STATUS_NOT_FOUND;
+    return is_there ? unique_key_read(scan, NULL) : STATUS_NOT_FOUND;
 }
 
 /* Locks the row with one unique key. Before each wait for a row, it releases all locks that it has
@@ -728,7 +729,7 @@ static enum status scan_lock_unique_key(struct scan *scan) {
         bool is_same_part = waited == scan->locking.blocked;
         waited = scan->locking.blocked;
         txn_restart_attempt(txn);
-        status = unique_key_ask(scan, waited);
+        status = unique_key_read(scan, waited);
         /* The row was deleted, or the filter has rejected it. The lock of a deleted row must be
          * released. But it is kept after a second wait in the same part, because scans that all
          * reject the row would otherwise pass its lock around forever. */
@@ -751,7 +752,7 @@ static enum status scan_await_only_part(struct scan *scan) {
     while (status == STATUS_OK) {
         switch (part->state) {
         case PART_IDLE: status = part_request(part); break;
-        case PART_ASKED:
+        case PART_REQUESTED:
             status = part->rpc.state == RPC_SENT ? scan_await(scan) : part_absorb(part);
             break;
         case PART_FULL:
@@ -769,7 +770,7 @@ static enum status scan_await_batch(struct scan *scan) {
     if (scan->part_count == 1 && !scan_is_locking(scan)) return scan_await_only_part(scan);
     for (;;) {
         bool is_pending;
-        enum status status = scan_ask_idle(scan);
+        enum status status = scan_request_idle(scan);
         if (status == STATUS_OK) status = scan_absorb(scan, &is_pending);
         if (status != STATUS_OK || scan_merge_is_ready(scan)) return status;
         if (is_pending)
@@ -784,7 +785,7 @@ static enum status scan_await_batch(struct scan *scan) {
 
 enum status scan_next(struct scan *scan, struct scan_batch *batch_out) {
     const struct scan_spec *spec = &scan->spec;
-    if (scan->local != NULL) return local_scan_next(scan, batch_out);
+    if (scan->temp != NULL) return temp_scan_next(scan, batch_out);
     if (scan_is_locking(scan)) txn_count_lock_steps(scan->txn, scan->rows_in_use);
     if (scan->locks_unique_key) {
         enum status status = scan_lock_unique_key(scan);

@@ -9,9 +9,9 @@
 #include "cluster/txn/txn.h"
 
 enum scan_part_state {
-    PART_IDLE,  /* The part needs a READ, which the scan's next call sends. */
-    PART_ASKED, /* A READ is in flight. */
-    PART_FULL,  /* The part has rows to return. Its next READ may already be in flight (SCAN-11). */
+    PART_IDLE,      /* The part needs a READ, which the scan's next call sends. */
+    PART_REQUESTED, /* A READ is in flight. */
+    PART_FULL, /* The part has rows to return. Its next READ may already be in flight (SCAN-11). */
     PART_DONE,
 };
 
@@ -30,9 +30,9 @@ struct scan_part {
     uint16_t partition; /* The partition, counted from 1, or 0 for an unpartitioned table. */
     bool has_more;
     /* The next READ was sent before the current rows were consumed (SCAN-11). */
-    bool is_asked_ahead;
-    bool asks_keys; /* The last request had READ_WITH_KEYS. */
-    bool has_keys;  /* Each of the current rows is preceded by its index key. */
+    bool is_prefetching;
+    bool requests_keys; /* The last request had READ_WITH_KEYS. */
+    bool has_keys;      /* Each of the current rows is preceded by its index key. */
     /* Some of the current rows must still be completed by overflow.c (SCAN-10). */
     bool is_unfinished;
     /* READ_AT_BACKUP if the last request went to a backup, and otherwise 0. */
@@ -107,7 +107,7 @@ struct scan_program {
 struct scan {
     struct list_link link; /* In cluster->open_scans or cluster->free_scans. */
     /* The state of a scan of a temporary table, or NULL for other tables. */
-    struct local_scan *local;
+    struct temp_scan *temp;
     struct txn *txn;
     struct scan_spec spec;
     struct arena *arena; /* The statement's arena. */
@@ -136,7 +136,7 @@ struct scan {
     /* The merge heap, which holds indexes into `parts`. The part with the next row is on top. */
     uint32_t *heap;
     uint32_t heap_count;
-    struct scan_program home;
+    struct scan_program own_program;
     /* The SQL daemon runs the program itself, because its parameters are too long (OVERFLOW-3). */
     bool keeps_program;
     /* If the batch is a single row that overflow.c may have to complete, its part. Otherwise NULL.
@@ -155,8 +155,8 @@ static inline bool scan_goes_by_partition(const struct scan *scan) {
 }
 /* Moves a part to its next state after all rows of its reply have been returned. */
 static inline void scan_part_drained(struct scan_part *part) {
-    part->state = part->is_asked_ahead ? PART_ASKED : part->has_more ? PART_IDLE : PART_DONE;
-    part->is_asked_ahead = false;
+    part->state = part->is_prefetching ? PART_REQUESTED : part->has_more ? PART_IDLE : PART_DONE;
+    part->is_prefetching = false;
 }
 
 /* ---- scan.c ---- */

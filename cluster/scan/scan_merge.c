@@ -40,7 +40,8 @@ bool scan_merge_is_ready(struct scan *scan) {
     bool has_rows = false;
     for (uint32_t i = scan->part_first; i < scan->part_end; i++) {
         enum scan_part_state state = scan->parts[i]->state;
-        if (scan->merge != MERGE_NOT && (state == PART_IDLE || state == PART_ASKED)) return false;
+        if (scan->merge != MERGE_NOT && (state == PART_IDLE || state == PART_REQUESTED))
+            return false;
         has_rows |= state == PART_FULL;
     }
     if (!has_rows || scan->merge != MERGE_NOT) return has_rows;

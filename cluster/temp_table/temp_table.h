@@ -29,76 +29,76 @@
 #define HEAP_SMALL_BYTES_MAX 1024
 #define HEAP_CLASS_COUNT     (HEAP_SMALL_BYTES_MAX / 16 + 1 + 32)
 
-struct local_heap_piece {
-    struct local_heap_piece *next;
+struct temp_heap_piece {
+    struct temp_heap_piece *next;
 };
-struct local_heap {
+struct temp_heap {
     struct arena arena;
     uint64_t live_bytes; /* The total size of the allocations that are in use. */
     /* One free list for each size class: multiples of 16 up to 1 KiB, and then powers of two. */
-    struct local_heap_piece *free[HEAP_CLASS_COUNT];
+    struct temp_heap_piece *free[HEAP_CLASS_COUNT];
 };
-void local_heap_open(struct local_heap *heap, struct chunk_source *source);
-void local_heap_close(struct local_heap *heap);
-void *local_heap_take(struct local_heap *heap, size_t size);
+void temp_heap_open(struct temp_heap *heap, struct chunk_source *source);
+void temp_heap_close(struct temp_heap *heap);
+void *temp_heap_take(struct temp_heap *heap, size_t size);
 /* Frees an allocation. `size` must be the size with which it was allocated. */
-void local_heap_give(struct local_heap *heap, void *piece, size_t size);
+void temp_heap_give(struct temp_heap *heap, void *piece, size_t size);
 
 /* ---- an ordered index: a skip list ---- */
 
 /* The height of the skip list. One entry in four also belongs to the next level. */
-#define LOCAL_LEVELS_MAX 12
+#define TEMP_LEVELS_MAX 12
 
-struct local_row {
+struct temp_row {
     uint32_t size;
     uint8_t bytes[];
 };
-static inline struct slice local_row_bytes(const struct local_row *row) {
+static inline struct slice temp_row_bytes(const struct temp_row *row) {
     return slice_of(row->bytes, row->size);
 }
 
-struct local_entry {
-    struct local_entry *previous;
-    struct local_row *row;
+struct temp_entry {
+    struct temp_entry *previous;
+    struct temp_row *row;
     uint32_t key_size;
     uint32_t level_count;
     /* The successor on each level. The entry's key is stored after this array. */
-    struct local_entry *next[];
+    struct temp_entry *next[];
 };
-struct slice local_entry_key(const struct local_entry *entry);
+struct slice temp_entry_key(const struct temp_entry *entry);
 
-struct local_index {
-    struct local_heap *heap;
+struct temp_index {
+    struct temp_heap *heap;
     struct random *random;
-    struct local_entry *head; /* A sentinel before all entries, without a row. */
+    struct temp_entry *head; /* A sentinel before all entries, without a row. */
 };
 /* Describes a position between two index entries, relative to a key. */
-enum local_side {
-    LOCAL_BEFORE,       /* Just before the key. */
-    LOCAL_AFTER,        /* Just after the key. */
-    LOCAL_AFTER_PREFIX, /* After all entries that begin with the key. */
+enum temp_side {
+    TEMP_BEFORE,       /* Just before the key. */
+    TEMP_AFTER,        /* Just after the key. */
+    TEMP_AFTER_PREFIX, /* After all entries that begin with the key. */
 };
-void local_index_open(struct local_index *index, struct local_heap *heap, struct random *random);
-void local_index_put(struct local_index *index, struct slice key, struct local_row *row);
+void temp_index_open(struct temp_index *index, struct temp_heap *heap, struct random *random);
+void temp_index_put(struct temp_index *index, struct slice key, struct temp_row *row);
 /* Removes the entry with this key, and returns its row. Returns NULL if there is none. */
-struct local_row *local_index_take(struct local_index *index, struct slice key);
+struct temp_row *temp_index_take(struct temp_index *index, struct slice key);
 /* Returns the last entry before the position, or the sentinel `head` if there is none. */
-struct local_entry *local_index_seek(const struct local_index *index, struct slice key,
-                                     enum local_side side);
-struct local_entry *local_index_last(const struct local_index *index);
+struct temp_entry *temp_index_seek(const struct temp_index *index, struct slice key,
+                                   enum temp_side side);
+struct temp_entry *temp_index_last(const struct temp_index *index);
 
 /* ---- tables ---- */
 
-struct local_undo {
-    struct local_undo *older;
+struct temp_undo {
+    struct temp_undo *older;
     /* The removed row and the inserted row. One of them may be NULL. */
-    struct local_row *taken, *put;
+    struct temp_row *taken, *put;
     uint32_t statement;
 };
 
-struct local_table {
+struct temp_table {
     struct table table; /* The public part, which sql/ sees. */
-    struct locals *locals;
+    struct temp_tables *temp_tables;
     /* The lookup key, which is the database name, a zero byte and the table name. */
     struct slice name;
     struct arena table_arena;
@@ -106,26 +106,26 @@ struct local_table {
     uint64_t counted_bytes;
     /* The highest heap.live_bytes that has passed the check of the memory limits. */
     uint64_t allowed_bytes;
-    struct local_heap heap;
+    struct temp_heap heap;
     struct random random;
     /* For each index, the layout of its keys including the primary key (TEMP-TABLE-3). */
     const struct key_layout **entry_keys;
-    struct local_index *indexes;
-    struct buffer key;       /* A scratch buffer for building keys. */
-    struct local_undo *undo; /* The undo log of the open transaction, newest record first. */
+    struct temp_index *indexes;
+    struct buffer key;      /* A scratch buffer for building keys. */
+    struct temp_undo *undo; /* The undo log of the open transaction, newest record first. */
     /* In the session's list of changed tables while the undo log is not empty. */
     struct list_link link;
     uint64_t next_value, next_row_id;
     struct table_statistics statistics;
 };
-static inline bool table_is_local(const struct table *table) {
+static inline bool table_is_temporary(const struct table *table) {
     return (table->definition->options & TABLE_TEMPORARY) != 0;
 }
-static inline struct local_table *local_table_of(const struct table *table) {
-    return CONTAINER_OF((struct table *)(uintptr_t)table, struct local_table, table);
+static inline struct temp_table *temp_table_of(const struct table *table) {
+    return CONTAINER_OF((struct table *)(uintptr_t)table, struct temp_table, table);
 }
 
-struct locals {
+struct temp_tables {
     struct cluster *cluster;
     struct chunk_source *source;
     struct slice_map tables; /* Maps names to tables. */
@@ -134,19 +134,19 @@ struct locals {
 };
 
 /* Implements txn_write for a temporary table. */
-MUST_USE enum status local_write(struct txn *txn, const struct write_spec *spec);
+MUST_USE enum status temp_write(struct txn *txn, const struct write_spec *spec);
 /* Undoes the transaction's changes to temporary tables from this statement number on. */
-void local_undo_from(struct locals *locals, uint32_t statement, struct waiter *waiter);
+void temp_undo_from(struct temp_tables *temp_tables, uint32_t statement, struct waiter *waiter);
 /* Commits the transaction's changes to temporary tables, by discarding their undo logs. */
-void local_keep(struct locals *locals, struct waiter *waiter);
+void temp_commit(struct temp_tables *temp_tables, struct waiter *waiter);
 
-MUST_USE enum status local_sequence_next(const struct sequence_draw *draw, uint64_t *first_out);
-void local_sequence_raise(const struct table *table, uint64_t used);
-const struct table_statistics *local_statistics(const struct table *table);
+MUST_USE enum status temp_sequence_next(const struct sequence_draw *draw, uint64_t *first_out);
+void temp_sequence_raise(const struct table *table, uint64_t used);
+const struct table_statistics *temp_statistics(const struct table *table);
 
 /* ---- scans (temp_table_scan.c) ---- */
 
-MUST_USE enum status local_scan_open(struct scan *scan);
-MUST_USE enum status local_scan_next(struct scan *scan, struct scan_batch *batch_out);
+MUST_USE enum status temp_scan_open(struct scan *scan);
+MUST_USE enum status temp_scan_next(struct scan *scan, struct scan_batch *batch_out);
 
 #endif

@@ -10,10 +10,10 @@
 #include "cluster/cluster_private.h"
 #include "cluster/temp_table/temp_table.h"
 
-#define STRETCH_ENTRIES  4096
-#define STRETCH_ROWS_MAX 512
+#define BATCH_ENTRIES  4096
+#define BATCH_ROWS_MAX 512
 
-struct local_scan {
+struct temp_scan {
     struct reader positions;
     struct pack_range range; /* The range that is being scanned. */
     bool has_range, is_over;
@@ -21,11 +21,11 @@ struct local_scan {
     struct buffer passed;
 };
 
-enum status local_scan_open(struct scan *scan) {
-    struct local_scan *local = arena_new(scan->arena, struct local_scan);
-    local->positions = reader_of(scan->spec.positions);
-    local->passed = buffer_of(scan->arena);
-    scan->local = local;
+enum status temp_scan_open(struct scan *scan) {
+    struct temp_scan *temp = arena_new(scan->arena, struct temp_scan);
+    temp->positions = reader_of(scan->spec.positions);
+    temp->passed = buffer_of(scan->arena);
+    scan->temp = temp;
     return scan_program_open(scan);
 }
 
@@ -33,68 +33,68 @@ enum status local_scan_open(struct scan *scan) {
 
 /* Advances to the next range, and returns false after the last. A point is treated as the range of
  * all entries that begin with it. */
-static bool next_range(struct scan *scan, struct local_scan *local) {
+static bool next_range(struct scan *scan, struct temp_scan *temp) {
     struct slice point;
-    if (local->has_range) local->position++;
-    local->has_range = false;
-    local->passed.size = 0;
+    if (temp->has_range) temp->position++;
+    temp->has_range = false;
+    temp->passed.size = 0;
     if (scan->spec.position_kind == POSITION_RANGES) {
-        if (!unpack_range(&local->positions, &local->range)) return false;
+        if (!unpack_range(&temp->positions, &temp->range)) return false;
     } else {
-        if (!unpack_point(&local->positions, &point)) return false;
-        local->range = (struct pack_range){RANGE_UPPER_PREFIX, point, point};
+        if (!unpack_point(&temp->positions, &point)) return false;
+        temp->range = (struct pack_range){RANGE_UPPER_PREFIX, point, point};
     }
-    local->has_range = true;
+    temp->has_range = true;
     return true;
 }
 
-static enum local_side upper_side(const struct pack_range *range) {
-    if (range->flags & RANGE_UPPER_OPEN) return LOCAL_BEFORE;
-    return range->flags & RANGE_UPPER_PREFIX ? LOCAL_AFTER_PREFIX : LOCAL_AFTER;
+static enum temp_side upper_side(const struct pack_range *range) {
+    if (range->flags & RANGE_UPPER_OPEN) return TEMP_BEFORE;
+    return range->flags & RANGE_UPPER_PREFIX ? TEMP_AFTER_PREFIX : TEMP_AFTER;
 }
 
-static enum local_side lower_side(const struct pack_range *range) {
-    return range->flags & RANGE_LOWER_OPEN ? LOCAL_AFTER : LOCAL_BEFORE;
+static enum temp_side lower_side(const struct pack_range *range) {
+    return range->flags & RANGE_LOWER_OPEN ? TEMP_AFTER : TEMP_BEFORE;
 }
 
 /* Returns the next entry in the scan's direction that has not been passed yet, or NULL. */
-static struct local_entry *first_entry(const struct local_scan *local,
-                                       const struct local_index *index, uint8_t flags) {
-    const struct pack_range *range = &local->range;
-    struct slice passed = buffer_slice(&local->passed);
+static struct temp_entry *first_entry(const struct temp_scan *temp, const struct temp_index *index,
+                                      uint8_t flags) {
+    const struct pack_range *range = &temp->range;
+    struct slice passed = buffer_slice(&temp->passed);
     if (flags & READ_DESCENDING) {
-        struct local_entry *entry;
+        struct temp_entry *entry;
         if (passed.size > 0)
-            entry = local_index_seek(index, passed, LOCAL_BEFORE);
+            entry = temp_index_seek(index, passed, TEMP_BEFORE);
         else if (range->flags & RANGE_UPPER_NONE)
-            entry = local_index_last(index);
+            entry = temp_index_last(index);
         else
-            entry = local_index_seek(index, range->upper, upper_side(range));
+            entry = temp_index_seek(index, range->upper, upper_side(range));
         return entry == index->head ? NULL : entry;
     }
-    if (passed.size > 0) return local_index_seek(index, passed, LOCAL_AFTER)->next[0];
+    if (passed.size > 0) return temp_index_seek(index, passed, TEMP_AFTER)->next[0];
     if (range->flags & RANGE_LOWER_NONE) return index->head->next[0];
-    return local_index_seek(index, range->lower, lower_side(range))->next[0];
+    return temp_index_seek(index, range->lower, lower_side(range))->next[0];
 }
 
 /* Returns the first entry beyond the range in the scan's direction. The scan stops when it reaches
  * this pointer, which saves a key comparison for each row. */
-static const struct local_entry *end_entry(const struct local_scan *local,
-                                           const struct local_index *index, uint8_t flags) {
-    const struct pack_range *range = &local->range;
+static const struct temp_entry *end_entry(const struct temp_scan *temp,
+                                          const struct temp_index *index, uint8_t flags) {
+    const struct pack_range *range = &temp->range;
     if (flags & READ_DESCENDING) {
         if (range->flags & RANGE_LOWER_NONE) return index->head;
-        return local_index_seek(index, range->lower, lower_side(range));
+        return temp_index_seek(index, range->lower, lower_side(range));
     }
     if (range->flags & RANGE_UPPER_NONE) return NULL;
-    return local_index_seek(index, range->upper, upper_side(range))->next[0];
+    return temp_index_seek(index, range->upper, upper_side(range))->next[0];
 }
 
 /* ---- one batch ---- */
 
-struct stretch {
+struct temp_batch {
     struct scan *scan;
-    struct local_scan *local;
+    struct temp_scan *temp;
     struct program_run *run;
     struct scan_row *rows;
     uint32_t count, count_max, examined;
@@ -104,137 +104,137 @@ struct stretch {
 
 /* Returns whether the batch must end before `row`, because it has reached its limit of rows or of
  * work. */
-static bool stretch_is_full(const struct stretch *stretch, const struct local_row *row) {
-    if (stretch->examined == STRETCH_ENTRIES || stretch->count == stretch->count_max) return true;
-    if (stretch->run == NULL || stretch->examined == 0) return false;
-    return stretch->is_alone || local_row_bytes(row).size > STEP_WORK_MAX ||
-           program_work(stretch->run)->spent >= STEP_WORK_MAX;
+static bool batch_is_full(const struct temp_batch *batch, const struct temp_row *row) {
+    if (batch->examined == BATCH_ENTRIES || batch->count == batch->count_max) return true;
+    if (batch->run == NULL || batch->examined == 0) return false;
+    return batch->is_alone || temp_row_bytes(row).size > STEP_WORK_MAX ||
+           program_work(batch->run)->spent >= STEP_WORK_MAX;
 }
 
-static enum status stretch_row(struct stretch *stretch, const struct local_row *row) {
-    struct slice bytes = local_row_bytes(row);
-    struct scan_row *out = &stretch->rows[stretch->count];
+static enum status batch_row(struct temp_batch *batch, const struct temp_row *row) {
+    struct slice bytes = temp_row_bytes(row);
+    struct scan_row *out = &batch->rows[batch->count];
     bool accepts = true;
-    stretch->is_alone = bytes.size > STEP_WORK_MAX;
-    if (stretch->has_filter) {
-        enum status status = program_accepts(stretch->run, bytes, &accepts);
+    batch->is_alone = bytes.size > STEP_WORK_MAX;
+    if (batch->has_filter) {
+        enum status status = program_accepts(batch->run, bytes, &accepts);
         if (status != STATUS_OK || !accepts) return status;
     }
-    if (stretch->is_collected && stretch->is_alone &&
-        program_has_groups(stretch->scan->home.program))
-        return program_collect_alone(stretch->run, bytes);
-    if (stretch->is_collected) return program_collect(stretch->run, bytes);
-    stretch->count++;
+    if (batch->is_collected && batch->is_alone &&
+        program_has_groups(batch->scan->own_program.program))
+        return program_collect_alone(batch->run, bytes);
+    if (batch->is_collected) return program_collect(batch->run, bytes);
+    batch->count++;
     /* The row need not be copied, because it is immutable and outlives the statement
      * (TEMP-TABLE-1). */
-    *out = (struct scan_row){.ordinal = stretch->local->position, .bytes = bytes};
-    if (stretch->run == NULL) return STATUS_OK;
-    struct buffer output = buffer_of(&stretch->scan->scan_arena);
-    return program_output(stretch->run, bytes, &output, &out->bytes);
+    *out = (struct scan_row){.ordinal = batch->temp->position, .bytes = bytes};
+    if (batch->run == NULL) return STATUS_OK;
+    struct buffer output = buffer_of(&batch->scan->scan_arena);
+    return program_output(batch->run, bytes, &output, &out->bytes);
 }
 
 /* Adds rows of the current range to the batch. Sets *is_end_out if the range is exhausted. */
-static enum status stretch_range(struct stretch *stretch, bool *is_end_out) {
-    struct local_scan *local = stretch->local;
-    const struct scan_spec *spec = &stretch->scan->spec;
-    const struct local_index *index = &local_table_of(spec->table)->indexes[spec->index];
+static enum status batch_range(struct temp_batch *batch, bool *is_end_out) {
+    struct temp_scan *temp = batch->temp;
+    const struct scan_spec *spec = &batch->scan->spec;
+    const struct temp_index *index = &temp_table_of(spec->table)->indexes[spec->index];
     bool is_descending = (spec->flags & READ_DESCENDING) != 0;
-    struct local_entry *entry = first_entry(local, index, spec->flags), *last = NULL;
-    const struct local_entry *end = end_entry(local, index, spec->flags);
+    struct temp_entry *entry = first_entry(temp, index, spec->flags), *last = NULL;
+    const struct temp_entry *end = end_entry(temp, index, spec->flags);
     enum status status = STATUS_OK;
     *is_end_out = true;
     /* If the lower bound is above the upper bound, the range is empty and the loop would never
      * reach `end`. */
     if (entry != NULL && entry != end && end != NULL && end != index->head) {
-        int order = slice_compare(local_entry_key(entry), local_entry_key(end));
+        int order = slice_compare(temp_entry_key(entry), temp_entry_key(end));
         if (is_descending ? order < 0 : order > 0) return STATUS_OK;
     }
     while (entry != NULL && entry != end && status == STATUS_OK) {
-        if (stretch_is_full(stretch, entry->row)) {
+        if (batch_is_full(batch, entry->row)) {
             *is_end_out = false;
             break;
         }
-        stretch->examined++;
-        status = stretch_row(stretch, entry->row);
+        batch->examined++;
+        status = batch_row(batch, entry->row);
         last = entry;
         entry = is_descending ? entry->previous : entry->next[0];
     }
     if (last == NULL) return status;
-    local->passed.size = 0;
-    buffer_append(&local->passed, local_entry_key(last));
+    temp->passed.size = 0;
+    buffer_append(&temp->passed, temp_entry_key(last));
     return status;
 }
 
 /* Makes the program's partial aggregates or sorted rows the rows of the batch. */
-static enum status stretch_collected(struct stretch *stretch) {
-    struct arena *arena = &stretch->scan->scan_arena;
+static enum status batch_collected(struct temp_batch *batch) {
+    struct arena *arena = &batch->scan->scan_arena;
     uint32_t capacity = 0;
     struct slice row;
-    stretch->rows = NULL;
-    enum status status = program_finish(stretch->run);
-    while (status == STATUS_OK && (status = program_next(stretch->run, &row)) == STATUS_OK) {
-        stretch->rows =
-            array_grow(arena, stretch->rows, stretch->count, &capacity, sizeof *stretch->rows);
-        stretch->rows[stretch->count++] = (struct scan_row){.bytes = row};
+    batch->rows = NULL;
+    enum status status = program_finish(batch->run);
+    while (status == STATUS_OK && (status = program_next(batch->run, &row)) == STATUS_OK) {
+        batch->rows = array_grow(arena, batch->rows, batch->count, &capacity, sizeof *batch->rows);
+        batch->rows[batch->count++] = (struct scan_row){.bytes = row};
     }
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-static enum status stretch_open(struct stretch *stretch, struct scan *scan) {
-    struct local_scan *local = scan->local;
+static enum status batch_open(struct temp_batch *batch, struct scan *scan) {
+    struct temp_scan *temp = scan->temp;
     const struct scan_spec *spec = &scan->spec;
-    const struct scan_program *home = &scan->home;
-    *stretch = (struct stretch){.scan = scan, .local = local, .count_max = STRETCH_ROWS_MAX};
+    const struct scan_program *own_program = &scan->own_program;
+    *batch = (struct temp_batch){.scan = scan, .temp = temp, .count_max = BATCH_ROWS_MAX};
     arena_reset(&scan->scan_arena);
-    if (home->program != NULL) {
-        enum status status = program_start(home->program, home->values, home->value_count,
-                                           &scan->scan_arena, &stretch->run);
+    if (own_program->program != NULL) {
+        enum status status =
+            program_start(own_program->program, own_program->values, own_program->value_count,
+                          &scan->scan_arena, &batch->run);
         if (status != STATUS_OK) return status;
-        program_work(stretch->run)->waiter = scan->txn->waiter;
-        stretch->has_filter = program_has_filter(home->program);
-        stretch->is_collected = program_is_collected(home->program);
+        program_work(batch->run)->waiter = scan->txn->waiter;
+        batch->has_filter = program_has_filter(own_program->program);
+        batch->is_collected = program_is_collected(own_program->program);
     }
-    if (spec->row_limit != 0 && !stretch->is_collected)
-        stretch->count_max = MIN(stretch->count_max, spec->row_limit - scan->rows_given);
-    stretch->rows = arena_array(&scan->scan_arena, struct scan_row, stretch->count_max + 1);
+    if (spec->row_limit != 0 && !batch->is_collected)
+        batch->count_max = MIN(batch->count_max, spec->row_limit - scan->rows_given);
+    batch->rows = arena_array(&scan->scan_arena, struct scan_row, batch->count_max + 1);
     return STATUS_OK;
 }
 
-static enum status stretch_run(struct stretch *stretch) {
-    struct local_scan *local = stretch->local;
+static enum status batch_run(struct temp_batch *batch) {
+    struct temp_scan *temp = batch->temp;
     enum status status = STATUS_OK;
     while (status == STATUS_OK) {
         bool is_end = true;
-        if (local->has_range) status = stretch_range(stretch, &is_end);
+        if (temp->has_range) status = batch_range(batch, &is_end);
         if (!is_end) break;
-        if (status == STATUS_OK && !next_range(stretch->scan, local)) {
-            local->is_over = true;
+        if (status == STATUS_OK && !next_range(batch->scan, temp)) {
+            temp->is_over = true;
             break;
         }
     }
-    if (local->positions.failed) return STATUS_CORRUPT;
-    return status == STATUS_OK && stretch->is_collected ? stretch_collected(stretch) : status;
+    if (temp->positions.failed) return STATUS_CORRUPT;
+    return status == STATUS_OK && batch->is_collected ? batch_collected(batch) : status;
 }
 
-enum status local_scan_next(struct scan *scan, struct scan_batch *batch_out) {
-    struct local_scan *local = scan->local;
+enum status temp_scan_next(struct scan *scan, struct scan_batch *batch_out) {
+    struct temp_scan *temp = scan->temp;
     const struct scan_spec *spec = &scan->spec;
-    const struct program *program = scan->home.program;
-    while (!local->is_over) {
-        struct stretch stretch;
+    const struct program *program = scan->own_program.program;
+    while (!temp->is_over) {
+        struct temp_batch batch;
         bool is_limited = spec->row_limit != 0 && scan->rows_given >= spec->row_limit;
         if (is_limited && (program == NULL || !program_is_collected(program))) break;
-        enum status status = stretch_open(&stretch, scan);
-        if (status == STATUS_OK) status = stretch_run(&stretch);
+        enum status status = batch_open(&batch, scan);
+        if (status == STATUS_OK) status = batch_run(&batch);
         if (status != STATUS_OK) {
             struct txn_error error = {.status = status, .table = spec->table, .index = spec->index};
             txn_set_error(scan->txn, &error);
             return status;
         }
-        scan->rows_given += stretch.count;
-        *batch_out = (struct scan_batch){.rows = stretch.rows, .count = stretch.count};
-        if (stretch.count > 0) return STATUS_OK;
-        if (!local->is_over && waiter_wait(scan->txn->waiter, WAIT_YIELD) == WAIT_CANCELLED)
+        scan->rows_given += batch.count;
+        *batch_out = (struct scan_batch){.rows = batch.rows, .count = batch.count};
+        if (batch.count > 0) return STATUS_OK;
+        if (!temp->is_over && waiter_wait(scan->txn->waiter, WAIT_YIELD) == WAIT_CANCELLED)
             return STATUS_CANCELLED;
     }
     return STATUS_END;

@@ -285,7 +285,7 @@ enum status cluster_branch_decide(struct cluster *cluster, struct waiter *waiter
     enum status status = decide.is_commit ? branch_raise_floor(cluster, waiter) : STATUS_OK;
     if (status == STATUS_OK) status = decide_in_first(cluster, &rpc, branch->shard, &decide);
     if (status != STATUS_OK) return status;
-    cluster->shown = MAX(cluster->shown, rpc.answer.done.timestamp);
+    cluster->timestamp_seen = MAX(cluster->timestamp_seen, rpc.answer.done.timestamp);
     complete_in_others(cluster, waiter, branch, rpc.answer.done.timestamp);
     committers_on_decided(cluster, branch->incarnation, branch->txn_number);
     return decided_status(&rpc, decision);

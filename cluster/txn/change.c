@@ -228,7 +228,7 @@ static enum status change_run(struct table_change *change) {
 
 /* Locks the missing unique key after a change that matched no row (absent.h). Returns END if a row
  * may have appeared meanwhile, so that the change must run again. */
-static enum status change_settle(struct table_change *change) {
+static enum status change_lock_absent_key(struct table_change *change) {
     const struct txn *txn = change->txn;
     const struct absent_key key = change_absent_key(change->spec);
     bool is_there = true;
@@ -247,7 +247,7 @@ enum status txn_change(struct txn *txn, const struct change_spec *spec, struct a
     *result_out = (struct change_result){0};
     if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
     /* A temporary table is in this process, so pushing the change down would save nothing. */
-    if (table_is_local(spec->table)) return STATUS_UNSUPPORTED;
+    if (table_is_temporary(spec->table)) return STATUS_UNSUPPORTED;
     if (spec->parameters.size > txn->cluster->options.row_bytes_max) return STATUS_UNSUPPORTED;
     if (txn->cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
     enum status status = txn_check_writable(spec->table);
@@ -283,7 +283,7 @@ enum status txn_change(struct txn *txn, const struct change_spec *spec, struct a
     }
     status = change_run(&change);
     if (status == STATUS_OK && change.result.matched == 0) {
-        status = change_settle(&change);
+        status = change_lock_absent_key(&change);
         if (status == STATUS_END) status = change_run(&change);
     }
     txn_end_attempt(txn);

@@ -93,11 +93,11 @@ static void result_move(struct committer_result *result, enum result_state to) {
 
 /* Reports the certain outcome to the waiting fiber, if there is one. A timestamp of 0 is an abort.
  */
-static void committer_tell(struct committer *committer, uint64_t timestamp) {
+static void committer_report(struct committer *committer, uint64_t timestamp) {
     struct cluster *cluster = committer->cluster;
     if (timestamp != 0) {
         cluster->commit_count++;
-        cluster->shown = MAX(cluster->shown, timestamp);
+        cluster->timestamp_seen = MAX(cluster->timestamp_seen, timestamp);
     }
     struct committer_result *result = committer->result;
     committer->result = NULL;
@@ -203,10 +203,10 @@ static void shard_query_outcome(struct committer_shard *shard) {
     struct committer *committer = shard->committer;
     struct message *message =
         rpc_to_shard(committer->cluster, &shard->rpc, MESSAGE_QUERY_OUTCOME, shard->shard);
-    uint8_t may_bury = committer->machine.state != COMMITTER_HELD;
+    uint8_t place_abort_marker = committer->machine.state != COMMITTER_HELD;
     message->query_outcome =
         (struct query_outcome){committer->incarnation, committer->watermark_entry.number,
-                               committer->first_shard, may_bury};
+                               committer->first_shard, place_abort_marker};
 }
 
 static void shard_send_held(struct committer_shard *shard) {
@@ -270,7 +270,7 @@ static void committer_check_lost(struct committer *committer) {
     for (uint32_t i = 0; i < committer->shard_count; i++) {
         if (committer->shards[i].rpc.state != RPC_LOST) continue;
         if (is_commit && !committer->has_written) {
-            committer_tell(committer, 0);
+            committer_report(committer, 0);
             committer_move(committer, COMMITTER_ABORTING);
         } else {
             committer_move(committer, COMMITTER_RESOLVING);
@@ -294,13 +294,13 @@ static bool committer_all(const struct committer *committer, size_t flag_offset)
 static void committer_committed(struct committer *committer, uint64_t timestamp) {
     CHECK(timestamp != 0);
     committer->timestamp = timestamp;
-    committer_tell(committer, timestamp);
+    committer_report(committer, timestamp);
     committer_move(committer, COMMITTER_COMPLETING);
     if (COMMITTER_ALL(committer, is_acknowledged)) committer_free(committer);
 }
 
 static void committer_aborted(struct committer *committer) {
-    committer_tell(committer, 0);
+    committer_report(committer, 0);
     committer->cluster->abort_count++;
     committer_move(committer, COMMITTER_ABORTING);
     if (COMMITTER_ALL(committer, is_acknowledged)) committer_free(committer);
@@ -343,7 +343,7 @@ static void on_commit_answer(struct committer *committer, struct committer_shard
     shard->is_acknowledged = true;
     shard->timestamp = shard->rpc.answer.done.timestamp;
     if (!COMMITTER_ALL(committer, is_acknowledged)) return;
-    committer_tell(committer, MAX(committer_maximum(committer), (uint64_t)1));
+    committer_report(committer, MAX(committer_maximum(committer), (uint64_t)1));
     committer_free(committer);
 }
 

@@ -46,23 +46,28 @@ struct counter {
     uint64_t next, end;
     /* The size of the next range if this is the only daemon. It doubles up to RANGE_MAX. */
     uint64_t range_size;
-    struct list waiting, asked;
+    struct list waiting, requested;
     struct rpc rpc;
     /* The values of the request in flight that no allocation needs may be cached. */
-    bool is_range_asked;
+    bool is_range_requested;
     struct message *request; /* The unsent request. It is valid only during request_turn. */
     uint64_t request_turn;
     /* The total number of values that the allocations of the request in flight need. */
-    uint64_t claimed_count;
+    uint64_t requested_count;
 };
 
-enum claim_state { CLAIM_IDLE, CLAIM_QUEUED, CLAIM_GRANTED, CLAIM_REFUSED };
+enum allocation_state {
+    ALLOCATION_IDLE,
+    ALLOCATION_QUEUED,
+    ALLOCATION_GRANTED,
+    ALLOCATION_REFUSED
+};
 
 /* A statement's demand for `count` consecutive values, of which none is below `at_least`. */
-struct claim {
+struct allocation {
     struct list_link link;
     struct waiter *waiter;
-    enum claim_state state;
+    enum allocation_state state;
     /* Only a suspended fiber is woken, because waking a running one would cut its next wait short.
      */
     bool is_suspended;
@@ -82,7 +87,7 @@ static uint32_t sequence_name(const struct table *table, enum sequence_kind kind
 
 static void counter_drop_range(struct counter *counter) {
     counter->next = counter->end;
-    counter->is_range_asked = false;
+    counter->is_range_requested = false;
 }
 
 /* Returns memory for a counter. It reuses the counter of a dropped table if it finds one, so that
@@ -112,7 +117,7 @@ static struct counter *counter_of(struct cluster *cluster, const struct table *t
         *counter =
             (struct counter){.name = name, .range_size = RANGE_MIN, .rpc.owner = RPC_OF_SEQUENCE};
         list_open(&counter->waiting);
-        list_open(&counter->asked);
+        list_open(&counter->requested);
         map_put(&cluster->sequences.counters, name, counter);
     }
     if (counter->auto_id_cache != table->definition->auto_id_cache) {
@@ -129,37 +134,38 @@ static uint64_t counter_cache_size(const struct cluster *cluster, const struct c
 }
 
 /* Grants the allocation from the counter's cached values. Returns false if they do not suffice. */
-static bool counter_grant(struct counter *counter, struct claim *claim) {
-    uint64_t first = MAX(counter->next, claim->at_least);
-    if (first > counter->end || counter->end - first < claim->count) return false;
-    claim->first = first;
-    claim->state = CLAIM_GRANTED;
-    counter->next = first + claim->count;
+static bool counter_grant(struct counter *counter, struct allocation *allocation) {
+    uint64_t first = MAX(counter->next, allocation->at_least);
+    if (first > counter->end || counter->end - first < allocation->count) return false;
+    allocation->first = first;
+    allocation->state = ALLOCATION_GRANTED;
+    counter->next = first + allocation->count;
     return true;
 }
 
 /* ---- requests ---- */
 
 static void request_add(const struct cluster *cluster, struct counter *counter,
-                        struct claim *claim) {
+                        struct allocation *allocation) {
     struct sequence *request = &counter->request->sequence;
-    counter->claimed_count += claim->count;
-    request->count = counter->claimed_count;
-    request->at_least = MAX(request->at_least, claim->at_least);
-    if (counter->is_range_asked && request->count > 0)
+    counter->requested_count += allocation->count;
+    request->count = counter->requested_count;
+    request->at_least = MAX(request->at_least, allocation->at_least);
+    if (counter->is_range_requested && request->count > 0)
         request->count = MAX(request->count, counter_cache_size(cluster, counter));
-    list_push_last(&counter->asked, &claim->link);
+    list_push_last(&counter->requested, &allocation->link);
 }
 
-static void claim_end(struct claim *claim, enum claim_state state) {
-    list_remove(&claim->link);
-    claim->state = state;
-    if (claim->is_suspended) waiter_wake(claim->waiter);
+static void allocation_end(struct allocation *allocation, enum allocation_state state) {
+    list_remove(&allocation->link);
+    allocation->state = state;
+    if (allocation->is_suspended) waiter_wake(allocation->waiter);
 }
 
 /* Hands the allocations back to their fibers, which queue them again after a delay. */
-static void claims_return(struct list *claims) {
-    LIST_EACH(link, claims) claim_end(CONTAINER_OF(link, struct claim, link), CLAIM_IDLE);
+static void allocations_return(struct list *allocations) {
+    LIST_EACH(link, allocations)
+    allocation_end(CONTAINER_OF(link, struct allocation, link), ALLOCATION_IDLE);
 }
 
 static void request_send(struct cluster *cluster, struct counter *counter) {
@@ -167,42 +173,42 @@ static void request_send(struct cluster *cluster, struct counter *counter) {
     counter->request = rpc_to_shard(cluster, &counter->rpc, MESSAGE_SEQUENCE, SHARD_SYSTEM);
     counter->request->sequence = (struct sequence){.table_id = counter->name};
     counter->request_turn = cluster->sequences.turn;
-    counter->claimed_count = 0;
-    counter->is_range_asked = counter_cache_size(cluster, counter) > 0;
+    counter->requested_count = 0;
+    counter->is_range_requested = counter_cache_size(cluster, counter) > 0;
     leader_checks_begin(cluster, &counter->rpc, counter->request);
     for (struct list_link *link; (link = list_pop_first(&counter->waiting)) != NULL;)
-        request_add(cluster, counter, CONTAINER_OF(link, struct claim, link));
-    if (counter->rpc.state == RPC_LOST) claims_return(&counter->asked);
+        request_add(cluster, counter, CONTAINER_OF(link, struct allocation, link));
+    if (counter->rpc.state == RPC_LOST) allocations_return(&counter->requested);
 }
 
-static void claims_refuse(struct list *claims, enum status refusal) {
-    LIST_EACH(link, claims) {
-        struct claim *claim = CONTAINER_OF(link, struct claim, link);
-        claim->refusal = refusal;
-        claim_end(claim, CLAIM_REFUSED);
+static void allocations_refuse(struct list *allocations, enum status refusal) {
+    LIST_EACH(link, allocations) {
+        struct allocation *allocation = CONTAINER_OF(link, struct allocation, link);
+        allocation->refusal = refusal;
+        allocation_end(allocation, ALLOCATION_REFUSED);
     }
 }
 
-static void claims_grant(struct counter *counter, struct list *claims) {
-    LIST_EACH(link, claims) {
-        struct claim *claim = CONTAINER_OF(link, struct claim, link);
-        if (counter_grant(counter, claim)) claim_end(claim, CLAIM_GRANTED);
+static void allocations_grant(struct counter *counter, struct list *allocations) {
+    LIST_EACH(link, allocations) {
+        struct allocation *allocation = CONTAINER_OF(link, struct allocation, link);
+        if (counter_grant(counter, allocation)) allocation_end(allocation, ALLOCATION_GRANTED);
     }
 }
 
 static void counter_on_drawn(struct counter *counter, const struct drawn *drawn) {
     if (drawn->first != counter->end) counter->next = drawn->first; /* SEQUENCE-4 */
     counter->end = drawn->first + MIN(drawn->count, SEQUENCE_LAST - drawn->first);
-    claims_grant(counter, &counter->asked);
-    if (counter->end == SEQUENCE_LAST) claims_refuse(&counter->asked, STATUS_OUT_OF_RANGE);
+    allocations_grant(counter, &counter->requested);
+    if (counter->end == SEQUENCE_LAST) allocations_refuse(&counter->requested, STATUS_OUT_OF_RANGE);
     /* An explicit value may have skipped cached values that a later allocation needed, so queue the
      * allocations that are left again. */
-    list_append(&counter->waiting, &counter->asked);
-    if (!counter->is_range_asked) {
+    list_append(&counter->waiting, &counter->requested);
+    if (!counter->is_range_requested) {
         counter_drop_range(counter);
     } else if (drawn->count > 0) {
         counter->range_size = MIN(2 * counter->range_size, (uint64_t)RANGE_MAX);
-        claims_grant(counter, &counter->waiting);
+        allocations_grant(counter, &counter->waiting);
     }
 }
 
@@ -212,17 +218,17 @@ void sequences_on_answer(struct cluster *cluster, struct rpc *rpc) {
     if (status == STATUS_OK && rpc->answer.header.kind == MESSAGE_DRAWN) {
         counter_on_drawn(counter, &rpc->answer.drawn);
     } else if (status != STATUS_OK && refusal_is_taken(status)) {
-        claims_refuse(&counter->asked, status);
+        allocations_refuse(&counter->requested, status);
     } else {
-        claims_return(&counter->asked);
-        claims_return(&counter->waiting);
+        allocations_return(&counter->requested);
+        allocations_return(&counter->waiting);
     }
     request_send(cluster, counter);
 }
 
 /* ---- other SQL daemons (SEQUENCE-5) ---- */
 
-static bool is_listed(const struct cluster *cluster) {
+static bool is_live_member(const struct cluster *cluster) {
     const struct cluster_configuration *configuration = cluster->route.configuration;
     const struct configuration_node *own =
         configuration == NULL ? NULL
@@ -234,7 +240,7 @@ void sequences_on_configuration(struct cluster *cluster) {
     struct sequences *sequences = &cluster->sequences;
     bool was_only_daemon = sequences->is_only_daemon;
     sequences->is_only_daemon =
-        is_listed(cluster) && !sql_peer_is_any(cluster) &&
+        is_live_member(cluster) && !sql_peer_is_any(cluster) &&
         cluster->route.configuration->revision >= sequences->shared_revision;
     if (!was_only_daemon || sequences->is_only_daemon) return;
     uint64_t cursor = 0;
@@ -253,7 +259,7 @@ void sequences_on_announcement(struct cluster *cluster, struct slice text) {
 /* Tells the other SQL daemons to discard their cached values, once in each incarnation
  * (SEQUENCE-5). */
 static enum status announce(struct cluster *cluster, struct waiter *waiter) {
-    if (cluster->sequences.has_announced || !is_listed(cluster)) return STATUS_OK;
+    if (cluster->sequences.has_announced || !is_live_member(cluster)) return STATUS_OK;
     uint32_t incarnation = cluster->incarnation;
     uint8_t revision[sizeof(uint64_t)];
     store_le64(revision, cluster->route.configuration->revision);
@@ -279,73 +285,76 @@ void sequences_forget(struct cluster *cluster) {
     while ((counter = map_next(&sequences->counters, &cursor, NULL)) != NULL) {
         counter_drop_range(counter);
         rpc_forget(cluster, &counter->rpc);
-        claims_return(&counter->asked);
-        claims_return(&counter->waiting);
+        allocations_return(&counter->requested);
+        allocations_return(&counter->waiting);
     }
 }
 
 /* ---- allocations ---- */
 
-static void claim_queue(struct cluster *cluster, struct counter *counter, struct claim *claim) {
-    claim->state = CLAIM_QUEUED;
+static void allocation_queue(struct cluster *cluster, struct counter *counter,
+                             struct allocation *allocation) {
+    allocation->state = ALLOCATION_QUEUED;
     bool is_in_flight = counter->rpc.state == RPC_SENT;
     if (is_in_flight && counter->request_turn == cluster->sequences.turn) { /* SEQUENCE-1 */
-        request_add(cluster, counter, claim);
+        request_add(cluster, counter, allocation);
         return;
     }
-    list_push_last(&counter->waiting, &claim->link);
+    list_push_last(&counter->waiting, &allocation->link);
     if (!is_in_flight) request_send(cluster, counter);
 }
 
 /* Queues the allocation and suspends the fiber until it is granted or fails. It retries lost
  * requests for up to REQUEST_TIMEOUT_US. */
-static enum status claim_ask(struct cluster *cluster, struct counter *counter,
-                             struct claim *claim) {
+static enum status allocation_await(struct cluster *cluster, struct counter *counter,
+                                    struct allocation *allocation) {
     counter->user_count++;
-    enum status status = announce(cluster, claim->waiter);
+    enum status status = announce(cluster, allocation->waiter);
     uint64_t until_us = cluster->now_us + REQUEST_TIMEOUT_US;
-    while (status == STATUS_OK && claim->state != CLAIM_GRANTED) {
-        claim_queue(cluster, counter, claim);
-        claim->is_suspended = true;
-        while (claim->state == CLAIM_QUEUED && status == STATUS_OK)
-            if (waiter_wait(claim->waiter, WAIT_CLUSTER) == WAIT_CANCELLED)
+    while (status == STATUS_OK && allocation->state != ALLOCATION_GRANTED) {
+        allocation_queue(cluster, counter, allocation);
+        allocation->is_suspended = true;
+        while (allocation->state == ALLOCATION_QUEUED && status == STATUS_OK)
+            if (waiter_wait(allocation->waiter, WAIT_CLUSTER) == WAIT_CANCELLED)
                 status = STATUS_CANCELLED;
-        claim->is_suspended = false;
-        if (claim->state == CLAIM_REFUSED) status = claim->refusal;
-        if (claim->state != CLAIM_IDLE || status != STATUS_OK) break;
+        allocation->is_suspended = false;
+        if (allocation->state == ALLOCATION_REFUSED) status = allocation->refusal;
+        if (allocation->state != ALLOCATION_IDLE || status != STATUS_OK) break;
         status = cluster->now_us >= until_us
                      ? STATUS_UNAVAILABLE
-                     : cluster_wait_change(cluster, claim->waiter, cluster->now_us + RETRY_US);
+                     : cluster_wait_change(cluster, allocation->waiter, cluster->now_us + RETRY_US);
     }
-    if (list_holds(&claim->link)) list_remove(&claim->link);
+    if (list_holds(&allocation->link)) list_remove(&allocation->link);
     counter->user_count--;
     return status;
 }
 
 enum status cluster_sequence_next(struct cluster *cluster, struct waiter *waiter,
                                   const struct sequence_draw *draw, uint64_t *first_out) {
-    if (table_is_local(draw->table)) return local_sequence_next(draw, first_out);
+    if (table_is_temporary(draw->table)) return temp_sequence_next(draw, first_out);
     struct counter *counter = counter_of(cluster, draw->table, draw->kind);
     uint64_t at_least = draw->kind == SEQUENCE_ROW_ID ? 1 : draw->table->definition->auto_increment;
-    struct claim claim = {.waiter = waiter, .count = draw->count, .at_least = at_least};
-    enum status status =
-        counter_grant(counter, &claim) ? STATUS_OK : claim_ask(cluster, counter, &claim);
-    *first_out = claim.first;
+    struct allocation allocation = {.waiter = waiter, .count = draw->count, .at_least = at_least};
+    enum status status = counter_grant(counter, &allocation)
+                             ? STATUS_OK
+                             : allocation_await(cluster, counter, &allocation);
+    *first_out = allocation.first;
     return status;
 }
 
 enum status cluster_sequence_raise(struct cluster *cluster, struct waiter *waiter,
                                    const struct table *table, uint64_t used) {
-    if (table_is_local(table)) {
-        local_sequence_raise(table, used);
+    if (table_is_temporary(table)) {
+        temp_sequence_raise(table, used);
         return STATUS_OK;
     }
     struct counter *counter = counter_of(cluster, table, SEQUENCE_AUTO_INCREMENT);
-    struct claim claim = {.waiter = waiter, .at_least = used == SEQUENCE_LAST ? used : used + 1};
-    if (counter_grant(counter, &claim)) return STATUS_OK;
+    struct allocation allocation = {.waiter = waiter,
+                                    .at_least = used == SEQUENCE_LAST ? used : used + 1};
+    if (counter_grant(counter, &allocation)) return STATUS_OK;
     /* The explicit value is above all cached values, so discard them (SEQUENCE-2). */
     counter->next = counter->end;
-    return claim_ask(cluster, counter, &claim);
+    return allocation_await(cluster, counter, &allocation);
 }
 
 void cluster_sequence_forget(struct cluster *cluster, const struct table *table) {
@@ -354,14 +363,14 @@ void cluster_sequence_forget(struct cluster *cluster, const struct table *table)
 
 enum status cluster_sequence_peek(struct cluster *cluster, struct waiter *waiter,
                                   const struct table *table, uint64_t *next_out) {
-    if (table_is_local(table)) {
-        *next_out = local_table_of(table)->next_value;
+    if (table_is_temporary(table)) {
+        *next_out = temp_table_of(table)->next_value;
         return STATUS_OK;
     }
     struct counter *counter = counter_of(cluster, table, SEQUENCE_AUTO_INCREMENT);
-    struct claim claim = {.waiter = waiter, .first = counter->next};
+    struct allocation allocation = {.waiter = waiter, .first = counter->next};
     enum status status =
-        counter->next < counter->end ? STATUS_OK : claim_ask(cluster, counter, &claim);
-    *next_out = MAX(claim.first, MAX(table->definition->auto_increment, 1u));
+        counter->next < counter->end ? STATUS_OK : allocation_await(cluster, counter, &allocation);
+    *next_out = MAX(allocation.first, MAX(table->definition->auto_increment, 1u));
     return status;
 }

@@ -18,7 +18,7 @@
 void snapshots_open(struct snapshots *snapshots) {
     *snapshots = (struct snapshots){.report_at_us = UINT64_MAX};
     list_open(&snapshots->waiting);
-    list_open(&snapshots->asked);
+    list_open(&snapshots->requested);
     list_open(&snapshots->live);
     snapshots->rpc.owner = RPC_OF_SNAPSHOT;
     snapshots->report.owner = RPC_OF_REPORT;
@@ -27,25 +27,25 @@ void snapshots_open(struct snapshots *snapshots) {
 /* ---- requests ---- */
 
 /* Queues the transactions of a failed request again, and schedules a retry. */
-static void snapshot_again(struct cluster *cluster) {
+static void snapshot_retry(struct cluster *cluster) {
     struct snapshots *snapshots = &cluster->snapshots;
     /* This keeps the older requests in front. */
-    list_append(&snapshots->asked, &snapshots->waiting);
-    if (list_is_empty(&snapshots->asked)) return;
-    LIST_EACH(link, &snapshots->asked)
-    CONTAINER_OF(link, struct ticket, link)->state = TICKET_WAITING;
-    list_append(&snapshots->waiting, &snapshots->asked);
+    list_append(&snapshots->requested, &snapshots->waiting);
+    if (list_is_empty(&snapshots->requested)) return;
+    LIST_EACH(link, &snapshots->requested)
+    CONTAINER_OF(link, struct pending_snapshot, link)->state = PENDING_WAITING;
+    list_append(&snapshots->waiting, &snapshots->requested);
     snapshots->retry_at_us = cluster->now_us + RETRY_US;
     cluster_retry_by(cluster, snapshots->retry_at_us);
 }
 
 static void snapshot_send(struct cluster *cluster) {
     struct snapshots *snapshots = &cluster->snapshots;
-    CHECK(snapshots->rpc.state != RPC_SENT && list_is_empty(&snapshots->asked));
+    CHECK(snapshots->rpc.state != RPC_SENT && list_is_empty(&snapshots->requested));
     if (cluster->now_us < snapshots->retry_at_us) return;
     uint32_t count = 0;
     LIST_EACH(link, &snapshots->waiting) {
-        CONTAINER_OF(link, struct ticket, link)->state = TICKET_ASKED;
+        CONTAINER_OF(link, struct pending_snapshot, link)->state = PENDING_REQUESTED;
         count++;
     }
     if (count == 0) return;
@@ -53,34 +53,36 @@ static void snapshot_send(struct cluster *cluster) {
         rpc_to_shard(cluster, &snapshots->rpc, MESSAGE_SNAPSHOT, SHARD_SYSTEM);
     message->snapshot = (struct snapshot){cluster->incarnation, count, ++snapshots->sequence};
     leader_checks_begin(cluster, &snapshots->rpc, message);
-    list_append(&snapshots->asked, &snapshots->waiting);
+    list_append(&snapshots->requested, &snapshots->waiting);
     snapshots->unsent = snapshots->rpc.state == RPC_SENT ? message : NULL;
-    if (snapshots->rpc.state == RPC_LOST) snapshot_again(cluster);
+    if (snapshots->rpc.state == RPC_LOST) snapshot_retry(cluster);
 }
 
-void snapshot_request(struct cluster *cluster, struct ticket *ticket) {
+void snapshot_request(struct cluster *cluster, struct pending_snapshot *pending_snapshot) {
     struct snapshots *snapshots = &cluster->snapshots;
-    CHECK(!list_holds(&ticket->link));
+    CHECK(!list_holds(&pending_snapshot->link));
     if (snapshots->unsent != NULL) { /* Join the request that has not been sent yet (SNAPSHOT-1). */
         snapshots->unsent->snapshot.count++;
-        ticket->state = TICKET_ASKED;
-        list_push_last(&snapshots->asked, &ticket->link);
+        pending_snapshot->state = PENDING_REQUESTED;
+        list_push_last(&snapshots->requested, &pending_snapshot->link);
         return;
     }
-    ticket->state = TICKET_WAITING;
-    list_push_last(&snapshots->waiting, &ticket->link);
+    pending_snapshot->state = PENDING_WAITING;
+    list_push_last(&snapshots->waiting, &pending_snapshot->link);
     if (snapshots->rpc.state != RPC_SENT) snapshot_send(cluster);
 }
 
-void snapshot_cancel(struct ticket *ticket) {
-    if (list_holds(&ticket->link)) list_remove(&ticket->link);
-    ticket->state = TICKET_IDLE;
+void snapshot_cancel(struct pending_snapshot *pending_snapshot) {
+    if (list_holds(&pending_snapshot->link)) list_remove(&pending_snapshot->link);
+    pending_snapshot->state = PENDING_IDLE;
 }
 
-static void ticket_give(struct cluster *cluster, struct ticket *ticket, const struct given *given) {
-    struct txn *txn = ticket->txn;
-    list_remove(&ticket->link);
-    ticket->state = TICKET_GIVEN;
+static void pending_snapshot_grant(struct cluster *cluster,
+                                   struct pending_snapshot *pending_snapshot,
+                                   const struct given *given) {
+    struct txn *txn = pending_snapshot->txn;
+    list_remove(&pending_snapshot->link);
+    pending_snapshot->state = PENDING_GRANTED;
     CHECK(txn->snapshot == 0);
     txn->snapshot = given->snapshot;
     txn->fence = given->fence;
@@ -99,13 +101,13 @@ void snapshot_on_answer(struct cluster *cluster) {
                    rpc->answer.header.term >= snapshots->reported_term && /* SNAPSHOT-2 */
                    rpc->answer.given.snapshot >= snapshots->last_given;
     if (!is_good) {
-        snapshot_again(cluster);
+        snapshot_retry(cluster);
         return;
     }
     const struct given *given = &rpc->answer.given;
     snapshots->last_given = given->snapshot;
-    LIST_EACH(link, &snapshots->asked)
-    ticket_give(cluster, CONTAINER_OF(link, struct ticket, link), given);
+    LIST_EACH(link, &snapshots->requested)
+    pending_snapshot_grant(cluster, CONTAINER_OF(link, struct pending_snapshot, link), given);
     snapshot_send(cluster);
 }
 
@@ -116,7 +118,7 @@ void snapshot_forget(struct cluster *cluster) {
     rpc_forget(cluster, &cluster->snapshots.report);
     cluster->snapshots.unsent = NULL;
     cluster->snapshots.reported_term = 0;
-    snapshot_again(cluster);
+    snapshot_retry(cluster);
 }
 
 /* ---- reporting ---- */
@@ -150,23 +152,23 @@ static void snapshot_report(struct cluster *cluster) {
     }
     /* The reply may bring another snapshot, so the report is complete only below it (SNAPSHOT-4).
      */
-    bool is_asking = snapshots->rpc.state == RPC_SENT;
+    bool is_in_flight = snapshots->rpc.state == RPC_SENT;
     bool is_new = snapshots->report.state == RPC_LOST || system->term != snapshots->reported_term ||
-                  (!is_asking && snapshots->reported_id != snapshots->rpc.id) ||
+                  (!is_in_flight && snapshots->reported_id != snapshots->rpc.id) ||
                   snapshots->reported_below != snapshots->last_given + 1 ||
                   snapshots->reported_count != count || snapshots->reported_first != first;
     if (!is_new) {
-        if (!is_asking) snapshots->report_at_us = UINT64_MAX;
+        if (!is_in_flight) snapshots->report_at_us = UINT64_MAX;
         return;
     }
     rpc_forget(cluster, &snapshots->report); /* The new report supersedes the old one. */
     struct message *message = rpc_to_shard(cluster, &snapshots->report, MESSAGE_LIVE, SHARD_SYSTEM);
     message->live =
-        (struct live){cluster->incarnation, is_asking ? snapshots->last_given + 1 : LIVE_IS_ALL,
+        (struct live){cluster->incarnation, is_in_flight ? snapshots->last_given + 1 : LIVE_IS_ALL,
                       buffer_slice(&packed), ++snapshots->sequence};
     snapshots->reported_term = system->term;
     snapshots->reported_below = snapshots->last_given + 1;
-    snapshots->reported_id = is_asking ? 0 : snapshots->rpc.id;
+    snapshots->reported_id = is_in_flight ? 0 : snapshots->rpc.id;
     snapshots->reported_count = count;
     snapshots->reported_first = first;
 }

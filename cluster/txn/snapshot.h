@@ -26,17 +26,17 @@
 
 struct txn;
 
-enum ticket_state { TICKET_IDLE, TICKET_WAITING, TICKET_ASKED, TICKET_GIVEN };
+enum pending_snapshot_state { PENDING_IDLE, PENDING_WAITING, PENDING_REQUESTED, PENDING_GRANTED };
 /* A transaction's pending request for a snapshot. */
-struct ticket {
+struct pending_snapshot {
     /* Links the request into one of the two lists of struct snapshots until it is answered. */
     struct list_link link;
-    enum ticket_state state;
+    enum pending_snapshot_state state;
     struct txn *txn;
 };
 
 struct snapshots {
-    struct list waiting, asked;
+    struct list waiting, requested;
     struct rpc rpc;
     /* The SNAPSHOT message of this turn, which transactions may still join, or NULL (SNAPSHOT-1).
      */
@@ -58,8 +58,8 @@ struct snapshots {
 void snapshots_open(struct snapshots *snapshots);
 /* Requests a snapshot for a transaction. When it arrives, it is stored in the transaction, and the
  * transaction's fiber is woken. */
-void snapshot_request(struct cluster *cluster, struct ticket *ticket);
-void snapshot_cancel(struct ticket *ticket);
+void snapshot_request(struct cluster *cluster, struct pending_snapshot *pending_snapshot);
+void snapshot_cancel(struct pending_snapshot *pending_snapshot);
 void snapshot_on_answer(struct cluster *cluster);
 /* Releases the transaction's snapshot, if it has one. */
 void snapshot_drop(struct cluster *cluster, struct txn *txn);

@@ -21,8 +21,8 @@
 #define DOUBT_TIMEOUT_US 10000000
 /* How long a transaction waits for the daemon to register again, which normally takes milliseconds.
  */
-#define TXN_NAME_US      1000000
-#define CONFIRMS_AT_ONCE 16
+#define INCARNATION_WAIT_US 1000000
+#define CONFIRMS_AT_ONCE    16
 
 /* Statements and requests have 32-bit numbers. A transaction that reaches this number, for instance
  * in a stored procedure's endless loop, is rolled back. The numbers above it have special meanings.
@@ -50,8 +50,8 @@ struct txn *txn_open(struct cluster *cluster, struct waiter *waiter,
                         .shard_capacity = ARRAY_COUNT(txn->shards_inline),
                         .txn_arena = arena};
     txn->shards = txn->shards_inline;
-    txn->ticket.txn = txn;
-    cluster->shown = MAX(cluster->shown, options->session_floor);
+    txn->pending_snapshot.txn = txn;
+    cluster->timestamp_seen = MAX(cluster->timestamp_seen, options->session_floor);
     list_push_last(&cluster->txns, &txn->link);
     return txn;
 }
@@ -59,9 +59,9 @@ struct txn *txn_open(struct cluster *cluster, struct waiter *waiter,
 static void txn_free(struct txn *txn, uint64_t *session_floor_out) {
     struct cluster *cluster = txn->cluster;
     CHECK(!list_holds(&txn->watermark_entry.link));
-    snapshot_cancel(&txn->ticket);
+    snapshot_cancel(&txn->pending_snapshot);
     snapshot_drop(cluster, txn);
-    *session_floor_out = cluster->shown;
+    *session_floor_out = cluster->timestamp_seen;
     list_remove(&txn->link);
     if (txn->shards != txn->shards_inline || txn->branch.size > 0) arena_reset(&txn->txn_arena);
     list_push_first(&cluster->free_txns, &txn->link);
@@ -100,9 +100,9 @@ static void txn_shard_remove(struct txn *txn, struct txn_shard *entry) {
 
 /* Waits until the daemon has an incarnation, which is part of every transaction id. A transaction
  * that has already sent requests does not wait, because it must abort anyway. */
-static enum status txn_await_name(struct txn *txn) {
+static enum status txn_await_incarnation(struct txn *txn) {
     struct cluster *cluster = txn->cluster;
-    uint64_t deadline_us = txn->waiter->now_us + TXN_NAME_US;
+    uint64_t deadline_us = txn->waiter->now_us + INCARNATION_WAIT_US;
     while (cluster->incarnation == 0 && txn->shard_count == 0) {
         if (txn->waiter->now_us >= deadline_us) return STATUS_UNAVAILABLE;
         enum status status = cluster_wait_change(cluster, txn->waiter, deadline_us);
@@ -113,7 +113,7 @@ static enum status txn_await_name(struct txn *txn) {
 
 enum status txn_shard_touch(struct txn *txn, uint16_t shard, struct txn_shard **out) {
     struct cluster *cluster = txn->cluster;
-    enum status status = txn_await_name(txn);
+    enum status status = txn_await_incarnation(txn);
     if (status != STATUS_OK) return status;
     const struct route_shard *route = route_shard_find(&cluster->route, shard);
     if (route == NULL) return STATUS_UNAVAILABLE;
@@ -161,7 +161,7 @@ enum status txn_need_snapshot(struct txn *txn) {
     struct cluster *cluster = txn->cluster;
     if (txn->snapshot != 0) return STATUS_OK;
     txn->snapshot_schema = cluster->schemas.newest == NULL ? 0 : cluster->schemas.newest->version;
-    snapshot_request(cluster, &txn->ticket);
+    snapshot_request(cluster, &txn->pending_snapshot);
     uint64_t deadline_before = txn->waiter->deadline_us;
     uint64_t deadline_us = cluster->now_us + REQUEST_TIMEOUT_US;
     txn->waiter->deadline_us = MIN(deadline_before, deadline_us);
@@ -173,7 +173,7 @@ enum status txn_need_snapshot(struct txn *txn) {
             status = STATUS_CANCELLED;
     }
     txn->waiter->deadline_us = deadline_before;
-    if (status != STATUS_OK) snapshot_cancel(&txn->ticket);
+    if (status != STATUS_OK) snapshot_cancel(&txn->pending_snapshot);
     return txn->snapshot != 0 ? STATUS_OK : status;
 }
 
@@ -288,7 +288,7 @@ void txn_unlock_rows(struct txn *txn, uint16_t shard, uint32_t table_id, struct 
 
 /* Asks up to CONFIRMS_AT_ONCE shards other than `shard` to confirm their UNLOCK messages. Returns
  * the number of RPCs that it has started. */
-static uint32_t txn_ask_confirms(struct txn *txn, uint16_t shard, struct rpc *rpcs) {
+static uint32_t txn_request_confirms(struct txn *txn, uint16_t shard, struct rpc *rpcs) {
     uint32_t count = 0;
     for (uint32_t i = 0; i < txn->shard_count && count < CONFIRMS_AT_ONCE; i++) {
         struct txn_shard *entry = &txn->shards[i];
@@ -306,7 +306,8 @@ static uint32_t txn_ask_confirms(struct txn *txn, uint16_t shard, struct rpc *rp
 enum status txn_confirm_unlocks(struct txn *txn, uint16_t shard) {
     struct rpc rpcs[CONFIRMS_AT_ONCE];
     enum status status = STATUS_OK;
-    for (uint32_t count; status == STATUS_OK && (count = txn_ask_confirms(txn, shard, rpcs)) > 0;) {
+    for (uint32_t count;
+         status == STATUS_OK && (count = txn_request_confirms(txn, shard, rpcs)) > 0;) {
         for (uint32_t i = 0; i < count; i++) {
             if (status == STATUS_OK) status = rpc_wait(txn->cluster, &rpcs[i]);
             if (status == STATUS_OK) status = rpc_status(&rpcs[i]);
@@ -320,7 +321,7 @@ enum status txn_confirm_unlocks(struct txn *txn, uint16_t shard) {
 }
 
 void txn_undo_from(struct txn *txn, uint32_t statement) {
-    if (txn->locals != NULL) local_undo_from(txn->locals, statement, txn->waiter);
+    if (txn->temp_tables != NULL) temp_undo_from(txn->temp_tables, statement, txn->waiter);
     if (txn->phase != TXN_PHASE_OPEN) return;
     for (uint32_t i = 0; i < txn->shard_count; i++) {
         struct txn_shard *entry = &txn->shards[i];
@@ -556,8 +557,9 @@ static enum status txn_finish(struct txn *txn, enum txn_finish how, uint64_t *se
             committer_commit(txn, &result);
         status = txn_await(txn, &result);
     }
-    if (txn->locals != NULL && status == STATUS_OK) local_keep(txn->locals, txn->waiter);
-    if (txn->locals != NULL && status != STATUS_OK) local_undo_from(txn->locals, 0, txn->waiter);
+    if (txn->temp_tables != NULL && status == STATUS_OK) temp_commit(txn->temp_tables, txn->waiter);
+    if (txn->temp_tables != NULL && status != STATUS_OK)
+        temp_undo_from(txn->temp_tables, 0, txn->waiter);
     txn_free(txn, session_floor_out);
     return status;
 }
@@ -575,6 +577,6 @@ enum status txn_prepare(struct txn *txn, struct slice owner, uint64_t *session_f
 
 void txn_rollback(struct txn *txn, uint64_t *session_floor_out) {
     txn_abandon(txn);
-    if (txn->locals != NULL) local_undo_from(txn->locals, 0, txn->waiter);
+    if (txn->temp_tables != NULL) temp_undo_from(txn->temp_tables, 0, txn->waiter);
     txn_free(txn, session_floor_out);
 }

@@ -67,7 +67,7 @@ struct txn {
     /* The newest dictionary version at the time when the snapshot was requested. */
     uint32_t snapshot_schema;
     uint64_t rows_written; /* The number of rows written in all shards, for txn_weight. */
-    struct ticket ticket;
+    struct pending_snapshot pending_snapshot;
     /* The last internal statement number used, and the first of the current statement (TXN-3). */
     uint32_t statement, statement_first;
     /* The statement has used statement_first for a batch, so the next batch needs a new number. */
@@ -96,7 +96,7 @@ struct txn {
     uint16_t branch_shard;     /* The shard that records the outcome of the XA branch. */
     struct txn_error error;
     /* The session's temporary tables if the transaction has written to one, and otherwise NULL. */
-    struct locals *locals;
+    struct temp_tables *temp_tables;
     struct arena txn_arena; /* It keeps a chunk of memory when the struct is reused. */
 };
 

@@ -12,7 +12,7 @@
 bool table_has_entries(const struct table *table, uint32_t index) {
     const struct index_definition *definition = &table->definition->indexes[index];
     return definition->kind == INDEX_UNIQUE && !index_is_multi_valued(definition) &&
-           !table_is_local(table);
+           !table_is_temporary(table);
 }
 
 /* The keys to look up in the index table of one partition. */
@@ -24,22 +24,24 @@ struct entry_points {
 
 static struct slice entry_key(const struct entry_spec *spec, struct slice row,
                               struct arena *arena) {
-    const struct hidden_table *hidden = &schema_table_of(spec->table)->hidden[spec->index];
+    const struct index_table *index_table =
+        &schema_table_of(spec->table)->index_tables[spec->index];
     struct buffer entry = buffer_of(arena), key = buffer_of(arena);
-    stub_project(spec->table->layout, row, hidden->base_columns, hidden->layout, &entry);
-    key_of_row(hidden->key, buffer_slice(&entry), &key);
+    stub_project(spec->table->layout, row, index_table->base_columns, index_table->layout, &entry);
+    key_of_row(index_table->key, buffer_slice(&entry), &key);
     return buffer_slice(&key);
 }
 
 static enum status entry_primary_key(const struct entry_spec *spec, struct slice entry,
                                      struct arena *arena, struct slice *key_out) {
-    const struct hidden_table *hidden = &schema_table_of(spec->table)->hidden[spec->index];
+    const struct index_table *index_table =
+        &schema_table_of(spec->table)->index_tables[spec->index];
     const struct index_definition *primary = table_primary(spec->table->definition);
     struct value values[INDEX_PART_COUNT_MAX];
     for (uint32_t i = 0; i < primary->part_count; i++) {
         uint32_t column = 0;
-        while (hidden->base_columns[column] != primary->parts[i].column) column++;
-        values[i] = row_value(hidden->layout, entry, column, arena);
+        while (index_table->base_columns[column] != primary->parts[i].column) column++;
+        values[i] = row_value(index_table->layout, entry, column, arena);
     }
     struct buffer key = buffer_of(arena);
     enum status status =

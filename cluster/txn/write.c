@@ -195,20 +195,20 @@ static struct batch_op base_op(const struct write_batch *batch, enum write_kind 
 
 /* Builds the operation for the row's entry in an index table, except for its kind. Returns false if
  * the row has no entry, because its unique key contains a NULL. */
-static bool hidden_op(const struct write_batch *batch, uint32_t index, struct slice row,
-                      struct batch_op *op_out) {
+static bool entry_op(const struct write_batch *batch, uint32_t index, struct slice row,
+                     struct batch_op *op_out) {
     const struct table *table = batch->spec->table;
-    const struct hidden_table *hidden = &batch->entry->hidden[index];
+    const struct index_table *index_table = &batch->entry->index_tables[index];
     if (key_row_has_null(table->index_keys[index], row)) return false;
     struct buffer entry = buffer_of(batch->arena);
-    stub_project(table->layout, row, hidden->base_columns, hidden->layout, &entry);
+    stub_project(table->layout, row, index_table->base_columns, index_table->layout, &entry);
     op_out->row = buffer_slice(&entry);
-    op_out->key = key_bytes(hidden->key, op_out->row, batch->arena);
+    op_out->key = key_bytes(index_table->key, op_out->row, batch->arena);
     op_out->partition = op_out->key; /* An index table is sharded by its whole key. */
     return true;
 }
 
-static void hidden_delete(struct write_batch *batch, uint32_t index, struct batch_op *op) {
+static void entry_delete(struct write_batch *batch, uint32_t index, struct batch_op *op) {
     if (batch->spec->table->definition->indexes[index].state != INDEX_PUBLIC) {
         op->kind = WRITE_PUT; /* The entry may not have been backfilled yet (WRITE-4). */
         batch_add(batch, index, op);
@@ -220,19 +220,19 @@ static void hidden_delete(struct write_batch *batch, uint32_t index, struct batc
 /* Adds the operations that keep one unique index in step with a row write. They depend on the
  * index's schema state, as in F1: a delete-only index gets no new entries, and an index that is not
  * public may lack old ones (V3). */
-static void batch_add_hidden(struct write_batch *batch, uint32_t index,
-                             const struct row_write *write) {
+static void batch_add_entry(struct write_batch *batch, uint32_t index,
+                            const struct row_write *write) {
     uint8_t state = batch->spec->table->definition->indexes[index].state;
     struct batch_op old_op, new_op;
-    bool has_old = write->kind != ROW_INSERT && hidden_op(batch, index, write->old_row, &old_op);
-    bool has_new = write->kind != ROW_DELETE && hidden_op(batch, index, write->row, &new_op);
+    bool has_old = write->kind != ROW_INSERT && entry_op(batch, index, write->old_row, &old_op);
+    bool has_new = write->kind != ROW_DELETE && entry_op(batch, index, write->row, &new_op);
     if (has_old && has_new && slice_equal(old_op.key, new_op.key)) {
         if (slice_equal(old_op.row, new_op.row) && state == INDEX_PUBLIC) return;
         new_op.kind = state == INDEX_PUBLIC ? WRITE_UPDATE : WRITE_PUT;
         if (state != INDEX_DELETE_ONLY) batch_add(batch, index, &new_op);
         return;
     }
-    if (has_old) hidden_delete(batch, index, &old_op);
+    if (has_old) entry_delete(batch, index, &old_op);
     if (!has_new || state == INDEX_DELETE_ONLY) return;
     new_op.kind = WRITE_INSERT;
     batch_add(batch, index, &new_op);
@@ -240,13 +240,13 @@ static void batch_add_hidden(struct write_batch *batch, uint32_t index,
 
 static void batch_add_key(struct write_batch *batch, uint32_t index, enum write_kind kind,
                           struct slice key) {
-    const struct hidden_table *hidden = &batch->entry->hidden[index];
+    const struct index_table *index_table = &batch->entry->index_tables[index];
     const struct value value = value_of_string(key, COLLATION_BINARY);
     struct buffer entry = buffer_of(batch->arena);
     struct batch_op op = {.kind = kind};
-    enum status status = row_encode(hidden->layout, &value, &entry, &op.row);
+    enum status status = row_encode(index_table->layout, &value, &entry, &op.row);
     CHECK(status == STATUS_OK); /* The key always fits, because KEY-LIST-1 bounds its size. */
-    op.key = op.partition = key_bytes(hidden->key, op.row, batch->arena);
+    op.key = op.partition = key_bytes(index_table->key, op.row, batch->arena);
     batch_add(batch, index, &op);
 }
 
@@ -303,7 +303,7 @@ static void batch_add_row(struct write_batch *batch, const struct row_write *wri
         if (index_is_multi_valued(&definition->indexes[i]))
             batch_add_keys(batch, i, write);
         else
-            batch_add_hidden(batch, i, write);
+            batch_add_entry(batch, i, write);
     }
 }
 
@@ -317,11 +317,11 @@ static struct write_targets *targets_open(const struct write_batch *batch, uint3
     struct write_targets *targets = arena_new(batch->arena, struct write_targets);
     targets->targets = arena_array(batch->arena, struct write_target, index_count);
     for (uint32_t i = 0; i < index_count; i++) {
-        uint64_t hidden =
+        uint64_t index_table =
             own == NULL ? definition->indexes[i].index_table_id : own->index_table_ids[i];
         uint64_t rows = own == NULL ? definition->id : own->table_id;
         targets->targets[i] =
-            (struct write_target){.table_id = (uint32_t)(i == 0 ? rows : hidden), .index = i};
+            (struct write_target){.table_id = (uint32_t)(i == 0 ? rows : index_table), .index = i};
     }
     size_t open_count = (size_t)index_count * batch->map->shard_count;
     targets->open = arena_array(batch->arena, struct write_group *, open_count);
@@ -562,11 +562,11 @@ static enum status batch_send_parts(struct write_batch *batch) {
     for (uint32_t i = 0; i < batch->long_count; i++) {
         struct stub_part part = {0};
         while (stub_next_part(&batch->long_rows[i].stub, &part)) {
-            const struct arena_mark watermark_entry = arena_mark(batch->arena);
+            const struct arena_mark mark = arena_mark(batch->arena);
             enum status status = part_send(batch, &batch->long_rows[i], &part);
             if (status != STATUS_OK || batch_refused(batch) != NULL) return status;
             batch->group_count = 0;
-            arena_release(batch->arena, &watermark_entry);
+            arena_release(batch->arena, &mark);
         }
     }
     return STATUS_OK;
@@ -643,20 +643,20 @@ static void batch_next_piece(struct write_batch *batch) {
 }
 
 static enum status batch_write(struct write_batch *batch) {
-    const struct arena_mark watermark_entry = arena_mark(batch->arena);
+    const struct arena_mark mark = arena_mark(batch->arena);
     uint64_t since_us = 0;
     for (;;) {
         enum status status = batch_try(batch, &since_us);
         if (status == STATUS_OK && batch->write_end == batch->spec->count) return STATUS_OK;
         if (status != STATUS_OK && status != STATUS_END) return status;
         if (status == STATUS_OK) batch_next_piece(batch);
-        arena_release(batch->arena, &watermark_entry);
+        arena_release(batch->arena, &mark);
     }
 }
 
 enum status txn_write(struct txn *txn, const struct write_spec *spec, struct arena *arena) {
     if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
-    if (table_is_local(spec->table)) return local_write(txn, spec);
+    if (table_is_temporary(spec->table)) return temp_write(txn, spec);
     if (txn->cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
     if (spec->count == 0) return STATUS_OK;
     enum status status = txn_check_writable(spec->table);

@@ -11,7 +11,8 @@
 
 const struct table *temporary_find(const struct session *session, struct slice database,
                                    struct slice name) {
-    return session->locals == NULL ? NULL : local_table_find(session->locals, database, name);
+    return session->temp_tables == NULL ? NULL
+                                        : temp_table_find(session->temp_tables, database, name);
 }
 
 const struct table *catalog_find(const struct session *session, struct slice database,
@@ -22,35 +23,35 @@ const struct table *catalog_find(const struct session *session, struct slice dat
 
 enum status temporary_create(struct session *session, const struct table_definition *definition,
                              const struct table **table_out) {
-    if (session->locals == NULL)
-        session->locals =
-            locals_open(session_cluster(session), &session->memory.temporary_meter.source);
-    session->locals_version++;
-    *table_out = local_table_create(session->locals, definition);
+    if (session->temp_tables == NULL)
+        session->temp_tables =
+            temp_tables_open(session_cluster(session), &session->memory.temporary_meter.source);
+    session->temp_tables_version++;
+    *table_out = temp_table_create(session->temp_tables, definition);
     if (*table_out != NULL) return STATUS_OK;
     return diagnostics_error(session->frame->diagnostics, ER_RECORD_FILE_FULL,
                              arena_text(session->frame->arena, definition->name));
 }
 
 void temporary_drop(struct session *session, const struct table *table) {
-    session->locals_version++;
-    local_table_drop(session->locals, table);
+    session->temp_tables_version++;
+    temp_table_drop(session->temp_tables, table);
 }
 
 void temporary_rename(struct session *session, const struct table *table, struct slice database,
                       struct slice name) {
-    session->locals_version++;
-    local_table_rename(session->locals, table, database, name);
+    session->temp_tables_version++;
+    temp_table_rename(session->temp_tables, table, database, name);
 }
 
 void temporary_close_all(struct session *session) {
-    if (session->locals != NULL) locals_close(session->locals);
-    session->locals = NULL;
-    session->locals_version++;
+    if (session->temp_tables != NULL) temp_tables_close(session->temp_tables);
+    session->temp_tables = NULL;
+    session->temp_tables_version++;
 }
 
 bool temporary_hides(const struct session *session, const struct bound_statement *bound) {
-    for (uint32_t i = 0; session->locals != NULL && i < bound->access_count; i++) {
+    for (uint32_t i = 0; session->temp_tables != NULL && i < bound->access_count; i++) {
         const struct bound_access *access = &bound->accesses[i];
         bool is_named = access->security == NULL; /* TEMPORARY-1 */
         if (is_named && temporary_find(session, access->schema, access->table) != NULL) return true;

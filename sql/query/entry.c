@@ -132,7 +132,7 @@ static struct slice key_of(const struct session *session, const struct query *qu
     put_types(&writer, query);
     if (owner == KEY_OF_SESSION) {
         writer_u64(&writer, session->id);
-        writer_u32(&writer, session->locals_version);
+        writer_u32(&writer, session->temp_tables_version);
     }
     CHECK(!writer.failed);
     return writer_written(&writer);
@@ -375,7 +375,7 @@ static enum status entry_take(struct session *session, const struct query *query
     if (query->key.size > 0) {
         key = key_of(session, query, KEY_OF_ALL, session->frame->arena);
         *entry_out = entry_find(session, key);
-        if (*entry_out == NULL && session->locals != NULL) {
+        if (*entry_out == NULL && session->temp_tables != NULL) {
             struct slice own_key = key_of(session, query, KEY_OF_SESSION, session->frame->arena);
             *entry_out = entry_find(session, own_key);
             is_own = *entry_out != NULL;

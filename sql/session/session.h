@@ -107,8 +107,9 @@ struct session {
     struct user_variables *user_variables;
     bool has_retired_variables; /* user_variable.c */
     /* The temporary tables, or NULL before the first one (sql/catalog/temporary.c). */
-    struct locals *locals;
-    uint32_t locals_version; /* Changes whenever a temporary table's name or definition does. */
+    struct temp_tables *temp_tables;
+    uint32_t
+        temp_tables_version; /* Changes whenever a temporary table's name or definition does. */
     struct prepared_list *prepared;        /* statement/prepared.c */
     struct open_tables *open_tables;       /* statement/handler.c */
     struct charset_sink *charset_sink;     /* query/charset_sink.c */

@@ -131,7 +131,8 @@ void replica_propose(struct shard *shard, struct replica_peer *peer, struct effe
     if (peer->proposed_us != 0 && now_us < peer->proposed_us + REPLICA_PROPOSE_US) return;
     peer->proposed_us = MAX(now_us, (uint64_t)1);
     if (!is_required && !replica_is_ready_alone(shard, peer, out)) return;
-    replica_send_proposal(shard, peer, is_required ? PROPOSAL_LIST : PROPOSAL_REMOVE_IN_SYNC, out);
+    replica_send_proposal(shard, peer, is_required ? PROPOSAL_ADD_IN_SYNC : PROPOSAL_REMOVE_IN_SYNC,
+                          out);
 }
 
 /* It lacks a few records, or a few and one piece that is under way. */

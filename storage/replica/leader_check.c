@@ -100,9 +100,10 @@ static void leader_check_hold(struct shard *shard, const struct message *answer,
 void leader_check_answer(struct shard *shard, const struct message *answer,
                          enum answer_check leader_check, struct effects *out) {
     CHECK(answer->header.to_node != 0);
-    bool is_witnessed = answer->header.is_witnessed && replica_requires_in_sync_only(shard);
+    bool caller_checks_leader =
+        answer->header.caller_checks_leader && replica_requires_in_sync_only(shard);
     /* LEADER-CHECK-4 */
-    if (leader_check == ANSWER_PROVEN && !leader_check_is_trivial(shard) && !is_witnessed) {
+    if (leader_check == ANSWER_PROVEN && !leader_check_is_trivial(shard) && !caller_checks_leader) {
         leader_check_hold(shard, answer, out);
         return;
     }
@@ -139,7 +140,7 @@ void leader_check_confirm_own(const struct store_common *store, struct message *
     const struct configuration_replica *own =
         configuration_replica_find(asked, store->options.node);
     if (own == NULL || own->incarnation != store->incarnation) return;
-    request->header.is_witnessed = 1;
+    request->header.caller_checks_leader = 1;
     request->header.term = asked->term;
     request->header.config_version = asked->version;
 }

@@ -16,7 +16,7 @@ struct message_header shard_header(const struct shard *shard, enum message_kind 
                                    .from_incarnation = shard->store->incarnation,
                                    .term = is_own ? shard->term : 0,
                                    .config_version = is_own ? shard->version : 0,
-                                   .shown = shard->times.decided_max,
+                                   .timestamp_seen = shard->times.decided_max,
                                    .fence = shard->times.fence_known};
 }
 
@@ -35,7 +35,7 @@ struct message *shard_answer(struct shard *shard, const struct message *request,
     answer->header.term = shard->term;
     answer->header.config_version = shard->version;
     answer->header.schema_version = shard->schema.version_max;
-    answer->header.shown = shard->times.decided_max;
+    answer->header.timestamp_seen = shard->times.decided_max;
     answer->header.fence = shard->times.fence_known;
     answer->header.busy_percent = shard->store->busy_percent;
     return answer;
@@ -55,8 +55,9 @@ void shard_refuse(struct shard *shard, const struct message *request, enum statu
 void shard_answer_open(const struct shard *shard, const struct message *request,
                        enum message_kind kind, struct message *answer_out) {
     CHECK(kind != 0);
-    bool is_witnessed = request->header.is_witnessed && request->header.term == shard->term &&
-                        request->header.config_version == shard->version;
+    bool caller_checks_leader = request->header.caller_checks_leader &&
+                                request->header.term == shard->term &&
+                                request->header.config_version == shard->version;
     *answer_out = (struct message){.header = {
                                        .kind = (uint8_t)kind,
                                        .wire_version = WIRE_VERSION,
@@ -70,9 +71,9 @@ void shard_answer_open(const struct shard *shard, const struct message *request,
                                        .map_version = request->header.map_version,
                                        .schema_version = shard->schema.version_max,
                                        .request_id = request->header.request_id,
-                                       .shown = shard->times.decided_max,
+                                       .timestamp_seen = shard->times.decided_max,
                                        .fence = shard->times.fence_known,
-                                       .is_witnessed = is_witnessed,
+                                       .caller_checks_leader = caller_checks_leader,
                                        .busy_percent = shard->store->busy_percent,
                                    }};
 }

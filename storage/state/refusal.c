@@ -26,7 +26,7 @@ uint8_t refusal_kind_of(const struct message *request) {
     case MESSAGE_SEQUENCE: return MESSAGE_DRAWN;
     case MESSAGE_STATISTICS: return MESSAGE_COUNTED;
     case MESSAGE_CHECK_LEADER: return MESSAGE_LEADER_CHECKED;
-    default: return 0; /* who sends MARK, EDGES, INQUIRE, FENCE, FETCH, COVER has a deadline */
+    default: return 0; /* who sends MARK, EDGES, INQUIRE, FENCE, FETCH, READ_INDEX has a deadline */
     }
 }
 
@@ -43,7 +43,7 @@ void refusal_set(struct message *answer, enum status status) {
     case MESSAGE_FENCED: answer->fenced.status = (uint8_t)status; return;
     case MESSAGE_BRANCH_LIST: answer->branch_list.status = (uint8_t)status; return;
     case MESSAGE_LEADER_CHECKED: answer->leader_checked.status = (uint8_t)status; return;
-    case MESSAGE_COVERED: answer->covered.status = (uint8_t)status; return;
+    case MESSAGE_READ_INDEX_REPLY: answer->read_index_reply.status = (uint8_t)status; return;
     case MESSAGE_OUTCOME: answer->outcome.state = OUTCOME_UNKNOWN; return;
     default: UNREACHABLE();
     }

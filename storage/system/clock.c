@@ -122,7 +122,7 @@ static void clock_on_snapshot(struct shard *shard, const struct message *message
     uint64_t snapshot = clock->counter++; /* T1 */
     answer.given = (struct given){STATUS_OK, snapshot, clock_fence(shard)};
     answer.header.fence = clock_fence(shard);
-    answer.header.shown = MAX(answer.header.shown, snapshot);
+    answer.header.timestamp_seen = MAX(answer.header.timestamp_seen, snapshot);
     horizon_note_given(shard, message, snapshot);
     leader_check_answer(shard, &answer, ANSWER_PROVEN, out);
 }

@@ -1,6 +1,6 @@
 /* backup_read.c: when do a backup's rows have all that a read must see? See backup_read.h.
  *
- *   reads:  arrived --COVER--> batch --covered--> ready --> answered      any --> refused
+ *   reads:  arrived --READ_INDEX--> batch --covered--> ready --> answered      any --> refused
  *   batch:  NONE -> ASKED -> APPLYING -> NONE                             one at a time
  *
  *   (BACKUP-READ-1) A batch is covered when the log is applied up to where the primary's ended
@@ -151,18 +151,18 @@ static void batch_ask(struct shard *shard, struct effects *out) {
     reads->term = shard->term;
     reads->asked_us = shard->store->now_us;
     struct message *cover =
-        shard_message(shard, MESSAGE_COVER, shard->configured.primary, shard->id, out);
+        shard_message(shard, MESSAGE_READ_INDEX, shard->configured.primary, shard->id, out);
     cover->header.request_id = ++reads->request_id;
-    cover->cover.snapshot = reads->snapshot;
+    cover->read_index.snapshot = reads->snapshot;
     leader_check_confirm_own(shard->store, cover);
 }
 
 void backup_read_on_cover(struct shard *shard, const struct message *message, struct effects *out) {
     struct message answer;
-    if (message->cover.snapshot > TIMESTAMP_MAX) return;
-    times_raise_snapshot(&shard->times, message->cover.snapshot); /* T2 */
-    shard_answer_open(shard, message, MESSAGE_COVERED, &answer);
-    answer.covered.position = shard->log.appended;
+    if (message->read_index.snapshot > TIMESTAMP_MAX) return;
+    times_raise_snapshot(&shard->times, message->read_index.snapshot); /* T2 */
+    shard_answer_open(shard, message, MESSAGE_READ_INDEX_REPLY, &answer);
+    answer.read_index_reply.position = shard->log.appended;
     replica_tell_soon(shard);
     leader_check_answer(shard, &answer, ANSWER_PROVEN, out);
 }
@@ -170,8 +170,9 @@ void backup_read_on_cover(struct shard *shard, const struct message *message, st
 void backup_read_on_covered(struct shard *shard, const struct message *message) {
     struct backup_reads *reads = shard->backup_reads;
     if (reads->machine.state != ASKED || message->header.request_id != reads->request_id) return;
-    if (message->covered.status != STATUS_OK || message->header.term != reads->term) return;
-    reads->position = message->covered.position;
+    if (message->read_index_reply.status != STATUS_OK || message->header.term != reads->term)
+        return;
+    reads->position = message->read_index_reply.position;
     machine_move(&reads->machine, APPLYING);
     store_want_turn_end(shard->store);
 }

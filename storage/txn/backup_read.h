@@ -1,7 +1,7 @@
 /* storage/txn/backup_read.h: plain reads that a listed backup answers for a hot primary (T11).
  *
- *   READ --> backup --COVER: largest snapshot--> primary: raises M
- *                   <--COVERED: end of its log--
+ *   READ --> backup --READ_INDEX: largest snapshot--> primary: raises M
+ *                   <--READ_INDEX_REPLY: end of its log--
  *            applies up to there, sees those prepares decided, reads
  *
  * As Raft's read index (Ongaro, "Consensus: bridging theory and practice", 6.4), with snapshots.

@@ -166,7 +166,7 @@ void branch_on_decide(struct shard *shard, const struct message *message, struct
     }
     txn->reply = message->header;
     txn->reply_kind = MESSAGE_DONE;
-    txn->floor = MAX(txn->floor, message->header.shown); /* T4 */
+    txn->floor = MAX(txn->floor, message->header.timestamp_seen); /* T4 */
     if (decide->is_commit == 0) {
         orphan_resolver_decide(shard, txn, 0, out);
     } else if (txn->branch_state == BRANCH_WHOLE) {

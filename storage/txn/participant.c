@@ -247,7 +247,7 @@ void participant_answer_done(struct run *run, struct writer_id id, enum status s
     shard_answer_open(run->shard, run->message, MESSAGE_DONE, &answer);
     answer.done = (struct done){
         .status = (uint8_t)status, .txn_number = id.txn_number, .timestamp = timestamp};
-    answer.header.shown = MAX(answer.header.shown, timestamp);
+    answer.header.timestamp_seen = MAX(answer.header.timestamp_seen, timestamp);
     leader_check_answer(run->shard, &answer, ANSWER_NOW, run->out);
 }
 

@@ -268,7 +268,7 @@ static bool txn_must_fetch_floor(const struct shard *shard, const struct shard_t
 /* Logs a commit or prepare with a value of the counter that is read after it was asked for (T4). */
 static void txn_log_with_floor(struct shard *shard, struct shard_txn *txn, struct effects *out) {
     CHECK(txn->machine.state == TXN_ACTIVE);
-    txn->floor = txn->reply.shown;
+    txn->floor = txn->reply.timestamp_seen;
     bool is_skipped = store_has_fault(shard->store, FAULT_OLD_FLOOR);
     if (shard->system != NULL) {
         if (!is_skipped) txn->floor = MAX(txn->floor, system_floor(shard, out));
@@ -373,7 +373,7 @@ static void answer_prepared(struct run *run, enum status status, uint64_t timest
     shard_answer_open(run->shard, run->message, MESSAGE_PREPARED, &answer);
     answer.prepared =
         (struct prepared){(uint8_t)status, run->message->prepare.txn_number, timestamp};
-    answer.header.shown = MAX(answer.header.shown, timestamp);
+    answer.header.timestamp_seen = MAX(answer.header.timestamp_seen, timestamp);
     leader_check_answer(run->shard, &answer, ANSWER_NOW, run->out);
 }
 

@@ -22,7 +22,7 @@ void txn_reply(struct shard *shard, struct shard_txn *txn, enum status status,
     struct message request = {.header = txn->reply};
     struct message answer;
     shard_answer_open(shard, &request, (enum message_kind)txn->reply_kind, &answer);
-    answer.header.shown = MAX(answer.header.shown, txn->timestamp);
+    answer.header.timestamp_seen = MAX(answer.header.timestamp_seen, txn->timestamp);
     switch (txn->reply_kind) {
     case MESSAGE_WRITTEN:
         answer.written = txn->reply_written;

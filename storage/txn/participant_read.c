@@ -288,7 +288,8 @@ static void read_give(struct run *run, struct position_scan *scan, struct read_a
     shard_answer_open(run->shard, run->message, MESSAGE_ROWS, &answer);
     const struct read *read = &run->message->read;
     if (read->snapshot != 0 && read->lock_mode == LOCK_NONE)
-        answer.header.shown = MAX(read->snapshot, run->message->header.shown); /* T4 */
+        answer.header.timestamp_seen =
+            MAX(read->snapshot, run->message->header.timestamp_seen); /* T4 */
     answer.rows = (struct rows){.status = STATUS_OK,
                                 .more = (uint8_t)more,
                                 .has_stubs = rows->has_stubs,

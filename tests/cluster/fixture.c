@@ -102,7 +102,7 @@ static bool test_cluster_deliver(struct test_cluster *test_cluster) {
         enum status status = message_decode(slice_of(posted->frame, posted->size), &message);
         CHECK(status == STATUS_OK);
         test_cluster->message_count++;
-        if (getenv("REALM_TRACE") != NULL) message_trace(test_cluster, &message);
+        if (getenv("TEST_CLUSTER_TRACE") != NULL) message_trace(test_cluster, &message);
         if (message.header.kind == MESSAGE_REGISTERED && message.registered.status == STATUS_OK)
             to->incarnation = message.registered.incarnation;
         node_step_message(test_cluster, to, &message);

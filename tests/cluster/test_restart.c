@@ -182,9 +182,9 @@ static bool hold_back_name(struct test_cluster *test_cluster, const struct messa
     struct naming *naming = test_cluster->drops_argument;
     if (message->header.from_node != NODE_SQL_FIRST) return false;
     bool is_write = message->header.kind == MESSAGE_WRITE;
-    bool rpcs = message->header.kind == MESSAGE_QUERY_OUTCOME;
+    bool is_query = message->header.kind == MESSAGE_QUERY_OUTCOME;
     if ((is_write && message->write.incarnation == 0) ||
-        (rpcs && message->query_outcome.incarnation == 0))
+        (is_query && message->query_outcome.incarnation == 0))
         naming->nameless_count++;
     if (naming->stage == NAMING_SILENT) return true;
     return naming->stage == NAMING_NAMELESS && message->header.kind == MESSAGE_REGISTER;

@@ -59,7 +59,7 @@ Test(placement, a_proposal_of_an_older_version_is_refused) {
                                       .from_incarnation = old.primary_incarnation,
                                       .term = old.term,
                                       .config_version = old.version}};
-    late.propose = (struct propose){PROPOSAL_LIST, B, meta_world_incarnation(&world, B)};
+    late.propose = (struct propose){PROPOSAL_ADD_IN_SYNC, B, meta_world_incarnation(&world, B)};
     meta_world_send(&world, &late);
     cr_assert_eq(world.last[MESSAGE_DECIDED].decided.status, STATUS_OLD_TERM);
     cr_assert_eq(meta_world_shard(&world, 1)->replica_count, 1);
@@ -72,9 +72,9 @@ Test(placement, the_last_backup_is_unlisted_only_after_the_switch_to_sync) {
     cr_assert_eq(meta_world_propose(&world, PROPOSAL_REMOVE_IN_SYNC, B, b), STATUS_INVALID);
     cr_assert_eq(meta_world_propose(&world, PROPOSAL_SYNC, 0, 0), STATUS_OK);
     cr_assert_eq(meta_world_propose(&world, PROPOSAL_REMOVE_IN_SYNC, B, b), STATUS_OK);
-    cr_assert_eq(meta_world_propose(&world, PROPOSAL_LIST, B, b), STATUS_OK);
+    cr_assert_eq(meta_world_propose(&world, PROPOSAL_ADD_IN_SYNC, B, b), STATUS_OK);
     cr_assert_eq(meta_world_shard(&world, 1)->durability, DURABILITY_REPLICATED);
-    cr_assert_eq(meta_world_propose(&world, PROPOSAL_LIST, B, b + 7), STATUS_INVALID);
+    cr_assert_eq(meta_world_propose(&world, PROPOSAL_ADD_IN_SYNC, B, b + 7), STATUS_INVALID);
     meta_world_close(&world);
 }
 
@@ -160,7 +160,7 @@ Test(placement, primaries_go_back_to_a_node_that_rejoined) {
     open_pair(DURABILITY_SYNC);
     meta_world_suspect(&world, B, A, 1);
     uint32_t a = meta_world_register(&world, A, 301, 1);
-    cr_assert_eq(meta_world_propose(&world, PROPOSAL_LIST, A, a), STATUS_OK);
+    cr_assert_eq(meta_world_propose(&world, PROPOSAL_ADD_IN_SYNC, A, a), STATUS_OK);
     /* shard 2, too */
     const struct configuration_shard *shard = meta_world_shard(&world, 2);
     struct message list = {.header = {.kind = MESSAGE_PROPOSE,
@@ -169,7 +169,7 @@ Test(placement, primaries_go_back_to_a_node_that_rejoined) {
                                       .from_incarnation = shard->primary_incarnation,
                                       .term = shard->term,
                                       .config_version = shard->version}};
-    list.propose = (struct propose){PROPOSAL_LIST, A, a};
+    list.propose = (struct propose){PROPOSAL_ADD_IN_SYNC, A, a};
     meta_world_send(&world, &list);
     meta_world_live(&world, 10000000, A, B);
     cr_assert_neq(meta_world_shard(&world, 1)->primary, meta_world_shard(&world, 2)->primary);

@@ -431,7 +431,7 @@ static void world_on_propose(struct world *world, const struct message *message)
         return;
     uint32_t kept = 0;
     switch ((enum proposal_kind)propose->proposal_kind) {
-    case PROPOSAL_LIST:
+    case PROPOSAL_ADD_IN_SYNC:
         for (; kept < shard->replica_count && shard->replicas[kept].node < propose->node;) kept++;
         if (kept < shard->replica_count && shard->replicas[kept].node == propose->node) {
             shard->replicas[kept].incarnation = propose->node_incarnation; /* a new life */

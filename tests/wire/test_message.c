@@ -31,7 +31,7 @@ static struct message sample(void) {
                                        .shard = 2,
                                        .term = 5,
                                        .request_id = 99,
-                                       .shown = 1234},
+                                       .timestamp_seen = 1234},
                             .read = {.incarnation = 4,
                                      .txn_number = 1ull << 40,
                                      .table_id = 9,
@@ -44,7 +44,7 @@ Test(message, what_is_encoded_decodes_to_the_same) {
     struct slice frame = encoded(&message);
     cr_assert_eq(message_decode(frame, &back), STATUS_OK);
     cr_assert_eq(back.header.request_id, 99);
-    cr_assert_eq(back.header.shown, 1234);
+    cr_assert_eq(back.header.timestamp_seen, 1234);
     cr_assert_eq(back.read.txn_number, 1ull << 40);
     cr_assert(slice_equal(back.read.positions, SLICE_LITERAL("some keys")));
     cr_assert(slice_equal(encoded(&back), frame));

@@ -39,7 +39,7 @@ static void put_numbered(struct cow_map *cow_map, uint64_t id) {
 }
 
 /* Compares several versions of a map with a model under random operations. */
-Test(schema, versions_of_a_shelf_do_not_change_each_other, .init = setup, .fini = teardown) {
+Test(schema, versions_of_a_map_do_not_change_each_other, .init = setup, .fini = teardown) {
     enum { IDS = 2000, VERSIONS = 8 };
     static bool model[VERSIONS][IDS];
     struct cow_map cow_maps[VERSIONS];
@@ -140,7 +140,7 @@ Test(schema, a_table_knows_in_each_version_who_refers_to_it, .init = setup, .fin
     schemas_open(&schemas, &chunks);
     cr_assert_eq(push(&schemas, (struct dictionary){.version = 1}, 1, 2), STATUS_OK);
     struct schema *before = schemas.newest;
-    before->foreign_key_count++; /* Hold the version, as a statement would. */
+    before->ref_count++; /* Hold the version, as a statement would. */
     cr_assert_eq(child_keys_of(before, 1), 0);
     parent_id = 1;
     cr_assert_eq(push(&schemas, (struct dictionary){.from_version = 1, .version = 2}, 3, 1),

@@ -105,7 +105,8 @@ Test(spread, backups_read_while_their_primary_alone_is_hot) {
 }
 
 Test(spread, a_backup_without_cover_reads_nothing_and_the_primary_answers) {
-    lost_kind = MESSAGE_COVERED;
+    lost_kind = MESSAGE_READ_INDEX_REPLY;
     cr_assert_eq(work_with_busy(100, 20), 0);
-    cr_assert(sent[MESSAGE_COVER] > 0 && sent[MESSAGE_COVER] <= 6, "it rests after each refusal");
+    cr_assert(sent[MESSAGE_READ_INDEX] > 0 && sent[MESSAGE_READ_INDEX] <= 6,
+              "it rests after each refusal");
 }

@@ -22,7 +22,7 @@ struct asked {
     uint32_t answers; /* Receives the number of correct answers. */
 };
 
-static void rpc(struct test_cluster_fiber *fiber) {
+static void query_peers(struct test_cluster_fiber *fiber) {
     struct asked *asked = fiber->argument;
     const struct peer_query_spec spec = {7, asked->node, SLICE_LITERAL("ab"), asked->timeout_ms};
     struct peer_query_answers answers;
@@ -39,7 +39,7 @@ Test(sql_peer, all_others_answer) {
     struct asked asked = {.timeout_ms = 1000};
     test_cluster_spawn(test_cluster, NODE_SQL_FIRST, answer_one, NULL);
     test_cluster_spawn(test_cluster, NODE_SQL_FIRST + 2, answer_one, NULL);
-    test_cluster_spawn(test_cluster, NODE_SQL_FIRST + 1, rpc, &asked);
+    test_cluster_spawn(test_cluster, NODE_SQL_FIRST + 1, query_peers, &asked);
     test_cluster_run_fibers(test_cluster, 900000);
     cr_expect_eq(asked.answers, 2);
     test_cluster_close(test_cluster);
@@ -49,7 +49,7 @@ Test(sql_peer, one_alone_is_asked) {
     struct test_cluster *test_cluster = test_cluster_open(&three);
     struct asked asked = {.node = NODE_SQL_FIRST + 2, .timeout_ms = 1000};
     test_cluster_spawn(test_cluster, NODE_SQL_FIRST + 2, answer_one, NULL);
-    test_cluster_spawn(test_cluster, NODE_SQL_FIRST, rpc, &asked);
+    test_cluster_spawn(test_cluster, NODE_SQL_FIRST, query_peers, &asked);
     test_cluster_run_fibers(test_cluster, 900000);
     cr_expect_eq(asked.answers, 1);
     test_cluster_close(test_cluster);
@@ -60,7 +60,7 @@ Test(sql_peer, who_is_silent_or_gone_is_left_out) {
     struct asked asked = {.timeout_ms = 200};
     test_cluster_kill(test_cluster, NODE_SQL_FIRST + 2);
     /* The remaining daemon has no fiber that answers queries. */
-    test_cluster_call(test_cluster, NODE_SQL_FIRST, rpc, &asked);
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, query_peers, &asked);
     cr_expect_eq(asked.answers, 0);
     test_cluster_close(test_cluster);
 }
@@ -69,7 +69,8 @@ Test(sql_peer, who_is_silent_or_gone_is_left_out) {
 Test(sql_peer, more_questions_than_are_kept_are_dropped) {
     struct test_cluster *test_cluster = test_cluster_open(&three);
     struct asked asked = {.node = NODE_SQL_FIRST + 1, .timeout_ms = 1};
-    for (uint32_t i = 0; i < 300; i++) test_cluster_call(test_cluster, NODE_SQL_FIRST, rpc, &asked);
+    for (uint32_t i = 0; i < 300; i++)
+        test_cluster_call(test_cluster, NODE_SQL_FIRST, query_peers, &asked);
     asked.timeout_ms = 1000;
     /* This answers the oldest query, whose caller has timed out. */
     test_cluster_spawn(test_cluster, NODE_SQL_FIRST + 1, answer_one, NULL);

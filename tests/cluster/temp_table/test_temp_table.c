@@ -88,49 +88,49 @@ static void run_transaction(struct test_cluster_fiber *fiber, struct pair *pair)
 }
 
 static void run_pair(struct test_cluster_fiber *fiber) {
-    struct locals *locals = locals_open(fiber->cluster, fiber->arena.source);
+    struct temp_tables *temp_tables = temp_tables_open(fiber->cluster, fiber->arena.source);
     struct pair pair = {.tables = {test_cluster_table(fiber->cluster, "t")}};
-    pair.tables[1] = local_table_create(locals, pair.tables[0]->definition);
+    pair.tables[1] = temp_table_create(temp_tables, pair.tables[0]->definition);
     random_open(&pair.random, 7);
     for (uint32_t i = 0; i < 150; i++) run_transaction(fiber, &pair);
-    locals_close(locals);
+    temp_tables_close(temp_tables);
 }
 
-Test(local, a_local_table_does_what_one_of_the_pool_does) { run_beside_table(run_pair); }
+Test(local, a_temporary_table_behaves_like_an_ordinary_one) { run_beside_table(run_pair); }
 
 /* ---- names and counters ---- */
 
 static void names(struct test_cluster_fiber *fiber) {
     const struct table *pool = test_cluster_table(fiber->cluster, "t");
-    struct locals *locals = locals_open(fiber->cluster, fiber->arena.source);
+    struct temp_tables *temp_tables = temp_tables_open(fiber->cluster, fiber->arena.source);
     const struct slice u = SLICE_LITERAL("u"), t = SLICE_LITERAL("t");
     uint64_t first;
-    cr_assert_null(local_table_find(locals, TEST_CLUSTER_DATABASE, t));
-    const struct table *own = local_table_create(locals, pool->definition);
-    cr_assert_eq(local_table_find(locals, TEST_CLUSTER_DATABASE, t), own);
-    cr_assert_null(local_table_find(locals, u, t));
-    local_table_rename(locals, own, TEST_CLUSTER_DATABASE, u);
-    cr_assert_null(local_table_find(locals, TEST_CLUSTER_DATABASE, t));
-    cr_assert_eq(local_table_find(locals, TEST_CLUSTER_DATABASE, u), own);
+    cr_assert_null(temp_table_find(temp_tables, TEST_CLUSTER_DATABASE, t));
+    const struct table *own = temp_table_create(temp_tables, pool->definition);
+    cr_assert_eq(temp_table_find(temp_tables, TEST_CLUSTER_DATABASE, t), own);
+    cr_assert_null(temp_table_find(temp_tables, u, t));
+    temp_table_rename(temp_tables, own, TEST_CLUSTER_DATABASE, u);
+    cr_assert_null(temp_table_find(temp_tables, TEST_CLUSTER_DATABASE, t));
+    cr_assert_eq(temp_table_find(temp_tables, TEST_CLUSTER_DATABASE, u), own);
     struct sequence_draw draw = {own, SEQUENCE_AUTO_INCREMENT, 3};
     CHECK(cluster_sequence_next(fiber->cluster, &fiber->waiter, &draw, &first) == STATUS_OK);
     cr_assert_eq(first, 1);
     CHECK(cluster_sequence_raise(fiber->cluster, &fiber->waiter, own, 10) == STATUS_OK);
     CHECK(cluster_sequence_next(fiber->cluster, &fiber->waiter, &draw, &first) == STATUS_OK);
     cr_assert_eq(first, 11);
-    local_table_drop(locals, own);
-    cr_assert_null(local_table_find(locals, TEST_CLUSTER_DATABASE, u));
-    locals_close(locals);
+    temp_table_drop(temp_tables, own);
+    cr_assert_null(temp_table_find(temp_tables, TEST_CLUSTER_DATABASE, u));
+    temp_tables_close(temp_tables);
 }
 
-Test(local, a_local_table_has_its_name_and_counter_for_itself) { run_beside_table(names); }
+Test(local, a_temporary_table_has_its_own_name_and_counter) { run_beside_table(names); }
 
 /* ---- the memory limit ---- */
 
 static void fill(struct test_cluster_fiber *fiber) {
-    struct locals *locals = locals_open(fiber->cluster, fiber->arena.source);
+    struct temp_tables *temp_tables = temp_tables_open(fiber->cluster, fiber->arena.source);
     const struct table *own =
-        local_table_create(locals, test_cluster_table(fiber->cluster, "t")->definition);
+        temp_table_create(temp_tables, test_cluster_table(fiber->cluster, "t")->definition);
     struct row_write writes[1000];
     enum status status = STATUS_OK;
     int64_t id = 0, value;
@@ -157,7 +157,7 @@ static void fill(struct test_cluster_fiber *fiber) {
     for (int64_t i = 0; i < 10000; i++)
         cr_assert_eq(test_cluster_delete(fiber, txn, own, i), STATUS_OK);
     CHECK(test_cluster_commit(txn) == STATUS_OK);
-    locals_close(locals);
+    temp_tables_close(temp_tables);
 }
 
 Test(local, a_full_session_is_told_and_keeps_what_it_has) { run_beside_table(fill); }

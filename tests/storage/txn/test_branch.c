@@ -156,7 +156,7 @@ Test(branch, is_listed_until_its_decision_is_confirmed) { /* BRANCH-4 */
     commit->decide = (struct decide){WORLD_INCARNATION, 5, 1};
     world_send(world, commit);
     struct message *list = world_request(world, MESSAGE_BRANCHES, 1);
-    list->header.is_witnessed = 1; /* the leadership check succeeds without the backup */
+    list->header.caller_checks_leader = 1; /* the leadership check succeeds without the backup */
     list->header.config_version = world->shards[0].version;
     cr_assert_gt(world_ask(world, list)->branch_list.list.size, 0);
     world_close(world);
