@@ -178,8 +178,11 @@ static void shard_send_prepare(struct committer_shard *shard) {
 
 static void shard_send_end(struct committer_shard *shard, uint64_t timestamp) {
     struct committer *committer = shard->committer;
-    bool is_prepared = shard->was_prepare_sent != (shard->refusal_count % 2 == 1);
-    if (timestamp != 0 || is_prepared) {
+    /* A PREPARE may have been lost, so we cannot know whether the shard needs COMPLETE or
+     * ABORT. It refuses the wrong one, so we switch after each refusal. */
+    bool assume_prepared = shard->was_prepare_sent;
+    if (shard->refusal_count % 2 == 1) assume_prepared = !assume_prepared;
+    if (timestamp != 0 || assume_prepared) {
         struct message *message =
             rpc_to_shard(committer->cluster, &shard->rpc, MESSAGE_COMPLETE, shard->shard);
         message->complete =
