@@ -1,17 +1,21 @@
-/* alter.c: which changes of a definition leave the rows as they are, and by which definitions does
- * a table get there, of which two adjacent ones are valid together (V3)? job.c takes the steps.
+/* alter.c: the intermediate table definitions of an online ALTER TABLE.
  *
- *   new ordered index    write-only ---(shards fill it)--------------------> public
- *   new unique index     delete-only -> write-only -(shards, requester)----> public
- *   index that goes      write-only -> (unique: delete-only) -> gone
- *   columns and options  with the first step
- *   new constraints      with the indexes, and behind them: constraint.c
+ * This file decides whether a change can leave the stored rows as they are, and computes the
+ * sequence of definitions that leads to the target. Any two adjacent definitions are compatible,
+ * because SQL daemons may use both at the same time (V3). The index states are those of F1 (Rae et
+ * al., "Online, Asynchronous Schema Change in F1", PVLDB 2013). job.c executes the steps.
+ *
+ *     new ordered index    write-only ---(shards backfill)--------------------> public
+ *     new unique index     delete-only -> write-only -(shards, SQL daemon)----> public
+ *     dropped index        write-only -> (unique: delete-only) -> absent
+ *     columns and options  change in the first step
+ *     new constraints      follow their indexes (constraint.c)
  */
 #include "meta/controller_private.h"
 
-/* ---- what it may change ---- */
+/* ---- changes that need no copy of the rows ---- */
 
-/* ENUM and SET: rows hold places, so the old members must be the first of the new ones. */
+/* Rows store ENUM and SET values by position, so new members may only be appended. */
 static bool members_are_kept(const struct column_type *from, const struct column_type *to) {
     if (from->member_count > to->member_count) return false;
     for (uint32_t i = 0; i < from->member_count; i++) {
@@ -36,7 +40,7 @@ static bool fixed_width_is_kept(const struct column_type *from, const struct col
 enum status alter_check(const struct table_definition *now, const struct table_definition *target) {
     if (target->column_count < now->column_count) return STATUS_UNSUPPORTED;
     if (target->column_count > now->column_count && table_row_id_column(now) >= 0)
-        return STATUS_UNSUPPORTED; /* the hidden column is the last */
+        return STATUS_UNSUPPORTED; /* The hidden row id column must stay last. */
     for (uint32_t i = 0; i < now->column_count; i++) {
         const struct column_type *from = &now->columns[i].type, *to = &target->columns[i].type;
         if (!type_is_kept(from, to) || !fixed_width_is_kept(from, to)) return STATUS_UNSUPPORTED;
@@ -50,7 +54,7 @@ enum status alter_check(const struct table_definition *now, const struct table_d
                : STATUS_UNSUPPORTED;
 }
 
-/* ---- its steps ---- */
+/* ---- steps ---- */
 
 const struct index_definition *alter_index(const struct table_definition *definition, uint32_t id) {
     for (uint32_t i = 1; i < definition->index_count; i++)
@@ -66,7 +70,8 @@ bool alter_has_indexes(const struct table_definition *now, const struct table_de
     return true;
 }
 
-/* An index of the target, given what it is now (NULL: not there). */
+/* Returns the next state of an index that the target definition has. `now` is the index in the
+ * current definition, or NULL if it is new. */
 static uint8_t state_towards(const struct index_definition *wanted,
                              const struct index_definition *now) {
     bool is_unique = wanted->kind == INDEX_UNIQUE;
@@ -74,7 +79,8 @@ static uint8_t state_towards(const struct index_definition *wanted,
     return now->state == INDEX_DELETE_ONLY ? INDEX_WRITE_ONLY : INDEX_PUBLIC;
 }
 
-/* An index that goes; false: it is gone with this step. */
+/* Computes the next state of an index that is being dropped. Returns false if the index disappears
+ * in this step. */
 static bool state_away(const struct index_definition *now, uint8_t *state_out) {
     if (now->state == INDEX_DELETE_ONLY) return false;
     if (now->state != INDEX_PUBLIC && now->kind != INDEX_UNIQUE) return false;
@@ -82,8 +88,8 @@ static bool state_away(const struct index_definition *now, uint8_t *state_out) {
     return true;
 }
 
-/* Columns and options are the target's; index entries are the target's with their states of the
- * moment, then those that go. */
+/* The next definition has the target's columns and options. Its index list has the target's indexes
+ * in their next states, followed by the indexes that are still being dropped. */
 bool alter_next(const struct table_definition *now, const struct table_definition *target,
                 struct arena *arena, struct table_definition *next_out) {
     uint32_t count_max = (uint32_t)now->index_count + target->index_count;

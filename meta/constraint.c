@@ -1,22 +1,27 @@
-/* constraint.c: in which steps does a table with rows get a CHECK or FOREIGN KEY, while all go on
- * writing? They are steps of an ALTER (job.c); See NOTES: A constraint that comes.
+/* constraint.c: adding a CHECK or FOREIGN KEY constraint while writes continue.
  *
- *   its index   write-only      public                                            public
- *   unproven    not there  -->  unproven --(two rounds, the requester's proof)--> public
- *   unused      unused     -->  unused   ---------------------------------------> public
- *   trusted     not there  -->  public
+ * A new constraint passes through the states below as part of an ALTER job (job.c). An unproven
+ * constraint is enforced for new writes, but the existing rows have not been validated yet. An
+ * unused foreign key is on a new column in which all rows are NULL. A trusted constraint needs no
+ * validation. meta/README.md explains why no violating row can remain.
  *
- *   (CONSTRAINT-1) Nobody is asked to look for children before their index is public. An unused key
- *       is there earlier, with its column, and has none.
- *   (CONSTRAINT-2) Shards know nothing of constraints: a step of these alone enters none, so it
- *       waits for no transaction and keeps no writer out.
- *   (CONSTRAINT-3) When no statement uses the version before, the shards are asked until the
- *       transactions have ended that were open then and wrote to the table or its parents; when all
- *       have said so, once more. Only then the requester looks at the rows.
+ *     its index   write-only      public                                            public
+ *     unproven    absent     -->  unproven --(two waits, then validation)---------> public
+ *     unused      unused     -->  unused   ---------------------------------------> public
+ *     trusted     absent     -->  public
+ *
+ *   (CONSTRAINT-1) No statement has to search for child rows before their index is public. An
+ *       unused foreign key appears earlier, together with its column, but it has no child rows.
+ *   (CONSTRAINT-2) Shards know nothing about constraints. A step that changes only constraints is
+ *       not sent to the shards, so it waits for no transaction and blocks no writer.
+ *   (CONSTRAINT-3) When no statement uses the previous schema version any more, the controller
+ *       waits for the open transactions that have written to the table or its parents. It then
+ *       waits a second time in the same way. Only then does the requesting SQL daemon validate the
+ *       rows.
  */
 #include "meta/controller_private.h"
 
-#define AWAIT_ROUNDS 2 /* CONSTRAINT-3 */
+#define AWAIT_ROUNDS 2 /* Rounds of waiting for open transactions (CONSTRAINT-3). */
 
 /* ---- steps ---- */
 
@@ -25,7 +30,8 @@ bool constraints_step(struct table_definition *next, const struct table_definiti
     bool is_unused = table_has_constraint(target, CONSTRAINT_UNUSED);
     bool is_trusted = !is_unused && !table_has_constraint(target, CONSTRAINT_UNPROVEN);
     if (!alter_has_indexes(next, target)) {
-        if (!is_unused) *next = table_without_pending(next, arena); /* CONSTRAINT-1 */
+        /* The indexes must be public first (CONSTRAINT-1). */
+        if (!is_unused) *next = table_without_pending(next, arena);
     } else if (is_trusted ||
                (table_has_pending_constraints(now) && alter_has_indexes(now, target))) {
         *next = table_with_pending(next, arena);
@@ -46,7 +52,7 @@ bool constraints_step_alone(const struct table_definition *before,
            slice_equal(bytes_of_rest(before, arena), bytes_of_rest(after, arena));
 }
 
-/* ---- transactions of before (CONSTRAINT-3) ---- */
+/* ---- waiting for older transactions (CONSTRAINT-3) ---- */
 
 static void await_table(struct changes *changes, const struct table_definition *definition,
                         uint16_t round) {
@@ -63,7 +69,7 @@ static void await_table(struct changes *changes, const struct table_definition *
 static void await_begin(struct controller *controller, const struct table_definition *current,
                         uint16_t round, struct arena *arena) {
     struct changes *changes = &controller->changes;
-    /* in every shard: a parent may have another map */
+    /* Ask every shard, because a parent table may use a different bucket map. */
     run_begin(controller, &changes->job_run, MAP_DEFAULT);
     await_table(changes, current, round);
     for (uint32_t i = 0; i < current->foreign_key_count; i++) {

@@ -1,13 +1,17 @@
-/* controller.c: one decision after the other, each in the store before anybody hears of it.
+/* controller.c: the controller's main state machine, which makes one decision at a time.
  *
- *   loading -> leading <-> deciding         a lost or refused CHANGE: back to loading
+ * A decision is one compare-and-set on the configuration store. The controller tells other nodes
+ * about a decision only after the store has committed it.
  *
- *   - One CHANGE is under way at a time. What happens meanwhile waits in lists, and is decided from
- *     the state that the store then holds.
- *   (CONTROLLER-1) Matters leave their list when the store has taken the decision; after
- *       UNKNOWN_OUTCOME everything is read again and they are decided again: every decision bears
- *       being taken twice (a nonce has its incarnation already, a replica is listed already).
- *   - Requests before the first load wait, too: nothing is refused because the store is slow.
+ *     loading -> leading <-> deciding         a lost or refused write: back to loading
+ *
+ *   - At most one write to the store is in flight. Requests that arrive meanwhile wait in lists,
+ *     and are decided on the state that results from that write.
+ *   (CONTROLLER-1) A pending request leaves its list only when the store has committed its
+ *       decision. After a write with an unknown outcome, the controller reloads the store and
+ *       decides the request again. Every decision is therefore idempotent. For example, a
+ *       registration nonce keeps the incarnation that it already has.
+ *   - Requests that arrive before the first load also wait, so a slow store causes no refusals.
  */
 
 #include "meta/controller_private.h"
@@ -96,7 +100,7 @@ static void controller_push_all(struct controller *controller) {
             controller_push_configuration(controller, controller->members[i].node);
 }
 
-/* ---- the store ---- */
+/* ---- the configuration store ---- */
 
 static void controller_store(struct controller *controller, struct config_store_op *op) {
     op->tag = ++controller->tag_last;
@@ -113,7 +117,7 @@ static void controller_load_again(struct controller *controller) {
     LIST_EACH(link, &controller->inbox)
     CONTAINER_OF(link, struct pending_request, link)->is_decided = false;
     machine_move(&controller->machine, LOADING);
-    controller->retry_at_us = controller->now_us; /* reads in this step */
+    controller->retry_at_us = controller->now_us; /* The reload starts in this same step. */
 }
 
 static void on_loaded(struct controller *controller, const struct config_store_done *done) {
@@ -143,7 +147,7 @@ static void on_loaded(struct controller *controller, const struct config_store_d
     controller_push_all(controller);
 }
 
-/* ---- matters ---- */
+/* ---- pending requests ---- */
 
 struct pending_request *pending_request_take(struct controller *controller,
                                              const struct message *message) {
@@ -168,7 +172,8 @@ void pending_request_give(struct controller *controller, struct pending_request 
     list_push_first(&controller->free_pending_requests, &pending_request->link);
 }
 
-/* One matter a node and kind: a repetition replaces it. */
+/* Queues a REGISTER or PROPOSE message. A repeated REGISTER replaces the undecided one of the same
+ * node. */
 static void inbox_add(struct controller *controller, const struct message *message) {
     LIST_EACH(link, &controller->inbox) {
         struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
@@ -202,12 +207,14 @@ static bool node_is_expected(const struct placement *placement, const struct reg
     return false;
 }
 
-/* A nonce gets one incarnation (CONTROLLER-1); another nonce ends the incarnation before. */
+/* Decides a node's registration. A repeated request with the same nonce keeps its incarnation
+ * (CONTROLLER-1). A new nonce gets a new incarnation, which replaces the node's previous one. */
 static enum status registration_decide(struct decision *decision,
                                        const struct register_node *request) {
     struct placement *draft = &decision->draft;
     if (!node_is_expected(draft, request)) return STATUS_DENIED;
-    if (request->seen_revision > draft->revision) return STATUS_INVALID; /* R6 */
+    /* The node has seen a newer configuration, so the store is an old copy (R6). */
+    if (request->seen_revision > draft->revision) return STATUS_INVALID;
     struct meta_node *node = draft_node(decision, request->node);
     if (node != NULL && node->nonce == request->nonce && node->incarnation != 0) {
         if (incarnation_is_ended(draft, node->incarnation)) return STATUS_UNAVAILABLE;
@@ -226,7 +233,7 @@ static enum status registration_decide(struct decision *decision,
         .role = request->role,
         .is_live = true,
         .incarnation = ++draft->incarnation_last,
-        .group = node->group, /* 0 until all are there (PLACEMENT-6) */
+        .group = node->group, /* 0 until all storage nodes have registered (PLACEMENT-6). */
         .nonce = request->nonce,
         .name = request->name,
         .address = request->address,
@@ -236,7 +243,8 @@ static enum status registration_decide(struct decision *decision,
     return STATUS_OK;
 }
 
-/* What its logs hold: for elections (R5). */
+/* Records the last term and log position of each shard on a registering storage node. They
+ * determine the primary after all replicas of a shard have restarted (R5). */
 static void member_note_stores(struct controller *controller, struct member *member,
                                struct slice packed) {
     if (member->stores == NULL)
@@ -271,7 +279,7 @@ static void registration_answer(struct controller *controller,
     struct member *member = member_of(controller, request->node);
     if (member == NULL || pending_request->status == STATUS_DENIED) return;
     if (is_current && !member->is_registered)
-        controller->is_decision_wanted = true; /* it may lead */
+        controller->is_decision_wanted = true; /* The node can now be chosen as a primary. */
     member->is_registered = is_current;
     controller_push_configuration(controller, request->node);
     if (pending_request->status == STATUS_OK && request->role == ROLE_SQL)
@@ -280,7 +288,8 @@ static void registration_answer(struct controller *controller,
 
 /* ---- deciding ---- */
 
-/* Before the decision: elections look at what the node has. */
+/* Resets the in-memory state of a node that registers anew. This happens before the decision,
+ * because the choice of a primary depends on the log positions that the node reports. */
 static void registration_note(struct controller *controller, const struct register_node *request) {
     struct member *member = member_of(controller, request->node);
     if (member == NULL) return;
@@ -355,7 +364,8 @@ static void maps_form(struct decision *decision) {
     decision_put_map(decision, MAP_SYSTEM);
 }
 
-/* The first start: what the options say becomes the cluster. */
+/* Creates the shards and bucket maps from the controller's options. It runs once, when the
+ * configuration store is still empty. */
 static void cluster_form(struct controller *controller, struct decision *decision) {
     const struct controller_options *options = &controller->options;
     struct placement *draft = &decision->draft;
@@ -377,7 +387,8 @@ static void cluster_form(struct controller *controller, struct decision *decisio
     maps_form(decision);
 }
 
-/* This controller is a node, too; its nonce makes a new incarnation of it. */
+/* Registers the controller itself as a node. Each start has a new nonce, and so gets a new
+ * incarnation. */
 static void controller_register(struct controller *controller, struct decision *decision) {
     const struct controller_options *options = &controller->options;
     struct register_node request = {.node = options->node,
@@ -413,7 +424,8 @@ static void controller_decide(struct controller *controller) {
     controller_store(controller, &op);
 }
 
-/* Who waits for a decision sees nothing of it; so it is said, once each time. */
+/* Logs when the disk of the configuration store becomes full, and when it is writable again.
+ * Requesters only see a delay, so the log is the operator's way to learn the cause. */
 static void note_room(struct controller *controller, enum status status) {
     bool was_full = controller->full_since_us != 0, is_full = status == STATUS_FULL;
     if (was_full == is_full || (was_full && status != STATUS_OK)) return;
@@ -428,7 +440,8 @@ static void on_changed(struct controller *controller, const struct config_store_
     struct decision *decision = &controller->decision;
     note_room(controller, done->status);
     if (done->status != STATUS_OK) {
-        /* nothing, something, or somebody else's: read (CONTROLLER-1) */
+        /* The write may or may not have committed, or another controller has changed the store.
+         * Reload it to find out (CONTROLLER-1). */
         controller_load_again(controller);
         if (done->status == STATUS_UNAVAILABLE || done->status == STATUS_FULL)
             controller->retry_at_us = controller->now_us + RETRY_US;
@@ -440,7 +453,7 @@ static void on_changed(struct controller *controller, const struct config_store_
         struct config_store_pair pair = decision->pairs[i];
         pair.revision = done->revision;
         enum status status = state_apply(&controller->state, &pair);
-        CHECK(status == STATUS_OK); /* we wrote it */
+        CHECK(status == STATUS_OK); /* The controller encoded this pair itself. */
     }
     if (!is_pushed) dictionary_push_to_all(controller);
     machine_move(&controller->machine, LEADING);
@@ -473,11 +486,12 @@ static void on_learned(struct controller *controller, const struct message *mess
     if (member == NULL || node == NULL || node->incarnation != message->header.from_incarnation)
         return;
     if (learned->version == 0) member->learned_version = member->in_use_version = 0;
-    /* Both only rise: a lower one is an older report that came late. */
+    /* Both versions only rise, so a lower value comes from a delayed report. */
     member->learned_version = MAX(member->learned_version, learned->version);
     member->in_use_version = MAX(member->in_use_version, learned->in_use);
     uint32_t version = controller->state.dictionary.version;
-    if (learned->version >= version) transfer_end(&member->transfer); /* it had all of it */
+    /* The daemon already has the whole dictionary. */
+    if (learned->version >= version) transfer_end(&member->transfer);
     if (learned->version < version && member->is_registered && learned->version == 0)
         dictionary_push_whole(controller, learned->node);
     controller->is_decision_wanted = true;
@@ -541,7 +555,8 @@ static void on_deadline(struct controller *controller) {
 
 static void controller_set_deadline(struct controller *controller) {
     uint64_t at_us = MIN(controller->retry_at_us, members_deadline(controller));
-    if (controller->machine.state == LEADING) { /* else the store's answer is waited for first */
+    /* In the other states, the controller must first wait for the store. */
+    if (controller->machine.state == LEADING) {
         at_us = MIN(at_us, placement_deadline(controller));
         at_us = MIN(at_us, dictionary_deadline(controller));
         if (controller->is_decision_wanted) at_us = controller->now_us;
@@ -561,12 +576,12 @@ void controller_step(struct controller *controller, const struct event *event,
     case EVENT_DEADLINE: break;
     case EVENT_MESSAGE: on_message(controller, event->message); break;
     case EVENT_STORE_DONE: on_store_done(controller, &event->config_store_done); break;
-    case EVENT_DISK_DONE: UNREACHABLE(); /* it has no disk */
+    case EVENT_DISK_DONE: UNREACHABLE(); /* The controller issues no disk operations. */
     }
     on_deadline(controller);
     if (controller->machine.state == LEADING) dictionary_work(controller);
     controller_decide(controller);
-    /* what the last decision left to do, or found done without storing anything */
+    /* A decision that wrote nothing to the store may still have left messages to send. */
     if (controller->machine.state == LEADING) dictionary_work(controller);
     controller_set_deadline(controller);
 }

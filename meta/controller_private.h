@@ -1,7 +1,8 @@
-/* meta/controller_private.h: the controller from inside.
+/* meta/controller_private.h: the controller's internal structures and functions.
  *
- * Matters wait in lists until a decision takes them; the decision is one CHANGE of the store; when
- * the store has taken it, the state is changed and everybody concerned is told.
+ * Requests wait in lists until the controller includes them in a decision, which is one
+ * compare-and-set on the configuration store. When the store has committed it, the controller
+ * updates its in-memory state and notifies the affected nodes.
  */
 #ifndef META_CONTROLLER_PRIVATE_H
 #define META_CONTROLLER_PRIVATE_H
@@ -12,8 +13,9 @@
 
 struct controller;
 
-/* ---- who is there (membership.c) ---- */
+/* ---- membership and failure detection (membership.c) ---- */
 
+/* The end of one shard's log on a storage node, as reported when the node registered. */
 struct member_store {
     uint16_t shard;
     uint32_t term;
@@ -21,78 +23,94 @@ struct member_store {
 };
 /* A transfer of the whole dictionary to one SQL daemon (dictionary_push.c). */
 struct transfer {
-    uint64_t id;        /* 0: none is under way */
-    uint32_t next_part; /* the part that the daemon will ask for */
-    struct reader keys; /* of the entries that have not been sent yet */
+    uint64_t id;        /* 0 if no transfer is in progress. */
+    uint32_t next_part; /* The part that the daemon will request next. */
+    struct reader keys; /* The keys of the entries that have not been sent yet. */
     struct arena keys_arena;
 };
-/* What is known of a node beside the store: gone when the controller is. */
+/* The controller's volatile knowledge about a node. It is not stored, so a controller that restarts
+ * has to rebuild it. */
 struct member {
     uint16_t node;
     bool is_connected;
-    bool is_registered;        /* in this controller's life, with the incarnation in the store */
-    bool is_back;              /* heard of while the store says that it is not live */
-    uint32_t dead_incarnation; /* proved dead; 0: none */
-    uint64_t proved_us;        /* when */
-    uint64_t closed_since_us;  /* UINT64_MAX: connected */
-    uint64_t suspect_since_us; /* UINT64_MAX: not suspected */
+    /* The node has registered with this controller process, under the incarnation that the
+     * configuration store has. */
+    bool is_registered;
+    bool is_back;              /* The node has sent a message although it was declared dead. */
+    uint32_t dead_incarnation; /* The incarnation whose process is known to have exited, or 0. */
+    uint64_t proved_us;        /* When the controller learned of that exit. */
+    uint64_t closed_since_us;  /* When the connection closed. UINT64_MAX while it is open. */
+    /* When the node came under suspicion. UINT64_MAX if it is not suspected. */
+    uint64_t suspect_since_us;
+    /* When the node's last message arrived, and when the last heartbeat was sent to it. */
     uint64_t heard_us, beat_us;
-    uint64_t answer_us;     /* that the slowest of its last answers to BEAT took, less with each */
-    uint64_t seen_revision; /* it logged that revision (R6) */
-    uint32_t learned_version, in_use_version; /* SQL daemons: of the dictionary */
-    struct member_store *stores;              /* what its logs held when it registered */
+    uint64_t answer_us;     /* A decaying maximum of the node's heartbeat round-trip times. */
+    uint64_t seen_revision; /* The configuration revision that the node has logged (R6). */
+    /* The newest dictionary version that a SQL daemon has, and the oldest one that its statements
+     * still use. */
+    uint32_t learned_version, in_use_version;
+    struct member_store *stores; /* The log positions that the node reported when it registered. */
     uint32_t store_count;
     struct transfer transfer;
 };
 
+/* Returns the entry of a node, and creates it if necessary. Returns NULL if the table is full. */
 struct member *member_of(struct controller *controller, uint16_t node);
 void members_on_message(struct controller *controller, const struct message *message);
 void members_on_peer(struct controller *controller, const struct peer *peer);
 void members_on_answer(struct controller *controller, const struct message *message);
 void members_on_suspect(struct controller *controller, const struct suspect *suspect);
-/* The store was read: nodes that it calls live have a while to come back. */
+/* Called after the configuration store was loaded. Gives the nodes that it records as live a grace
+ * period in which to reconnect. */
 void members_on_load(struct controller *controller);
-/* Time passed that this controller did not see: nobody is to blame for it. */
+/* Restarts the failure timers after the controller itself has stalled, so that no node is declared
+ * dead because of that pause. */
 void members_forgive(struct controller *controller);
 void members_on_deadline(struct controller *controller);
 uint64_t members_deadline(const struct controller *controller);
+/* Returns whether this incarnation of a SQL daemon was declared dead or has been replaced. */
 bool incarnation_is_ended(const struct placement *placement, uint32_t incarnation);
-/* Why a node of the store is taken for dead. */
+/* Returns the reason why a node is declared dead, as a phrase for the log. */
 const char *member_evidence(struct controller *controller, const struct meta_node *node);
-/* Into the decision: nodes that are dead, or back. */
+/* Adds to the decision the nodes that are now dead, and those that are live again. */
 void members_decide(struct controller *controller, struct decision *decision);
-/* Every live SQL daemon plans with `version` or a later one; and uses none below it. */
+/* Returns whether every live SQL daemon has dictionary version `version` or a later one. */
 bool members_have_learned(struct controller *controller, uint32_t version);
+/* Returns whether no live SQL daemon still uses a dictionary version below `version`. */
 bool members_have_left(struct controller *controller, uint32_t version);
 
-/* A NOTE for each node and shard that the decision changes; before it is applied (news.c). */
+/* Logs a line for each node and shard that the decision changes. Call it before the decision is
+ * applied (news.c). */
 void news_tell(struct controller *controller, const struct decision *decision);
 
-/* ---- who leads (placement.c) ---- */
+/* ---- primaries and in-sync sets (placement.c) ---- */
 
+/* Forms the node groups, replaces dead primaries, and balances the primaries among the nodes. */
 void placement_decide(struct controller *controller, struct decision *decision);
-/* LIST, UNLIST, SYNC: what DECIDED says. */
+/* Decides a primary's proposal to add or remove an in-sync replica, or to switch its shard to
+ * `sync` mode. Returns the status for the DECIDED reply. */
 MUST_USE enum status placement_propose(struct controller *controller, struct decision *decision,
                                        const struct message *message);
-/* Whether a primary had better move (PLACEMENT-5). */
+/* Returns whether moving some primary would spread the primaries more evenly (PLACEMENT-5). */
 bool placement_is_unbalanced(const struct placement *placement);
 uint64_t placement_deadline(const struct controller *controller);
 
-/* ---- matters to decide (inbox) ---- */
+/* ---- requests that wait for a decision ---- */
 
 struct pending_request {
     struct list_link link;
     struct arena pending_request_arena;
-    struct message *message; /* REGISTER, PROPOSE or DDL; a copy */
-    bool is_decided;         /* by the CHANGE under way */
-    enum status status;      /* that its answer will have */
-    struct ddl_done done;    /* DDL: the answer */
-    uint64_t since_us;       /* it waits */
+    struct message *message; /* A copy of the REGISTER, PROPOSE or DDL message. */
+    bool is_decided;         /* The request is part of the store write that is in flight. */
+    enum status status;      /* The status for the reply to a REGISTER or PROPOSE. */
+    struct ddl_done done;    /* The reply to a DDL request. */
+    uint64_t since_us;       /* When the request arrived. */
 };
 
-/* ---- the dictionary (dictionary.c, job.c) ---- */
+/* ---- the data dictionary (dictionary.c, job.c) ---- */
 
-/* SCHEMA messages for all shards of a map, one after the other in each. */
+/* The contents of one SCHEMA message, which tells a shard to create, alter, backfill or drop a
+ * table. */
 struct schema_item {
     uint8_t change; /* enum schema_change */
     uint32_t table_id, version;
@@ -100,13 +118,15 @@ struct schema_item {
     struct slice definition;
     uint64_t revision;
 };
+/* The progress of one shard through the items of a schema_run. */
 struct run_shard {
     uint16_t shard;
-    uint32_t item;       /* to be done next */
-    uint64_t request_id; /* 0: nothing is under way */
-    uint64_t again_us;   /* ask again then */
-    uint32_t term;       /* asked in */
+    uint32_t item;       /* The index of the next item that the shard has to acknowledge. */
+    uint64_t request_id; /* The request in flight, or 0. */
+    uint64_t again_us;   /* When to send the item again. */
+    uint32_t term;       /* The shard's term when the item was last sent. */
 };
+/* A list of SCHEMA messages that each shard of a bucket map must process in order. */
 struct schema_run {
     struct arena run_arena;
     struct schema_item *items;
@@ -114,88 +134,106 @@ struct schema_run {
     struct run_shard *shards;
     uint32_t shard_count;
     bool is_active;
-    enum status failed; /* a refusal that repeating does not change */
+    enum status failed; /* A shard's refusal that a retry would not change, or STATUS_OK. */
 };
 
 enum job_phase {
-    JOB_SHARDS = 1, /* a definition enters every shard */
-    JOB_DRAIN = 2, /* it is in the dictionary; until nobody uses the version before, and what is new
-                       in it is filled */
+    JOB_SHARDS = 1, /* The step's definition is being sent to every shard. */
+    /* The step's definition is in the dictionary. The job waits until no statement uses the
+     * previous version, and until new indexes are filled. */
+    JOB_DRAIN = 2,
 };
-/* Where a job of some kinds is; each step has its phases. */
+/* The named steps of a schema change job. A step goes through the phases of enum job_phase. */
 enum job_step {
-    ALTER_BACK = 4,      /* what some shards have taken goes back (JOB-4) */
-    REBUILD_FREEZE = 1,  /* the old table becomes read only */
-    REBUILD_COPY = 2,    /* nobody writes to it any more; the new one is there and is filled */
-    REBUILD_THAW = 3,    /* it did not work: the old one takes writes again */
-    EXCHANGE_SETTLE = 5, /* it is made; both tables are still frozen (EXCHANGE-2) */
+    ALTER_BACK = 4,     /* The shards are reverting to the dictionary's definition (JOB-4). */
+    REBUILD_FREEZE = 1, /* The old table becomes read-only. */
+    /* The old table has no writers left, and its rows are copied to the new table. */
+    REBUILD_COPY = 2,
+    REBUILD_THAW = 3, /* The copy has failed, and the old table becomes writable again. */
+    /* The table and the partition are swapped, but both are still read-only (EXCHANGE-2). */
+    EXCHANGE_SETTLE = 5,
 };
-/* The schema change under way, as kept under `job`. */
+/* The schema change in progress. It is stored under the key `job`, so it survives a restart of the
+ * controller. */
 struct job {
-    uint8_t kind; /* enum ddl_kind; 0: none */
+    uint8_t kind; /* An enum ddl_kind, or 0 if there is no job. */
     uint8_t phase;
-    uint8_t step;   /* enum job_step; 0: another kind */
-    uint8_t status; /* of the answer when it ends */
+    uint8_t step;   /* An enum job_step, or 0 for a step that has no name. */
+    uint8_t status; /* The status that the requester gets when the job ends. */
     uint64_t nonce;
-    uint16_t node; /* requester */
+    uint16_t node; /* The SQL daemon that requested the change. */
     uint32_t incarnation;
-    uint32_t table_id, old_table_id; /* TRUNCATE, REBUILD: the one that goes */
-    uint32_t version;                /* of `current` */
+    /* For TRUNCATE and a rebuild, old_table_id is the table that is replaced. */
+    uint32_t table_id, old_table_id;
+    uint32_t version; /* The dictionary version of the current step. */
     uint32_t next_index_id;
-    uint32_t first_index_id; /* ALTER: the indexes that it adds have this id or a later one */
-    struct slice current;    /* definition that is entering, or has entered, the shards */
-    struct slice target;     /* that it shall come to */
-    /* A REBUILD that is an exchange: what the other table shall come to (else empty), and the place
-     * of its partition. */
+    uint32_t first_index_id; /* The indexes that an ALTER adds have this id or a higher one. */
+    struct slice current;    /* The encoded definition of the current step. */
+    struct slice target;     /* The encoded definition that the table has when the job succeeds. */
+    /* For EXCHANGE PARTITION, the target definition of the partitioned table and the index of the
+     * partition. The definition is empty for all other jobs. */
     struct slice partitioned;
     uint16_t partition;
-    uint8_t holds_lock; /* the step that is entering the shards relies on the requester's lock */
+    /* The step that is being sent to the shards relies on the requester's table lock. */
+    uint8_t holds_lock;
 };
 
+/* The controller's volatile state for DDL requests. */
 struct changes {
-    struct list queue;   /* struct pending_request: DDL not begun */
-    struct list answers; /* struct pending_request: until everybody has learned done.version */
+    struct list queue; /* The DDL requests that have not started (struct pending_request). */
+    /* Finished DDL requests whose reply waits until all SQL daemons have the new dictionary version
+     * (struct pending_request). */
+    struct list answers;
     struct arena job_arena;
     struct job job;
-    struct message_header job_request; /* whom to answer; request_id 0: nobody has asked yet */
-    bool is_backfilled;                /* DRAIN: the shards have done their part */
-    /* of the requester: that the rows meet new constraints */
+    /* The request that the job will answer. Its request_id is 0 if no requester is waiting. */
+    struct message_header job_request;
+    bool is_backfilled; /* In JOB_DRAIN, the shards have finished their part of the step. */
+    /* The requester must check that the existing rows satisfy the new constraints. */
     bool needs_validation;
+    /* The requester has been told to fill index tables, copy rows or validate constraints. */
     bool is_fill_asked;
-    uint8_t fill_answer;  /* 0: none yet; DDL_FILLED, DDL_UNFILLABLE */
-    enum status given_up; /* CANCELLED: by the requester (JOB-4) */
-    uint64_t since_us;    /* the step began */
-    uint32_t wait_s;      /* that it may wait for others; 0: without an end */
+    /* The requester's result: DDL_FILLED, DDL_UNFILLABLE, or 0 for none yet. */
+    uint8_t fill_answer;
+    enum status given_up; /* STATUS_CANCELLED if the requester has cancelled the job (JOB-4). */
+    uint64_t since_us;    /* When the current phase of the job began. */
+    /* How long a phase may wait for other sessions, in seconds. 0 means no limit. */
+    uint32_t wait_s;
     struct schema_run job_run, drop_run, fence_run;
-    bool is_fence_due; /* a SQL daemon was declared dead, and some shard may not know it (V5) */
-    uint32_t drop_table_id; /* 0: none under way */
+    /* A SQL daemon was declared dead, and some shard may not know it yet (V5). */
+    bool is_fence_due;
+    uint32_t drop_table_id; /* The table whose rows the shards are dropping, or 0. */
     uint64_t request_sequence;
-    uint32_t transfer_count; /* begun in this controller's life */
+    /* The number of dictionary transfers that this controller process has started. */
+    uint32_t transfer_count;
 };
 
 void dictionary_open(struct controller *controller);
 void dictionary_close(struct controller *controller);
 void dictionary_on_load(struct controller *controller);
-/* The store has taken a decision that ends the incarnation of a SQL daemon. */
+/* Called when the store has committed a decision that ends the incarnation of a SQL daemon. */
 void dictionary_on_daemon_ended(struct controller *controller);
 void dictionary_on_ddl(struct controller *controller, const struct message *message);
 void dictionary_on_done(struct controller *controller, const struct message *message);
-/* Sends what is due; whoever waits for others' LEARNED is answered. */
+/* Sends the SCHEMA messages that are due. Also answers the DDL requests that have timed out, and
+ * those whose result all SQL daemons have received. */
 void dictionary_work(struct controller *controller);
 void dictionary_on_peer(struct controller *controller, const struct peer *peer);
 uint64_t dictionary_deadline(const struct controller *controller);
 void dictionary_decide(struct controller *controller, struct decision *decision);
-/* The pairs of a decision were applied. */
+/* Called after a decision that changed the dictionary has been applied to the in-memory state. */
 void dictionary_on_decided(struct controller *controller);
 void dictionary_describe(const struct controller *controller, struct json_builder *json);
 void dictionary_answer(struct controller *controller, const struct message_header *request,
                        const struct ddl_done *done);
 
-/* A DDL, put into the decision, or its first step. RENAME: *refused_out counts those looked at. */
+/* Adds a DDL request to the decision, or the first step of its job. If a RENAME fails, *refused_out
+ * is the number of its renames that were examined. With STATUS_DENIED, it is the exceeded limit
+ * (enum ddl_excess). */
 MUST_USE enum status ddl_decide(struct decision *decision, const struct message *request,
                                 uint32_t *refused_out);
 
-/* ---- the dictionary's way to SQL daemons (dictionary_push.c) ---- */
+/* ---- sending the dictionary to SQL daemons (dictionary_push.c) ---- */
 
 /* Sends the entries that a decision changes. Call it before the decision is applied. Returns false
  * if they are too large for one message: the caller then calls dictionary_push_to_all after it has
@@ -207,100 +245,116 @@ void dictionary_push_to_all(struct controller *controller);
 void dictionary_on_next(struct controller *controller, const struct message *message);
 void transfer_end(struct transfer *transfer);
 
-/* The most bytes of definitions that a rename may write anew. The controller holds them several
- * times while it decides. */
+/* The most bytes of table definitions that a rename may rewrite. The limit bounds the controller's
+ * memory, because a decision holds several copies of them. */
 #define RENAME_BYTES_MAX (DEFINITION_BYTES_MAX + DEFINITION_BYTES_MAX / 2)
 
-/* ---- one schema change (job_begin.c, job.c) ---- */
+/* ---- schema change jobs (job_begin.c, job.c) ---- */
 
-/* CREATE, ALTER, TRUNCATE TABLE: checked, and its first step put into the decision. */
+/* Validates a CREATE, ALTER or TRUNCATE TABLE request, and adds the first step of its job to the
+ * decision. */
 MUST_USE enum status job_begin(struct decision *decision, const struct message *request);
-/* The next step, if the last one is done. Whether it put anything into the decision. */
+/* Advances the job if its current phase is complete. Returns whether it added anything to the
+ * decision. */
 bool job_decide(struct controller *controller, struct decision *decision);
-/* The store's job is another one, or at another step. */
+/* Reloads the job from the stored state, and starts its new phase if that has changed. */
 void job_on_decided(struct controller *controller);
 void job_work(struct controller *controller);
-/* For rebuild.c. A definition in a job was checked when it came. */
+/* Decodes a definition that is part of a job. Decoding cannot fail, because the definition was
+ * validated when its request arrived. */
 struct table_definition *job_definition(struct slice bytes, struct arena *arena);
 struct slice job_definition_bytes(const struct table_definition *definition, struct arena *arena);
-/* Foreign keys that name a table whose names change (foreign_key.c): those of one definition,
- * whether there are any; those of all other tables. */
+/* Updates the foreign keys of `child` when their parent table or its columns are renamed from
+ * `before` to `after`. Returns whether `child` references that parent (foreign_key.c). */
 bool foreign_keys_follow(struct table_definition *child, const struct table_definition *before,
                          const struct table_definition *after, struct arena *arena);
+/* Adds to the decision the new definitions of all other tables that reference a renamed parent. */
 void foreign_keys_rename(struct decision *decision, const struct table_definition *before,
                          const struct table_definition *after);
-/* The bytes of the definitions that foreign_keys_rename would write. */
+/* Returns the size in bytes of the definitions that foreign_keys_rename would write. */
 uint64_t foreign_keys_rename_bytes(const struct decision *decision,
                                    const struct table_definition *before,
                                    const struct table_definition *after);
-/* Has a table that refers to the request's one changed since the requester looked? */
+/* Returns whether a child of the request's table has changed since the dictionary version on which
+ * the request is based. */
 bool foreign_keys_are_newer(const struct decision *decision, const struct ddl *ddl);
+/* Returns the bucket map of a table. Tables of the database `mysql` live in the system shard. */
 uint32_t job_map_of(const struct table_definition *definition);
 struct job job_open(const struct message *request);
 struct slice job_encode(const struct job *job, struct arena *arena);
-/* Ids of a definition that came from outside (JOB-2). `before`: whose ids it may have already, or
- * NULL. */
+/* Assigns ids to the new indexes, index tables and partitions of a requested definition (JOB-2).
+ * `before` is the table's previous definition, whose ids are kept, or NULL. */
 void job_number(struct decision *decision, struct table_definition *definition,
                 const struct table_definition *before, uint32_t *next_index_id);
-/* The definition, with the job's version, is what enters the shards next. */
+/* Makes `definition` the job's current step, with the job's version, and adds the job to the
+ * decision. */
 void job_put(struct decision *decision, struct job *job, struct table_definition *definition);
+/* Deletes the job and records its result, so that a repeated request gets the same reply. */
 void job_finish(struct decision *decision, const struct job *job);
-/* (JOB-4) CANCELLED, TIMEOUT: its requester waits no more. */
+/* Returns STATUS_OK while the job should continue. Returns CANCELLED, TIMEOUT or ABORTED if its
+ * requester has cancelled it, has waited too long, or died before it validated the rows (JOB-4). */
 MUST_USE enum status job_given_up(const struct controller *controller);
-/* When it has waited long enough. */
+/* Returns the time at which the job's current phase times out, or UINT64_MAX. */
 uint64_t job_late_at(const struct changes *changes);
-/* Whether no statement that was planned with a version before the job's can still write. */
+/* Returns whether no statement that was planned with a version before the job's can still write. */
 bool job_is_drained(struct controller *controller);
-/* The requester lives. */
+/* Returns whether the SQL daemon that requested the job is still live, in the same incarnation. */
 bool job_is_wanted(const struct controller *controller, const struct job *job);
 
-/* ---- the definitions between the one of `now` and an ALTER's target (alter.c) ---- */
+/* ---- the intermediate definitions of an online ALTER TABLE (alter.c) ---- */
 
-/* Rows stay as they are. UNSUPPORTED: they would not read the same under the target. */
+/* Returns STATUS_OK if the stored rows are also valid under `target`. Returns STATUS_UNSUPPORTED if
+ * they would have to be rewritten. */
 MUST_USE enum status alter_check(const struct table_definition *now,
                                  const struct table_definition *target);
-/* The definition after the next step, in the arena; false: `now` is there. */
+/* Computes the definition of the next step in the arena. Returns false if no index or constraint
+ * changes its state in that step. */
 bool alter_next(const struct table_definition *now, const struct table_definition *target,
                 struct arena *arena, struct table_definition *next_out);
 bool alter_is_done(const struct table_definition *now, const struct table_definition *target);
-/* Does `now` have all indexes of the target in public? */
+/* Returns whether all indexes of `target` are public in `now`. */
 bool alter_has_indexes(const struct table_definition *now, const struct table_definition *target);
-/* Has it one of that kind that is written to, and still to be filled? */
+/* Returns whether `now` has a new index of this kind that is write-only and still needs a backfill.
+ */
 bool alter_has_unfilled(const struct table_definition *now, const struct table_definition *target,
                         enum index_kind kind);
-/* Not the primary key; NULL: it has none with that id. */
+/* Returns the secondary index with this id, or NULL. */
 const struct index_definition *alter_index(const struct table_definition *definition, uint32_t id);
 
-/* ---- constraints that an ALTER adds to rows that are there (constraint.c) ---- */
+/* ---- adding constraints to a table that has rows (constraint.c) ---- */
 
-/* `next` has the target's constraints and the indexes of the step behind `now`: the constraints get
- * their states of that step. Whether that is a change. */
+/* Sets the states of the new constraints in `next`, the definition that follows `now`. On entry,
+ * `next` has the target's constraints and its own index states. Returns whether constraints become
+ * pending or stop being pending in this step. */
 bool constraints_step(struct table_definition *next, const struct table_definition *now,
                       const struct table_definition *target, struct arena *arena);
-/* Is it a step of constraints, and of nothing else? */
+/* Returns whether the step from `before` to `after` changes constraints and nothing else. */
 bool constraints_step_alone(const struct table_definition *before,
                             const struct table_definition *after, struct arena *arena);
-/* Whether the transactions are over that may have written without a look at those of `current`. The
- * job's run is used for it. */
+/* Returns whether all transactions have ended that may have written without checking the new
+ * constraints of `current`. Until then, it uses the job's schema_run to ask the shards. */
 bool constraints_await(struct controller *controller, const struct table_definition *current,
                        struct arena *arena);
 
-/* ---- the tables that shards have of a definition (stored.c) ---- */
+/* ---- the physical tables that shards store for a definition (stored.c) ---- */
 
-/* A definition's partitions become an array of its own. */
+/* Gives the definition a private copy of its partition array, and returns it for modification. */
 struct partition_definition *stored_own_partitions(struct table_definition *definition,
                                                    struct arena *arena);
-/* Partitions, and their unique indexes, that `before` (or NULL) does not have get numbers. */
+/* Assigns table ids to the partitions, and to their index tables, that `before` does not have.
+ * `before` may be NULL. */
 void stored_number(struct decision *decision, struct table_definition *definition,
                    const struct table_definition *before);
-/* `definition` is the target's with other indexes, some of which `now` still has: the numbers,
- * which are by an index's place, follow. */
+/* Rebuilds each partition's array of index table ids, which is ordered like the index list.
+ * `definition` is a copy of `target` with a different index list. Each id comes from `target`, or
+ * else from `now`. */
 void stored_follow(struct table_definition *definition, const struct table_definition *target,
                    const struct table_definition *now, struct arena *arena);
-/* Partitions and indexes that have numbers lose them: all are new. */
+/* Clears the ids of all partitions and indexes, so that they get new ones. */
 void stored_forget(struct table_definition *definition, struct arena *arena);
-/* What shards are told of a definition: `make` for tables that `before` (or NULL) does not have,
- * `alter` for the others that have rows; 0: nothing. */
+/* Describes the SCHEMA messages for a definition. Physical tables that `before` lacks get `make`,
+ * and `before` may be NULL. Existing tables other than index tables get `alter`, unless that is 0.
+ */
 struct stored_change {
     const struct table_definition *definition, *before;
     uint8_t make, alter; /* enum schema_change */
@@ -311,53 +365,57 @@ void stored_enter(struct schema_run *run, const struct stored_change *change);
 uint64_t stored_bytes(const struct table_definition *definition, struct arena *arena);
 /* Returns false if the definitions that stored_enter would make are too large together. */
 bool stored_fit(const struct table_definition *definition, struct arena *arena);
-/* Nothing but partitions is different. */
+/* Returns whether two definitions of a partitioned table differ only in their partitions. */
 bool stored_are_kept(const struct table_definition *before, const struct table_definition *after,
                      struct arena *arena);
-/* Without a row being written: those of the partitions that stay belong where they are, and their
- * unique keys, which the requester would fill, are the same. */
+/* Returns whether the change of partitions needs no row to be written. That requires that the rows
+ * of each remaining partition still belong there, and that a partitioned table gets no new unique
+ * index. */
 bool stored_may_change(const struct table_definition *before, const struct table_definition *after);
-/* A partition goes, with its rows. */
+/* Returns whether the change drops a partition, and thus its rows. */
 bool stored_rows_go(const struct table_definition *before, const struct table_definition *after);
 
-/* ---- a change that copies rows (rebuild.c) ---- */
+/* ---- ALTER TABLE by copying the rows (rebuild.c) ---- */
 
 MUST_USE enum status rebuild_begin(struct decision *decision, const struct message *request);
 void rebuild_begin_shards(struct controller *controller);
 bool rebuild_decide(struct controller *controller, struct decision *decision);
-/* The first step, of a job that has its ids and its target. */
+/* Adds the FREEZE step to the decision. The job must already have its table ids and its target. */
 void rebuild_freeze(struct decision *decision, struct job *job, const struct table_definition *old);
-/* Into the dictionary under a name that no statement can mean; not in any list. */
+/* Adds the new table of a rebuild to the dictionary, as a hidden table whose name no statement can
+ * refer to. */
 void rebuild_publish_copy(struct decision *decision, struct table_definition *copy,
                           uint32_t next_index_id);
 
-/* ---- what the steps of a rebuild do beside, when it is an exchange (exchange.c) ---- */
+/* ---- the additional work of a rebuild for EXCHANGE PARTITION (exchange.c) ---- */
 
 static inline bool job_is_exchange(const struct job *job) { return job->partitioned.size > 0; }
 MUST_USE enum status exchange_begin(struct decision *decision, const struct message *request);
-/* Is it one that makes no new tables? */
+/* Returns whether the job is an exchange that only swaps ids, and so creates no new tables. */
 bool exchange_is_swap(const struct job *job, struct arena *arena);
-/* `alter`: what the table's shards are told at this step. */
+/* Adds the partition's SCHEMA messages to the current step. `alter` is the enum schema_change that
+ * the other table gets in this step. */
 void exchange_begin_shards(struct controller *controller, uint8_t alter);
 void exchange_publish(struct decision *decision, const struct job *job);
 void exchange_drop_copy(struct decision *decision, const struct job *job);
 void exchange_switch(struct controller *controller, struct decision *decision);
-/* Whether it put anything into the decision. */
+/* Ends a swap once older statements have finished. Returns whether it added anything to the
+ * decision. */
 bool exchange_settle(struct controller *controller, struct decision *decision);
 
-/* ---- SCHEMA to all shards (schema_run.c) ---- */
+/* ---- sending SCHEMA messages to all shards (schema_run.c) ---- */
 
 void run_open(struct schema_run *run, struct chunk_source *source);
 void run_close(struct schema_run *run);
-/* For the shards of this map; items are added next. */
+/* Starts an empty run for the shards of this bucket map. Add its items with run_add. */
 void run_begin(struct controller *controller, struct schema_run *run, uint32_t map_number);
-/* The definition's bytes are in run_arena, or outlive the run. */
+/* Appends an item. The bytes of its definition must be in run_arena or outlive the run. */
 void run_add(struct schema_run *run, const struct schema_item *item);
 bool run_is_done(const struct schema_run *run);
 void run_work(struct controller *controller, struct schema_run *run);
-/* A connection to the node is new: what it was asked is asked again. */
+/* Schedules the unanswered messages for a node to be sent again, because its connection is new. */
 void run_on_open(struct controller *controller, struct schema_run *run, uint16_t node);
-/* false: the answer is not for this run. */
+/* Handles a shard's reply. Returns false if the reply does not belong to this run. */
 bool run_on_done(struct controller *controller, struct schema_run *run,
                  const struct message *message);
 uint64_t run_deadline(const struct schema_run *run);
@@ -372,15 +430,18 @@ struct controller {
     struct effects *out;
     uint64_t now_us;
     uint64_t failure_us;
+    /* When to read the store again, and when the next step is expected. A much later step shows
+     * that the controller has stalled. */
     uint64_t retry_at_us, expected_us;
-    uint64_t full_since_us; /* the store's disk has no room; 0: it has */
-    uint64_t operation_tag; /* of the store operation under way */
+    uint64_t full_since_us; /* When the store's disk became full, or 0 if it has space. */
+    uint64_t operation_tag; /* The tag of the store operation in flight, or 0. */
     uint64_t tag_last;
-    struct arena load_arena; /* of the decision under way */
+    struct arena load_arena; /* The memory of the current decision. */
     struct decision decision;
     bool is_decision_wanted;
-    bool is_unbalanced; /* as of the last change of the placement */
-    struct list inbox;  /* struct pending_request: REGISTER, PROPOSE */
+    /* The primaries were unevenly spread after the last change of the placement. */
+    bool is_unbalanced;
+    struct list inbox; /* The waiting REGISTER and PROPOSE requests (struct pending_request). */
     struct list free_pending_requests;
     struct member *members;
     uint32_t member_count;

@@ -1,21 +1,22 @@
-/* ddl.c: what does a request change in the dictionary?
+/* ddl.c: translates a DDL request into changes of the data dictionary.
  *
- * Databases, objects, names and drops are the dictionary's alone, and done in the decision that
- * takes the request. What shards have a part in begins as a job (job.c).
+ * Databases, objects (such as views, routines and accounts), renames and drops affect only the
+ * dictionary, so a single decision completes them. A change in which the shards take part starts a
+ * schema change job (job.c).
  *
- *   - A request that is refused has put nothing into the decision.
+ * A request that is refused adds nothing to the decision.
  */
 #include "meta/controller_private.h"
 #include "wire/pack.h"
 
-#define RENAMES_MAX 1024 /* tables of one RENAME */
+#define RENAMES_MAX 1024 /* The most tables in one RENAME. */
 
-/* What a request looks at and writes to. */
+/* The context of the DDL request that is being decided. */
 struct ddl_run {
     struct decision *decision;
     const struct meta_dictionary *dictionary;
     const struct ddl *ddl;
-    uint32_t *refused_out; /* RENAME: which of them */
+    uint32_t *refused_out; /* Tells the requester which rename of a RENAME failed. */
 };
 
 static bool database_exists(const struct ddl_run *run, struct slice name) {
@@ -63,7 +64,7 @@ static enum status ddl_drop_table(const struct ddl_run *run) {
     return STATUS_OK;
 }
 
-/* Tables that have another name by now, in one RENAME. */
+/* A table and the name that it has after the renames so far, within one RENAME statement. */
 struct renamed {
     const struct meta_table *table;
     struct slice database, name;
@@ -73,8 +74,8 @@ struct renames {
     uint32_t count;
 };
 
-/* Who has that name after those that came before; NULL: nobody. *renamed_out: it has got it from
- * them. */
+/* Returns the table that has the wanted name after the renames so far, or NULL. If it got the name
+ * from one of those renames, *renamed_out is its entry, and otherwise NULL. */
 static const struct meta_table *rename_find(const struct ddl_run *run, struct renames *renames,
                                             const struct renamed *wanted,
                                             struct renamed **renamed_out) {
@@ -88,7 +89,7 @@ static const struct meta_table *rename_find(const struct ddl_run *run, struct re
             *renamed_out = renamed;
             return renamed->table;
         }
-        if (renamed->table == table) table = NULL; /* it has left it */
+        if (renamed->table == table) table = NULL; /* The table no longer has its original name. */
     }
     return table;
 }
@@ -98,7 +99,7 @@ static enum status rename_one(const struct ddl_run *run, struct renames *renames
     struct renamed from = {NULL, rename->database, rename->name};
     struct renamed to = {NULL, rename->new_database, rename->new_name};
     struct renamed *place, *taken;
-    if (rename->name.size == 0) /* an object alone */
+    if (rename->name.size == 0) /* This entry renames only an object, such as a view. */
         return rename_find(run, renames, &to, &taken) != NULL ? STATUS_DUPLICATE : STATUS_OK;
     to.table = rename_find(run, renames, &from, &place);
     if (to.table == NULL || !database_exists(run, to.database)) return STATUS_NOT_FOUND;
@@ -109,7 +110,8 @@ static enum status rename_one(const struct ddl_run *run, struct renames *renames
     return STATUS_OK;
 }
 
-/* Foreign keys follow the tables that they name. Whether there are any that do. */
+/* Updates the foreign keys of `definition` that reference renamed tables. Returns whether there are
+ * any. */
 static bool renames_follow(const struct renames *renames, struct table_definition *definition,
                            struct arena *arena) {
     uint32_t count = definition->foreign_key_count, renamed_count = 0;
@@ -138,7 +140,8 @@ static bool is_renamed(const struct renames *renames, const struct meta_table *t
     return false;
 }
 
-/* The new definition of a table that keeps its name and refers to a renamed one; else NULL. */
+/* Returns the new definition of a table that keeps its name but references a renamed table. Returns
+ * NULL for any other table. */
 static struct table_definition *renamed_child(const struct renames *renames,
                                               const struct meta_table *table, struct arena *arena) {
     struct table_head head;
@@ -160,7 +163,8 @@ static void rename_in_children(const struct ddl_run *run, const struct renames *
     }
 }
 
-/* The bytes that the RENAME writes anew: its tables, their children, triggers and views. */
+/* Returns how many bytes the RENAME rewrites, counting its tables, their child tables, triggers and
+ * views. */
 static uint64_t rename_bytes(const struct ddl_run *run, const struct renames *renames) {
     uint64_t cursor = 0, bytes = run->ddl->definition.size;
     struct arena scratch;
@@ -189,7 +193,8 @@ static enum status rename_encode(const struct ddl_run *run, const struct renames
     return STATUS_OK;
 }
 
-/* Was made from what is not there any more: another change of it was faster. */
+/* Returns whether another request has changed or dropped the object since the dictionary version on
+ * which this request is based. */
 static bool object_is_outdated(const struct ddl_run *run, const struct meta_object *object) {
     return run->ddl->based_on != 0 && (object == NULL || object->version > run->ddl->based_on);
 }
@@ -200,7 +205,8 @@ static const struct meta_object *object_named(const struct ddl_run *run, struct 
                           object_key(run->decision->arena, database, name));
 }
 
-/* Triggers and views that came, went or changed since the requester read them would be lost. */
+/* Returns whether a trigger or view of the RENAME was created, dropped or changed after the
+ * requester read it. The RENAME would overwrite that change. */
 static bool rename_is_outdated(const struct ddl_run *run) {
     struct reader reader = reader_of(run->ddl->definition);
     struct pack_rename rename;
@@ -216,7 +222,8 @@ static bool rename_is_outdated(const struct ddl_run *run) {
     return false;
 }
 
-/* All leave their old names before one gets a new one: tables may change places. */
+/* Renames the triggers and views. All old names are dropped before any new name is written, because
+ * two tables may swap their names. */
 static void rename_objects(const struct ddl_run *run) {
     struct reader reader = reader_of(run->ddl->definition);
     struct pack_rename rename;
@@ -235,7 +242,8 @@ static void rename_objects(const struct ddl_run *run) {
     }
 }
 
-/* Names are the dictionary's alone: shards keep their definition and its version. */
+/* Renames tables in the dictionary only. Shards identify tables by id, so they keep their
+ * definitions and schema versions. */
 static enum status ddl_rename_table(const struct ddl_run *run) {
     struct arena *arena = run->decision->arena;
     struct renames *renames = arena_new(arena, struct renames);
@@ -268,7 +276,8 @@ static const struct meta_object *object_of(const struct ddl_run *run) {
     return object_named(run, run->ddl->database, run->ddl->name);
 }
 
-/* An object without a name is the database's own bytes. */
+/* Creates or replaces an object. A request with an empty name replaces the database's own
+ * definition. */
 static enum status ddl_put_object(const struct ddl_run *run) {
     const struct ddl *ddl = run->ddl;
     if (!database_exists(run, ddl->database)) return STATUS_NOT_FOUND;
@@ -294,7 +303,7 @@ static enum status ddl_drop_object(const struct ddl_run *run) {
     return STATUS_OK;
 }
 
-/* Would children have a word to say about it? */
+/* Returns whether the foreign keys of child tables can forbid this kind of DDL. */
 static bool kind_concerns_children(uint8_t kind) {
     return kind == DDL_DROP_TABLE || kind == DDL_TRUNCATE_TABLE || kind == DDL_ALTER_TABLE ||
            kind == DDL_REBUILD_TABLE || kind == DDL_EXCHANGE_PARTITION;
@@ -319,7 +328,7 @@ static enum status ddl_carry_out(struct decision *decision, const struct message
     case DDL_PUT_OBJECT: return ddl_put_object(&run);
     case DDL_DROP_OBJECT: return ddl_drop_object(&run);
     case DDL_FILLED:
-    case DDL_UNFILLABLE: return STATUS_ABORTED; /* its change is over */
+    case DDL_UNFILLABLE: return STATUS_ABORTED; /* The job that this reply belongs to has ended. */
     }
     return STATUS_INVALID;
 }

@@ -1,9 +1,11 @@
-/* decision.c: one compare-and-set under construction.
+/* decision.c: builds one compare-and-set for the configuration store.
  *
- * All matters that are due are decided in one CHANGE: nodes and shards in a copy of the placement
- * (the draft), each noted as a pair when it changes; dictionary entries as pairs at once. The same
- * key may be put twice: the later value wins, because decision_put replaces. Nothing here touches
- * the state: the pairs do, once the store has taken them (STATE-2).
+ * A decision collects all changes that are due as key-value pairs. Nodes and shards are first
+ * changed in a copy of the placement (`draft`), and the caller then adds a pair for each change.
+ * Dictionary entries become pairs directly. If a key is written twice, the later value wins.
+ *
+ * Nothing in this file changes the controller's state. The pairs are applied to it only after the
+ * store has committed them (STATE-2).
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -19,7 +21,8 @@ void decision_open(struct decision *decision, struct meta_state *state, struct a
                                   .next_table_id = state->dictionary.next_table_id};
     slice_map_open(&decision->by_key, state->source, 0);
     struct placement *draft = &decision->draft;
-    if (from->is_formed) draft->shard_capacity = from->shard_count; /* no more are made */
+    /* A formed cluster gets no new shards. */
+    if (from->is_formed) draft->shard_capacity = from->shard_count;
     draft->nodes = arena_array(arena, struct meta_node, META_NODES_STORED_MAX);
     draft->shards = arena_array(arena, struct configuration_shard, draft->shard_capacity);
     draft->ended = arena_array(arena, uint32_t, META_ENDED_MAX);
@@ -28,7 +31,7 @@ void decision_open(struct decision *decision, struct meta_state *state, struct a
     memcpy(draft->ended, from->ended, from->ended_count * sizeof *from->ended);
 }
 
-/* ---- the draft ---- */
+/* ---- the proposed placement ---- */
 
 struct meta_node *draft_node(struct decision *decision, uint16_t node) {
     return (struct meta_node *)(uintptr_t)placement_node(&decision->draft, node);
@@ -55,9 +58,10 @@ void draft_add_shard(struct decision *decision, const struct configuration_shard
     draft->shards[draft->shard_count++] = *shard;
 }
 
-/* ---- pairs ---- */
+/* ---- key-value pairs ---- */
 
-/* Thousands of them when a database goes that has many partitions. */
+/* Adds or replaces the pair for a key. The pairs are in a hash map because dropping a database with
+ * many partitions writes thousands of them. */
 static struct config_store_pair *decision_put(struct decision *decision, struct slice key,
                                               struct slice value) {
     struct config_store_pair *pair = slice_map_find(&decision->by_key, key);
@@ -143,7 +147,8 @@ void decision_put_map(struct decision *decision, uint32_t number) {
     decision->is_placement_changed = true;
 }
 
-/* The oldest ones are forgotten when there are too many: no shard remembers anything of them. */
+/* Adds an incarnation of a SQL daemon to the sorted list of ended incarnations. When the list is
+ * full, the oldest is dropped, on the assumption that no shard still has any state of it. */
 void decision_end_incarnation(struct decision *decision, uint32_t incarnation) {
     struct placement *draft = &decision->draft;
     uint32_t place = draft->ended_count;
@@ -270,7 +275,7 @@ struct slice object_key(struct arena *arena, struct slice database, struct slice
     return buffer_slice(&key);
 }
 
-/* ---- the end ---- */
+/* ---- finishing the decision ---- */
 
 static void put_cluster(struct decision *decision) {
     struct placement *draft = &decision->draft;

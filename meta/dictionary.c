@@ -1,23 +1,26 @@
-/* dictionary.c: requests to change the dictionary: when is each decided, and when answered?
+/* dictionary.c: queues DDL requests, schedules their decisions, and sends their replies.
  *
- *   DDL -> queue -> decision -> (databases, objects, renames, drops: done at once, ddl.c)
- *                            -> (tables whose shards have a part in it: a job, job.c)
- *       -> answers: until every live SQL daemon has LEARNED the version -> DDL_DONE
+ *     DDL -> queue -> decision -> databases, objects, renames, drops: done at once (ddl.c)
+ *                              -> changes that involve the shards: a job (job.c)
+ *         -> answers: wait until every live SQL daemon has the new version -> DDL_DONE
  *
- *   (DICTIONARY-1) A nonce is done once: the last ones that ended are kept under `done`, the one
- *       under way in the job. So a daemon may ask again after anything was lost.
- *   (DICTIONARY-2) One request a decision, in the order of arrival. While a job is under way only
- *       objects may go: one may be the table lock of a session for which others wait, whose
- *       transactions the job waits for. Accounts may also be written, because a job can wait
- *       without end for the statements of an account that an administrator wants to lock.
- *   (DICTIONARY-4) A dropped table's rows go once no SQL daemon uses a version that still has it;
- *       nobody waits for that.
- *   (DICTIONARY-5) Who gives up, or has waited long enough for his turn, is taken out of the queue.
- *   (DICTIONARY-6) The answer goes to the last request with the nonce, whatever comes late.
- *   (DICTIONARY-7) A request of an incarnation that has ended is refused, because the table lock
- *       that protected it may be gone (V5).
- *   (DICTIONARY-8) A requester that holds a table lock does not queue behind a job for long. The
- *       job may wait for a transaction that waits for that lock.
+ *   (DICTIONARY-1) Each request has a nonce and is executed at most once. The store keeps the
+ *       nonces of the last finished requests under the key `done`, and that of the running one in
+ *       the job. A SQL daemon may therefore repeat a request after any lost message.
+ *   (DICTIONARY-2) Each decision handles one request, in the order of arrival. Only two kinds of
+ *       request may overtake a running job. One is dropping an object, because the object may be a
+ *       table lock that blocks transactions for which the job waits. The other is writing an
+ *       account, because a job can wait indefinitely for the statements of an account that an
+ *       administrator wants to lock.
+ *   (DICTIONARY-4) The shards delete a dropped table's rows once no SQL daemon uses a dictionary
+ *       version that contains the table. The reply to the DROP does not wait for that.
+ *   (DICTIONARY-5) A request is removed from the queue when it is cancelled or times out.
+ *   (DICTIONARY-6) The reply goes to the newest request with the nonce, even if an older copy of
+ *       the request arrives later.
+ *   (DICTIONARY-7) A request from an ended incarnation of a SQL daemon is refused, because the
+ *       table lock that protected it may be gone (V5).
+ *   (DICTIONARY-8) A requester that holds a table lock waits only briefly for a running job. The
+ *       job may be waiting for a transaction that waits for that lock, which would be a deadlock.
  */
 
 #include "meta/controller_private.h"
@@ -25,7 +28,8 @@
 #include "row/table/object_name.h"
 #include "wire/pack.h"
 
-#define LOCKED_QUEUE_US 100000 /* DICTIONARY-8 */
+/* How long the holder of a table lock waits for a running job (DICTIONARY-8). */
+#define LOCKED_QUEUE_US 100000
 
 void dictionary_open(struct controller *controller) {
     struct changes *changes = &controller->changes;
@@ -67,7 +71,8 @@ static const struct meta_done *done_find(const struct meta_state *state, uint64_
     return NULL;
 }
 
-/* Of a nonce that is done already (DICTIONARY-1). */
+/* Queues the recorded reply if a request with this nonce has already finished (DICTIONARY-1).
+ * Returns whether it has. */
 static bool pending_request_answer_again(struct controller *controller,
                                          struct pending_request *pending_request) {
     const struct meta_done *done =
@@ -80,6 +85,8 @@ static bool pending_request_answer_again(struct controller *controller,
     return true;
 }
 
+/* Handles DDL_FILLED and DDL_UNFILLABLE, with which the requester reports on its part of the job. A
+ * DDL_UNFILLABLE that the job did not ask for cancels the job. */
 static void on_fill_answer(struct controller *controller, const struct message *message) {
     struct changes *changes = &controller->changes;
     if (changes->job.kind == 0 || changes->job.nonce != message->ddl.nonce) return;
@@ -89,10 +96,10 @@ static void on_fill_answer(struct controller *controller, const struct message *
     if (changes->is_fill_asked || (gives_up && is_copy))
         changes->fill_answer = message->ddl.ddl_kind;
     else if (gives_up && changes->fill_answer == 0)
-        changes->given_up = STATUS_CANCELLED; /* JOB-4 */
+        changes->given_up = STATUS_CANCELLED; /* The job will roll back (JOB-4). */
 }
 
-/* DICTIONARY-5 */
+/* Removes an undecided request from the queue and answers it with `status` (DICTIONARY-5). */
 static void pending_request_end(struct controller *controller,
                                 struct pending_request *pending_request, enum status status) {
     struct ddl_done done = {(uint8_t)status, pending_request->message->ddl.nonce,
@@ -108,7 +115,8 @@ static uint64_t pending_request_late_at(const struct pending_request *pending_re
                                                        : pending_request->since_us + wait_us;
 }
 
-/* DICTIONARY-8 */
+/* Returns when a requester that holds a table lock stops waiting for the running job
+ * (DICTIONARY-8), or UINT64_MAX. */
 static uint64_t pending_request_yields_at(const struct changes *changes,
                                           const struct pending_request *pending_request) {
     bool is_behind_job = changes->job.kind != 0 && !pending_request->is_decided;
@@ -122,7 +130,8 @@ static bool header_is_older(const struct message_header *header,
            header->request_id < known->request_id;
 }
 
-/* (DICTIONARY-6) Of a connection that was closed: it was sent again since. */
+/* Returns whether the message is an old copy of a request that has been sent again since
+ * (DICTIONARY-6). Such a copy can still arrive from a closed connection. */
 static bool ddl_is_late(const struct changes *changes, const struct message *message) {
     const struct list *lists[2] = {&changes->queue, &changes->answers};
     uint64_t nonce = message->ddl.nonce;
@@ -159,7 +168,7 @@ void dictionary_on_ddl(struct controller *controller, const struct message *mess
         struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
         if (pending_request->message->ddl.nonce != message->ddl.nonce) continue;
         pending_request->message->header = message->header;
-        /* DICTIONARY-5 */
+        /* The requester cancels. dictionary_work will remove the request (DICTIONARY-5). */
         if (kind == DDL_UNFILLABLE) pending_request->message->ddl.ddl_kind = kind;
         return;
     }
@@ -185,7 +194,8 @@ static bool kind_is_job(uint8_t kind) {
            kind == DDL_REBUILD_TABLE || kind == DDL_EXCHANGE_PARTITION;
 }
 
-/* (DICTIONARY-2) No job reads or writes an account, so their order does not matter. */
+/* Returns whether a request may overtake the running job (DICTIONARY-2). No job reads or writes an
+ * account, so the order of the two has no effect. */
 static bool may_pass_job(const struct ddl *ddl) {
     const struct slice prefix = SLICE_LITERAL(ACCOUNT_OBJECT_PREFIX);
     if (ddl->ddl_kind == DDL_DROP_OBJECT) return true;
@@ -194,7 +204,7 @@ static bool may_pass_job(const struct ddl *ddl) {
            slice_equal(slice_part(ddl->name, 0, prefix.size), prefix);
 }
 
-/* (DICTIONARY-2) NULL: nobody's turn has come. */
+/* Returns the first queued request that may be decided now (DICTIONARY-2), or NULL. */
 static struct pending_request *queue_first(const struct changes *changes) {
     LIST_EACH(link, &changes->queue) {
         struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
@@ -204,15 +214,16 @@ static struct pending_request *queue_first(const struct changes *changes) {
     return NULL;
 }
 
-/* Versions and table ids have 32 bits and are never used twice. Changes are refused while enough of
- * both are left for the largest change that may still be under way. */
+/* Returns whether the dictionary is running out of versions or table ids. Both have 32 bits and are
+ * never reused. New changes are refused early, so that the largest possible running job can still
+ * finish. */
 static bool numbers_are_used_up(const struct decision *decision, const struct ddl *ddl) {
     const uint32_t end = UINT32_MAX - (1u << 24);
     return decision->dictionary_version >= end ||
            (decision->next_table_id >= end && kind_is_job(ddl->ddl_kind));
 }
 
-/* Whether the next request put anything into the decision. */
+/* Decides or refuses the next queued request. Returns false if no request was ready. */
 static bool queue_decide(struct controller *controller, struct decision *decision) {
     struct pending_request *pending_request = queue_first(&controller->changes);
     if (pending_request == NULL) return false;
@@ -222,7 +233,7 @@ static bool queue_decide(struct controller *controller, struct decision *decisio
     uint32_t pairs_before = decision->by_key.count;
     enum status status = numbers_are_used_up(decision, ddl) ? STATUS_FULL : STATUS_OK;
     if (incarnation_is_ended(&decision->draft, pending_request->message->header.from_incarnation))
-        status = STATUS_ABORTED; /* DICTIONARY-7 */
+        status = STATUS_ABORTED; /* The requester was declared dead (DICTIONARY-7). */
     if (status == STATUS_OK) status = ddl_decide(decision, pending_request->message, &refused);
     pending_request->done = (struct ddl_done){
         .status = (uint8_t)status, .nonce = ddl->nonce, .version = decision->dictionary_version};
@@ -246,7 +257,7 @@ static bool queue_decide(struct controller *controller, struct decision *decisio
 
 static void drop_begin(struct controller *controller, const struct meta_drop *drop) {
     struct changes *changes = &controller->changes;
-    /* in every shard: one that never had the table answers OK */
+    /* Send the drop to every shard. A shard that never had the table answers OK. */
     run_begin(controller, &changes->drop_run, MAP_DEFAULT);
     struct schema_item item = {
         .change = SCHEMA_DROP, .table_id = drop->table_id, .version = drop->version};
@@ -286,7 +297,8 @@ void dictionary_on_daemon_ended(struct controller *controller) {
     controller->changes.fence_run.is_active = false;
 }
 
-/* Only a job depends on the fence, so the shards are asked only while there is one. */
+/* Makes every shard confirm that it refuses the SQL daemons that were declared dead (V5). Only jobs
+ * depend on that, so the shards are asked only while a job is running. */
 static void fence_work(struct controller *controller) {
     struct changes *changes = &controller->changes;
     struct schema_run *run = &changes->fence_run;
@@ -300,10 +312,10 @@ static void fence_work(struct controller *controller) {
     if (run_is_done(run)) changes->is_fence_due = run->is_active = false;
 }
 
-/* ---- the controller's calls ---- */
+/* ---- entry points for controller.c ---- */
 
-/* Requests that the store knows by now, whatever became of the answer to the change that began
- * them. */
+/* Removes from the queue the requests that the store shows as started or finished. This also covers
+ * a write whose reply from the store was lost. */
 static void queue_settle(struct controller *controller) {
     struct changes *changes = &controller->changes;
     LIST_EACH(link, &changes->queue) {
@@ -321,8 +333,8 @@ static void queue_settle(struct controller *controller) {
     }
 }
 
-/* The job is what the store says; who asked for one that has ended is answered, whoever's decision
- * it was. */
+/* Reloads the job from the stored state. If the previous job has ended, it queues the reply for the
+ * requester, whichever controller made the last decision. */
 static void job_settle(struct controller *controller) {
     struct changes *changes = &controller->changes;
     struct message_header job_request = changes->job_request;

@@ -19,15 +19,16 @@
 #include "meta/controller_private.h"
 #include "wire/pack.h"
 
-#define PUSH_PART_BYTES  MIB /* a part ends with the entry that reaches this size */
-#define CHANGE_PARTS_MAX 48  /* a change may be as large as this many parts */
+#define PUSH_PART_BYTES  MIB /* A part ends with the entry that reaches this size. */
+#define CHANGE_PARTS_MAX 48  /* One change may be as large as this many parts. */
 
 static_assert(PUSH_PART_BYTES + DEFINITION_BYTES_MAX + MIB < MESSAGE_BYTES_MAX, "a part fits");
 static_assert((CHANGE_PARTS_MAX + 1) * PUSH_PART_BYTES < MESSAGE_BYTES_MAX, "a change fits");
 
-/* A DICTIONARY message in the making. */
+/* A DICTIONARY message under construction. */
 struct dictionary_push {
-    uint64_t transfer_id; /* 0: it is a change */
+    /* 0 if the message is an incremental change and not part of a transfer. */
+    uint64_t transfer_id;
     uint32_t from_version, version, part, entry_count;
     bool has_more;
     struct buffer entries;
@@ -79,7 +80,8 @@ static uint64_t digits_value(struct slice digits) {
     return value;
 }
 
-/* The entry that a pair of the decision means; false: none. */
+/* Appends the dictionary entry that corresponds to a key-value pair of a decision. Returns false if
+ * the pair is not sent to SQL daemons. */
 static bool pair_append(struct controller *controller, const struct config_store_pair *pair,
                         struct buffer *entries) {
     struct slice rest;
@@ -124,14 +126,16 @@ static void dictionary_send(struct controller *controller, uint16_t node,
                                               .entries = buffer_slice(&push->entries)};
 }
 
-/* The node at `place` in the placement, or NULL unless it is a registered SQL daemon. */
+/* Returns the member at index `place` of the placement if it is a registered SQL daemon, and
+ * otherwise NULL. */
 static struct member *receiver_at(struct controller *controller, uint32_t place) {
     const struct meta_node *node = &controller->state.placement.nodes[place];
     struct member *member = member_of(controller, node->node);
     return node->role == ROLE_SQL && member != NULL && member->is_registered ? member : NULL;
 }
 
-/* Drops come first: a truncated table's name belongs to the new one. */
+/* Drops are sent before other entries, because TRUNCATE drops a table and gives its name to a new
+ * one. */
 bool dictionary_push(struct controller *controller, const struct decision *decision) {
     struct dictionary_push push = {.from_version = controller->state.dictionary.version,
                                    .version = decision->dictionary_version};
@@ -153,8 +157,9 @@ bool dictionary_push(struct controller *controller, const struct decision *decis
 
 /* ---- transfers of the whole dictionary ---- */
 
-/* Each key is | u8 enum dictionary_entry | varint-sized name, or u32 id of a table |. A table is
- * listed by its id, because it may be renamed before its turn comes. */
+/* Lists the keys of the whole dictionary. Each key is a u8 enum dictionary_entry, followed by a
+ * name with a varint length or by the u32 id of a table. A table is listed by id because it may be
+ * renamed before it is sent. */
 static struct slice keys_of(const struct meta_dictionary *all, struct arena *arena) {
     struct buffer keys = buffer_of(arena);
     struct slice name;
@@ -216,7 +221,7 @@ void dictionary_push_whole(struct controller *controller, uint16_t node) {
     struct member *member = member_of(controller, node);
     struct transfer *transfer = &member->transfer;
     transfer_end(transfer);
-    /* Each life of a controller raises incarnation_last, so an id is never used twice. */
+    /* Each start of a controller raises incarnation_last, so a transfer id is never reused. */
     uint64_t generation = controller->state.placement.incarnation_last;
     *transfer = (struct transfer){.id = generation << 32 | ++controller->changes.transfer_count};
     arena_open(&transfer->keys_arena, controller->options.source, 0);
@@ -231,7 +236,8 @@ void dictionary_push_to_all(struct controller *controller) {
     }
 }
 
-/* DICTIONARY-PUSH-2. A request that is repeated, or is for a replaced transfer, gets no answer. */
+/* Sends the next part when a SQL daemon requests it (DICTIONARY-PUSH-2). A repeated request, or one
+ * for a replaced transfer, gets no reply. */
 void dictionary_on_next(struct controller *controller, const struct message *message) {
     struct member *member = member_of(controller, message->header.from_node);
     if (member == NULL || member->transfer.id == 0) return;

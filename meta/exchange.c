@@ -1,20 +1,24 @@
-/* exchange.c: how do a table and a partition of another one get each other's rows at once?
+/* exchange.c: ALTER TABLE .. EXCHANGE PARTITION, which atomically swaps the rows of a table and a
+ * partition.
  *
- * It is a rebuild of the table (rebuild.c) in which the partition goes each step, too: both are
- * frozen, their writers end, and each has a successor that one decision puts in its place.
+ * An exchange is a rebuild of the table (rebuild.c) in which the partition goes through the same
+ * steps. Both become read-only and their writers finish. One decision then replaces each with its
+ * successor. There are two variants:
  *
- *   swap   they are stored alike: each is the other's successor, and no row is written
- *   copy   they are not: the successors are new, and the requester fills each from the other side
+ *     swap   Both have the same row format. Each is the other's successor, and no row is written.
+ *     copy   The formats differ. The requesting SQL daemon fills two new tables crosswise.
  *
- *   FREEZE --> COPY (the requester fills and checks) --> switch --> (swap: SETTLE) --> thawed
- *      '---------'--> THAW
+ *     FREEZE --> COPY (the requester fills and checks) --> switch --> (swap: SETTLE) --> writable
+ *        '---------'--> THAW
  *
  *   (EXCHANGE-1) The dictionary freezes the whole partitioned table, but in the shards only the
- *       partition gets new versions (STORED-3): nobody waits for who has written to other ones.
- *   (EXCHANGE-2) After a swap an id means the table to new statements and the partition to older
- *       ones. Nothing is written until these have ended, or they would read the other table's new
- *       rows. There is no way back from here; a requester that waits no more is told OK.
- *   (EXCHANGE-3) Index ids that either table has used are not used again by either (JOB-2).
+ *       exchanged partition gets new schema versions (STORED-3). So the shards do not wait for
+ *       transactions that have written to other partitions.
+ *   (EXCHANGE-2) After a swap, the same id means the table to new statements and the partition to
+ *       older ones. Both stay read-only until the older statements have ended, because those would
+ *       otherwise read the other table's new rows. The swap cannot be undone at this point, so a
+ *       requester that cancels or times out gets OK.
+ *   (EXCHANGE-3) Neither table reuses an index id that either of them has used (JOB-2).
  */
 #include "meta/controller_private.h"
 
@@ -24,9 +28,10 @@ static struct table_definition *partition_of(const struct table_definition *part
     return table_of_stored(partitioned, &stored, arena);
 }
 
-/* ---- beginning ---- */
+/* ---- starting the job ---- */
 
-/* Each gets the other's tables in the shards; their indexes are at the same places. */
+/* Swaps the ids of the physical tables of `table` and `partition`, including their index tables.
+ * Both must have their indexes in the same order. */
 static void swap_ids(struct table_definition *table, struct partition_definition *partition,
                      struct arena *arena) {
     struct index_definition *indexes =
@@ -44,7 +49,7 @@ static void swap_ids(struct table_definition *table, struct partition_definition
     partition->index_table_ids = hidden;
 }
 
-/* What the two shall come to, into the job. */
+/* Stores in the job the definitions that the two tables will have after the exchange. */
 static void plan_successors(struct decision *decision, struct job *job,
                             const struct table_definition *table,
                             const struct table_definition *partitioned) {
@@ -58,7 +63,7 @@ static void plan_successors(struct decision *decision, struct job *job,
         partition->table_id = 0;
         stored_number(decision, &other, partitioned);
         CHECK(other.partitioning->items[job->partition].table_id ==
-              target.id + 1); /* wire/meta.h */
+              target.id + 1); /* The requester relies on consecutive ids (wire/meta.h). */
         uint32_t next_index_id = 1;
         stored_forget(&target, arena);
         job_number(decision, &target, NULL, &next_index_id);
@@ -87,15 +92,17 @@ enum status exchange_begin(struct decision *decision, const struct message *requ
     if (!is_there || now->partitioning != NULL) return STATUS_INVALID;
     if (job_map_of(now) != job_map_of(partitioned)) return STATUS_UNSUPPORTED;
     job.old_table_id = table->id;
-    job.next_index_id = MAX(table->next_index_id, other->next_index_id); /* EXCHANGE-3 */
+    /* Neither table may reuse an index id (EXCHANGE-3). */
+    job.next_index_id = MAX(table->next_index_id, other->next_index_id);
     plan_successors(decision, &job, now, partitioned);
     rebuild_freeze(decision, &job, now);
     return STATUS_OK;
 }
 
-/* ---- beside the table's steps ---- */
+/* ---- the partition's part in each step ---- */
 
-/* The partitioned table before and after the switch, both with the version of the table's step. */
+/* The definitions of the partitioned table before and after the switch. Both have the schema
+ * version of the current step. */
 struct sides {
     struct table_definition *before, *after;
 };
@@ -104,7 +111,7 @@ static struct sides sides_of(const struct meta_state *state, const struct job *j
                              struct arena *arena) {
     struct sides sides = {.after = job_definition(job->partitioned, arena)};
     const struct meta_table *table = map_find(&state->dictionary.tables, sides.after->id);
-    CHECK(table != NULL); /* no other change since this one began */
+    CHECK(table != NULL); /* No other DDL can drop the table during this job. */
     const struct table_definition *current = job_definition(job->current, arena);
     sides.before = meta_table_definition(table, arena);
     sides.before->options = sides.after->options | (current->options & TABLE_FROZEN);
@@ -124,7 +131,7 @@ bool exchange_is_swap(const struct job *job, struct arena *arena) {
     return after->partitioning->items[job->partition].table_id == job->old_table_id;
 }
 
-/* EXCHANGE-1 */
+/* Only the exchanged partition gets a new schema version in the shards (EXCHANGE-1). */
 void exchange_begin_shards(struct controller *controller, uint8_t alter) {
     struct changes *changes = &controller->changes;
     const struct job *job = &changes->job;
@@ -153,9 +160,10 @@ void exchange_drop_copy(struct decision *decision, const struct job *job) {
     stored_drop(decision, sides.after, sides.before);
 }
 
-/* ---- the end ---- */
+/* ---- finishing the job ---- */
 
-/* As REBUILD-2, for both. */
+/* Replaces both tables in one decision, so that no statement sees half of the exchange (REBUILD-2).
+ */
 void exchange_switch(struct controller *controller, struct decision *decision) {
     struct job job = controller->changes.job;
     struct arena *arena = decision->arena;
@@ -181,7 +189,8 @@ void exchange_switch(struct controller *controller, struct decision *decision) {
     put_definition(decision, &job, sides.after);
 }
 
-/* EXCHANGE-2 */
+/* Makes both tables writable when no statement from before the swap is left (EXCHANGE-2). A
+ * requester that stops waiting earlier gets OK. */
 bool exchange_settle(struct controller *controller, struct decision *decision) {
     struct changes *changes = &controller->changes;
     const struct job *job = &changes->job;

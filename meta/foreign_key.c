@@ -1,11 +1,12 @@
-/* foreign_key.c: a table, or columns of it, get other names: what do foreign keys say then?
+/* foreign_key.c: keeps foreign keys consistent when their parent table changes.
  *
- * They name their parent in the child's definition, so the children change with it, in the same
- * decision: there is no version of the dictionary in which one does not find the other. Shards know
- * nothing of foreign keys and keep their definitions.
+ * A foreign key is part of the child's definition and refers to its parent by name. When the parent
+ * or its columns are renamed, the same decision rewrites the children, so every dictionary version
+ * is consistent. Shards know nothing about foreign keys and keep their definitions.
  *
- * Whether a parent may go, be emptied or changed is the requester's to say, who looks at its
- * children. It looks again when one of them is newer than what it saw.
+ * The requesting SQL daemon checks whether the children allow a parent to be dropped, truncated or
+ * altered. If a child has changed since that check, the controller refuses the request, and the
+ * daemon checks again.
  */
 #include "meta/controller_private.h"
 
@@ -14,7 +15,8 @@ static bool foreign_key_names(const struct foreign_key_definition *foreign_key,
     return slice_equal(foreign_key->database, database) && slice_equal(foreign_key->table, name);
 }
 
-/* `after` has the columns of `before` at their places. */
+/* Updates the names in one foreign key, and returns whether it references `before`. The columns of
+ * `before` must have the same positions in `after`. */
 static bool foreign_key_follow(struct foreign_key_definition *foreign_key,
                                const struct table_definition *before,
                                const struct table_definition *after, struct arena *arena) {
@@ -53,7 +55,8 @@ bool foreign_keys_follow(struct table_definition *child, const struct table_defi
     return is_changed;
 }
 
-/* The definition of `table` with the new names; NULL if it does not refer to `before`. */
+/* Returns the definition of `table` with its parent's new names, or NULL if it does not reference
+ * `before`. */
 static struct table_definition *child_after(const struct meta_table *table,
                                             const struct table_definition *before,
                                             const struct table_definition *after,

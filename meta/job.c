@@ -1,34 +1,40 @@
-/* job.c: one change of a table, in steps between which two adjacent definitions are valid (V3).
+/* job.c: the state machine of a schema change job.
  *
- *   step:  shards ------> (in the dictionary) drain ----> next step ...
- *          every shard    until no SQL daemon uses
- *          has taken it   the version before
- *   The last step ends in the dictionary.
+ * A job changes one table in steps, so that at most two adjacent, compatible definitions are in use
+ * at any time (V3). This is the protocol of F1 (Rae et al., "Online, Asynchronous Schema Change in
+ * F1", PVLDB 2013). The requester is the SQL daemon that sent the DDL statement.
  *
- *   CREATE, TRUNCATE   one step: the table is made in the shards, then it is public; one with
- *          foreign keys is frozen until nobody uses the version before (JOB-3)
- *   ALTER              as many as its indexes and constraints need: alter.c
- *   REBUILD            rebuild.c: rows are copied into a new table
+ *     step:  JOB_SHARDS ------> publish in the ------> JOB_DRAIN -----------> next step
+ *            until every shard  dictionary             until no SQL daemon
+ *            has the definition                        uses the old version
  *
- *   - The job is in the store before its first SCHEMA is sent, and at its next step before that
- *     step's: a new controller goes on where this one was; everything it repeats is taken as done.
- *   (JOB-1) The requester fills hidden tables of new unique indexes (it is asked by DDL_DONE with
- *       BUSY). When it says that it cannot, or dies, the target loses those indexes, and the job
- *       goes back the same way. So it is with its proof that the rows meet new constraints: these
- *       go first, at once, and then all indexes that the job has added.
- *   (JOB-4) The requester may give up: it was killed, or has waited as long as it wants to for
- *       open transactions and running statements. Then shards that have taken the definition get
- *       the one of before again, at once (SCHEMA_REVERT), or the step is finished and the next one
- *       leads back. The requester is answered as soon as that is decided.
- *   (JOB-2) Index ids and table ids are never used again: their counters are in the store.
- *   (JOB-3) Who deletes parents has to know of a new table of children before there is one (See
- *       NOTES: Foreign keys).
+ *     CREATE, TRUNCATE   one step, which creates the table in the shards and publishes it
+ *     ALTER              as many steps as its indexes and constraints need (alter.c)
+ *     REBUILD            copies the rows into a new table (rebuild.c)
+ *
+ * Each step is in the configuration store before its first SCHEMA message is sent. A restarted
+ * controller therefore resumes the job, and shards acknowledge the messages that it repeats.
+ *
+ *   (JOB-1) The requester fills the index tables of new unique indexes, and validates the rows
+ *       against new constraints. The controller asks for this with a DDL_DONE reply that has
+ *       STATUS_BUSY. If the requester fails or dies, the job drops the new indexes through the
+ *       usual states. New constraints are removed at once, followed by all indexes that the job has
+ *       added.
+ *   (JOB-2) Index ids and table ids are never reused. Their counters are in the store.
+ *   (JOB-3) A statement that deletes parent rows must know of a new child table before that table
+ *       has rows. So a new table with foreign keys is frozen (read-only) until no statement uses
+ *       the previous dictionary version. See "Foreign keys" in meta/README.md.
+ *   (JOB-4) The requester may give up, because it was killed or has waited too long for open
+ *       transactions and running statements. If the step is not published yet, the shards get the
+ *       previous definition back at once (SCHEMA_REVERT). Otherwise the following steps undo the
+ *       change. The requester gets its reply as soon as the rollback is decided.
  */
 #include "meta/controller_private.h"
 
+/* How long a job that needs validation waits for a requester that has not repeated its request. */
 #define UNHEARD_S 30
 
-/* ---- the job as bytes ---- */
+/* ---- encoding ---- */
 
 struct slice job_encode(const struct job *job, struct arena *arena) {
     size_t size = 80 + job->current.size + job->target.size + job->partitioned.size;
@@ -74,12 +80,11 @@ static void job_decode(struct slice bytes, struct arena *arena, struct job *job_
     job_out->partition = reader_u16(&reader);
     job_out->partitioned = arena_copy(arena, reader_slice(&reader));
     job_out->first_index_id = reader_u32(&reader);
-    /* A job that an older version stored ends here. */
+    /* A job that an older release stored lacks this field. */
     if (reader_left(&reader) > 0) job_out->holds_lock = reader_u8(&reader);
-    CHECK(!reader.failed); /* we wrote it */
+    CHECK(!reader.failed); /* The controller encoded the job itself. */
 }
 
-/* Definitions in jobs were checked when they came. */
 struct table_definition *job_definition(struct slice bytes, struct arena *arena) {
     struct table_definition *definition;
     enum status status = table_decode(bytes, arena, &definition);
@@ -98,7 +103,7 @@ uint32_t job_map_of(const struct table_definition *definition) {
     return is_system ? MAP_SYSTEM : MAP_DEFAULT;
 }
 
-/* ---- what is sent to the shards ---- */
+/* ---- messages to the shards ---- */
 
 static void job_begin_shards(struct controller *controller) {
     struct changes *changes = &controller->changes;
@@ -120,13 +125,15 @@ static void job_begin_shards(struct controller *controller) {
     bool are_kept = change.before != NULL && change.alter == SCHEMA_ALTER &&
                     (stored_are_kept(change.before, definition, arena) ||
                      constraints_step_alone(change.before, definition, arena));
-    if (are_kept) change.alter = 0; /* STORED-3, CONSTRAINT-2 */
+    /* The shards' definitions need no change (STORED-3, CONSTRAINT-2). */
+    if (are_kept) change.alter = 0;
     run_begin(controller, &changes->job_run, job_map_of(definition));
     stored_enter(&changes->job_run, &change);
     if (changes->job_run.item_count == 0) controller->is_decision_wanted = true;
 }
 
-/* The new indexes of a definition that everybody uses. */
+/* Asks the shards to backfill the new indexes. All SQL daemons must already maintain those indexes.
+ */
 static void job_begin_backfill(struct controller *controller) {
     struct changes *changes = &controller->changes;
     const struct job *job = &changes->job;
@@ -183,13 +190,14 @@ void job_finish(struct decision *decision, const struct job *job) {
     decision_put_job(decision, SLICE_EMPTY);
 }
 
-/* An older snapshot would miss those of a partition that goes. */
+/* Returns whether the step drops a partition. A read at an older snapshot would then miss its rows,
+ * so it has to be refused. */
 static bool job_loses_rows(const struct table_definition *current, const struct meta_table *before,
                            struct arena *arena) {
     return before != NULL && stored_rows_go(meta_table_definition(before, arena), current);
 }
 
-/* The definition is in all shards: into the dictionary with it. */
+/* Publishes the step's definition in the dictionary, after all shards have accepted it. */
 static void job_publish(struct controller *controller, struct decision *decision) {
     struct job job = controller->changes.job;
     const struct meta_dictionary *dictionary = &controller->state.dictionary;
@@ -198,7 +206,8 @@ static void job_publish(struct controller *controller, struct decision *decision
     job.holds_lock = 0;
     struct table_definition *born = job_definition(job.current, decision->arena);
     bool is_new = job.kind != DDL_ALTER_TABLE;
-    bool is_child = is_new && born->foreign_key_count > 0; /* JOB-3 */
+    /* A new child table starts read-only (JOB-3). */
+    bool is_child = is_new && born->foreign_key_count > 0;
     if (is_child) born->options |= TABLE_FROZEN;
     if (is_new || job_loses_rows(born, before, decision->arena)) {
         born->born_version = version;
@@ -229,11 +238,13 @@ static void job_publish(struct controller *controller, struct decision *decision
         return;
     }
     job.phase = JOB_DRAIN;
-    job.version = decision->dictionary_version; /* that nobody may be below */
+    /* The job now waits until no daemon uses an older version. */
+    job.version = decision->dictionary_version;
     decision_put_job(decision, job_encode(&job, decision->arena));
 }
 
-/* A shard refused for good, or nobody wants it any more: what was made goes again. */
+/* Ends the job with `status` and drops the physical tables that it created. It is called when a
+ * shard has refused permanently or the requester has given up. */
 static void job_fail_shards(struct controller *controller, struct decision *decision,
                             enum status status) {
     struct job job = controller->changes.job;
@@ -266,8 +277,8 @@ static void job_next_step(struct controller *controller, struct decision *decisi
     job_put(decision, &job, &next);
 }
 
-/* The target without the indexes that `now` does not have in public; without its constraints that
- * are coming, and the indexes that came with them. */
+/* Turns `target` into the target of a rollback. It removes the indexes that are not public in
+ * `now`, the pending constraints, and the indexes that were added with those constraints. */
 static void job_drop_coming(struct decision *decision, struct job *job,
                             const struct table_definition *now, struct table_definition *target) {
     struct index_definition *kept =
@@ -287,7 +298,8 @@ static void job_drop_coming(struct decision *decision, struct job *job,
     job->target = job_definition_bytes(target, decision->arena);
 }
 
-/* JOB-1 */
+/* Starts to remove the unfinished indexes and constraints of an ALTER, which will end with `status`
+ * (JOB-1). */
 static void job_give_up(struct controller *controller, struct decision *decision,
                         enum status status) {
     struct job job = controller->changes.job;
@@ -304,10 +316,11 @@ static void job_give_up(struct controller *controller, struct decision *decision
     job_put(decision, &job, &next);
 }
 
-/* ---- giving up (JOB-4) ---- */
+/* ---- cancellation and timeouts (JOB-4) ---- */
 
-/* What the requester does itself takes its time. One that a new controller does not hear of may
- * have stopped asking while there was none. */
+/* The timeout does not run while the requester does its own part of the job. A requester may have
+ * given up while the controller was down, so a job that needs its validation waits at most
+ * UNHEARD_S to hear from it. */
 uint64_t job_late_at(const struct changes *changes) {
     bool is_unheard = changes->needs_validation && changes->job_request.request_id == 0;
     uint32_t wait_s = is_unheard ? UNHEARD_S : changes->wait_s;
@@ -318,19 +331,20 @@ uint64_t job_late_at(const struct changes *changes) {
 
 enum status job_given_up(const struct controller *controller) {
     const struct changes *changes = &controller->changes;
-    if (changes->job.status != STATUS_OK) return STATUS_OK; /* it goes back already */
+    if (changes->job.status != STATUS_OK) return STATUS_OK; /* The job is already rolling back. */
     if (changes->given_up != STATUS_OK) return changes->given_up;
     if (changes->needs_validation && !job_is_wanted(controller, &changes->job))
         return STATUS_ABORTED;
     return controller->now_us >= job_late_at(changes) ? STATUS_TIMEOUT : STATUS_OK;
 }
 
-/* The definition that is in the dictionary enters the shards again, whichever have left it. */
+/* Rolls back a step that was not published, by sending the dictionary's definition to all shards
+ * again. */
 static void job_go_back(struct controller *controller, struct decision *decision,
                         enum status status) {
     struct job job = controller->changes.job;
     const struct meta_table *table = map_find(&controller->state.dictionary.tables, job.table_id);
-    CHECK(table != NULL); /* no other change since this one began */
+    CHECK(table != NULL); /* No other DDL can drop the table during this job. */
     struct table_definition *before = meta_table_definition(table, decision->arena);
     struct table_definition *target = meta_table_definition(table, decision->arena);
     job.status = (uint8_t)status;
@@ -342,20 +356,23 @@ static void job_go_back(struct controller *controller, struct decision *decision
     job_put(decision, &job, before);
 }
 
-/* Whether indexes or constraints that are to be public are not yet. */
+/* Returns whether some index or constraint of the target is not public yet. */
 static bool job_is_coming(const struct table_definition *now,
                           const struct table_definition *target) {
     return !alter_has_indexes(now, target) || table_has_pending_constraints(now);
 }
 
-/* While statements still use the version before: the way back begins behind them. When only what
- * has gone is left to be tidied up, the change is made. */
+/* Handles a requester that gives up while statements still use the previous version. If everything
+ * new is already public, the change counts as done and the requester gets OK. Otherwise the job
+ * rolls back, and indexes start to do so after those statements have ended. Returns whether it
+ * added anything to the decision. */
 static bool job_drain(struct controller *controller, struct decision *decision) {
     struct changes *changes = &controller->changes;
     struct job job = changes->job;
     enum status status = job_given_up(controller);
     if (status == STATUS_OK || changes->job_request.request_id == 0) return false;
-    bool is_alter = job.kind == DDL_ALTER_TABLE; /* else the table is there */
+    /* For CREATE and TRUNCATE, the table is already published. */
+    bool is_alter = job.kind == DDL_ALTER_TABLE;
     struct slice wanted = is_alter ? job.target : job.current;
     struct table_definition *current = job_definition(job.current, decision->arena);
     struct table_definition *target = job_definition(wanted, decision->arena);
@@ -365,7 +382,8 @@ static bool job_drain(struct controller *controller, struct decision *decision) 
         changes->job_request.request_id = 0;
         return false;
     }
-    if (table_has_pending_constraints(current)) { /* whoever has not heard of them need not */
+    /* Removing a constraint is compatible with the previous version, so it need not wait. */
+    if (table_has_pending_constraints(current)) {
         job_give_up(controller, decision, status);
         return true;
     }
@@ -375,7 +393,8 @@ static bool job_drain(struct controller *controller, struct decision *decision) 
     return true;
 }
 
-/* A step that some shards have not taken. */
+/* Advances a job in phase JOB_SHARDS. It publishes the step when all shards have accepted it, and
+ * rolls back after a refusal or a cancellation. */
 static bool job_decide_shards(struct controller *controller, struct decision *decision) {
     const struct changes *changes = &controller->changes;
     enum status status = changes->job_run.failed;
@@ -405,7 +424,7 @@ bool job_is_drained(struct controller *controller) {
     return members_have_left(controller, changes->job.version) && !changes->is_fence_due;
 }
 
-/* (JOB-3) Everybody knows the new table: it may be written to. */
+/* Makes a new child table writable, once all statements know of it (JOB-3). */
 static void job_thaw(struct controller *controller, struct decision *decision) {
     struct job job = controller->changes.job;
     struct table_definition *definition = job_definition(job.current, decision->arena);
@@ -416,7 +435,8 @@ static void job_thaw(struct controller *controller, struct decision *decision) {
     job_finish(decision, &job);
 }
 
-/* Everybody keeps to the unproven constraints: the requester says whether the rows do. */
+/* Advances a job whose unproven constraints all statements now enforce. It waits for older
+ * transactions, and then for the requester's validation of the existing rows. */
 static bool job_decide_validation(struct controller *controller, struct decision *decision) {
     struct changes *changes = &controller->changes;
     if (changes->fill_answer == DDL_FILLED) {
@@ -435,7 +455,8 @@ static bool job_decide_validation(struct controller *controller, struct decision
     return false;
 }
 
-/* Everybody has left the version before: fill what is new, then the next step. */
+/* Advances an ALTER once no statement uses the previous version. It fills the new indexes and then
+ * starts the next step. */
 static bool job_decide_drained(struct controller *controller, struct decision *decision) {
     struct changes *changes = &controller->changes;
     struct table_definition *current = job_definition(changes->job.current, decision->arena);
@@ -485,7 +506,8 @@ bool job_decide(struct controller *controller, struct decision *decision) {
     return job_decide_drained(controller, decision);
 }
 
-/* The requester is asked to fill hidden tables or for its proof, once for each time it asks. */
+/* Tells the requester to fill index tables, copy the rows or validate constraints. It does so once
+ * for each time that the requester sends its request. */
 static void job_ask_fill(struct controller *controller) {
     struct changes *changes = &controller->changes;
     if (changes->is_fill_asked || changes->fill_answer != 0) return;
@@ -501,8 +523,9 @@ static void job_ask_fill(struct controller *controller) {
     changes->is_fill_asked = true;
 }
 
-/* (JOB-4) What goes back needs nobody. A frozen table is thawed first, and a step that enters no
- * shard is made: that takes no time. */
+/* Answers a cancelled or timed-out ALTER without waiting for its rollback (JOB-4). A rebuild is
+ * answered only after its table is writable again. A step that sends nothing to the shards is also
+ * completed first, because it takes no time. */
 static void job_let_go(struct controller *controller) {
     struct changes *changes = &controller->changes;
     enum status status = (enum status)changes->job.status;
@@ -520,8 +543,9 @@ void job_work(struct controller *controller) {
     job_let_go(controller);
     if (controller->now_us >= job_late_at(changes)) controller->is_decision_wanted = true;
     run_work(controller, &changes->job_run);
+    /* All statements must know of the copy, which may be a child table (JOB-3). */
     bool is_copying = changes->job.kind == DDL_REBUILD_TABLE && changes->job.step == REBUILD_COPY &&
-                      job_is_drained(controller); /* JOB-3 */
+                      job_is_drained(controller);
     if (changes->job.phase == JOB_DRAIN && (changes->is_backfilled || is_copying))
         job_ask_fill(controller);
 }

@@ -1,9 +1,7 @@
-/* job_begin.c: is a request to create, empty or alter a table in order, and what is the first step
- * of its job (job.c)?
- */
+/* job_begin.c: validates CREATE, TRUNCATE and ALTER TABLE requests, and builds the first step of
+ * their schema change job (job.c). */
 #include "meta/controller_private.h"
 
-/* Ids of a definition that came from outside (JOB-2). */
 void job_number(struct decision *decision, struct table_definition *definition,
                 const struct table_definition *before, uint32_t *next_index_id) {
     struct index_definition *indexes =
@@ -36,7 +34,8 @@ void job_put(struct decision *decision, struct job *job, struct table_definition
     decision_put_job(decision, job_encode(job, decision->arena));
 }
 
-/* An empty table with a number of its own. `old_table_id`: whose place it takes, or 0. */
+/* Starts a job that creates an empty table with a new id. `old_table_id` is the table that it
+ * replaces, or 0. */
 static void new_table_begin(struct decision *decision, const struct message *request,
                             struct table_definition *definition, uint32_t old_table_id) {
     stored_forget(definition, decision->arena);
@@ -72,12 +71,14 @@ static enum status truncate_begin(struct decision *decision, const struct messag
         dictionary_table(&decision->state->dictionary, ddl->database, ddl->name);
     if (table == NULL) return STATUS_NOT_FOUND;
     struct table_definition *definition = job_definition(table->definition_bytes, decision->arena);
-    definition->auto_increment = 0; /* As in InnoDB, TRUNCATE forgets the table option, too. */
+    /* As in InnoDB, TRUNCATE also resets the AUTO_INCREMENT table option. */
+    definition->auto_increment = 0;
     new_table_begin(decision, request, definition, table->id);
     return STATUS_OK;
 }
 
-/* Requests name an index by 16 bits. Rebuilding the table numbers its indexes from 1 again. */
+/* Returns whether the ids of the new indexes fit the 16 bits that requests have for them.
+ * Rebuilding the table numbers its indexes from 1 again. */
 static bool index_ids_suffice(const struct meta_table *table,
                               const struct table_definition *target) {
     uint32_t id = table->next_index_id;

@@ -1,35 +1,39 @@
-/* membership.c: which nodes are there, and when is one that is silent called dead?
+/* membership.c: the failure detector, which decides when a node is declared dead.
  *
- *   connected --closed--> silent for failure_ms (storage) or SQL_GONE_US (SQL daemons) --> dead
- *   suspected by a peer --> our own BEAT unanswered for failure_ms or SQL_SILENT_US --> dead
- *   suspected and closed --> dead after BOTH_US
- *   proved dead (a watcher saw it) --> dead at once
+ *     evidence                                 storage node             SQL daemon
+ *     its process is known to have exited      at once                  at once
+ *     connection closed and node suspected     BOTH_US                  BOTH_US
+ *     connection closed                        failure_ms               SQL_GONE_US
+ *     suspected, and heartbeat unanswered      failure_ms or more       SQL_SILENT_US
  *
- *   - A closed connection alone proves nothing; being wrong costs aborted transactions, never data:
- *     terms fence.
- *   (MEMBERSHIP-1) A SQL daemon that is dead has its incarnation ended, for ever. Its transactions
- *       all end with it, so one that is only silent, busy with a long statement, gets more time; a
- *       killed one closes its connections. A storage node that was called dead and is heard of
- *       again is live again, as a learner.
- *   (MEMBERSHIP-2) A storage node whose answers to BEAT take long has little time to run, and so do
- *       others on its machine: it gets PATIENCE times as long as the slowest of its last answers
- *       took, if that is more than failure_ms.
- *   (MEMBERSHIP-3) A host dies as a whole, and that is one decision: no shard goes from one of its
- *       nodes to the next. Who suspects a node makes us ask all of its host, so that their
- *       silence is counted from the same moment. A verdict on a storage node waits TOGETHER_US for
- *       those on others of its host, and takes along those whose connections are closed. It waits
- *       for nobody where all nodes are on one host: there is nowhere to go.
- *   - Time that this controller itself did not run counts for nobody (members_forgive).
+ * A node is suspected when a peer reports it, or when it misses a periodic heartbeat (BEAT). A
+ * closed connection alone does not prove that the process is dead. A wrong verdict aborts
+ * transactions but loses no data, because terms and incarnations fence off the node. Time during
+ * which the controller itself was stalled does not count against any node (members_forgive).
+ *
+ *   (MEMBERSHIP-1) When a SQL daemon is declared dead, its incarnation ends permanently, and so do
+ *       all of its transactions. A daemon that is only silent may be busy with a long statement, so
+ *       it gets more time. A killed one is detected sooner by its closed connection. A storage node
+ *       that was declared dead becomes live again when it sends a message.
+ *   (MEMBERSHIP-2) Slow replies to heartbeats show that a storage node's machine is overloaded. The
+ *       node's timeout is therefore PATIENCE times its slowest recent round trip, if that is more
+ *       than failure_ms.
+ *   (MEMBERSHIP-3) One decision covers the failure of a whole host, so that no primary moves to
+ *       another node of the dying host (R8). When a storage node is suspected, the controller sends
+ *       heartbeats to all storage nodes of its host, so that their timeouts start together. A
+ *       verdict waits up to TOGETHER_US for the verdicts on the host's other storage nodes, and
+ *       includes those whose connections are closed. It does not wait if the cluster has only one
+ *       host.
  */
 #include "meta/controller_private.h"
 
 #define SQL_GONE_US   500000
-#define SQL_SILENT_US 3000000 /* and of storage nodes, at most */
+#define SQL_SILENT_US 3000000 /* Also the longest timeout of a storage node. */
 #define PATIENCE      4
 #define BOTH_US       20000
 #define TOGETHER_US   5000
 #define BEAT_US       1000000
-#define COME_BACK_US  2000000 /* after a start of this controller */
+#define COME_BACK_US  2000000 /* The grace period for reconnecting after the controller starts. */
 #define NEVER_US      UINT64_MAX
 
 static struct member *member_find(const struct controller *controller, uint16_t node) {
@@ -54,7 +58,7 @@ static const struct meta_node *node_of(const struct controller *controller, uint
     return placement_node(&controller->state.placement, node);
 }
 
-/* ---- news ---- */
+/* ---- evidence ---- */
 
 void members_on_message(struct controller *controller, const struct message *message) {
     struct member *member = member_of(controller, message->header.from_node);
@@ -66,7 +70,7 @@ void members_on_message(struct controller *controller, const struct message *mes
                    node->incarnation == message->header.from_incarnation;
     if (!is_same || node->is_live || node->role != ROLE_STORAGE) return;
     if (member->dead_incarnation == node->incarnation) return;
-    member->is_back = true; /* MEMBERSHIP-1 */
+    member->is_back = true; /* The storage node will be declared live again (MEMBERSHIP-1). */
     controller->is_decision_wanted = true;
 }
 
@@ -107,7 +111,7 @@ static void member_beat(struct controller *controller, struct member *member) {
 void members_on_answer(struct controller *controller, const struct message *message) {
     struct member *member = member_of(controller, message->header.from_node);
     if (member == NULL || message->beat.sequence == 0) return;
-    if (message->beat.sequence != member->beat_us) return; /* a later one is under way */
+    if (message->beat.sequence != member->beat_us) return; /* A later heartbeat is in flight. */
     uint64_t took_us = controller->now_us - member->beat_us;
     member->answer_us = MAX(took_us, member->answer_us - member->answer_us / 4);
 }
@@ -123,7 +127,8 @@ static bool has_several_hosts(const struct placement *placement) {
     return false;
 }
 
-/* MEMBERSHIP-3 */
+/* Suspects all storage nodes on the host of `suspect` and sends each a heartbeat, so that their
+ * timeouts start together (MEMBERSHIP-3). */
 static void host_suspect(struct controller *controller, const struct meta_node *suspect) {
     const struct placement *placement = &controller->state.placement;
     if (!has_several_hosts(placement)) return;
@@ -179,14 +184,16 @@ void members_forgive(struct controller *controller) {
 
 /* ---- verdicts ---- */
 
-/* MEMBERSHIP-2 */
+/* Returns how long a suspected node may stay silent. The time grows with the recent heartbeat
+ * latency of a storage node (MEMBERSHIP-2). */
 static uint64_t member_silent_us(const struct controller *controller, const struct member *member,
                                  const struct meta_node *node) {
     if (node->role == ROLE_SQL) return SQL_SILENT_US;
     return MAX(controller->failure_us, MIN(PATIENCE * member->answer_us, SQL_SILENT_US));
 }
 
-/* When this live node is dead, if nothing is heard before: NEVER_US: not at all. */
+/* Returns when a live node's timeout expires unless it is heard from, or NEVER_US if no timeout is
+ * running. */
 static uint64_t member_dead_at(const struct controller *controller, const struct member *member,
                                const struct meta_node *node) {
     if (node->node == controller->options.node || !node->is_live) return NEVER_US;
@@ -203,8 +210,9 @@ static uint64_t member_dead_at(const struct controller *controller, const struct
     return at_us;
 }
 
-/* (MEMBERSHIP-3) When all storage nodes of the host are dead, or the first of them has waited for
- * the others; NEVER_US: none is going to be. */
+/* Returns when to declare a host's storage nodes dead together (MEMBERSHIP-3). That is when the
+ * last of their timeouts expires, but at most TOGETHER_US after the first. Returns NEVER_US if no
+ * timeout is running. */
 static uint64_t host_verdict_at(const struct controller *controller, struct slice host) {
     const struct placement *placement = &controller->state.placement;
     uint64_t first_us = NEVER_US, last_us = 0;
@@ -220,7 +228,8 @@ static uint64_t host_verdict_at(const struct controller *controller, struct slic
     return first_us == NEVER_US ? NEVER_US : MIN(last_us, first_us + TOGETHER_US);
 }
 
-/* When a decision says so. */
+/* Returns when the controller declares the node dead. This is the node's own timeout, aligned with
+ * the verdict on its host. */
 static uint64_t member_verdict_at(const struct controller *controller, const struct member *member,
                                   const struct meta_node *node) {
     uint64_t dead_us = member_dead_at(controller, member, node);
@@ -247,7 +256,7 @@ void members_decide(struct controller *controller, struct decision *decision) {
         if (node == NULL) continue;
         const struct meta_node *stored = node_of(controller, member->node);
         bool is_new = stored == NULL || stored->incarnation != node->incarnation;
-        if (is_new) continue; /* registered in this decision */
+        if (is_new) continue; /* The node has registered in this decision. */
         if (member->is_back && !node->is_live) {
             node->is_live = true;
             decision_put_node(decision, node);
@@ -296,8 +305,10 @@ uint64_t members_deadline(const struct controller *controller) {
     return at_us;
 }
 
-/* ---- the dictionary's questions ---- */
+/* ---- dictionary versions of the SQL daemons ---- */
 
+/* Returns whether the uint32_t field at `offset` of struct member is at least `version` for every
+ * live SQL daemon. */
 static bool members_all_sql(struct controller *controller, uint32_t version, size_t offset) {
     const struct placement *placement = &controller->state.placement;
     for (uint32_t i = 0; i < placement->node_count; i++) {

@@ -1,9 +1,9 @@
-/* meta/meta.h: the controller: who is in the cluster, who leads each shard, what tables there are.
+/* meta/meta.h: the cluster controller, which manages membership, primaries and the data dictionary.
  *
- * A machine over a configuration store (wire/step.h: read and change). It decides
- * nothing that is not in the store first: a decision is one compare-and-set, and what it tells
- * anybody is what the store holds. A lost answer of the store (UNKNOWN_OUTCOME) is a normal event:
- * it reads again. Rows and transactions never pass through it.
+ * The controller is a state machine (wire/step.h) on top of a key-value configuration store. Each
+ * decision is one compare-and-set on that store, and other nodes hear of it only after it has
+ * committed. If the outcome of a write is unknown, the controller reads the store again. Rows and
+ * transactions never pass through the controller. meta/README.md describes the design.
  */
 #ifndef META_META_H
 #define META_META_H
@@ -16,29 +16,38 @@ struct json_builder;
 struct controller;
 
 struct controller_options {
-    uint16_t node; /* of this metad */
+    uint16_t node; /* The controller's own node number. */
     struct slice node_name, node_address, node_host;
     uint64_t registration_nonce;
     struct chunk_source *source;
     uint64_t seed;
-    /* The first start forms the cluster from these; later ones take what the store holds. */
+    /* The next four options form the cluster at the first start. Later starts use the stored
+     * values. */
     uint16_t storage_node_count; /* 1 to NODES_MAX */
-    uint16_t replica_count;      /* 1 to REPLICAS_MAX; divides storage_node_count */
-    uint16_t shards_per_group;   /* 1 to SHARDS_MAX; the group's nodes take turns to lead them */
+    uint16_t replica_count;      /* 1 to REPLICAS_MAX. It must divide storage_node_count. */
+    /* 1 to SHARDS_MAX. Their primaries are spread over the nodes of the group. */
+    uint16_t shards_per_group;
     enum durability durability;
-    bool forgets_owners; /* a planted fault of the simulator (meta/owner.h) */
-    /* Failure decisions: a node that has neither a connection nor beats for this long is dead. 0:
-     * default. */
+    /* A fault that the simulator plants: the controller does not load the owners of dictionary
+     * entries (meta/owner.h). */
+    bool forgets_owners;
+    /* A storage node is declared dead when it is disconnected, or suspected and silent, for this
+     * long. 0 selects the default of 200 ms. */
     uint32_t failure_ms;
-    /* For tests: the size of a part of the dictionary on its way to a SQL daemon. 0: default. */
+    /* The size of the parts in which the dictionary is sent to a SQL daemon. Tests set it, and 0
+     * selects the default. */
     uint32_t dictionary_part_bytes;
 };
 
+/* Creates a controller, which starts by reading the configuration store through `out`. The options
+ * are copied. */
 struct controller *controller_open(const struct controller_options *options, uint64_t now_us,
                                    struct effects *out);
+/* Handles one event, and appends the resulting messages, store operations and deadline to `out`. */
 void controller_step(struct controller *controller, const struct event *event, struct effects *out);
 void controller_close(struct controller *controller);
-/* JSON object members: nodes, shards, what is in progress. */
+/* Adds the nodes, the shards and a summary of the dictionary to a JSON object, for status requests.
+ */
 void controller_describe(const struct controller *controller, struct json_builder *json);
 
 #endif

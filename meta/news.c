@@ -1,9 +1,7 @@
-/* news.c: what has the controller decided about nodes and shards, in words for who runs the
- * cluster?
+/* news.c: writes log lines for the controller's decisions about nodes and shards.
  *
- * A decision is told when the store has taken it, before it is applied: then the placement before
- * and the decision's draft lie side by side. Each change is one NOTE, which a daemon writes to its
- * log with the time.
+ * A decision is logged after the store has committed it and before it is applied. At that moment,
+ * both the old placement and the new one are in memory and can be compared.
  */
 #include "meta/controller_private.h"
 
@@ -78,7 +76,8 @@ static uint32_t live_on_host(const struct placement *placement, struct slice hos
     return count;
 }
 
-/* Told with the last of its storage nodes; a single host has no name and is not told of. */
+/* Logs that a host is down, if `node` is its last storage node and has just died along with all
+ * others. Nothing is logged for a host without a name. */
 static void tell_host(const struct news *news, const struct meta_node *node) {
     const struct meta_node *before = placement_node(news->before, node->node);
     bool has_died = node->role == ROLE_STORAGE && !node->is_live && before != NULL &&

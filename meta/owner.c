@@ -1,22 +1,24 @@
-/* owner.c: the ledger of the dictionary's owners. The rules are in owner.h. */
+/* owner.c: the ledger that charges dictionary entries to accounts. owner.h states its rules. */
 #include "meta/controller_private.h"
 
 /* An entry costs more than its own bytes: it has index nodes in each daemon and pairs in the store.
  * This amount also bounds the number of an account's entries, which one DROP DATABASE must be able
  * to remove in a single decision. */
 #define ENTRY_OVERHEAD_BYTES 512
-/* A request makes fewer records vacant than this, except DROP DATABASE. */
+/* The most vacant owner records that one request deletes. Only DROP DATABASE can leave more than
+ * this behind. */
 #define SWEEP_COUNT_MAX 4096
 
 struct owner {
-    struct slice name; /* follows the struct */
+    struct slice name; /* The bytes are stored directly after the struct. */
     uint64_t bytes, record_count;
 };
 
 struct owner_record {
-    struct list_link link; /* in `vacant` while its cost is 0 */
+    /* Links the record into the ledger's `vacant` list while its cost is 0. */
+    struct list_link link;
     struct owner *owner;
-    struct slice key; /* follows the struct */
+    struct slice key; /* The bytes are stored directly after the struct. */
     enum owner_kind kind;
     uint64_t cost;
 };
@@ -48,7 +50,7 @@ static uint64_t table_cost(const struct meta_state *state, struct slice key, str
     return cost_of(key, SLICE_EMPTY) + MAX(copies, (uint64_t)bytes.size);
 }
 
-/* Returns 0 if there is no such entry. */
+/* Returns the bytes that a dictionary entry costs its owner, or 0 if the entry does not exist. */
 static uint64_t entry_cost(const struct meta_state *state, enum owner_kind kind, struct slice key) {
     const struct meta_dictionary *dictionary = &state->dictionary;
     if (kind == OWNER_OF_DATABASE) {
@@ -63,7 +65,7 @@ static uint64_t entry_cost(const struct meta_state *state, enum owner_kind kind,
     return object == NULL ? 0 : cost_of(key, object->bytes);
 }
 
-/* ---- the state ---- */
+/* ---- the in-memory ledger ---- */
 
 static void record_set_cost(struct owner_ledger *ledger, struct owner_record *record,
                             uint64_t cost) {
@@ -157,10 +159,11 @@ void owner_list(const struct meta_state *state, struct buffer *list) {
 struct growth {
     enum owner_kind kind;
     struct slice key;
-    uint64_t cost; /* afterwards */
+    uint64_t cost; /* The entry's cost after the request. */
 };
 
-/* Returns false if the request has no owner or enlarges nothing (OWNER-1). */
+/* Finds the entry that a DDL request creates or enlarges. Returns false if there is none, or if the
+ * request has no owner (OWNER-1). */
 static bool growth_of(const struct decision *decision, const struct ddl *ddl,
                       struct growth *growth_out) {
     switch ((enum ddl_kind)ddl->ddl_kind) {
@@ -213,14 +216,14 @@ static struct slice stored_key(struct decision *decision, enum owner_kind kind, 
     return buffer_slice(&stored);
 }
 
-/* An empty `owner` deletes the record. */
+/* Adds an owner record to the decision. An empty `owner` deletes the record. */
 static void record_put(struct decision *decision, enum owner_kind kind, struct slice key,
                        struct slice owner) {
     decision_put_owner(decision, stored_key(decision, kind, key),
                        arena_copy(decision->arena, owner));
 }
 
-/* OWNER-3 */
+/* Deletes owner records whose dictionary entries no longer exist (OWNER-3). */
 static void sweep_vacant(struct decision *decision) {
     uint32_t count = 0;
     if (decision->state->dictionary.job.size > 0) return;

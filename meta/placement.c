@@ -1,25 +1,29 @@
-/* placement.c: which replica leads a shard, and which are in sync?
+/* placement.c: chooses the primary of each shard and maintains its in-sync set.
  *
- *   (PLACEMENT-1) A new primary comes from the last listed set (R4): one that is live with its
- *       listed incarnation and connected. While one is live that is not connected, a verdict on it
- *       is waited for: it may be the only one with all that was acknowledged. The dead ones leave
- *       the set in the same decision; a set of one is `sync` (R7).
- *   (PLACEMENT-2) A whole group restarts (R5): in `sync` any listed member that came back with its
- *       log may lead; in `replicated` all of them must be back, and the highest (term, position)
- *       leads. It is listed alone: the others catch up and are listed by R1. One that
- *       holds nothing, because its disk is new or its copy not whole, is not back.
- *   (PLACEMENT-3) A shard that never had a primary begins with all nodes of its group, once they
- *       all are there.
- *   (PLACEMENT-4) Listing and unlisting is the primary's proposal, checked against the (term,
- *       version) that it knew (R2). Meta unlists only the dead ones of a set that loses its
- *       primary.
- *   (PLACEMENT-5) When things have been quiet, primaries move back to nodes that lead fewer shards:
- *       one a decision.
- *   (PLACEMENT-6) Which nodes are a group is decided once, when all storage nodes of the cluster
- *       have been there. The nodes of a host are dealt to the groups in turn, so that no two groups
- *       differ by more than one in how many they have of it. No division keeps more replicas apart:
- *       they all are on different hosts where no host has more nodes than there are groups. A group
- *       that is made stays, whatever hosts come later.
+ * The controller plays the role of the configuration manager in PacificA (Lin et al., "PacificA:
+ * Replication in Log-Based Distributed Storage Systems", Microsoft Research, 2008).
+ *
+ *   (PLACEMENT-1) A new primary is a member of the last in-sync set (R4) that is connected and
+ *       still has the incarnation recorded there. If the only live members are disconnected, the
+ *       controller waits until they return or are declared dead, because they may have the only
+ *       copy of acknowledged commits. The same decision removes dead members from the set. A set of
+ *       one replica uses `sync` mode (R7).
+ *   (PLACEMENT-2) When all in-sync replicas have restarted (R5), any of them that returns with its
+ *       log may become the primary in `sync` mode. In `replicated` mode all must return, and the
+ *       one with the highest (term, position) wins. It becomes the only in-sync replica, and the
+ *       others catch up as learners. A replica with a new disk or an incomplete copy does not count
+ *       as having returned.
+ *   (PLACEMENT-3) A shard gets its first primary when all nodes of its group are live. They all
+ *       start in sync.
+ *   (PLACEMENT-4) The primary proposes changes to the in-sync set, and the controller checks the
+ *       term and configuration version of the proposal (R2). The controller removes replicas on its
+ *       own only when it replaces a dead primary.
+ *   (PLACEMENT-5) After BALANCE_US without a change, primaries move to nodes that lead fewer
+ *       shards. Each decision moves one primary.
+ *   (PLACEMENT-6) Node groups are formed once, when all storage nodes have registered. The nodes of
+ *       each host are assigned to the groups round-robin, which separates replicas as far as
+ *       possible. All replicas of a shard are on different hosts if no host has more nodes than
+ *       there are groups. Groups do not change when hosts are added later.
  */
 #include <stdlib.h>
 
@@ -27,7 +31,7 @@
 
 #define BALANCE_US 3000000
 
-/* ---- who is live ---- */
+/* ---- helpers ---- */
 
 static bool replica_is_live(const struct placement *placement, uint16_t node,
                             uint32_t incarnation) {
@@ -52,7 +56,7 @@ static void shard_elect(struct decision *decision, struct configuration_shard *s
     decision_put_shard(decision, shard);
 }
 
-/* ---- which nodes are a group (PLACEMENT-6) ---- */
+/* ---- forming node groups (PLACEMENT-6) ---- */
 
 static int compare_hosts(const void *left, const void *right) {
     const struct meta_node *a = *(struct meta_node *const *)left;
@@ -61,7 +65,8 @@ static int compare_hosts(const void *left, const void *right) {
     return order != 0 ? order : (int)a->node - (int)b->node;
 }
 
-/* All storage nodes by their hosts; *grouped_out: how many have a group. */
+/* Lists all storage nodes, sorted by host, and returns their number. *grouped_out is the number
+ * that already have a group. */
 static uint32_t nodes_by_host(struct decision *decision, struct meta_node **nodes_out,
                               uint32_t *grouped_out) {
     struct placement *draft = &decision->draft;
@@ -82,7 +87,8 @@ static void groups_form(struct decision *decision) {
     struct meta_node **nodes = arena_array(decision->arena, struct meta_node *, draft->node_count);
     uint32_t grouped, count = nodes_by_host(decision, nodes, &grouped);
     if (count < draft->storage_nodes || grouped == count) return;
-    /* On one host neighbours are a group; so they are where an earlier version has made some. */
+    /* Nodes with consecutive numbers form a group if there is only one host. They also do if an
+     * earlier release has already formed some groups that way. */
     bool is_by_number = grouped > 0 || slice_equal(nodes[0]->host, nodes[count - 1]->host);
     uint32_t group_count = count / draft->replicas_wanted;
     for (uint32_t i = 0; i < count; i++) {
@@ -114,15 +120,15 @@ static void shard_form(struct decision *decision, struct configuration_shard *sh
     shard_elect(decision, shard, primary->node, primary->incarnation);
 }
 
-/* ---- fail-over (PLACEMENT-1) ---- */
+/* ---- failover (PLACEMENT-1) ---- */
 
 static bool node_is_present(struct controller *controller, uint16_t node) {
     const struct member *member = member_of(controller, node);
     return member != NULL && member->is_registered && member->closed_since_us == UINT64_MAX;
 }
 
-/* The live listed replica whose node leads the fewest shards; NULL: none is there.
- * *is_any_live_out: one is live, there or not. */
+/* Returns the live, connected in-sync replica whose node leads the fewest shards, or NULL.
+ * *is_any_live_out tells whether any in-sync replica is live, even if it is disconnected. */
 static const struct configuration_replica *shard_candidate(struct controller *controller,
                                                            const struct decision *decision,
                                                            const struct configuration_shard *shard,
@@ -153,7 +159,7 @@ static void shard_remove_dead_from_in_sync(const struct decision *decision,
     if (kept == 1) shard->durability = DURABILITY_SYNC;
 }
 
-/* ---- restart of all listed members (PLACEMENT-2) ---- */
+/* ---- restart of all in-sync replicas (PLACEMENT-2) ---- */
 
 static const struct member_store *member_store_find(const struct member *member, uint16_t shard) {
     for (uint32_t i = 0; member != NULL && i < member->store_count; i++)
@@ -165,11 +171,12 @@ static bool store_is_higher(const struct member_store *a, const struct member_st
     return a->term != b->term ? a->term > b->term : a->position > b->position;
 }
 
-/* Nothing was ever written anywhere: logs may be missing. */
+/* Returns whether no table was ever created. A replica without a log has then lost no rows. */
 static bool cluster_is_virgin(const struct decision *decision) {
     return decision->state->dictionary.next_table_id == 1;
 }
 
+/* Chooses a primary from the in-sync replicas that have restarted, if enough of them are back. */
 static void shard_restart(struct controller *controller, struct decision *decision,
                           struct configuration_shard *shard) {
     const struct placement *draft = &decision->draft;
@@ -180,12 +187,12 @@ static void shard_restart(struct controller *controller, struct decision *decisi
     for (uint32_t i = 0; i < shard->replica_count; i++) {
         const struct meta_node *node = placement_node(draft, shard->replicas[i].node);
         if (node == NULL || !node->is_live || node->incarnation == shard->replicas[i].incarnation)
-            continue; /* not back yet */
+            continue; /* The node has not restarted yet. */
         const struct member *member = member_of(controller, node->node);
         const struct member_store *store = member_store_find(member, shard->shard);
-        if (store != NULL && store->position == 0) store = NULL; /* it holds nothing */
+        if (store != NULL && store->position == 0) store = NULL; /* Its log is empty. */
         if (store == NULL && cluster_is_virgin(decision)) store = &nothing;
-        if (store == NULL) continue; /* came back without its log */
+        if (store == NULL) continue; /* The node has returned without its data. */
         back++;
         if (best != NULL && !store_is_higher(store, best_store)) continue;
         best = node;
@@ -220,7 +227,8 @@ static void shard_decide(struct controller *controller, struct decision *decisio
     shard_elect(decision, shard, chosen.node, chosen.incarnation);
 }
 
-/* (PLACEMENT-5) The listed live replica to which the shard had better move; NULL: it stays. */
+/* Returns a live in-sync replica whose node leads at least two shards fewer than the primary's
+ * node, or NULL (PLACEMENT-5). */
 static const struct configuration_replica *shard_better(const struct decision *decision,
                                                         const struct configuration_shard *shard) {
     const struct placement *draft = &decision->draft;
@@ -252,7 +260,7 @@ bool placement_is_unbalanced(const struct placement *placement) {
     return false;
 }
 
-/* The system shard is the first in the list: it goes first. */
+/* The system shard is first in the list, so its failover is decided first. */
 void placement_decide(struct controller *controller, struct decision *decision) {
     struct placement *draft = &decision->draft;
     groups_form(decision);
@@ -298,14 +306,15 @@ static enum status propose_remove_in_sync(struct decision *decision,
         if (replica->node != propose->node || replica->incarnation != propose->node_incarnation)
             continue;
         bool is_last = shard->replica_count == 2;
-        if (is_last && shard->durability != DURABILITY_SYNC) return STATUS_INVALID; /* R7 */
+        /* The primary must switch to `sync` mode before it is alone (R7). */
+        if (is_last && shard->durability != DURABILITY_SYNC) return STATUS_INVALID;
         shard->replicas[i] = shard->replicas[--shard->replica_count];
         shard->version++;
         decision_put_shard(decision, shard);
         return STATUS_OK;
     }
-    /* Not listed, and from now on no LIST proposal that is still under way can list it: the primary
-     * stops requiring it once it sees the new version (R1). */
+    /* The replica is not in sync. Raising the version invalidates any proposal to add it that is
+     * still in flight, so the primary can stop waiting for it (R1). */
     shard->version++;
     decision_put_shard(decision, shard);
     return STATUS_OK;
@@ -321,7 +330,7 @@ enum status placement_propose(struct controller *controller, struct decision *de
                       shard->primary_incarnation == message->header.from_incarnation;
     if (!is_primary) return STATUS_WRONG_PRIMARY;
     if (shard->term != message->header.term || shard->version != message->header.config_version)
-        return STATUS_OLD_TERM; /* R2 */
+        return STATUS_OLD_TERM; /* The proposal is based on an outdated configuration (R2). */
     switch ((enum proposal_kind)propose->proposal_kind) {
     case PROPOSAL_ADD_IN_SYNC: return propose_list(decision, shard, propose);
     case PROPOSAL_REMOVE_IN_SYNC: return propose_remove_in_sync(decision, shard, propose);

@@ -1,32 +1,33 @@
-/* rebuild.c: a change of a table whose rows have to be written anew (See NOTES: ALTER by copy).
+/* rebuild.c: the job for an ALTER TABLE that copies all rows into a new table.
  *
- *   FREEZE   shards: the old definition, frozen --> dictionary
- *            --> drain: every SQL daemon refuses writes to it
- *   COPY     shards: the old one again, which ends when no transaction holds a write to it (V3);
- *                    the new table, empty
- *            --> dictionary: the new one under a name of its own --> the requester copies
- *            --> dictionary: names are switched
- *   THAW     shards: the old definition as it was --> dictionary; the new table is dropped
+ *     FREEZE   The shards and then the dictionary get the old definition with TABLE_FROZEN.
+ *              The job waits until every SQL daemon refuses writes to the table.
+ *     COPY     The shards get the old definition again, which waits for all transactions that
+ *              have written to the table (V3). They also create the new, empty table, which is
+ *              published under a hidden name. The requesting SQL daemon copies the rows, and
+ *              the new table then takes the name of the old one.
+ *     THAW     After a failure, the old table becomes writable and the new one is dropped.
  *
- *   - Between FREEZE's drain and the end nothing changes in the old table, so any snapshot taken by
- *     the copier is whole.
- *   - Freezing is the SQL daemons' affair: shards only carry the versions that end older statements
- *     and transactions.
- *   (REBUILD-1) A requester that dies or says that it cannot leads to THAW; the table is as it was,
- *       and the change has a status.
- *   (REBUILD-2) The switch is one decision: the old table is dropped and the new one has its name.
- *       `born_version` is that version, so that a snapshot that is older is refused (1412) and does
- *       not see an empty table.
+ * The old table does not change while it is copied, so every snapshot that the copy reads is
+ * complete. Only the SQL daemons enforce the freeze. The shards just enforce schema versions, which
+ * shut out older statements and transactions.
  *
- * EXCHANGE PARTITION goes the same steps, with a partition beside the table: exchange.c.
+ *   (REBUILD-1) If the requester dies or reports a failure, the job goes to THAW. The table is then
+ *       unchanged, and the job ends with an error status.
+ *   (REBUILD-2) One decision drops the old table and gives its name to the new one. That dictionary
+ *       version becomes the table's `born_version`. A read at an older snapshot therefore fails
+ *       with ER_TABLE_DEF_CHANGED (1412) instead of seeing an empty table.
+ *
+ * EXCHANGE PARTITION uses the same steps (exchange.c). See also "ALTER by copy" in meta/README.md.
  */
 #include <inttypes.h>
 
 #include "meta/controller_private.h"
 
-/* ---- beginning ---- */
+/* ---- starting the job ---- */
 
-/* The old definition for the job's next step. */
+/* Starts the job's next step with a new version of the old table's definition. `frozen` is
+ * TABLE_FROZEN or 0. */
 static void put_old(struct decision *decision, struct job *job, const struct table_definition *old,
                     uint32_t frozen) {
     struct table_definition next = *old;
@@ -68,7 +69,7 @@ enum status rebuild_begin(struct decision *decision, const struct message *reque
     return STATUS_OK;
 }
 
-/* ---- shards ---- */
+/* ---- messages to the shards ---- */
 
 static bool step_has_copy(const struct job *job, struct arena *arena) {
     return job->step == REBUILD_COPY && !exchange_is_swap(job, arena);
@@ -97,7 +98,7 @@ static const struct meta_table *old_table(const struct controller *controller) {
     return map_find(&controller->state.dictionary.tables, controller->changes.job.old_table_id);
 }
 
-/* The new table goes, wherever it is by now. */
+/* Drops the new table of a failed rebuild, whether or not it is in the dictionary yet. */
 static void drop_copy(struct controller *controller, struct decision *decision,
                       const struct job *job) {
     const struct meta_table *copy = map_find(&controller->state.dictionary.tables, job->table_id);
@@ -108,7 +109,8 @@ static void drop_copy(struct controller *controller, struct decision *decision,
     if (job_is_exchange(job)) exchange_drop_copy(decision, job);
 }
 
-/* REBUILD-1 */
+/* Abandons the rebuild with `status`, and starts the step that makes the old table writable again
+ * (REBUILD-1). */
 static void give_up(struct controller *controller, struct decision *decision, enum status status) {
     struct job job = controller->changes.job;
     struct table_definition *old = job_definition(job.current, decision->arena);
@@ -124,7 +126,8 @@ static void begin_copy(struct controller *controller, struct decision *decision)
     struct table_definition *old = job_definition(job.current, decision->arena);
     struct table_definition *target = job_definition(job.target, decision->arena);
     job.step = REBUILD_COPY;
-    target->schema_version = decision->dictionary_version + 1; /* that put_old draws */
+    /* The version that put_old will assign. */
+    target->schema_version = decision->dictionary_version + 1;
     job.target = job_definition_bytes(target, decision->arena);
     put_old(decision, &job, old, TABLE_FROZEN);
     CHECK(target->schema_version == job.version);
@@ -141,11 +144,11 @@ void rebuild_publish_copy(struct decision *decision, struct table_definition *co
                        job_definition_bytes(copy, decision->arena));
 }
 
-/* What has entered the shards is in force. */
+/* Publishes the step's definitions in the dictionary, after the shards have accepted them. */
 static void publish(struct controller *controller, struct decision *decision) {
     struct job job = controller->changes.job;
     const struct meta_table *old = old_table(controller);
-    CHECK(old != NULL); /* only this job could drop it */
+    CHECK(old != NULL); /* No other DDL can drop the table during this job. */
     uint32_t version = decision_next_version(decision);
     decision_put_table(decision, job.old_table_id, old->next_index_id, job.current);
     if (job_is_exchange(&job)) exchange_publish(decision, &job);
@@ -157,11 +160,11 @@ static void publish(struct controller *controller, struct decision *decision) {
         rebuild_publish_copy(decision, job_definition(job.target, decision->arena),
                              job.next_index_id);
     job.phase = JOB_DRAIN;
-    job.version = version; /* that nobody may be below */
+    job.version = version; /* The job now waits until no daemon uses an older version. */
     decision_put_job(decision, job_encode(&job, decision->arena));
 }
 
-/* REBUILD-2 */
+/* Replaces the old table with its copy and finishes the job, all in one decision (REBUILD-2). */
 static void switch_names(struct controller *controller, struct decision *decision) {
     struct job job = controller->changes.job;
     struct table_definition *target = job_definition(job.target, decision->arena);

@@ -1,10 +1,9 @@
-/* schema_run.c: SCHEMA messages to all shards that hold a table, until each has taken them all.
+/* schema_run.c: sends a list of SCHEMA messages to a set of shards, with retries.
  *
- *   shard: item 0 -> item 1 -> .. -> item_count     each step when the shard's primary answered OK
- *
- * A shard answers OK for what is in force already, so everything may be sent again: after a
- * fail-over, when a connection opens anew (what was on the old one is lost), after AGAIN_US of
- * silence, or from the start by a new controller.
+ * Each shard gets the items in order, and gets the next one when its primary has acknowledged the
+ * previous one. SCHEMA messages are idempotent, because a shard answers OK to a change that it
+ * already has. So the controller resends an item after a failover, after a reconnect, and after
+ * AGAIN_US without a reply. A restarted controller begins again with the first item.
  */
 #include "base/grow.h"
 #include "meta/controller_private.h"

@@ -1,8 +1,8 @@
-/* state.c: from the store's pairs to structs.
+/* state.c: decodes the key-value pairs of the configuration store into the controller's state.
  *
- * The keys and values are in state.h. Names in keys are raw bytes: they are compared, never parsed,
- * save the numbers behind "node/", "shard/", "map/", "table/" and "drop/". Whatever does not read
- * back is CORRUPT, and the controller leaves: it would decide from half a state.
+ * state.h lists the keys and values. Names in keys are raw bytes, which are compared but never
+ * parsed. A value that cannot be decoded gives STATUS_CORRUPT. The controller then stops, because
+ * it would otherwise decide on an incomplete state.
  */
 #include "meta/state.h"
 
@@ -65,7 +65,7 @@ void state_close(struct meta_state *state) {
     arena_close(&state->state_arena);
 }
 
-/* ---- one pair ---- */
+/* ---- applying one pair ---- */
 
 static enum status read_end(const struct reader *reader) {
     return reader->failed || reader_left(reader) != 0 ? STATUS_CORRUPT : STATUS_OK;
@@ -178,8 +178,8 @@ static enum status apply_ended(struct meta_state *state, struct reader *reader) 
     return read_end(reader);
 }
 
-/* Databases and objects are allocated like tables, in one piece with their key and bytes. In the
- * state's arena, an account that creates and drops one routine in a loop would fill the memory. */
+/* Allocates a database or object in one block with its key and bytes. The state's arena cannot free
+ * single entries, so an account that creates and drops a routine in a loop would fill it. */
 static void *entry_take(struct meta_state *state, size_t head_size, struct slice *key,
                         struct slice *bytes) {
     uint8_t *entry = state->source->take(state->source, head_size + key->size + bytes->size);
@@ -226,7 +226,7 @@ static enum status apply_object(struct meta_state *state, struct slice key, stru
     return read_end(reader);
 }
 
-/* The table in one piece: | struct | database, 0, name | definition | */
+/* Allocates a table in one block: | struct | database, 0, name | definition | */
 static struct meta_table *table_make(struct chunk_source *source, const struct table_head *head,
                                      struct slice definition) {
     size_t key_size = head->database.size + 1 + head->name.size;
@@ -252,7 +252,7 @@ static void table_forget(struct meta_state *state, uint64_t id) {
     struct meta_dictionary *dictionary = &state->dictionary;
     struct meta_table *old = map_remove(&dictionary->tables, id);
     if (old == NULL) return;
-    /* its name may belong to another one already: a truncated table's */
+    /* After TRUNCATE, the name may already belong to the new table. */
     if (slice_map_find(&dictionary->by_name, old->key) == old)
         slice_map_remove(&dictionary->by_name, old->key);
     owner_recount(state, OWNER_OF_TABLE, old->key);
@@ -349,10 +349,10 @@ enum status state_apply(struct meta_state *state, const struct config_store_pair
     if (key_after(pair->key, "object/", &rest)) return apply_object(state, rest, &reader);
     if (key_after(pair->key, "owner/", &rest)) return owner_apply(state, rest, pair->value);
     if (key_after(pair->key, "drop/", &rest)) return apply_drop(state, key_number(rest), &reader);
-    return STATUS_OK; /* of a later version */
+    return STATUS_OK; /* Ignore unknown keys, which a later release may have written. */
 }
 
-/* ---- look-ups ---- */
+/* ---- lookups ---- */
 
 const struct meta_node *placement_node(const struct placement *placement, uint16_t node) {
     for (uint32_t i = 0; i < placement->node_count; i++)
@@ -381,7 +381,7 @@ struct table_definition *meta_table_definition(const struct meta_table *table,
                                                struct arena *arena) {
     struct table_definition *definition;
     enum status status = table_decode(table->definition_bytes, arena, &definition);
-    CHECK(status == STATUS_OK); /* this program wrote it, and read it before it did */
+    CHECK(status == STATUS_OK); /* The controller validated the definition before it stored it. */
     return definition;
 }
 

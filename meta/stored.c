@@ -1,20 +1,26 @@
-/* stored.c: one definition, some tables in the shards (row/table/table_stored.c): which of them
- * come, change and go with it?
+/* stored.c: creates, alters and drops the physical tables of a table definition.
  *
- *   (STORED-1) Each has a number of its own, which is never used again. So what a new definition
- *       does not list any more goes, as a dropped table does, and what is new in it is made:
- *       partitions come and go without a look at the others' rows.
- *   (STORED-2) New ones are made before others change: a shard that is full has changed nothing.
- *   (STORED-3) A change of partitions alone leaves the others' definitions in the shards as they
- *       are: what is asked with a later version than theirs is answered. */
+ * The shards store one physical table for each partition, and one index table for each unique index
+ * of each partition (row/table/table_stored.c).
+ *
+ *   (STORED-1) Each physical table has its own id, which is never reused. An id that a new
+ *       definition lacks is dropped, and an id that is new is created. So adding or dropping a
+ *       partition does not touch the rows of the others.
+ *   (STORED-2) New physical tables are created before existing ones are altered. A shard that runs
+ *       out of memory for a new table has then altered nothing.
+ *   (STORED-3) A change that only adds or drops partitions leaves the definitions of the other
+ *       partitions in the shards unchanged. This works because a shard accepts requests with a
+ *       later schema version than its own.
+ */
 #include <stdlib.h>
 
 #include "meta/controller_private.h"
 #include "row/text/collation.h"
 
-#define STORED_BYTES_MAX (256 * MIB) /* of the definitions that a shard has for one table */
+/* The most bytes of definitions that a shard may hold for one table. */
+#define STORED_BYTES_MAX (256 * MIB)
 
-/* ---- numbers ---- */
+/* ---- assigning ids ---- */
 
 static const struct partition_definition *partition_by_id(const struct table_definition *definition,
                                                           uint64_t table_id) {
@@ -24,8 +30,8 @@ static const struct partition_definition *partition_by_id(const struct table_def
     return NULL;
 }
 
-/* The number of a unique index's entries in a partition that was there before; 0: there are none.
- * */
+/* Returns the id of the index table that a unique index has in a partition of `before`, or 0 if it
+ * has none. */
 static uint64_t hidden_before(const struct table_definition *before,
                               const struct partition_definition *partition, uint32_t index_id) {
     if (partition == NULL || partition->index_table_ids == NULL) return 0;
@@ -100,9 +106,9 @@ void stored_forget(struct table_definition *definition, struct arena *arena) {
     for (uint32_t i = 0; i < definition->partitioning->count; i++) items[i].table_id = 0;
 }
 
-/* ---- what stays ---- */
+/* ---- comparing definitions ---- */
 
-/* Numbers of all tables of a definition, sorted; of NULL none. */
+/* The sorted ids of all physical tables of a definition. */
 struct stored_ids {
     uint64_t *ids;
     uint32_t count;
@@ -154,7 +160,8 @@ static bool has_new_unique(const struct table_definition *after) {
     return false;
 }
 
-/* Of HASH and KEY the count of partitions says where a row is. */
+/* Returns whether two partitioning schemes map rows to partitions in the same way. For HASH and
+ * KEY, that also depends on the number of partitions. */
 static bool levels_are_alike(const struct partitioning *old, const struct partitioning *new) {
     if (old == NULL || new == NULL) return old == new;
     if (new->kind < PARTITION_BY_RANGE && old->count != new->count) return false;
@@ -177,7 +184,7 @@ bool stored_may_change(const struct table_definition *before,
     return true;
 }
 
-/* ---- into the shards, and out of them ---- */
+/* ---- creating and dropping physical tables ---- */
 
 static void enter_one(struct schema_run *run, const struct table_definition *definition,
                       const struct stored_table *stored, uint8_t change) {
@@ -209,7 +216,8 @@ bool stored_fit(const struct table_definition *definition, struct arena *arena) 
     return stored_bytes(definition, arena) <= STORED_BYTES_MAX;
 }
 
-/* STORED-2 */
+/* Adds the SCHEMA messages of a change to the run, with new tables before altered ones (STORED-2).
+ */
 void stored_enter(struct schema_run *run, const struct stored_change *change) {
     const struct stored_ids before = ids_of(change->before, &run->run_arena);
     for (int pass = 0; pass < 2; pass++) {
@@ -223,11 +231,12 @@ void stored_enter(struct schema_run *run, const struct stored_change *change) {
     }
 }
 
-/* One drop for a table's rows and their unique indexes; an index that goes alone has its own. */
+/* One drop record covers a physical table and its index tables. An index table that is dropped
+ * alone gets its own record. */
 void stored_drop(struct decision *decision, const struct table_definition *before,
                  const struct table_definition *after) {
     uint32_t hidden[TABLE_INDEX_COUNT_MAX], count = 0;
-    uint32_t rows_id = 0; /* of the table that goes with them */
+    uint32_t rows_id = 0; /* The dropped table to which the ids in `hidden` belong. */
     const struct stored_ids kept = ids_of(after, decision->arena);
     struct stored_table stored = {0};
     while (table_next_stored(before, &stored)) {
