@@ -1,4 +1,5 @@
-/* agent.c: how a storage node becomes and stays part of the cluster. See agent.h. */
+/* agent.c: registration, configuration updates and heartbeats of a storage daemon. The invariants
+ * are in agent.h. */
 #include "storage/agent.h"
 
 #include "base/deadline.h"
@@ -40,8 +41,9 @@ static struct message *agent_message(struct store *store, enum message_kind kind
 
 /* ---- registration ---- */
 
-/* What the logs hold: packed u16 shard, u32 term, u64 position. A hollow replica holds
- * nothing, like one with a new disk. */
+/* Returns the end of each shard's log, packed as u16 shard, u32 term, u64 position. A replica with
+ * an incomplete copy reports zeros, like one with a new disk, so that it is not chosen as primary.
+ */
 static struct slice agent_describe_logs(const struct store *store, struct arena *arena) {
     struct buffer logs = buffer_of(arena);
     for (uint32_t i = 0; i < store->shard_count; i++) {
@@ -74,7 +76,7 @@ static void agent_register(struct store *store, struct effects *out) {
                                .stores = agent_describe_logs(store, out->arena)};
 }
 
-/* AGENT-5 */
+/* Returns when to register again, or UINT64_MAX once the node has a configuration (AGENT-5). */
 static uint64_t agent_register_due_us(const struct agent *agent) {
     bool is_complete = agent->machine.state == AGENT_SERVING && agent->revision != 0;
     return agent->machine.state == AGENT_RECOVERING || is_complete ? UINT64_MAX
@@ -101,14 +103,16 @@ static void agent_on_registered(struct store *store, const struct message *messa
     if (registered->status != STATUS_OK) {
         if (registered->status == STATUS_OLD_TERM || registered->status == STATUS_DENIED)
             effects_stop(out,
+                         /* R6: the controller's configuration may be older than this node's */
                          "the controller refuses to register this storage daemon. Check that "
                          "--node is one of the cluster's storage nodes, and that --meta names the "
-                         "controller of this cluster."); /* R6: its store is older than this node */
+                         "controller of this cluster.");
         return;
     }
     if (agent->machine.state != AGENT_REGISTERING) return;
     store->common.incarnation = registered->incarnation;
-    agent->revision = 0; /* the next one is taken, whatever was served before the restart */
+    /* Accept the next configuration, even if it was known before the restart. */
+    agent->revision = 0;
     agent->beat_us = store->common.now_us;
     machine_move(&agent->machine, AGENT_SERVING);
 }
@@ -121,7 +125,8 @@ static struct agent_peer *agent_peer_find(struct agent *agent, uint16_t node) {
     return NULL;
 }
 
-/* (AGENT-4) Meta and the other nodes of the group. */
+/* Rebuilds the list of heartbeat peers, which are the other live nodes of this node group
+ * (AGENT-4). */
 static void agent_take_peers(struct store *store) {
     CHECK(store->agent.configuration != NULL);
     struct agent *agent = &store->agent;
@@ -168,7 +173,7 @@ static void agent_on_configuration(struct store *store, const struct message *me
     CHECK(message->header.kind == MESSAGE_CONFIGURATION);
     struct agent *agent = &store->agent;
     if (agent->machine.state != AGENT_SERVING)
-        return; /* meta sends it again to a registered node */
+        return; /* the controller sends it again after registration (AGENT-5) */
     if (message->configuration.revision <= agent->revision) return;
     struct arena *arena = &agent->arenas[1 - agent->arena_used];
     struct cluster_configuration *configuration = NULL;
@@ -184,7 +189,7 @@ static void agent_on_configuration(struct store *store, const struct message *me
         return;
     }
     if (own == NULL || own->incarnation < store->common.incarnation)
-        return; /* from before we registered */
+        return; /* the configuration predates our registration */
     agent->configuration = configuration;
     agent->arena_used = 1 - agent->arena_used;
     agent->revision = message->configuration.revision;
@@ -235,7 +240,7 @@ static void agent_on_beat(struct store *store, const struct message *message, st
 static void agent_beat(struct store *store, struct effects *out) {
     CHECK(store->common.incarnation != 0);
     struct agent *agent = &store->agent;
-    /* On the grid of the clock, so that the nodes of a host are awake together. */
+    /* Heartbeats are aligned to the clock, so that the daemons of a host wake up together. */
     agent->beat_us = (store->common.now_us / AGENT_BEAT_US + 1) * AGENT_BEAT_US;
     const struct beat unasked = {.answer = 1};
     agent_message(store, MESSAGE_BEAT, store->common.options.meta_node, out)->beat = unasked;
@@ -265,7 +270,7 @@ void agent_on_message(struct store *store, const struct message *message, struct
             (struct status_reply){message->status_request.nonce, json_build_text(&json)};
         return;
     }
-    default: return; /* nothing that a storage node is asked */
+    default: return; /* a storage node serves no other kind of message */
     }
 }
 

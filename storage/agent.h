@@ -1,19 +1,22 @@
-/* storage/agent.h: the node among others: registration, configuration, suspicion.
+/* storage/agent.h: a storage daemon's membership in the cluster: registration with the controller,
+ * configuration updates, and heartbeats.
  *
- *   recovering -> registering -> serving
+ *     recovering -> registering -> serving
  *
- *   (AGENT-1) It registers after recovery with what the logs hold, again every second until
- *       answered, and whenever its connection to meta opens again, serving or not (with the same
- *       nonce: meta answers with the same incarnation, and a controller that has started anew
- *       learns whom to send configurations to).
- *   (AGENT-2) A configuration is taken when its revision is higher than the last. The revision
- *       is then written to the log (R6).
- *   (AGENT-3) A configuration that gives this node a later incarnation than ours ends the process
- *       (STOP).
- *   (AGENT-4) Beats go to meta and to the nodes of the group every BEAT_US, unanswered; a node
- *       that misses SUSPECT_US, or whose process is proved dead, is reported to meta.
- *   (AGENT-5) A configuration that overtakes REGISTERED is not taken. So the node goes on
- *       registering until it has one: meta sends it again to who registers again.
+ *   (AGENT-1) After recovery, the daemon registers and reports where its logs end. It repeats that
+ *       every second until it is answered. It also registers whenever its connection to the
+ *       controller reopens, so that a restarted controller learns where to send configurations. The
+ *       nonce stays the same, so the controller answers with the same incarnation.
+ *   (AGENT-2) The daemon accepts a configuration only if its revision is higher than the previous
+ *       one. It then writes the revision to the redo log (R6).
+ *   (AGENT-3) If a configuration gives this node a later incarnation than its own, another process
+ *       has replaced it, and this process stops.
+ *   (AGENT-4) Heartbeats go to the controller and to the other nodes of the node group every
+ *       AGENT_BEAT_US. The daemon reports a peer to the controller if the peer is silent for
+ *       AGENT_SUSPECT_US, or if its process is known to be dead.
+ *   (AGENT-5) The daemon ignores a configuration that arrives before the REGISTERED reply. It
+ *       therefore keeps registering until it has a configuration, which the controller sends after
+ *       every registration.
  */
 #ifndef STORAGE_AGENT_H
 #define STORAGE_AGENT_H
@@ -34,29 +37,30 @@ struct agent_peer {
     uint16_t node;
     uint32_t incarnation;
     uint64_t heard_us;
-    uint64_t suspected_us; /* 0: not */
+    uint64_t suspected_us; /* when the peer was last reported as suspect; 0 if it is not */
 };
 
 struct agent {
     struct machine machine;
-    uint64_t revision;                           /* of the configuration in force */
-    struct cluster_configuration *configuration; /* in one of two arenas that take turns */
+    uint64_t revision;                           /* the revision of the current configuration */
+    struct cluster_configuration *configuration; /* lives in one of `arenas`, which alternate */
     struct arena arenas[2];
     uint32_t arena_used;
-    uint64_t register_us, beat_us; /* when next; UINT64_MAX: not */
+    /* when the next registration and heartbeat are due; UINT64_MAX means never */
+    uint64_t register_us, beat_us;
     struct agent_peer peers[AGENT_PEERS_MAX];
     uint32_t peer_count;
 };
 
 void agent_open(struct agent *agent, struct store *store);
 void agent_close(struct agent *agent);
-/* The logs are read: register. */
+/* Starts the registration with the controller. Call it when recovery has finished. */
 void agent_begin(struct store *store, struct effects *out);
-/* Messages for shard 0. */
+/* Handles a message for the node itself, which is addressed as shard 0. */
 void agent_on_message(struct store *store, const struct message *message, struct effects *out);
 void agent_on_deadline(struct store *store, struct effects *out);
 uint64_t agent_deadline(const struct store *store);
-/* Recovery: the last revision that this node served. */
+/* Records a configuration revision that recovery found on disk. */
 void agent_recover_revision(struct store *store, uint64_t revision);
 
 #endif

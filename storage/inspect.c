@@ -1,9 +1,9 @@
-/* inspect.c: walks over fragments that prove, rather than believe, what the engine says of itself.
+/* inspect.c: consistency checks and digests of the in-memory tables, for tests and the simulator.
  *
- * A fragment is verified in both directions: every row is found by hash and by primary key, every
- * version's key has its entry in every index; and every entry of an index leads to a row of which
- * some version carries the key. Counts that the engine keeps on the way are compared with what the
- * walk finds.
+ * A fragment (the rows of one table in one shard) is verified in both directions. Every row must be
+ * reachable through the hash index and through every ordered index, and every index entry must lead
+ * to a row with a version that has the entry's key. The engine's running counts are compared with
+ * the counts of the walk.
  */
 #include "storage/inspect.h"
 
@@ -52,7 +52,7 @@ bool inspect_row_next(const struct fragment *fragment, struct slice after,
     return true;
 }
 
-/* The bytes of its newest committed version; empty: there is none, or a deletion. */
+/* Returns the row's newest committed version, or an empty slice if the row is absent or deleted. */
 static struct slice committed_bytes(const struct fragment *fragment, uint32_t row) {
     const struct memory *memory = fragment_memory(fragment);
     uint32_t at = row == MEMORY_NONE ? MEMORY_NONE : row_at(memory, row)->newest;
@@ -112,7 +112,7 @@ struct verify {
     uint64_t row_count, live_count, row_bytes;
 };
 
-/* (VERSION-1), (VERSION-2). */
+/* CHECKs that two adjacent versions of a row are in the right order (VERSION-1, VERSION-2). */
 static void verify_neighbours(const struct version *newer, const struct version *older) {
     if (version_is_pending(older)) {
         CHECK(version_is_pending(newer));
@@ -123,7 +123,8 @@ static void verify_neighbours(const struct version *newer, const struct version 
     }
 }
 
-/* An index with several entries a row: each is there, and leads to it. */
+/* CHECKs that an inverted index has an entry for each key of the version, and that each entry leads
+ * to the row. */
 static void verify_keys(const struct verify *verify, uint32_t index, uint32_t row,
                         const struct version *version) {
     struct buffer entry = buffer_of(verify->scratch);
@@ -137,8 +138,8 @@ static void verify_keys(const struct verify *verify, uint32_t index, uint32_t ro
     }
 }
 
-/* Entries of one version in all indexes; keys that the flags call the same are
- * (FRAGMENT-INDEX-1). */
+/* CHECKs the index entries of one version. A version with VERSION_SAME_KEYS must really have the
+ * keys of the next older version (FRAGMENT-INDEX-1). */
 static void verify_entries(const struct verify *verify, uint32_t row,
                            const struct version *version) {
     const struct fragment *fragment = verify->fragment;
@@ -192,7 +193,7 @@ static void verify_row(struct verify *verify, uint32_t row) {
     arena_reset(verify->scratch);
 }
 
-/* Some version of the row carries the entry's key (FRAGMENT-1). */
+/* Returns whether some version of the entry's row has the entry's key (FRAGMENT-1). */
 static bool entry_has_version(const struct verify *verify, uint32_t index,
                               const struct ordered_cursor *cursor) {
     const struct memory *memory = fragment_memory(verify->fragment);
@@ -244,7 +245,7 @@ void inspect_fragment_verify(const struct fragment *fragment, struct arena *scra
     for (uint32_t i = 1; i < fragment->index_count; i++) verify_index(&verify, i);
 }
 
-/* ---- garbage and idleness ---- */
+/* ---- garbage ---- */
 
 static void garbage_count_row(const struct fragments *fragments, uint32_t row,
                               struct inspect_garbage *garbage) {
@@ -272,8 +273,8 @@ struct inspect_garbage inspect_garbage_of(const struct fragments *fragments) {
         for (; more; more = ordered_next(&cursor))
             garbage_count_row(fragments, ordered_row(&cursor), &garbage);
     }
-    CHECK(garbage.version_bytes <=
-          fragments->garbage.bytes); /* tables being dropped have some, too */
+    /* the engine's count also includes tables that are being dropped */
+    CHECK(garbage.version_bytes <= fragments->garbage.bytes);
     return garbage;
 }
 
@@ -305,8 +306,8 @@ enum inspect_copy inspect_copy_of(const struct store *store) {
     return furthest;
 }
 
-/* A dropped table counts no more, whatever is left of its rows: each replica frees them in its own
- * time. */
+/* Returns a hash of all tables of the shard. It skips dropped tables, because each replica frees
+ * their rows at its own pace. */
 static uint64_t shard_digest(const struct shard_schema *schema) {
     uint64_t digest = 0;
     const struct shard_table *table = schema_next(schema, 0);
@@ -343,7 +344,8 @@ bool inspect_shard_at(const struct store *store, uint32_t place, struct arena *s
     if (shard_is_primary(shard)) shard_out->required = replica_required(shard);
     for (uint32_t i = 0; i < fragments->place_count; i++) {
         const struct fragment *fragment = fragment_at(fragments, fragments->places[i].slot);
-        if (schema_find(&shard->schema, fragment->table_id) == NULL) continue; /* it is awake now */
+        /* schema_find also loads an evicted table */
+        if (schema_find(&shard->schema, fragment->table_id) == NULL) continue;
         inspect_fragment_verify(fragment, scratch);
         count_parts(fragment, scratch, shard_out);
     }

@@ -1,6 +1,6 @@
-/* storage/inspect.h: what checkers of the simulator and tests may look at. Nothing here changes
- * anything.
- */
+/* The committed parts of long values that exist, that a stub refers to, and that do both. The three
+ * counts are equal unless a transaction is partly applied (PARTICIPANT-PARTS-1). */
+/* storage/inspect.h: read-only views of a store, for tests and for the simulator's checkers. */
 #ifndef STORAGE_INSPECT_H
 #define STORAGE_INSPECT_H
 
@@ -13,75 +13,78 @@ struct store;
 
 struct inspect_version {
     bool is_pending, is_tombstone;
-    uint32_t writer, statement;   /* pending */
-    uint64_t timestamp, position; /* committed */
+    uint32_t writer, statement;   /* set only for a pending version */
+    uint64_t timestamp, position; /* set only for a committed version */
     struct slice row;
 };
 struct inspect_row {
     struct slice key;
-    uint32_t version_count; /* all; versions[] has the first INSPECT_VERSIONS_MAX */
+    uint32_t version_count; /* counts all versions, even those that do not fit in `versions` */
     struct inspect_version versions[INSPECT_VERSIONS_MAX]; /* newest first */
 };
-/* The first row whose primary key is greater than `after` (empty: the first of all); false at the
- * end. */
+/* Finds the first row whose primary key is greater than `after`. An empty `after` finds the first
+ * row. Returns false if there is none. */
 bool inspect_row_next(const struct fragment *fragment, struct slice after,
                       struct inspect_row *row_out);
 
-/* What differs when two replicas differ: a hash of the newest committed versions (key, bytes,
- * timestamp, position) of all rows, deletions left out, in key order. */
+/* Returns a hash of the newest committed version of every row (key, bytes, timestamp and position),
+ * in key order and without tombstones. Equal replicas have equal digests. */
 uint64_t inspect_fragment_digest(const struct fragment *fragment);
-/* CHECKs all that fragment.h and its .c files promise of one fragment: hash index, ordered indexes
- * and versions agree, in both directions. Costs O(n log n). */
+/* CHECKs that the fragment's hash index, ordered indexes and row versions agree with each other. It
+ * takes O(n log n) time. */
 void inspect_fragment_verify(const struct fragment *fragment, struct arena *scratch);
 
-/* Versions over all fragments that are not the newest of their row, by walking; the same as the
- * engine's own count (CHECKed). For "memory of versions bounded". */
+/* Counts of the old and the pending row versions in all fragments, found by visiting every row. The
+ * checkers use them to verify that garbage collection bounds the memory. */
 struct inspect_garbage {
-    uint64_t version_count; /* committed and superseded */
+    uint64_t version_count; /* committed versions that a newer one has superseded */
     uint64_t version_bytes;
     uint64_t entry_count; /* rows in the garbage queues */
     uint64_t pending_count;
 };
 struct inspect_garbage inspect_garbage_of(const struct fragments *fragments);
 
-/* One replica of a shard. */
+/* The state of one replica of a shard. */
 struct inspect_shard {
     uint16_t shard;
     uint32_t term;
     bool is_primary;
-    bool is_whole; /* false: a copy is being taken, so its rows are of no one position (BACKUP-4) */
-    uint64_t applied, appended; /* positions */
-    uint64_t digest; /* over tables in force (version, rows) in order: equal where `applied` is */
-    uint32_t schema_work_count; /* dropped tables that are not freed yet, backfills under way */
+    /* false while a copy arrives, when the rows match no single log position (BACKUP-4) */
+    bool is_whole;
+    uint64_t applied, appended; /* log positions */
+    /* hash of all tables and rows; replicas with equal `applied` must agree on it */
+    uint64_t digest;
+    /* dropped tables that are not freed yet, plus running index backfills */
+    uint32_t schema_work_count;
     uint64_t transaction_count, lock_count;
     uint64_t garbage_bytes;
     /* Of long values, as committed last: that are there, that stubs name, and that are both. Equal
      * unless a transaction is being applied (PARTICIPANT-PARTS-1). */
     uint64_t part_count, named_part_count, found_part_count;
-    /* of a primary: bit n % 64 for each other node n whose confirm it waits for (R1) */
+    /* On a primary, bit n % 64 is set for each other node n that must confirm commits (R1). */
     uint64_t required;
-    uint32_t listed_count;    /* in sync, by the configuration that it knows */
+    uint32_t listed_count;    /* the in-sync replicas, according to this replica's configuration */
     uint32_t undecided_count; /* prepared transactions without an outcome */
 };
-/* What one look at a store that serves tells, without walking. */
+/* Counters of a running store, which can be read without visiting any row. */
 struct inspect_store {
-    uint64_t now_us;  /* of the step */
-    uint64_t touched; /* cells of rows and indexes, taken or given so far: the work done */
+    uint64_t now_us;  /* the time of the last step */
+    uint64_t touched; /* allocations and frees of row memory so far, as a measure of work */
     uint64_t memory_bytes, used_bytes;
-    uint64_t garbage_bytes; /* of superseded versions */
-    uint64_t backup_reads;  /* requests that it has read as a backup (T11) */
-    uint64_t pieces_read;   /* of the log on disk, for replicas that catch up */
-    uint64_t commits_held;  /* times that commits waited for one */
+    uint64_t garbage_bytes; /* bytes in superseded row versions */
+    uint64_t backup_reads;  /* reads that this store has served as a backup (T11) */
+    uint64_t pieces_read;   /* reads of the log on disk for replicas that were catching up */
+    uint64_t commits_held;  /* how often commits were delayed so that a learner could catch up */
 };
-/* false: it recovers. */
+/* Fills *store_out. Returns false while the store is still recovering. */
 bool inspect_store(const struct store *store, struct inspect_store *store_out);
 
-/* The stage of the learner's copy that has come furthest on this store (enum copy_stage of
+/* The most advanced stage of any copy that this store is receiving (enum copy_stage in
  * storage/replica/copy.h). */
 enum inspect_copy { INSPECT_NONE, INSPECT_TAKING, INSPECT_FILLING, INSPECT_KEEPING };
 enum inspect_copy inspect_copy_of(const struct store *store);
-/* The replica at `place` (from 0) of the store; false: there are no more. CHECKs all its
- * fragments. */
+/* Describes the store's replica at index `place`, and CHECKs all of its fragments. Returns false if
+ * there is no such replica. */
 bool inspect_shard_at(const struct store *store, uint32_t place, struct arena *scratch,
                       struct inspect_shard *shard_out);
 

@@ -1,11 +1,11 @@
-/* shard.c: what comes to a shard goes to the part that it is for, and what the parts have noted as
- * due is done in the same step.
+/* shard.c: the event dispatch of one shard replica.
  *
- *   message, deadline, turn's end, disk -> a part -> shard_settle -> what was due -> effects
+ *     message, deadline, end of turn, disk -> replica/, system/, txn/ -> shard_settle -> effects
  *
- *   (SHARD-1) Requests that come while a new primary takes over wait; INQUIRE and COMPLETE are
- *       served as soon as they can be. It waits for the system shard alone (T9), and that one for
- *       nobody, so no two shards wait for each other.
+ *   (SHARD-1) Requests wait while a new primary completes its failover. INQUIRE, QUERY_OUTCOME and
+ *       COMPLETE are served as soon as the prepared transactions are restored. A new primary
+ *       depends on no other shard except the system shard (T9), which itself depends on none, so
+ *       two failovers never wait for each other.
  */
 #include "storage/shard.h"
 
@@ -90,7 +90,8 @@ void shard_forget(struct shard *shard) {
     CHECK(list_is_empty(&shard->log.waiters));
     participant_forget(shard);
     chains_forget(shard->chains);
-    uint32_t slot_count = shard->writers->slot_count; /* the wait report may still name them all */
+    /* keep the size, because the wait report may still refer to every slot */
+    uint32_t slot_count = shard->writers->slot_count;
     shard_close_rows(shard);
     shard_open_rows(shard, slot_count);
     system_forget(shard);
@@ -103,7 +104,7 @@ bool shard_empty(struct shard *shard) {
     CHECK(!shard_leads(shard));
     const struct fragment_horizon everything = {.complete_below = TIMESTAMP_MAX};
     uint32_t budget = shard->store->step_rows;
-    if (!participant_has_left(shard)) return false; /* participant_leave */
+    if (!participant_has_left(shard)) return false; /* participant_leave is still cleaning up */
     participant_forget(shard);
     chains_forget(shard->chains);
     return schema_empty(&shard->schema, budget) &&
@@ -122,17 +123,19 @@ void shard_settle(struct shard *shard, struct effects *out) {
     participant_on_round(shard, out);
 }
 
-/* ---- messages in ---- */
+/* ---- incoming messages ---- */
 
-/* Whether it is for this primary and term (X1, R2): OK, WRONG_PRIMARY, OLD_TERM. */
+/* Returns OK if this replica is the primary of the request's term, and otherwise WRONG_PRIMARY or
+ * OLD_TERM (X1, R2). */
 static enum status shard_admit(const struct shard *shard, const struct message *message) {
     if (!shard_leads(shard)) return STATUS_WRONG_PRIMARY;
     uint32_t term = message->header.term;
-    if (term > shard->term) return STATUS_WRONG_PRIMARY; /* a later one is in force elsewhere */
+    if (term > shard->term) return STATUS_WRONG_PRIMARY; /* the sender knows a later primary */
     return term != 0 && shard_term_is_old(shard, term) ? STATUS_OLD_TERM : STATUS_OK;
 }
 
-/* SHARD-1 */
+/* Returns whether the failover has progressed far enough to serve this kind of request (SHARD-1).
+ */
 static bool shard_serves(const struct shard *shard, uint8_t kind) {
     if (shard_is_primary(shard)) return true;
     switch (kind) {
@@ -186,7 +189,8 @@ void shard_on_request(struct shard *shard, const struct message *message, struct
     UNREACHABLE();
 }
 
-/* Its primary speaks, perhaps one that the configuration has not told us of yet. */
+/* Handles APPEND or JOINED. The sender may be a new primary that our configuration does not name
+ * yet. */
 static void shard_on_primary(struct shard *shard, const struct message *message,
                              struct effects *out) {
     if (backup_brings_term(shard, message)) shard_raise_term(shard, message->header.term, out);
@@ -199,7 +203,8 @@ static void shard_on_primary(struct shard *shard, const struct message *message,
 }
 
 static void shard_on_read(struct shard *shard, const struct message *message, struct effects *out) {
-    /* (V5) A dead daemon may still read a table that a copy or TRUNCATE has replaced. */
+    /* A SQL daemon that was declared dead may have missed a schema change, and could read a table
+     * that ALTER or TRUNCATE has replaced (V5). */
     if (shard_daemon_is_ended(shard, message->header.from_incarnation))
         shard_refuse(shard, message, STATUS_ABORTED, out);
     else if (message->read.flags & READ_AT_BACKUP)
@@ -260,11 +265,11 @@ void shard_on_message(struct shard *shard, const struct message *message, struct
     case MESSAGE_LOW_WATERMARK:
     case MESSAGE_STATISTICS:
     case MESSAGE_SCHEMA: shard_on_request(shard, message, out); return;
-    default: return; /* nothing that a shard is asked */
+    default: return; /* a shard serves no other kind of message */
     }
 }
 
-/* ---- the turn ---- */
+/* ---- end of turn, disk events and deadlines ---- */
 
 void shard_turn_end(struct shard *shard, struct effects *out) {
     shard_log_feed(shard);

@@ -1,8 +1,9 @@
-/* storage/shard.h: the machine of one shard: events in, its parts at work, effects out.
+/* storage/shard.h: the state machine of one replica of a shard.
  *
- * state/ has what the parts share; replica/, system/ and txn/ are the parts. They know nothing of
- * each other but what is below them, and nothing of this: what must happen above them they note,
- * and shard_settle does it in the same step.
+ * It receives events, passes them to replica/, system/ and txn/, and collects their effects. Those
+ * modules share the structures in state/, and call only the modules below them. When one of them
+ * needs an action from above, it sets a flag, and shard_settle performs the action in the same
+ * step.
  */
 #ifndef STORAGE_SHARD_H
 #define STORAGE_SHARD_H
@@ -11,67 +12,76 @@
 #include "storage/state/message.h"
 #include "storage/state/state.h"
 
-/* ---- shard.c: its life, and events in ---- */
+/* ---- shard.c: opening, closing and event dispatch ---- */
 
-/* A shard with an empty log, before recovery fills it. */
+/* Creates a shard with an empty log, which recovery then fills. */
 struct shard *shard_open(struct store_common *store, uint16_t id);
 void shard_close(struct shard *shard);
-/* Forgets rows, schema, outcomes and log: a full copy or another checkpoint follows. */
+/* Discards the rows, schema, transaction outcomes and log, before a copy or another checkpoint is
+ * loaded. */
 void shard_forget(struct shard *shard);
-/* Some of it, where others wait; true: what is left costs little. */
+/* Frees one step's worth of rows, so that other shards do not stall. Returns true when so little is
+ * left that shard_forget is cheap. */
 bool shard_empty(struct shard *shard);
-/* A message for this shard. */
+/* Dispatches any message that is addressed to this shard. */
 void shard_on_message(struct shard *shard, const struct message *message, struct effects *out);
-/* A request of a SQL daemon, meta or another shard: refused, kept until it can be served, or handed
- * on. */
+/* Handles a request that only the primary may serve. The request is refused if this replica is not
+ * the primary of the request's term, and waits while a failover is in progress. */
 void shard_on_request(struct shard *shard, const struct message *message, struct effects *out);
-/* A connection opened or closed, or a process is proved dead. */
+/* Handles the news that a connection has opened or closed, or that a process has died. */
 void shard_on_peer(struct shard *shard, const struct peer *peer, struct effects *out);
-/* This disk keeps the log up to `kept`; `synced` of it for sure. */
+/* Reports that the local disk has stored the log up to `kept`, as far as the durability mode
+ * requires, and has synced it up to `synced`. */
 void shard_on_kept(struct shard *shard, uint64_t kept, uint64_t synced, struct effects *out);
-/* The end of a turn: everything that was batched goes out (D2, T10). */
+/* Runs at the end of each turn of the event loop. It does background work and sends the batched log
+ * records and leader checks (D2, T10). */
 void shard_turn_end(struct shard *shard, struct effects *out);
 uint64_t shard_deadline(const struct shard *shard);
 void shard_on_deadline(struct shard *shard, struct effects *out);
-/* What the parts have noted as due in the call that is over: confirmed records are applied, and
- * what waited for a round that is proven goes on. */
+/* Applies newly confirmed log records, and releases the replies and commits whose leader check has
+ * succeeded. Call it after anything that may have confirmed either. */
 void shard_settle(struct shard *shard, struct effects *out);
 
 /* ---- shard_role.c: primary, backup or learner ---- */
 
 void shard_role_open(struct shard *shard);
-/* A configuration that names, or no longer names, this replica (R2). */
+/* Adopts the role that a new configuration gives this replica (R2). */
 void shard_on_configuration(struct shard *shard, const struct cluster_configuration *configuration,
                             struct effects *out);
-/* A peer speaks of a later term: it is in force here, whatever the configuration says yet (R2). */
+/* Adopts a later term that a peer has reported before the controller did. A primary steps down
+ * (R2). */
 void shard_raise_term(struct shard *shard, uint32_t term, struct effects *out);
-/* A request waits for the take-over to end (STORAGE-STATE-1). */
+/* Queues a request until this new primary has finished its failover (STORAGE-STATE-1). */
 void shard_wait_for_role(struct shard *shard, const struct message *message, struct effects *out);
-/* The record that begins this primary's term is confirmed. */
+/* Continues the failover once the TERM record of this primary is confirmed. */
 void shard_on_term_confirmed(struct shard *shard, struct effects *out);
-/* A fresh C came with F: what a new primary waits for (T9), or commits for their floor (T4). */
+/* Handles the system shard's reply with the snapshot counter and the fence. It answers either a new
+ * primary's FENCE (T9) or a FETCH of the commit timestamp floor (T4). */
 void shard_on_fenced(struct shard *shard, const struct message *message, struct effects *out);
-/* The system shard may have C and F now (T1): then its take-over goes on. */
+/* Finishes the failover of the system shard if it has reserved its first range of the snapshot
+ * counter (T1). */
 void shard_on_time(struct shard *shard, struct effects *out);
-/* RESTORING: some more of it. */
+/* Restores some more prepared transactions if the role is SHARD_RESTORING. */
 void shard_role_turn_end(struct shard *shard, struct effects *out);
 uint64_t shard_role_deadline(const struct shard *shard);
 void shard_role_on_deadline(struct shard *shard, struct effects *out);
 
-/* ---- shard_service.c: what it does beside transactions ---- */
+/* ---- shard_service.c: schema changes, statistics and garbage collection ---- */
 
 void shard_service_open(struct shard *shard);
 void shard_service_close(struct shard *shard);
 void shard_service_step_down(struct shard *shard, struct effects *out);
-/* The live snapshots that this replica still has the history of. */
+/* Returns the GC horizon, without the snapshots that are below this replica's history start. */
 struct fragment_horizon shard_horizon(const struct shard *shard);
-/* Work on drops, backfills and old versions; part of the turn's end. */
+/* Does one turn's share of freeing dropped tables, filling new indexes and collecting old versions.
+ */
 void shard_work(struct shard *shard, struct effects *out);
-/* Some of what may go, goes: rows of dropped tables and old versions. A replica that serves nobody
- * keeps none of these, and says so by H (V1). false: nothing is left that may. */
+/* Frees some rows of dropped tables and some old versions. A replica that is not serving as primary
+ * frees all old versions and raises its history start (V1). Returns false if nothing more can be
+ * freed. */
 bool shard_make_room(struct shard *shard);
-/* The shards of a store share its memory: what this one lacks goes here or, when nothing is left
- * here, in another. false: nowhere. */
+/* Frees some memory in this shard or else in another one, because all shards of a store share its
+ * memory. Returns false if no shard can free any. */
 bool store_make_room(struct shard *shard);
 void shard_on_schema(struct shard *shard, const struct message *message, struct effects *out);
 void shard_on_schema_confirmed(struct shard *shard, struct log_waiter *waiter, struct effects *out);
@@ -79,36 +89,39 @@ void shard_on_statistics(struct shard *shard, const struct message *message, str
 void shard_on_horizon(struct shard *shard, const struct message *message);
 void shard_on_low_watermark(struct shard *shard, const struct message *message,
                             struct effects *out);
-/* X5: incarnations that meta has ended and that have no transaction left here are ended in the
- * log. */
+/* Logs the end of each SQL daemon incarnation that the controller has declared dead and that has no
+ * open transaction here. The replicas can then forget its outcomes (X5). */
 void shard_end_incarnations(struct shard *shard, const struct cluster_configuration *configuration,
                             struct effects *out);
 
-/* ---- shard_log.c, shard_apply.c: from the log onto the rows ---- */
+/* ---- shard_log.c, shard_apply.c: applying the log to the rows ---- */
 
-/* Applies what is confirmed, some a step; false: more is left. */
+/* Applies a bounded number of confirmed records. Returns false if more are left. */
 bool shard_log_apply(struct shard *shard, struct effects *out);
-/* Recovery: a record or note of the own log. */
+/* Replays one record of the local redo log during recovery. */
 MUST_USE enum status shard_log_recover(struct shard *shard, const struct record *record,
                                        struct slice bytes);
-/* One decoded record onto rows, outcomes, schema and counters: backups, recovery, a new primary.
- * FULL: no memory. END: a part of it is applied, call again with the same one. */
+/* Applies a record that this replica did not create as primary to the rows, outcomes, schema and
+ * counters. Returns FULL if memory is lacking. Returns END if the record is not fully applied yet,
+ * and the caller must then pass it again. */
 MUST_USE enum status shard_apply_record(struct shard *shard, const struct record *record,
                                         struct slice bytes);
 
-/* ---- shard_items.c: the shard as items ---- */
+/* ---- shard_items.c: the shard's state as a stream of checkpoint items ---- */
 
-struct shard_items; /* a scan */
-/* Lives in `arena`, to which its resume key goes, too. */
+struct shard_items; /* the state of one scan over a shard */
+/* Starts a scan of the whole shard. The scan allocates all of its memory in `arena`. */
 struct shard_items *shard_items_begin(struct arena *arena, struct shard *shard);
-/* As checkpoint_source's next (storage/log/checkpoint.h). */
+/* Appends the next items until `items` holds about `bytes`. Returns END after the last item. */
 MUST_USE enum status shard_items_next(struct shard_items *scan, struct buffer *items, size_t bytes);
 MUST_USE enum status shard_apply_item(struct shard *shard, const struct item *item);
-/* Reads the next part of every copy whose learner can take one; it leaves at the turn's end. */
+/* Reads the next part of each copy whose learner can accept one. The parts are sent at the end of
+ * the turn. */
 void shard_read_copies(struct shard *shard, struct effects *out);
-/* (BACKUP-6) What this replica has goes, some a turn, before it asks for a copy. */
+/* Discards some of this replica's data in each turn, until it is empty and can request a copy
+ * (BACKUP-6). */
 void shard_leave(struct shard *shard, struct effects *out);
-/* A part of the copy that this replica gets; the first replaces all that is here. */
+/* Applies one part of a copy from the primary. The first part replaces the replica's state. */
 MUST_USE enum status shard_take_part(struct shard *shard, const struct copy *copy,
                                      struct effects *out);
 

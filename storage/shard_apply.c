@@ -1,8 +1,8 @@
-/* shard_apply.c: what a record of the log does to a replica that did not make it.
+/* shard_apply.c: redo of log records on a replica that did not create them.
  *
- * Backups, recovery and a new primary apply alike, record by record, confirmed ones only (R3). An
- * undecided prepare is kept as its bytes until its outcome comes; then its row changes are applied
- * at the outcome's position, as the primary stamps them (T5).
+ * Backups, crash recovery and a new primary all use this code, and apply only confirmed records
+ * (R3). A PREPARE record is kept as bytes until its COMPLETE record arrives. Its row changes then
+ * get the log position of the COMPLETE record, as they do on the primary (T5).
  */
 #include "storage/shard.h"
 #include "storage/system/system_shard.h"
@@ -11,7 +11,7 @@
 #include "wire/meta.h"
 
 static enum status apply_outcome(struct shard *shard, struct outcome_entry outcome) {
-    shard->is_collect_due = true; /* the horizon may have passed it already */
+    shard->is_collect_due = true; /* the GC horizon may already be above this commit */
     if (outcome.id.txn_number == 0 || outcome_is_over(&shard->outcomes, outcome.id))
         return STATUS_OK;
     outcome.kind = outcome.timestamp == 0 ? OUTCOME_KIND_ABORTED : OUTCOME_KIND_COMMITTED;
@@ -45,7 +45,8 @@ static enum status apply_complete(struct shard *shard, const struct record *reco
             participant_apply_complete(shard, txn, complete->timestamp, record->position);
         if (status != STATUS_OK) return status;
     }
-    times_raise_decided(&shard->times, complete->timestamp); /* its rows may have come as items */
+    /* needed even without `txn`, whose rows may have come from a checkpoint */
+    times_raise_decided(&shard->times, complete->timestamp);
     return apply_outcome(shard, (struct outcome_entry){.id = id,
                                                        .timestamp = complete->timestamp,
                                                        .position = record->position});
@@ -72,8 +73,9 @@ enum status shard_apply_record(struct shard *shard, const struct record *record,
                                                                   record->abort_marker.txn_number},
                                                            .position = record->position});
     case RECORD_SCHEMA:
-        if (!participant_has_left(shard)) return STATUS_END; /* nobody's versions hold the table */
-        store_want_turn_end(shard->store); /* rows to free or to index, on an idle backup too */
+        /* a former primary's pending versions must be gone first */
+        if (!participant_has_left(shard)) return STATUS_END;
+        store_want_turn_end(shard->store); /* Even an idle backup must now free or index rows. */
         if (record->schema.schema_change == SCHEMA_DROP)
             system_drop_sequence(shard, record->schema.table_id);
         return schema_apply(&shard->schema, &record->schema);
@@ -102,11 +104,12 @@ enum status shard_apply_record(struct shard *shard, const struct record *record,
                             (enum durability)record->durability.durability);
         return STATUS_OK;
     case RECORD_EMPTY: return STATUS_OK;
-    case RECORD_REVISION: /* of shard 0 */
+    case RECORD_REVISION: /* belongs to the store (shard 0), not to a shard */
     case RECORD_CONFIRMED:
     case RECORD_CUT:
     case RECORD_RESET:
-    case RECORD_OPENED: return STATUS_CORRUPT; /* local notes never come this way */
+    /* these records are local to one disk and are never applied */
+    case RECORD_OPENED: return STATUS_CORRUPT;
     }
     return STATUS_CORRUPT;
 }

@@ -1,22 +1,23 @@
-/* shard_items.c: a shard as items, for a checkpoint's file or a learner (D4), and back.
+/* shard_items.c: serialization of a shard into items, for a checkpoint or for a learner's copy, and
+ * the loading of such items (D4).
  *
- *   SHARD | TERM* | MARK, ENDED, OUTCOME* | COUNTER, SEQUENCE*, NAMED_LOCK* |
- *   (PART* PREPARED?)* | (TABLE ROW*)* | SHARD_END
+ *     SHARD | TERM* | LOW_WATERMARK, ENDED, OUTCOME* | COUNTER, SEQUENCE*, NAMED_LOCK* |
+ *     (PART* PREPARED?)* | (TABLE ROW*)* | SHARD_END
  *
- * Everything but rows and prepared records is taken in the first call, so it is of one moment; the
- * rows come some a call, each as it is then, with its position. What happens meanwhile is in the
- * log behind SHARD's position: replay brings all to one moment, and a learner gets that log behind
- * its copy.
+ * The stream is a fuzzy checkpoint. The first call captures the header, which is everything except
+ * the rows and the undecided transactions. Later calls read some rows each, while commits continue,
+ * and every row carries its log position. Replaying the log after the SHARD item's position makes
+ * the state consistent.
  *
- *   (SHARD-ITEMS-1) A call appends what it was asked for and one item more at most, whatever the
- *       sizes of rows and records, so what holds a part (a block, a message) holds one largest item
- *       beside it.
- *   (SHARD-ITEMS-2) A prepared transaction that is decided before its record's turn comes is left
- *       out: the rows come later, and hold what it wrote; its COMPLETE finds no transaction and
- *       changes none. Alike a long one that is still being logged; when some of its parts are in
- *       the items already, they are voided.
- *   (SHARD-ITEMS-3) Only who has nothing (COPY_HOLLOW) is at a position without a term. So a
- *       checkpoint that was made then brings back a replica that knows it.
+ *   (SHARD-ITEMS-1) A call exceeds the requested size by at most one item. A checkpoint block or a
+ *       message therefore needs room for only one item of the largest size beyond that.
+ *   (SHARD-ITEMS-2) A prepared transaction that is decided before the scan reaches it is left out.
+ *       The rows are scanned later and contain its writes, so replaying its COMPLETE record changes
+ *       nothing. The same holds for a long transaction, and a void PART item then cancels its parts
+ *       that were already emitted.
+ *   (SHARD-ITEMS-3) Only a replica that has discarded its data (COPY_HOLLOW) has a log position
+ *       without a term. A replica that loads such a checkpoint therefore knows that it needs a
+ *       copy.
  */
 #include "storage/log/redo.h"
 #include "storage/replica/backup.h"
@@ -27,23 +28,23 @@
 #include "storage/txn/participant.h"
 
 #define ITEMS_BATCH_ROWS 64
-#define ITEMS_WORK_MAX   (STEP_ROWS_MAX / 2) /* a call */
-#define ITEMS_ROW_BYTES  64                  /* of the smallest */
-#define ITEMS_TABLE_ROWS 4                   /* that an empty table costs as much as */
+#define ITEMS_WORK_MAX   (STEP_ROWS_MAX / 2) /* rows of work in one call */
+#define ITEMS_ROW_BYTES  64                  /* the assumed size of the smallest row item */
+#define ITEMS_TABLE_ROWS 4                   /* the cost of an item other than a row, in rows */
 
 enum items_stage {
     ITEMS_BEGIN,
-    ITEMS_HEAD,     /* what was taken in the first call */
-    ITEMS_PREPARED, /* SHARD-ITEMS-2 */
+    ITEMS_HEAD,     /* emits the header that the first call captured */
+    ITEMS_PREPARED, /* emits the undecided transactions (SHARD-ITEMS-2) */
     ITEMS_TABLES,
     ITEMS_ROWS,
     ITEMS_DONE
 };
 
-/* An undecided transaction when the scan began. */
+/* A transaction that was undecided when the scan began. */
 struct items_open {
-    struct writer_id id;  /* prepared; number 0: it has parts alone */
-    uint64_t chain_first; /* 0: it has no parts */
+    struct writer_id id;  /* txn_number is 0 if the transaction has only PART records so far */
+    uint64_t chain_first; /* position of its first PART record, or 0 if it has none */
     uint32_t part_count, part_next;
 };
 
@@ -51,11 +52,11 @@ struct shard_items {
     struct shard *shard;
     enum items_stage stage;
     struct arena *arena;
-    struct slice head; /* HEAD: what is left of it */
+    struct slice head; /* the part of the header that is not emitted yet */
     struct items_open *open;
     uint32_t open_count, open_next;
-    uint32_t table_id;    /* TABLES: the next one is >= it; ROWS: its rows */
-    struct buffer resume; /* entry key behind which the rows go on */
+    uint32_t table_id;    /* the table being scanned, or a lower bound for the next table's id */
+    struct buffer resume; /* the key after which the row scan resumes */
 };
 
 struct shard_items *shard_items_begin(struct arena *arena, struct shard *shard) {
@@ -147,7 +148,7 @@ static void items_take_head(struct shard_items *scan) {
     scan->stage = ITEMS_HEAD;
 }
 
-/* As much of the head as there is room for, whole items. */
+/* Appends whole items of the header until `room` bytes are used. */
 static void items_append_head(struct shard_items *scan, struct buffer *items, size_t room) {
     struct slice rest = scan->head;
     struct item item;
@@ -161,7 +162,7 @@ static void items_append_head(struct shard_items *scan, struct buffer *items, si
     if (rest.size == 0) scan->stage = ITEMS_PREPARED;
 }
 
-/* The next part; false: there is none. */
+/* Appends the transaction's next PART record. Returns false if it has no more. */
 static bool items_append_part(struct shard_items *scan, struct items_open *open,
                               struct buffer *items) {
     if (open->part_next == open->part_count) return false;
@@ -169,7 +170,7 @@ static bool items_append_part(struct shard_items *scan, struct items_open *open,
     struct item item = {.kind = ITEM_PART};
     if (chain != NULL) {
         item.part.record = chain->parts[open->part_next++];
-    } else { /* SHARD-ITEMS-2 */
+    } else { /* the transaction has ended since the scan began (SHARD-ITEMS-2) */
         struct buffer bytes = buffer_of(items->arena);
         struct record record = {.kind = RECORD_PART,
                                 .shard = scan->shard->id,
@@ -236,10 +237,10 @@ static void items_append_batch(struct shard_items *scan, const struct fragment_b
     }
 }
 
-/* false: the table has no more rows. */
+/* Appends the next batch of rows. Returns false if the table has no more. */
 static bool items_append_rows(struct shard_items *scan, struct buffer *items, size_t room) {
     const struct shard_table *table = schema_peek(&scan->shard->schema, scan->table_id);
-    if (table == NULL) return false; /* dropped meanwhile */
+    if (table == NULL) return false; /* the table was dropped during the scan */
     struct fragment_row rows[ITEMS_BATCH_ROWS];
     struct fragment_scan rows_scan = {
         .fragment = table->fragment,
@@ -284,7 +285,7 @@ enum status shard_items_next(struct shard_items *scan, struct buffer *items, siz
     return scan->stage == ITEMS_DONE ? STATUS_END : STATUS_OK;
 }
 
-/* ---- back ---- */
+/* ---- loading items ---- */
 
 static enum status apply_row_item(struct shard *shard, const struct item_row *row) {
     CHECK(shard->role.state < SHARD_EQUALISING);
@@ -296,7 +297,7 @@ static enum status apply_row_item(struct shard *shard, const struct item_row *ro
                                    .position = row->position};
     times_raise_decided(&shard->times, row->timestamp);
     shard->log.reach = MAX(shard->log.reach, row->position);
-    times_raise_history(&shard->times, row->timestamp); /* older versions are not here */
+    times_raise_history(&shard->times, row->timestamp); /* items contain no older versions */
     return fragment_apply(table->fragment, &image);
 }
 
@@ -365,7 +366,8 @@ enum status shard_apply_item(struct shard *shard, const struct item *item) {
     case ITEM_HEAD:
     case ITEM_FLOOR:
     case ITEM_TAIL:
-    case ITEM_REVISION: return STATUS_CORRUPT; /* of shard 0, or not of a shard */
+    /* these belong to the store or to the checkpoint file */
+    case ITEM_REVISION: return STATUS_CORRUPT;
     }
     return STATUS_CORRUPT;
 }
@@ -382,7 +384,8 @@ void shard_read_copies(struct shard *shard, struct effects *out) {
     }
 }
 
-/* The log on disk goes last: who ends before has all that he had. */
+/* The log on disk is reset last, so that a crash before that point leaves the replica's old data
+ * intact. */
 void shard_leave(struct shard *shard, struct effects *out) {
     CHECK(backup_copy_stage(shard) == COPY_LEAVING);
     struct redo *redo = shard->store->redo;
@@ -399,7 +402,8 @@ void shard_leave(struct shard *shard, struct effects *out) {
     backup_on_emptied(shard);
 }
 
-/* (BACKUP-4) The first part begins with the shard's head: everything before it goes. */
+/* Discards the replica's state and restarts its log at the copy's position. `item` must be the
+ * SHARD item that begins the copy (BACKUP-4). */
 static enum status copy_begin(struct shard *shard, const struct item *item, struct effects *out) {
     CHECK(backup_copy_stage(shard) == COPY_TAKING);
     if (item->kind != ITEM_SHARD || item->shard.shard != shard->id) return STATUS_CORRUPT;

@@ -1,8 +1,9 @@
-/* shard_log.c: what is confirmed is applied, in the order of the log (STATE-LOG-1); and the own log
- * at recovery.
+/* shard_log.c: the loop that applies confirmed log records in order (STATE-LOG-1), and log replay
+ * during recovery.
  *
- * On a primary the waiter of a position does what its record says; positions without one are
- * applied as a backup applies them.
+ * On a primary, the transaction that appended a COMMIT, PREPARE or COMPLETE record waits for its
+ * position, and finishes its own work when the position is confirmed. Every other record is applied
+ * from its bytes, as on a backup.
  */
 #include "storage/replica/backup.h"
 #include "storage/replica/replica.h"
@@ -11,9 +12,11 @@
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/participant.h"
 
-#define TAIL_BYTES_KEPT   ((size_t)8 << 20)   /* for peers that were away for a moment */
-#define APPLY_RECORDS_MAX 256                 /* a step */
-#define APPLY_BYTES_MAX   ((size_t)256 << 10) /* a step; one record may be longer */
+/* applied log that stays in memory for briefly absent peers */
+#define TAIL_BYTES_KEPT   ((size_t)8 << 20)
+#define APPLY_RECORDS_MAX 256 /* records applied in one step */
+/* bytes applied in one step, unless a single record is longer */
+#define APPLY_BYTES_MAX ((size_t)256 << 10)
 
 /* ---- confirmed positions ---- */
 
@@ -40,8 +43,9 @@ static void log_waiter_notify(struct shard *shard, struct log_waiter *waiter, st
     UNREACHABLE();
 }
 
-/* A record that was confirmed, from its bytes. END: more of it is to be applied, now or when there
- * is room; what has been is passed over the next time (D4). */
+/* Decodes and applies a confirmed record. Returns END if the caller must try again, because the
+ * record is only partly applied or memory is being freed. Applying a change twice is harmless (D4).
+ */
 static enum status shard_log_apply_bytes(struct shard *shard, struct slice bytes) {
     struct record record;
     if (record_decode(bytes, &record) != STATUS_OK) return STATUS_CORRUPT;
@@ -50,8 +54,8 @@ static enum status shard_log_apply_bytes(struct shard *shard, struct slice bytes
     return lacks_room && store_make_room(shard) ? STATUS_END : status;
 }
 
-/* The record at the next position, by its waiter or by its bytes. false: it is not applied yet, or
- * cannot be. */
+/* Applies the record at the next position and notifies its waiter. Returns false if the record
+ * needs more steps or cannot be applied. */
 static bool shard_log_apply_next(struct shard *shard, struct effects *out) {
     CHECK(shard->log.applied < shard->log.confirmed);
     struct shard_log *log = &shard->log;
@@ -59,7 +63,7 @@ static bool shard_log_apply_next(struct shard *shard, struct effects *out) {
     struct log_waiter *waiter = shard_log_waiter_at(shard, position);
     if (waiter == NULL || !waiter_is_of_transaction(waiter)) {
         enum status status = shard_log_apply_bytes(shard, log_tail_record(&log->tail, position));
-        if (status == STATUS_END) { /* in the next step */
+        if (status == STATUS_END) { /* the record continues in the next step */
             redo_reached(shard->store->redo, shard->id, position);
             return false;
         }
@@ -90,10 +94,11 @@ bool shard_log_apply(struct shard *shard, struct effects *out) {
     struct shard_log *log = &shard->log;
     CHECK(log->applied <= log->confirmed && log->confirmed <= log->appended);
     log->is_apply_due = false;
-    if (!backup_follows_log(shard)) return true; /* what a copy brings comes first */
+    /* the copy must be complete before the log is applied */
+    if (!backup_follows_log(shard)) return true;
     if (shard->participants->leaving_committed > 0) return false; /* PARTICIPANT-REPLICA-2 */
-    uint64_t until =
-        MIN(log->confirmed, log->fed); /* what rows hold is in redo, for a checkpoint */
+    /* A checkpoint must not contain a change that the redo log lacks. */
+    uint64_t until = MIN(log->confirmed, log->fed);
     size_t bytes = 0;
     const struct memory *memory = &shard->store->memory;
     uint64_t touched_max = memory->touch_count + shard->store->step_rows;
@@ -106,18 +111,19 @@ bool shard_log_apply(struct shard *shard, struct effects *out) {
     bool has_peers = shard->configured.replica_count > 1 || shard->replication->peer_count > 0;
     log_tail_trim(&log->tail, MIN(log->applied, log->kept), /* REPLICA-GAP-1 */
                   has_peers ? tail_bytes(shard) : 0);
+    /* A long transaction may now log its next part (PARTICIPANT-COMMIT-5). */
     if (bytes > 0 && !list_is_empty(&shard->participants->log_room))
-        store_want_turn_end(shard->store); /* PARTICIPANT-COMMIT-5 */
+        store_want_turn_end(shard->store);
     if (log->applied == until || shard->store->stop_reason != NULL) return true;
     store_want_turn_end(shard->store);
     return false;
 }
 
-/* ---- recovery: the log is there already ---- */
+/* ---- recovery ---- */
 
-/* Replay makes old versions, and rows of dropped tables, as the writers did, and nobody else
- * collects them: what ran must start in the memory that it ran in. While half of the memory is free
- * versions stay: a snapshot may still want them. */
+/* Collects garbage during replay. Replay creates old versions and dropped tables as the original
+ * writers did, and a node must be able to restart in the memory in which it ran. Old versions stay
+ * while half of the memory is free, because a live snapshot may still need them. */
 static void shard_log_recover_collect(struct shard *shard) {
     schema_evict(&shard->schema);
     while (schema_work(&shard->schema, STEP_ROWS_MAX)) {}
@@ -131,7 +137,7 @@ static enum status shard_log_recover_confirmed(struct shard *shard, uint64_t pos
     while (log->applied < log->confirmed) {
         enum status status =
             shard_log_apply_bytes(shard, log_tail_record(&log->tail, log->applied + 1));
-        if (status == STATUS_END) continue; /* a part of it */
+        if (status == STATUS_END) continue; /* the record is only partly applied */
         if (status != STATUS_OK) return status;
         log->applied++;
         shard_log_recover_collect(shard);
@@ -143,7 +149,7 @@ static enum status shard_log_recover_confirmed(struct shard *shard, uint64_t pos
 static void shard_log_recover_reset(struct shard *shard, uint64_t position) {
     shard_forget(shard);
     shard_log_begin_at(shard, position);
-    backup_give_up(shard); /* until a checkpoint behind the copy says otherwise */
+    backup_give_up(shard); /* the replica was receiving a copy that no checkpoint had completed */
 }
 
 enum status shard_log_recover(struct shard *shard, const struct record *record,
@@ -156,7 +162,7 @@ enum status shard_log_recover(struct shard *shard, const struct record *record,
         if (record->position >= log->appended) return STATUS_OK;
         if (record->position < log->applied) return STATUS_CORRUPT;
         log->confirmed = MIN(log->confirmed, record->position);
-        log->fed = record->position; /* redo knows */
+        log->fed = record->position; /* keeps shard_log_cut from logging the cut a second time */
         shard_log_cut(shard, record->position);
         log->fed = log->appended;
         return STATUS_OK;
@@ -164,7 +170,8 @@ enum status shard_log_recover(struct shard *shard, const struct record *record,
     case RECORD_OPENED: return STATUS_OK;
     default: break;
     }
-    if (record->position <= log->appended) return STATUS_OK; /* the checkpoint has it */
+    /* the checkpoint already contains this record */
+    if (record->position <= log->appended) return STATUS_OK;
     if (record->position != log->appended + 1) return STATUS_CORRUPT;
     log_tail_append(&log->tail, bytes);
     log->appended = log->fed = log->kept = log->synced = record->position;

@@ -1,15 +1,17 @@
-/* shard_role.c: the role of a replica: who it is by the configuration, and how a new primary takes
- * over.
+/* shard_role.c: the role of a replica (learner, backup or primary), and the stages of a failover.
  *
- *            +--------------------------- configuration, later term ---------------------------+
- *            v                                                                                 |
- *   idle -> learner -> backup -> equalising -----> restoring ---------> fencing --> primary ---+
- *                                 TERM record       undecided prepares   C as M, F raised
- *                                 kept by all       get versions and     (T9)
- *                                 listed (R4)       locks again (X6)
+ *     +-------------------------- new configuration or later term --------------------------+
+ *     v                                                                                     |
+ *     idle -> learner -> backup -> equalising -> restoring -> fencing -> primary -----------+
  *
- *   - The term and version in force never fall (R2). A step down takes back everything that is not
- *     confirmed.
+ * A new primary passes through three stages before it serves. In `equalising`, it appends a TERM
+ * record and waits until all in-sync replicas have it, which makes their logs equal (R4). This is
+ * the reconciliation of PacificA. In `restoring`, it recreates the row versions and locks of
+ * undecided prepared transactions (X6). In `fencing`, it fetches the snapshot counter as its max
+ * read timestamp, and raises the fence (T9).
+ *
+ * A replica's term and configuration version never decrease (R2). A primary that steps down removes
+ * all unconfirmed changes from its rows.
  */
 #include "storage/log/record.h"
 #include "storage/replica/backup.h"
@@ -20,16 +22,18 @@
 #include "storage/txn/participant.h"
 
 #define FENCE_RETRY_US 20000
-#define FULL_RETRY_US  1000000 /* each time it takes what others could use, for a moment */
+/* long, because each attempt briefly takes memory from other shards */
+#define FULL_RETRY_US 1000000
 
-/* RESTORING without memory: all that may go goes first, some a turn, then it is tried once more. */
+/* When restoring runs out of memory, the shard first frees all garbage over several turns, and then
+ * tries once more. */
 enum takeover_room { ROOM_NOT_WANTED, ROOM_IN_THE_MAKING, ROOM_MADE };
 
 struct takeover {
-    struct list waiting; /* requests, until it has ended (STORAGE-STATE-1) */
+    struct list waiting; /* requests that wait for the end of the failover (STORAGE-STATE-1) */
     struct log_waiter term_waiter;
-    uint64_t fence_asked_us; /* FENCING: 0: not asked */
-    uint64_t full_us;        /* RESTORING: when it found no memory; 0: it has some */
+    uint64_t fence_asked_us; /* when FENCE was last sent, or 0 if none is outstanding */
+    uint64_t full_us;        /* when restoring last failed for lack of memory, or 0 */
     enum takeover_room room;
 };
 
@@ -50,11 +54,12 @@ void shard_role_open(struct shard *shard) {
     list_open(&shard->takeover->waiting);
 }
 
-/* ---- taking over ---- */
+/* ---- failover ---- */
 
 static void shard_step_down(struct shard *shard, struct effects *out) {
     CHECK(shard_leads(shard));
-    LIST_EACH(link, &shard->takeover->waiting) list_remove(link); /* refused with all others */
+    /* participant_step_down refuses them */
+    LIST_EACH(link, &shard->takeover->waiting) list_remove(link);
     leader_check_step_down(shard, out);
     orphan_resolver_step_down(shard);
     system_step_down(shard, out);
@@ -63,7 +68,7 @@ static void shard_step_down(struct shard *shard, struct effects *out) {
     replica_step_down(shard);
     if (list_holds(&shard->takeover->term_waiter.link))
         list_remove(&shard->takeover->term_waiter.link);
-    CHECK(list_is_empty(&shard->log.waiters)); /* everybody took his own out */
+    CHECK(list_is_empty(&shard->log.waiters)); /* each module has removed its own waiters */
     shard->term_position = 0;
     shard->takeover->fence_asked_us = shard->takeover->full_us = 0;
     shard->takeover->room = ROOM_NOT_WANTED;
@@ -91,7 +96,7 @@ static void shard_ask_fence(struct shard *shard, struct effects *out) {
     uint16_t node = store_primary_of(shard->store, SHARD_SYSTEM);
     if (node == 0) return;
     struct message *message = shard_message(shard, MESSAGE_FENCE, node, SHARD_SYSTEM, out);
-    message->header.request_id = 1; /* odd: see shard_on_fenced */
+    message->header.request_id = 1; /* an odd id tells the reply from that of a FETCH */
     message->fence.from_shard = shard->id;
 }
 
@@ -103,8 +108,8 @@ static void shard_fence(struct shard *shard, struct effects *out) {
         shard_ask_fence(shard, out);
 }
 
-/* Some of the undecided prepares. Without memory it waits for some, as long as it takes: rows
- * without their locks cannot be served. */
+/* Restores some undecided prepared transactions. If memory is lacking, the shard retries without a
+ * time limit, because it cannot serve rows whose locks are missing. */
 static void shard_restore(struct shard *shard, struct effects *out) {
     CHECK(shard->role.state == SHARD_RESTORING);
     struct takeover *takeover = shard->takeover;
@@ -124,7 +129,7 @@ static void shard_restore(struct shard *shard, struct effects *out) {
     } else if (status == STATUS_FULL || status == STATUS_BUSY) {
         takeover->full_us = MAX(shard->store->now_us, (uint64_t)1);
         takeover->room = ROOM_NOT_WANTED;
-        store_want_turn_end(shard->store); /* what it took goes */
+        store_want_turn_end(shard->store); /* frees the memory of the failed attempt */
     } else {
         shard->store->stop_reason =
             "the log record of an in-doubt transaction cannot be restored. If a restart does not "
@@ -158,7 +163,7 @@ void shard_on_term_confirmed(struct shard *shard, struct effects *out) {
     shard_restore(shard, out);
 }
 
-/* Who came early is first. */
+/* Completes the failover, and runs the waiting requests in order of arrival. */
 static void shard_serve(struct shard *shard, struct effects *out) {
     CHECK(shard->role.state == SHARD_FENCING);
     machine_move(&shard->role, SHARD_PRIMARY);
@@ -210,7 +215,7 @@ void shard_raise_term(struct shard *shard, uint32_t term, struct effects *out) {
     if (term <= shard->term) return;
     if (shard_leads(shard)) {
         shard_step_down(shard, out);
-        machine_move(&shard->role, SHARD_LEARNER); /* the configuration says what it is */
+        machine_move(&shard->role, SHARD_LEARNER); /* until a configuration assigns the real role */
     }
     shard->term = term;
     shard->version = 0;

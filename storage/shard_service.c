@@ -1,22 +1,25 @@
-/* shard_service.c: what a shard does beside transactions: schema changes, marks, statistics, the
- * horizon, collection.
+/* shard_service.c: a shard's work besides transactions: schema changes, statistics, low watermarks
+ * and garbage collection.
  *
- * A schema change is asked for by meta, enters through the log (V3) and is answered once it is
- * confirmed; a backfill when this replica has finished its own. Meta asks again after a fail-over:
- * what is in force already is answered OK. SCHEMA_AWAIT changes nothing and keeps nobody out: it
- * asks whether the writers of a table that were there at some moment have left.
+ * The controller requests a schema change, and the shard logs it (V3) and replies when the record
+ * is confirmed. For a backfill, it replies when this replica has filled the index. The controller
+ * repeats its request after a failover, so a change that is already in force is answered with OK.
+ * SCHEMA_AWAIT changes nothing and blocks no writer. It only asks whether the table's earlier
+ * writers have finished.
  *
- * A new definition waits for the transactions that have written to its table, and keeps new ones
- * out so that its moment comes. These may hold, in another shard, what the others wait for:
+ * A new table definition waits for the transactions that have written to the table. The table is
+ * closed to new writers meanwhile, so that the change does not starve. A blocked writer may hold a
+ * lock in another shard that the earlier writers need, so the table reopens after a short time:
  *
- *   closed --(CLOSED_US)--> open --(the writers that it waited for have left)--> closed ...
+ *     closed --(CLOSED_US)--> open --(the earlier writers have finished)--> closed ...
  *
- *   (SHARD-SERVICE-1) However long a transaction stays, others are kept out for CLOSED_US. Only
- *       when that was too short again and again it is doubled, so that the change comes in the end.
+ *   (SHARD-SERVICE-1) However long a transaction runs, it keeps new writers out for only CLOSED_US.
+ *       That time doubles only after it has repeatedly been too short, so that the change succeeds
+ *       eventually.
  *
- * Old versions that live snapshots need stay as long as there is memory. When it is short the
- * oldest snapshot ends on this replica: its history begins behind it (V1), what only it needed
- * goes, and who reads at it is told.
+ * Old row versions stay while a live snapshot needs them and memory allows. When memory is short,
+ * the replica raises its history start above the oldest snapshot (V1) and frees the versions that
+ * only this snapshot needed. Reads at that snapshot then fail with STATUS_SNAPSHOT_ENDED.
  */
 #include "storage/replica/backup.h"
 #include "storage/shard.h"
@@ -24,11 +27,12 @@
 
 #define SCHEMA_WAITS_MAX     1024
 #define CLOSED_US            30000u
-#define CLOSED_SHORT_COUNT   8 /* times, before it grows */
+#define CLOSED_SHORT_COUNT   8 /* attempts before CLOSED_US begins to double */
 #define CLOSED_DOUBLINGS_MAX 16u
 #define MEMORY_SHORT_PERCENT 87
-#define GARBAGE_URGENT_SHARE 16 /* more than this part of memory: it is collected faster */
-#define SNAPSHOT_SHARE       64 /* a snapshot that holds less than this part of memory is let be */
+#define GARBAGE_URGENT_SHARE 16 /* Collection speeds up when garbage exceeds 1/16 of the memory. */
+/* Snapshots are not ended while they retain less than 1/64 of the memory. */
+#define SNAPSHOT_SHARE 64
 
 struct schema_wait {
     struct list_link link; /* in schema_waiting */
@@ -38,17 +42,17 @@ struct schema_wait {
     bool is_backfill;
 };
 
-/* The SCHEMA_ALTER that was last told to wait for writers (SHARD-SERVICE-1). */
+/* The last SCHEMA_ALTER that had to wait for the table's writers (SHARD-SERVICE-1). */
 struct closing {
     uint32_t table_id, version;
-    uint32_t count;    /* of times that the table was closed for it */
-    uint64_t until_us; /* it is closed; 0: it is open */
+    uint32_t count;    /* how often the table was closed for this change */
+    uint64_t until_us; /* when the table reopens, or 0 if it is open */
 };
 
 struct service {
-    struct pool schema_waits; /* requests of meta that wait for their record, or a backfill */
+    struct pool schema_waits; /* controller requests that wait for their log record or a backfill */
     struct list schema_waiting;
-    uint32_t awaited_version; /* of the last SCHEMA_AWAIT in this term; 0: there was none */
+    uint32_t awaited_version; /* schema version of the last SCHEMA_AWAIT in this term, or 0 */
     uint16_t awaited_round;
     struct closing closing;
 };
@@ -82,7 +86,9 @@ static void schema_answer(struct shard *shard, const struct message_header *head
     answer->done.status = (uint8_t)status;
 }
 
-/* A round that begins again, for a late request or on another primary, only waits for more. */
+/* Returns BUSY while a transaction that was open at the start of this round has written to the
+ * table and is still open. A late request or a failover restarts the round, which is safe because
+ * it only waits for more transactions. */
 static enum status schema_await(struct shard *shard, const struct put_schema *schema) {
     struct service *service = shard->service;
     if (service->awaited_version != schema->version || service->awaited_round != schema->index_id)
@@ -92,7 +98,8 @@ static enum status schema_await(struct shard *shard, const struct put_schema *sc
     return participant_has_awaited(shard, schema->table_id) ? STATUS_BUSY : STATUS_OK;
 }
 
-/* (SHARD-SERVICE-1) Meta's asking again is the clock. */
+/* Returns whether the table stays closed to new writers (SHARD-SERVICE-1). It needs no timer,
+ * because the controller keeps repeating its request. */
 static bool schema_stays_closed(struct shard *shard, const struct put_schema *schema) {
     struct closing *closing = &shard->service->closing;
     uint64_t now_us = shard->store->now_us;
@@ -171,7 +178,7 @@ void shard_service_step_down(struct shard *shard, struct effects *out) {
     }
 }
 
-/* Backfills that are done, or stuck (ROWS-SCHEMA-4). */
+/* Replies to the backfill requests that have finished or have run out of memory (ROWS-SCHEMA-4). */
 static void schema_waits_check(struct shard *shard, struct effects *out) {
     LIST_EACH(link, &shard->service->schema_waiting) {
         struct schema_wait *wait = CONTAINER_OF(link, struct schema_wait, link);
@@ -194,7 +201,8 @@ struct fragment_horizon shard_horizon(const struct shard *shard) {
     return horizon;
 }
 
-/* false: it would not help, or need not. */
+/* Gives up the oldest snapshot if memory is short and snapshots retain enough of it. Returns
+ * whether it did. */
 static bool shard_end_snapshot(struct shard *shard) {
     const struct memory *memory = &shard->store->memory;
     uint64_t share_bytes = (uint64_t)memory->page_count * MEMORY_PAGE_BYTES / SNAPSHOT_SHARE;
@@ -207,7 +215,7 @@ static bool shard_end_snapshot(struct shard *shard) {
 }
 
 static void shard_collect(struct shard *shard) {
-    /* A learner's copy brings rows out of order: deletions stay until it has ended. */
+    /* A copy delivers rows out of log order, so tombstones must stay until it is complete. */
     bool may_collect = shard->horizon.complete_below > 0 && backup_follows_log(shard);
     if (!shard->is_collect_due || !may_collect) return;
     const struct fragment_horizon horizon = shard_horizon(shard);
@@ -240,7 +248,8 @@ bool shard_make_room(struct shard *shard) {
 }
 
 void shard_work(struct shard *shard, struct effects *out) {
-    /* What is taken back in pieces has no transaction that keeps its tables awake. */
+    /* A former primary's pending versions have no transaction that keeps their tables loaded, so
+     * eviction waits until they are gone. */
     if (participant_has_left(shard)) schema_evict(&shard->schema);
     if (schema_work(&shard->schema, shard->store->step_rows / 2 + 1))
         store_want_turn_end(shard->store);
@@ -278,16 +287,17 @@ void shard_on_statistics(struct shard *shard, const struct message *message, str
                                        .sample_rows = buffer_slice(&rows)};
 }
 
-/* Copies the live snapshots of `news` and returns how many it has kept. A snapshot that an earlier
- * horizon has left out may have lost versions, so it never returns (V1). It can be listed again
- * when a SQL daemon that was declared dead goes on reporting it. `kept` may be the earlier list. */
+/* Copies the live snapshots from `news` to `kept`, and returns their number. It skips a snapshot
+ * that an earlier horizon has omitted, because its versions may be gone (V1). Such a snapshot can
+ * reappear when a SQL daemon that was declared dead keeps reporting it. `kept` may be the earlier
+ * horizon's own array. */
 static uint32_t horizon_keep_live(const struct fragment_horizon *earlier, struct slice news,
                                   uint64_t *kept) {
     uint32_t count = 0, at = 0;
     uint64_t last = 0;
     for (size_t i = 0; i < news.size; i += sizeof(uint64_t)) {
         uint64_t snapshot = load_le64(news.data + i);
-        if (snapshot <= last) continue; /* the list should be rising */
+        if (snapshot <= last) continue; /* the list must be in ascending order */
         last = snapshot;
         if (snapshot < earlier->complete_below) {
             while (at < earlier->snapshot_count && earlier->snapshots[at] < snapshot) at++;
@@ -303,7 +313,7 @@ void shard_on_horizon(struct shard *shard, const struct message *message) {
     struct chunk_source *source = shard->store->options.source;
     uint32_t count = (uint32_t)(horizon->snapshots.size / 8), capacity = shard->horizon_capacity;
     if (horizon->snapshots.size % 8 != 0) return;
-    if (horizon->complete_below < shard->horizon.complete_below) return; /* late */
+    if (horizon->complete_below < shard->horizon.complete_below) return; /* an outdated message */
     if (horizon->complete_below > TIMESTAMP_MAX) return;
     uint64_t *snapshots = (uint64_t *)(uintptr_t)shard->horizon.snapshots;
     if (count > capacity) {
@@ -332,7 +342,7 @@ void shard_on_low_watermark(struct shard *shard, const struct message *message,
     if (!outcome_low_watermark_is_newer(&shard->outcomes, low_watermark->incarnation,
                                         low_watermark->low_watermark, exception_count))
         return;
-    replica_append(shard, &record, out); /* replicas forget alike */
+    replica_append(shard, &record, out); /* so that all replicas forget the same outcomes */
 }
 
 void shard_end_incarnations(struct shard *shard, const struct cluster_configuration *configuration,
@@ -343,11 +353,12 @@ void shard_end_incarnations(struct shard *shard, const struct cluster_configurat
         bool is_open = participant_has_daemon(shard, incarnation);
         if (!is_open && !outcome_knows_daemon(&shard->outcomes, incarnation)) continue;
         participant_on_daemon_gone(shard, incarnation, out);
-        if (is_open) continue; /* its orphans first (X5) */
+        if (is_open) continue; /* its prepared transactions must be resolved first (X5) */
         struct record record = {.kind = RECORD_ENDED, .ended = {incarnation, 0}};
         replica_append(shard, &record, out);
     }
-    uint64_t cursor = 0; /* OUTCOME-2 */
+    /* Forget the incarnations that the controller no longer lists (OUTCOME-2). */
+    uint64_t cursor = 0;
     const struct outcome_daemon *daemon;
     while ((daemon = outcome_daemon_next(&shard->outcomes, &cursor)) != NULL) {
         if (daemon->state != OUTCOME_DAEMON_ENDED) continue;

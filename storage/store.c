@@ -1,18 +1,18 @@
-/* store.c: the machine of a storage node: its shards, their log, checkpoints, and the node's
- * agent.
+/* store.c: the state machine of a storage daemon, which drives its shards, redo log, checkpoints
+ * and agent.
  *
- *   event -> agent | a shard | redo, checkpoint, recovery -> what moved on disk -> shards
- *         -> effects
+ *     event -> agent | one shard | redo, checkpoint, recovery -> disk progress to shards -> effects
  *
- *   (STORE-1) While messages of a turn come in, records are only collected. The deadline at `now`
- *       that they ask for is the end of the turn: shards finish their batches, the log is flushed,
- *       appends and rounds leave (D2).
- *   (STORE-2) Shards hear of the disk only when the written or synced place of the log has moved.
- *   - Whatever must end the process is noted in stop_reason by who finds it; the step ends with
- *     STOP.
- *   (STORE-3) A request that finds nobody (the disk is still being read, an earlier life of the
- *       node is meant, the shard is not heard of yet) is refused: who waits on an open connection
- *       would wait for ever.
+ *   (STORE-1) While the messages of a turn arrive, log records are only collected. At the end of
+ *       the turn, the shards send their batches and the log is flushed once. This is group commit
+ *       without a timer (D2).
+ *   (STORE-2) Shards are notified of the disk only when the log's written or synced LSN has
+ *       advanced.
+ *   (STORE-3) The store refuses a request that no shard can take, because it is recovering, the
+ *       request names another incarnation, or the shard is unknown. Without a refusal, the sender
+ *       would wait forever on an open connection.
+ *
+ * Code that finds a fatal error sets stop_reason, and the step then ends with a STOP effect.
  */
 #include "storage/store_private.h"
 
@@ -26,15 +26,15 @@
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/participant.h"
 
-#define STEP_FREED          2  /* cells of a row of work that are given back in its step */
-#define MEMORY_ROWS_PERCENT 90 /* of memory_bytes: then who asks for more is told FULL */
+#define STEP_FREED          2 /* allocations that a step may free for each row of its work budget */
+#define MEMORY_ROWS_PERCENT 90 /* of memory_bytes; writes that need more fail with STATUS_FULL */
 
 struct checkpoint_scan {
     struct store *store;
     struct arena scan_arena;
-    struct shard_items *items; /* of the shard at hand */
+    struct shard_items *items; /* the scan of the current shard */
     uint32_t shard_index;
-    bool is_head_done; /* the store's own items */
+    bool is_head_done; /* the store's own REVISION item is written */
     bool is_open;
 };
 
@@ -103,7 +103,7 @@ void store_close(struct store *store) {
         agent_close(&store->agent);
         memory_close(&store->common.memory);
     }
-    arena_close(&arena); /* the store itself lives there */
+    arena_close(&arena); /* the store itself lives in this arena */
 }
 
 /* ---- shards ---- */
@@ -134,14 +134,15 @@ bool store_make_room(struct shard *shard) {
     const struct store *store = CONTAINER_OF(shard->store, struct store, common);
     for (uint32_t i = 0; i < store->shard_count; i++) {
         struct shard *other = store->shards[i];
-        /* What a copy brings keeps its deletions until it has ended. */
+        /* A shard that is receiving a copy must keep its tombstones until the copy is complete. */
         bool may_collect = !store->common.is_recovered || backup_follows_log(other);
         if (other != shard && may_collect && shard_make_room(other)) return true;
     }
     return false;
 }
 
-/* (ROWS-MEMORY-6) The nodes of a group hold the same shards, and each may lead some. */
+/* Counts the other nodes of the group. Each may lead some shards and accept rows that this node
+ * must also store, so the memory reserve depends on their number (ROWS-MEMORY-6). */
 static void store_count_peers(struct store *store, uint16_t group) {
     const struct cluster_configuration *configuration = store->common.configuration;
     uint32_t peer_count = 0;
@@ -178,7 +179,8 @@ void store_on_peer(struct store *store, const struct peer *peer, struct effects 
 
 /* ---- checkpoints ---- */
 
-/* The store's own items, then one shard after the other. */
+/* Supplies the next items of a checkpoint: first the store's own, and then those of each shard in
+ * turn. */
 static enum status checkpoint_next(void *context, struct buffer *items, size_t bytes) {
     CHECK(((struct checkpoint_scan *)context)->is_open);
     struct checkpoint_scan *scan = context;
@@ -294,7 +296,7 @@ static void store_recover(struct store *store, const struct event *event, struct
 
 /* ---- steps ---- */
 
-/* STORE-3 */
+/* Refuses a request that no shard can take (STORE-3). */
 static void store_refuse(const struct message *message, struct effects *out) {
     uint8_t kind = refusal_kind_of(message);
     if (kind == 0 || message->header.from_node == 0) return;
@@ -322,7 +324,7 @@ static void store_on_message(struct store *store, const struct message *message,
     if (shard_leads(shard)) participant_run(shard, out);
 }
 
-/* STORE-2 */
+/* Tells every shard how far the disk has stored its log, if the redo log has advanced (STORE-2). */
 static void store_on_log_moved(struct store *store, struct effects *out) {
     CHECK(redo_written_lsn(store->common.redo) >= store->written_lsn);
     uint64_t written = redo_written_lsn(store->common.redo),
@@ -348,11 +350,11 @@ static void store_on_disk_done(struct store *store, const struct event *event,
             replica_on_log_read(store->shards[i], out);
         return;
     case DISK_TAG_CHECKPOINT: store_drive_checkpoint(store, event, out); return;
-    case DISK_TAG_RECOVERY: return; /* recovery is over: an answer that nobody waits for */
+    case DISK_TAG_RECOVERY: return; /* a late completion from the finished recovery */
     }
 }
 
-/* STORE-1 */
+/* Runs the timers that are due and, at the end of a turn, flushes the log (STORE-1). */
 static void store_on_deadline(struct store *store, const struct event *event, struct effects *out) {
     bool is_turn_end = store->common.is_turn_end_wanted;
     store->common.is_turn_end_wanted = false;
@@ -384,7 +386,7 @@ static void store_step_recovered(struct store *store, const struct event *event,
     case EVENT_MESSAGE: store_on_message(store, event->message, out); break;
     case EVENT_DISK_DONE: store_on_disk_done(store, event, out); break;
     case EVENT_DEADLINE: store_on_deadline(store, event, out); break;
-    case EVENT_STORE_DONE: UNREACHABLE(); /* storage asks nothing of the configuration store */
+    case EVENT_STORE_DONE: UNREACHABLE(); /* a storage daemon never uses the configuration store */
     }
     store_on_log_moved(store, out);
     for (uint32_t i = 0; i < store->shard_count; i++) {
@@ -399,7 +401,7 @@ void store_step(struct store *store, const struct event *event, struct effects *
     CHECK(event->now_us >= store->common.now_us);
     store->common.now_us = event->now_us;
     if (event->kind == EVENT_MESSAGE) store->common.busy_percent = event->busy_percent;
-    if (store->common.stop_reason != NULL) return; /* it has said so */
+    if (store->common.stop_reason != NULL) return; /* an earlier step has already emitted STOP */
     if (store->common.is_recovered) {
         store_step_recovered(store, event, out);
     } else if (event->kind == EVENT_MESSAGE) {
@@ -412,7 +414,7 @@ void store_step(struct store *store, const struct event *event, struct effects *
     if (store->common.stop_reason != NULL) effects_stop(out, store->common.stop_reason);
 }
 
-/* ---- looking in ---- */
+/* ---- status ---- */
 
 static void shard_describe(const struct shard *shard, struct json_builder *shards) {
     const struct shard_log *log = &shard->log;

@@ -1,4 +1,5 @@
-/* storage/store_private.h: a store from inside: its shards, and what works for all of them. */
+/* storage/store_private.h: the internal structure of a store, shared by store.c, agent.c and
+ * inspect.c. */
 #ifndef STORAGE_STORE_PRIVATE_H
 #define STORAGE_STORE_PRIVATE_H
 
@@ -9,22 +10,23 @@ struct recovery;
 struct checkpoint_scan;
 
 struct store {
-    struct store_common common; /* what its shards know of it */
+    struct store_common common; /* the part of the store that its shards can see */
     struct agent agent;
-    struct shard *shards[SHARDS_MAX]; /* by rising id */
+    struct shard *shards[SHARDS_MAX]; /* sorted by shard id */
     uint32_t shard_count;
-    uint64_t written_lsn, synced_lsn; /* of the last look: shards are told when they have moved */
+    uint64_t written_lsn, synced_lsn; /* the redo log's progress as last reported to the shards */
     struct checkpoint_scan *checkpoint_scan;
-    struct recovery *recovery; /* until it is done */
+    struct recovery *recovery; /* NULL once recovery has finished */
 };
 
-/* The shard of that id, opened if it is not there. NULL: too many. */
+/* Returns the shard with this id, and creates it if necessary. Returns NULL if the store has too
+ * many shards. */
 struct shard *store_shard_take(struct store *store, uint16_t id);
-/* A configuration is in force: shards open, and take their roles. */
+/* Opens the shards that a new configuration assigns to this node, and updates the role of each. */
 void store_on_configuration(struct store *store, const struct cluster_configuration *configuration,
                             struct effects *out);
 void store_on_peer(struct store *store, const struct peer *peer, struct effects *out);
-/* NULL: not one of this store. */
+/* Returns the shard with this id, or NULL if this store has none. */
 struct shard *store_shard(const struct store *store, uint16_t id);
 
 #endif

@@ -1,8 +1,10 @@
-/* backup.c: keeping and applying what the primary sends. See backup.h.
+/* backup.c: receiving log records and copies from the primary. The invariants are in backup.h.
  *
- *   APPEND: does the record before the first one agree? -> cut what does not -> append -> (disk)
- *           -> CONFIRM
- *   What the APPEND reports confirmed, and what is known to agree, is applied.
+ *     APPEND -> check the preceding record -> truncate a conflicting suffix -> append
+ *            -> disk write -> CONFIRM
+ *
+ * Each APPEND also carries the primary's confirmed position. The replica applies its log up to
+ * there, as far as it is known to match the primary's log.
  */
 #include "storage/replica/backup.h"
 
@@ -60,7 +62,7 @@ void backup_join_again(struct shard *shard) {
     if (following->join_sent_us != following->joined_us) backup_join_anew(shard);
 }
 
-#define COPY_FULL_US 10000000 /* before a copy that found no memory is asked for again */
+#define COPY_FULL_US 10000000 /* delay before a copy that ran out of memory is requested again */
 
 static struct confirm *backup_answer(struct shard *shard, enum status status, struct effects *out) {
     struct following *following = shard->following;
@@ -77,7 +79,7 @@ static size_t backup_tail_bytes_max(const struct shard *shard) {
     return bytes == 0 ? BACKUP_TAIL_BYTES_MAX : (size_t)4 * bytes;
 }
 
-/* BACKUP-3 */
+/* Returns the highest position that this replica may confirm (BACKUP-3). */
 static uint64_t backup_held(const struct shard *shard) {
     const struct shard_log *log = &shard->log;
     uint64_t held = MIN(log->kept, shard->following->matched);
@@ -102,7 +104,8 @@ void backup_on_kept(struct shard *shard, struct effects *out) {
     if (held > shard->following->confirm_sent) backup_confirm(shard, held, out);
 }
 
-/* Where the logs may agree when the record at `position` does not. */
+/* Returns the last position at which the logs may still agree, given that they differ at
+ * `position`. It skips the whole conflicting term. */
 static uint64_t backup_agree_at_most(const struct shard *shard, uint64_t position) {
     const struct shard_log *log = &shard->log;
     if (position > log->appended) return log->appended;
@@ -117,7 +120,8 @@ static void backup_cut(struct shard *shard, uint64_t position) {
     shard->following->matched = MIN(shard->following->matched, position);
 }
 
-/* Appends the records that are not there; false: the bytes are no records. */
+/* Appends the records that the log lacks, and truncates conflicting ones. Returns false if the
+ * message is malformed or conflicts with a confirmed record. */
 static bool backup_take_records(struct shard *shard, const struct append *append) {
     CHECK(append->first_position > 0);
     struct slice stream = append->records, bytes;
@@ -129,7 +133,7 @@ static bool backup_take_records(struct shard *shard, const struct append *append
             record.term > shard->term)
             return false;
         if (position <= shard->log.appended) {
-            if (shard_log_term(shard, position) == record.term) continue; /* it came before */
+            if (shard_log_term(shard, position) == record.term) continue; /* a duplicate */
             if (position <= shard->log.confirmed) return false;           /* BACKUP-2 */
             backup_cut(shard, position - 1);
         }
@@ -139,7 +143,8 @@ static bool backup_take_records(struct shard *shard, const struct append *append
     return stream.size == 0;
 }
 
-/* The primary that is followed from now on. */
+/* Makes the message's sender the current primary, and forgets what was agreed with the previous
+ * one. */
 static void backup_follow(struct shard *shard, const struct message *message) {
     CHECK(message->header.from_node != shard->store->options.node);
     struct following *following = shard->following;
@@ -155,7 +160,8 @@ static void backup_follow(struct shard *shard, const struct message *message) {
     following->confirm_sent = 0;
 }
 
-/* A copy's rows are of one moment now: they may be kept. */
+/* Once the log is applied up to the newest copied row, the rows are consistent and a checkpoint can
+ * save them. */
 void backup_on_applied(struct shard *shard) {
     struct following *following = shard->following;
     if (following->copy_stage != COPY_FILLING || shard->log.applied < shard->log.reach) return;
@@ -164,7 +170,7 @@ void backup_on_applied(struct shard *shard) {
     following->copy_checkpoint = store_checkpoint_next(shard->store);
 }
 
-/* BACKUP-5 */
+/* Returns whether this JOINED is the first reply to the latest JOIN (BACKUP-5). */
 static bool backup_awaits(const struct shard *shard, const struct message *joined) {
     const struct following *following = shard->following;
     uint64_t request_id = joined->header.request_id;
@@ -191,7 +197,8 @@ void backup_on_append(struct shard *shard, const struct message *message, struct
         return;
     }
     if (append->first_position == 0 || shard->role.state == SHARD_IDLE) return;
-    CHECK(message->header.term <= shard->term); /* backup_brings_term */
+    /* the caller has raised the term (backup_brings_term) */
+    CHECK(message->header.term <= shard->term);
     backup_follow(shard, message);
     if (shard_leads(shard) || !backup_follows_log(shard)) return;
     following->round = MAX(following->round, append->round);
@@ -245,7 +252,7 @@ void backup_on_joined(struct shard *shard, const struct message *message) {
     }
     if (joined->cut_position < following->matched) return; /* BACKUP-5 */
     if (joined->cut_position < shard->log.confirmed || joined->cut_position > shard->log.appended) {
-        backup_give_up(shard); /* what it has applied never was: start over with a copy */
+        backup_give_up(shard); /* the logs have diverged, so only a copy can repair this replica */
         return;
     }
     shard_log_cut(shard, joined->cut_position);
@@ -268,13 +275,13 @@ bool backup_wants_part(struct shard *shard, const struct message *message, struc
     struct following *following = shard->following;
     if (shard->role.state != SHARD_LEARNER || following->copy_stage != COPY_TAKING) return false;
     if (message->header.term != shard->term) return false;
-    /* BACKUP-5: of an earlier copy */
+    /* Ignore the parts of an earlier copy (BACKUP-5). */
     if (message->header.request_id != following->joined_us) return false;
     following->heard_us = shard->store->now_us;
     if (copy->part_number == following->copy_part + 1) return true;
     struct message *copied = shard_answer(shard, message, MESSAGE_COPIED, out);
     copied->copied.part_number = MIN(copy->part_number, following->copy_part);
-    return false; /* repeated, or one is missing */
+    return false; /* the part is a duplicate, or an earlier one was lost */
 }
 
 void backup_on_part(struct shard *shard, const struct message *message, enum status status,
@@ -283,8 +290,8 @@ void backup_on_part(struct shard *shard, const struct message *message, enum sta
     CHECK(following->copy_stage == COPY_TAKING);
     backup_answer_part(shard, message, status, out);
     if (status != STATUS_OK) {
-        backup_give_up(shard);       /* asks again */
-        if (status == STATUS_FULL) { /* later: the next copy would end alike */
+        backup_give_up(shard);       /* starts over with a new copy */
+        if (status == STATUS_FULL) { /* wait first, because an immediate retry would fail too */
             following->join_sent_us = MAX(shard->store->now_us, (uint64_t)1);
             following->heard_us = shard->store->now_us + COPY_FULL_US;
         }
@@ -298,25 +305,27 @@ void backup_on_part(struct shard *shard, const struct message *message, enum sta
     backup_on_applied(shard);
 }
 
-/* ---- time ---- */
+/* ---- checkpoints and deadlines ---- */
 
 void backup_on_checkpoint(struct shard *shard, struct effects *out) {
     struct following *following = shard->following;
     if (following->copy_stage != COPY_KEEPING) return;
     if (store_checkpoint_count(shard->store) < following->copy_checkpoint) {
-        store_want_checkpoint(shard->store); /* one that counted was abandoned for another copy */
+        /* the awaited checkpoint was abandoned for another shard's copy */
+        store_want_checkpoint(shard->store);
         return;
     }
     following->copy_stage = COPY_WHOLE; /* BACKUP-4 */
     following->heard_us = shard->store->now_us;
-    following->confirm_sent = 0; /* it counts now */
+    /* confirm everything again, because only now may the primary count it */
+    following->confirm_sent = 0;
     following->is_confirm_owed = true;
     if (!shard_leads(shard)) backup_on_kept(shard, out);
 }
 
-/* When it asks to join (again). A whole copy is not asked for again while its checkpoint is made,
- * however silent an idle primary is: the next copy would begin that checkpoint anew, and so on for
- * ever. */
+/* Returns when a learner sends its next JOIN. It sends none while the checkpoint of its copy is
+ * being written, even if an idle primary is silent. Otherwise each new copy would restart that
+ * checkpoint, and none would finish. */
 static uint64_t backup_join_at(const struct shard *shard) {
     const struct following *following = shard->following;
     if (shard->role.state != SHARD_LEARNER) return UINT64_MAX;

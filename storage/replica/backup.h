@@ -1,22 +1,25 @@
-/* storage/replica/backup.h: the other side of replication: a replica keeps what its primary sends
- * and applies what the primary reports confirmed (R3).
+/* storage/replica/backup.h: the receiving side of replication. A backup or learner stores the
+ * primary's log records, and applies those that the primary reports as confirmed (R3).
  *
- *   (BACKUP-1) An APPEND of an older (term, version) is refused with OLD_TERM (R2). One whose
- *       previous record is not ours is answered CORRUPT with the last position that may agree; the
- *       primary goes back.
- *   (BACKUP-2) A record at or below `confirmed` is never cut; one above may be, by a primary of a
- *       later term.
- *   (BACKUP-3) Positions are confirmed when this disk keeps them, and no further than the log is
- *       known to agree with the primary's; a round without records is confirmed at once. While much
- *       that is confirmed is not in the rows yet, only what is in them is: so nobody sends more
- *       than can be applied, and the tail is bounded.
- *   (BACKUP-4) A copy replaces everything; it counts only once its rows are of one moment and a
- *       checkpoint that began then is published (enum copy_stage).
- *   (BACKUP-6) Who takes a copy has nothing: what was here goes first, some a step, and the log on
- *       disk with the last of it. Who hears only then that he needs one asks again when he is
- *       empty.
- *   (BACKUP-5) Only the latest JOIN's answer counts, once; and it never cuts what came from the
- *       same primary since, which may be confirmed already.
+ *   (BACKUP-1) A replica refuses an APPEND of an older term with OLD_TERM (R2). If its log does not
+ *       contain the record that precedes the APPEND, it answers CORRUPT with the last position at
+ *       which the logs may agree, and the primary resends from there. This is Raft's log matching
+ *       check.
+ *   (BACKUP-2) A record at or below `confirmed` is never truncated. A primary of a later term may
+ *       truncate records above it.
+ *   (BACKUP-3) A replica confirms a position when its disk has stored it and its log is known to
+ *       match the primary's up to there. It answers an APPEND without records at once. A replica
+ *       with a large backlog confirms only what it has applied, which slows the primary and bounds
+ *       the log in memory.
+ *   (BACKUP-4) A full copy replaces all data of the replica. The replica confirms nothing until the
+ *       copied rows are consistent and a checkpoint that began after that moment is published (enum
+ *       copy_stage).
+ *   (BACKUP-5) A learner accepts only the reply to its latest JOIN, and only once. That reply never
+ *       truncates records that the same primary has sent since, because they may already be
+ *       confirmed.
+ *   (BACKUP-6) A replica must be empty before it receives a copy. It frees its rows over several
+ *       steps and resets its log on disk last. If the reply to its JOIN announces a copy while it
+ *       still has data, it empties itself and joins again.
  */
 #ifndef STORAGE_REPLICA_BACKUP_H
 #define STORAGE_REPLICA_BACKUP_H
@@ -25,60 +28,66 @@
 #include "storage/state/state.h"
 #include "wire/step.h"
 
-#define BACKUP_JOIN_US        300000             /* a learner that hears nothing asks again */
-#define BACKUP_TAIL_BYTES_MAX ((size_t)32 << 20) /* then what is to be applied comes first */
+#define BACKUP_JOIN_US 300000 /* a learner repeats JOIN after this much silence */
+/* above this backlog, only applied records are confirmed (BACKUP-3) */
+#define BACKUP_TAIL_BYTES_MAX ((size_t)32 << 20)
 
-/* The primary that this replica follows. */
+/* A backup's or learner's replication state towards its current primary. */
 struct following {
-    uint16_t node; /* 0: none heard of */
+    uint16_t node; /* the primary's node, or 0 if no primary has contacted this replica */
     uint32_t incarnation, term;
-    uint64_t confirm_sent; /* last held_position that it was told */
+    uint64_t confirm_sent; /* the last held_position that was sent to the primary */
     uint64_t heard_us;
-    uint64_t matched; /* the log agrees with its log up to here, in this term */
-    uint64_t round;   /* last round heard of (T10) */
+    uint64_t matched; /* the log is known to match this primary's log up to here */
+    uint64_t round;   /* the last leader check round that the primary has announced (T10) */
     bool is_confirm_owed;
-    uint64_t join_sent_us; /* learner: 0: not asked */
-    uint64_t joined_us;    /* the join_sent_us that was answered last (BACKUP-5) */
+    /* when JOIN was last sent, which is also its request id; 0 means that one is due */
+    uint64_t join_sent_us;
+    uint64_t joined_us; /* the request id of the last JOIN that was answered (BACKUP-5) */
     enum copy_stage copy_stage;
-    uint64_t copy_part;       /* last part taken */
-    uint64_t copy_checkpoint; /* KEEPING: this many published checkpoints make it whole */
+    uint64_t copy_part; /* the number of the last copy part that was applied */
+    /* in COPY_KEEPING, the count of published checkpoints that completes the copy */
+    uint64_t copy_checkpoint;
 };
 
 struct following *backup_open(struct shard *shard);
-/* The disk is read again from the start: what was found before counts no more. */
+/* Resets the replication state, because recovery starts over from another checkpoint. */
 void backup_forget(struct shard *shard);
-/* This replica leads: it follows nobody. */
+/* Resets the replication state when this replica becomes the primary. */
 void backup_take_over(struct shard *shard);
-/* Whether what is here counts (BACKUP-4). */
+/* Returns whether the replica's data is complete, which it is not at any stage of a copy
+ * (BACKUP-4). */
 bool backup_is_whole(const struct shard *shard);
 enum copy_stage backup_copy_stage(const struct shard *shard);
-/* Whether its rows follow the log: not while they go or a copy brings others. */
+/* Returns whether log records may be applied. They may not while the rows are being discarded or
+ * copied. */
 bool backup_follows_log(const struct shard *shard);
-/* What is here does not count any more: a copy is asked for once it is gone (BACKUP-6). */
+/* Starts to discard the replica's data. The replica requests a copy when it is empty (BACKUP-6). */
 void backup_give_up(struct shard *shard);
 void backup_on_emptied(struct shard *shard);
-/* A learner again: it asks at once. */
+/* Makes a learner send a new JOIN at once. */
 void backup_join_anew(struct shard *shard);
-/* What it asked for and got no answer to may be had now (REPLICA-6). */
+/* Repeats an unanswered JOIN at once. The primary ignores some JOINs while the node's earlier
+ * incarnation is in sync (REPLICA-6). */
 void backup_join_again(struct shard *shard);
 
-/* An APPEND or JOINED of a later term than the configuration has told us of: it is in force all the
- * same, and raised before the message is handed on (R2). */
+/* Returns whether an APPEND or JOINED message carries a later term that this replica must adopt.
+ * The caller raises the term before it handles the message (R2). */
 bool backup_brings_term(const struct shard *shard, const struct message *message);
 void backup_on_append(struct shard *shard, const struct message *message, struct effects *out);
 void backup_on_joined(struct shard *shard, const struct message *message);
-/* Whether this COPY is the part that comes next; another one is answered. Its items are applied by
- * who asks, and backup_on_part hears how it went. */
+/* Returns whether this COPY message is the next expected part. If so, the caller applies its items
+ * and reports the result to backup_on_part. A part that is out of order is answered here. */
 bool backup_wants_part(struct shard *shard, const struct message *message, struct effects *out);
 void backup_on_part(struct shard *shard, const struct message *message, enum status status,
                     struct effects *out);
-/* More of the log is in the rows. */
+/* Advances a copy to COPY_KEEPING if enough of the log has been applied. */
 void backup_on_applied(struct shard *shard);
-/* Own disk keeps more: the primary hears of it. */
+/* Sends a CONFIRM to the primary if the local disk has stored more of the log. */
 void backup_on_kept(struct shard *shard, struct effects *out);
-/* A checkpoint was published: a copy may be whole now (BACKUP-4). */
+/* Completes a copy if the checkpoint that it waits for has been published (BACKUP-4). */
 void backup_on_checkpoint(struct shard *shard, struct effects *out);
-/* A learner asks its primary for the log: at start, when the primary changed, and again in time. */
+/* Sends JOIN, which asks the primary for the log records that this learner lacks. */
 void backup_join(struct shard *shard, struct effects *out);
 void backup_on_deadline(struct shard *shard, struct effects *out);
 uint64_t backup_deadline(const struct shard *shard);

@@ -1,18 +1,19 @@
-/* storage/replica/copy.h: one full copy of a shard, from its primary to a learner: all its states.
+/* storage/replica/copy.h: the states of a full copy of a shard from its primary to a learner.
  *
- *   primary: enum replica_state                        learner: enum copy_stage
+ *     primary: enum replica_state                     learner: enum copy_stage
  *
- *                                                      LEAVING  nothing here counts; it goes
- *                                      <-- JOIN --     HOLLOW   nothing is here
- *   COPYING   rows are read, some a    -- COPY -->     TAKING   parts come in; the log is not
- *             turn; the log is kept    <-- COPIED --            applied meanwhile
- *   CATCHING  `base` is not kept there -- APPEND -->   FILLING  the log goes on to log.reach
- *             yet                                      KEEPING  a checkpoint of that is published
- *   REQUIRED                           <-- CONFIRM --  WHOLE
+ *                                                     LEAVING  discards its old data
+ *                                    <-- JOIN --      HOLLOW   is empty
+ *     COPYING   sends the rows and   -- COPY -->      TAKING   stores the rows
+ *               retains its log      <-- COPIED --
+ *     CATCHING  sends the log        -- APPEND -->    FILLING  applies the log up to log.reach
+ *                                                     KEEPING  writes a checkpoint
+ *     REQUIRED                       <-- CONFIRM --   WHOLE
  *
- * A copy is fuzzy: its rows are of one moment only when the log behind it has been applied up to
- * the newest of them. It is of use only once a checkpoint that began then is published: until then
- * nothing is confirmed, and after a crash this replica has nothing (redo_reset).
+ * A copy is fuzzy, because commits continue while it is read. Its rows are consistent only when the
+ * log has been applied up to the newest copied row. They are durable only when a checkpoint that
+ * began after that is published. Until then the learner confirms nothing, and a crash leaves it
+ * empty (redo_reset).
  */
 #ifndef STORAGE_REPLICA_COPY_H
 #define STORAGE_REPLICA_COPY_H
@@ -20,20 +21,22 @@
 #include "base/arena.h"
 #include "base/bytes.h"
 
-/* The learner's side. What it has counts when it is WHOLE; the order is that of a copy's life. */
+/* The learner's side of a copy, in the order of the stages. The replica's data is usable only in
+ * COPY_WHOLE. */
 enum copy_stage { COPY_WHOLE, COPY_LEAVING, COPY_HOLLOW, COPY_TAKING, COPY_FILLING, COPY_KEEPING };
 
 struct shard_items;
 
-/* The primary's side, while its peer is COPYING. */
+/* The primary's side of a copy, while the peer is REPLICA_COPYING. */
 struct replica_copy {
-    struct arena *arena;      /* dies with the copy; NULL: none */
-    struct shard_items *scan; /* of the rows, in the arena; NULL: not begun */
-    uint64_t position;        /* the log behind it follows the copy */
-    uint64_t part_read;       /* the last one read; `part` is to be sent when it is above sent */
+    struct arena *arena;      /* freed when the copy ends; NULL if there is no copy */
+    struct shard_items *scan; /* the scan over the shard, or NULL before the first part */
+    uint64_t position;        /* the learner gets the log after this position once the copy ends */
+    /* number of the last part read; `part` is unsent while this exceeds part_sent */
+    uint64_t part_read;
     uint64_t part_sent, part_kept;
-    struct slice part; /* in the memory of the step that read it */
-    bool is_read;      /* all of it: part_read is the last part */
+    struct slice part; /* valid only during the step that read it */
+    bool is_read;      /* whether part_read is the final part */
 };
 
 #endif

@@ -1,15 +1,20 @@
-/* gap.c: how does a peer get what the tail has not any more?
+/* gap.c: catch-up from the primary's redo log on disk, for a peer that needs records which are no
+ * longer in memory.
  *
- *   positions:  | .... only in the own log .... | tail, in memory .... appended |
- *                 a reader: pieces of the disk    replica_send
+ *     positions:  | .... only on disk .... | in the in-memory tail .... appended |
+ *                   sent by gap_send         sent by replica_send
  *
- * A reader (storage/log/redo.h) gives the shard's records, a piece of the disk at a time; they
- * leave as APPENDs like any others. Where the tail begins, reading ends.
- *   (REPLICA-GAP-1) What the tail has not is written in the own log: only that is trimmed from it.
- *   (REPLICA-GAP-2) A copy's reader is opened before the copy and rests until its end. So the log
- *       that has to follow is there, however long it takes, or the copy is given up.
- *   - A place that the disk has lost is not read again: who needs it gets a copy, and checkpoints
- *     are made until recovery does not need it either.
+ * A log reader (storage/log/redo.h) returns the shard's records one disk read at a time, and they
+ * are sent as ordinary APPEND messages. The reader is closed when the peer reaches the tail.
+ *
+ *   (REPLICA-GAP-1) A record is trimmed from the tail only after it is written to the local disk,
+ *       so every record is in one of the two places.
+ *   (REPLICA-GAP-2) A reader is opened before a full copy begins, and stays idle until the copy
+ *       ends. It retains the log that must follow the copy. If that log grows beyond the retention
+ *       limit, the copy is abandoned.
+ *
+ * If a part of the log is unreadable, the peer gets a full copy instead. The store also starts a
+ * checkpoint, so that recovery will not need the damaged part.
  */
 #include "storage/log/redo.h"
 #include "storage/replica/private.h"
@@ -34,7 +39,7 @@ uint64_t gap_distance(const struct shard *shard, const struct replica_peer *peer
     return redo_reader_distance(shard->store->redo, peer->gap.reader);
 }
 
-/* The records of a piece, in messages of the usual size. */
+/* Sends the records of one disk read, split into messages of about REPLICA_APPEND_BYTES. */
 static void gap_send(struct shard *shard, struct replica_peer *peer, struct slice records,
                      struct effects *out) {
     CHECK(records.size > 0);
@@ -80,10 +85,11 @@ void gap_take(struct shard *shard, struct replica_peer *peer, struct effects *ou
         gap_on_lost(shard, peer, piece.status, out);
         return;
     }
-    store_want_turn_end(shard->store); /* for the next piece */
+    store_want_turn_end(shard->store); /* to read the next piece */
     if (piece.record_count == 0) return;
     gap->next = piece.first_position + piece.record_count;
-    bool is_next = piece.first_position == peer->sent + 1; /* else it went back meanwhile */
+    /* false if the peer was rewound during the read */
+    bool is_next = piece.first_position == peer->sent + 1;
     if (is_next && !peer->is_closed) gap_send(shard, peer, piece.records, out);
 }
 

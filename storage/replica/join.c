@@ -1,22 +1,23 @@
-/* replica/join.c: how a replica comes into the required set and leaves it (R1, R4, R7).
+/* replica/join.c: adding a replica to the in-sync set, and removing one (R1, R4, R7).
  *
- *   JOIN --common point in the log--> catching: APPENDs from there
- *        --else---------------------> copying: COPY parts, then APPENDs from the copy's position
- *   caught up -> required -> PROPOSE LIST ---configuration lists it---> listed
- *   silent, or dead to meta -> leaving  -> PROPOSE UNLIST --configuration does not--> gone
+ *     JOIN --the log reaches back far enough--> catching: APPENDs from the last common position
+ *          --otherwise-----------------------> copying: COPY parts, then APPENDs
+ *     caught up -> required -> proposed to the controller -> in sync
+ *     silent or dead -> leaving -> removal proposed to the controller -> gone
  *
- * Writes go on all the time: a copy reads rows some a turn, and what is written meanwhile is in the
- * log behind it, which is kept on disk (gap.c). A lost part ends the copy: the learner asks again.
- * See NOTES: Catching up.
+ * A learner corresponds to PacificA's candidate replica. Commits continue throughout. A copy reads
+ * some rows in each turn, and the log on disk retains the changes that are made meanwhile (gap.c).
+ * If a part of a copy is lost, the learner joins again. README.md describes the design under
+ * "Catching up".
  */
 #include "storage/log/redo.h"
 #include "storage/replica/private.h"
 #include "storage/state/message.h"
 
 #define COPY_PART_BYTES ((size_t)128 << 10)
-#define COPY_WINDOW     4 /* parts under way */
+#define COPY_WINDOW     4 /* copy parts that may be unacknowledged */
 
-/* ---- the configuration decides who is listed ---- */
+/* ---- following the configuration's in-sync set ---- */
 
 static bool configuration_lists(const struct shard *shard, const struct replica_peer *peer) {
     const struct configuration_replica *replica =
@@ -32,8 +33,9 @@ static void replica_add_in_sync(struct shard *shard) {
         struct replica_peer *peer =
             replica_add(shard, replica->node, replica->incarnation, REPLICA_IN_SYNC);
         CHECK(peer != NULL);
-        peer->sent = shard->log.appended;  /* it says where it agrees */
-        peer->base = shard->log.confirmed; /* what is confirmed is kept by every listed one (R1) */
+        peer->sent = shard->log.appended; /* optimistic; the peer reports a mismatch (BACKUP-1) */
+        /* every in-sync replica has all confirmed records (R1) */
+        peer->base = shard->log.confirmed;
     }
 }
 
@@ -67,7 +69,8 @@ void replica_on_configuration(struct shard *shard, struct effects *out) {
         case REPLICA_IN_SYNC:
             if (!is_in_sync) machine_move(&peer->machine, REPLICA_GONE);
             break;
-        /* a LIST of ours that is still under way names an older version (REPLICA-4) */
+        /* An earlier proposal to add the peer may still be in flight. The controller refuses it,
+         * because it names an older version (REPLICA-4). */
         case REPLICA_LEAVING:
             if (!is_in_sync) machine_move(&peer->machine, REPLICA_GONE);
             break;
@@ -80,7 +83,7 @@ void replica_on_configuration(struct shard *shard, struct effects *out) {
     shard_set_durability(shard);
     replication->sync_position = 0;
     for (uint32_t i = 0; i < replication->peer_count; i++) {
-        /* based on the new version (REPLICA-4) */
+        /* Propose again, based on the new configuration version (REPLICA-4). */
         replication->peers[i].proposed_us = 0;
         replica_propose(shard, &replication->peers[i], out);
     }
@@ -99,7 +102,9 @@ static void replica_send_proposal(struct shard *shard, const struct replica_peer
     message->propose = (struct propose){(uint8_t)kind, peer->node, peer->incarnation};
 }
 
-/* R7: before the last backup is unlisted the log is synced and says so. true: it is. */
+/* Returns whether the peer's removal may be proposed. Before the last backup is removed, the
+ * primary must sync its log and have the controller switch the shard to sync durability (R7). This
+ * function starts those steps. */
 static bool replica_is_ready_alone(struct shard *shard, const struct replica_peer *leaving,
                                    struct effects *out) {
     CHECK(leaving->machine.state == REPLICA_LEAVING);
@@ -114,11 +119,11 @@ static bool replica_is_ready_alone(struct shard *shard, const struct replica_pee
     }
     if (shard->log.synced >= replication->sync_position)
         replica_send_proposal(shard, leaving, PROPOSAL_SYNC, out);
-    return false; /* the next configuration says that it is in force */
+    return false; /* a later configuration will show the new durability */
 }
 
-/* A required peer is not listed before it has all that was acknowledged without it: a new primary
- * comes from the listed ones (REPLICA-5). */
+/* A required peer may be proposed only when it has every acknowledged commit, because any in-sync
+ * replica can become the primary (REPLICA-5). */
 bool replica_may_propose(const struct shard *shard, const struct replica_peer *peer) {
     if (peer->machine.state == REPLICA_LEAVING) return true;
     return peer->machine.state == REPLICA_REQUIRED && peer->confirmed >= shard->log.confirmed;
@@ -135,7 +140,8 @@ void replica_propose(struct shard *shard, struct replica_peer *peer, struct effe
                           out);
 }
 
-/* It lacks a few records, or a few and one piece that is under way. */
+/* Returns whether the peer lacks at most REPLICA_LAG_MAX records, not counting one batch in flight.
+ */
 static bool replica_is_near(const struct shard *shard, const struct replica_peer *peer) {
     uint64_t reaches = peer->confirmed >= peer->window ? peer->sent : peer->confirmed;
     return reaches + REPLICA_LAG_MAX >= shard->log.appended;
@@ -144,12 +150,13 @@ static bool replica_is_near(const struct shard *shard, const struct replica_peer
 void replica_promote(struct shard *shard, struct replica_peer *peer, struct effects *out) {
     CHECK(peer->confirmed <= shard->log.appended);
     if (peer->machine.state != REPLICA_CATCHING || !shard_is_primary(shard)) return;
-    if (peer->confirmed < peer->base) return; /* its copy is not kept yet */
+    if (peer->confirmed < peer->base) return; /* its copy is not durable yet */
     if (!replica_is_near(shard, peer)) return;
     if (configuration_lists(shard, peer)) return;
-    machine_move(&peer->machine, REPLICA_REQUIRED); /* from before it is proposed (REPLICA-1) */
+    /* commits wait for the peer before it is proposed (REPLICA-1) */
+    machine_move(&peer->machine, REPLICA_REQUIRED);
     peer->proposed_us = 0;
-    /* a round under way wants its confirm, too (REPLICA-3) */
+    /* A leader check in progress now needs this peer's confirmation too (REPLICA-3). */
     peer->round_sent = peer->round_confirmed;
     store_want_turn_end(shard->store);
     replica_propose(shard, peer, out);
@@ -198,7 +205,7 @@ static void replica_copy_begin(struct shard *shard, struct replica_peer *peer) {
     store_want_turn_end(shard->store);
 }
 
-/* An earlier incarnation of the node is no more. */
+/* Removes the earlier incarnations of a node that has restarted. */
 static void replica_leave_older(struct shard *shard, uint16_t node, uint32_t incarnation,
                                 struct effects *out) {
     struct replication *replication = shard->replication;
@@ -214,7 +221,8 @@ static void replica_leave_older(struct shard *shard, uint16_t node, uint32_t inc
     }
 }
 
-/* Whether the log has what comes behind the common position, and that is not too much to read. */
+/* Returns whether the records after `common` are available in memory or on disk, and are few enough
+ * to send. It may leave a log reader open for the peer. */
 static bool join_finds_log(struct shard *shard, struct replica_peer *peer, uint64_t common) {
     uint64_t most = shard->store->options.log_gap_bytes;
     if (common + 1 >= shard->log.tail.first) return true;
@@ -222,10 +230,11 @@ static bool join_finds_log(struct shard *shard, struct replica_peer *peer, uint6
     return most == 0 || gap_distance(shard, peer) <= most;
 }
 
-/* The log from there on, and nothing that was said before, counts for the peer. */
+/* Restarts the peer's replication after `position`, and forgets its earlier confirmations. */
 static void replica_begin_at(struct replica_peer *peer, uint64_t position) {
     peer->sent = peer->base = peer->window = position;
-    peer->confirmed = peer->held = 0; /* until it says so: a copy is not kept yet */
+    /* the peer must confirm again, and cannot until its copy is durable */
+    peer->confirmed = peer->held = 0;
     peer->distance = peer->distance_max = peer->told = 0;
     peer->asked_us = 0;
     peer->is_matched = true;
@@ -243,18 +252,18 @@ void replica_on_join(struct shard *shard, const struct message *message, struct 
     struct replica_peer *peer = replica_find(shard, node, incarnation);
     if (peer != NULL && peer->machine.state != REPLICA_COPYING &&
         peer->machine.state != REPLICA_CATCHING)
-        return; /* listed, or about to be: it gets APPENDs */
+        return; /* the peer is required, so it already receives APPENDs */
     if (peer == NULL) peer = replica_add(shard, node, incarnation, REPLICA_CATCHING);
     if (peer == NULL) return;
-    if (peer->join_id != 0 && peer->join_id == message->header.request_id)
-        return; /* parts of two copies do not fit together (simulator seed 452) */
+    /* A duplicate JOIN must not start a second copy, whose parts would mix with the first. */
+    if (peer->join_id != 0 && peer->join_id == message->header.request_id) return;
     peer->join_id = message->header.request_id;
     uint64_t common = shard_log_common(shard, join->term_history, join->last_position);
     bool needs_copy = join->last_position == JOIN_NOTHING || !join_finds_log(shard, peer, common);
     bool is_in_sync = configuration_replica_find(&shard->configured, node) != NULL;
     bool is_too_early = is_in_sync && (needs_copy || common < shard->log.confirmed);
     if (is_too_early || (needs_copy && !gap_open(shard, peer, shard->log.applied))) {
-        replica_lose(shard, peer); /* REPLICA-6, REPLICA-GAP-2: it asks again */
+        replica_lose(shard, peer); /* the learner will repeat its JOIN (REPLICA-6, REPLICA-GAP-2) */
         return;
     }
     replica_begin_at(peer, needs_copy ? shard->log.applied : common);
@@ -306,7 +315,8 @@ void replica_copy_give(struct replica_copy *copy, struct slice part, enum status
 void replica_copy_send(struct shard *shard, struct replica_peer *peer, struct effects *out) {
     struct replica_copy *copy = &peer->copy;
     CHECK(peer->machine.state == REPLICA_COPYING && copy->arena != NULL);
-    if (gap_distance(shard, peer) == UINT64_MAX) { /* REPLICA-GAP-2 */
+    /* the log after the copy is no longer retained (REPLICA-GAP-2) */
+    if (gap_distance(shard, peer) == UINT64_MAX) {
         replica_lose(shard, peer);
         return;
     }
@@ -328,9 +338,9 @@ void replica_on_copied(struct shard *shard, const struct message *message, struc
     struct replica_peer *peer =
         replica_find(shard, message->header.from_node, message->header.from_incarnation);
     if (peer == NULL || peer->machine.state != REPLICA_COPYING) return;
-    if (message->header.request_id != peer->join_id) return; /* of an earlier copy */
+    if (message->header.request_id != peer->join_id) return; /* a reply to an earlier copy */
     if (message->copied.status != STATUS_OK) {
-        machine_move(&peer->machine, REPLICA_GONE); /* it asks again */
+        machine_move(&peer->machine, REPLICA_GONE); /* the learner will join again */
         replica_forget_gone(shard);
         return;
     }

@@ -1,25 +1,29 @@
-/* leader_check.c: the queue of held answers, in the order of their rounds.
+/* leader_check.c: the queue of replies that wait for a leader check, ordered by round.
  *
- *   held in this turn (round 0) --turn end: round n begins--> round n --confirmed by all--> sent
+ *     held (round 0) --the turn ends and round n begins--> round n --all confirm--> sent
  *
- *   (LEADER-CHECK-1) An answer held while round n is under way waits for round n + 1: the proof is
- *       asked for after the request arrived.
- *   (LEADER-CHECK-2) The fence known when a round begins is proven when it ends (T9).
- *   (LEADER-CHECK-3) While a backup is silent, answers pile up. Beyond what the queue takes, in
- *       numbers or bytes, who asks is told BUSY at once, and asks again.
- *   (LEADER-CHECK-4) Who asks the listed backups himself needs no round, unless somebody else is
- *       required: that one may be listed by now, and lead. */
+ *   (LEADER-CHECK-1) A reply that is held while round n is in progress waits for round n + 1,
+ *       because a confirmation counts only if it was requested after the request arrived.
+ *   (LEADER-CHECK-2) The fence that is known when a round begins counts as checked when the round
+ *       ends (T9).
+ *   (LEADER-CHECK-3) Replies pile up while a backup is silent. When the queue reaches its limit in
+ *       number or bytes, further requests get BUSY at once, and their senders retry.
+ *   (LEADER-CHECK-4) A requester that checks the in-sync backups itself needs no round. The
+ *       exception is a primary that also requires a replica outside the known in-sync set, because
+ *       that replica may have joined the set and become the primary.
+ */
 #include "storage/replica/leader_check.h"
 
 #include "storage/replica/replica.h"
 #include "storage/state/message.h"
 
-#define LEADER_CHECK_HELD_MAX       65536
-#define LEADER_CHECK_HELD_BYTES_MAX ((size_t)64 * MIB) /* then no further one is held */
+#define LEADER_CHECK_HELD_MAX 65536
+/* no further reply is held above this size */
+#define LEADER_CHECK_HELD_BYTES_MAX ((size_t)64 * MIB)
 
 struct leader_check_held {
     struct list_link link;
-    uint64_t round; /* 0: not begun */
+    uint64_t round; /* the round that it waits for, or 0 until that round begins */
     struct arena held_arena;
     struct message *answer;
     size_t bytes;
@@ -28,10 +32,11 @@ struct leader_check_held {
 struct leader_check {
     struct chunk_source *source;
     struct pool pool;
-    struct list held;     /* by rising round, those without one last */
-    size_t held_bytes;    /* LEADER-CHECK-3 */
-    struct list waiters;  /* the same, of struct leader_check_waiter */
-    uint64_t round_begun; /* last one, and the fence known then */
+    struct list held;    /* replies in ascending order of round, with round 0 last */
+    size_t held_bytes;   /* LEADER-CHECK-3 */
+    struct list waiters; /* struct leader_check_waiter, in the same order as `held` */
+    /* the last round that began; round_fence is the fence that was known then */
+    uint64_t round_begun;
     uint64_t round_fence;
     bool is_wanted;
 };
@@ -65,7 +70,7 @@ static void leader_check_want(struct shard *shard) {
     store_want_turn_end(shard->store);
 }
 
-/* Says no to whom the answer was for. */
+/* Sends a refusal in place of the reply with this header. */
 static void leader_check_refuse(struct shard *shard, const struct message_header *answer,
                                 enum status status, struct effects *out) {
     if (answer->kind == MESSAGE_INQUIRED) return; /* the asking shard repeats its question */
@@ -77,7 +82,7 @@ static void leader_check_refuse(struct shard *shard, const struct message_header
     shard_refuse_kind(shard, &request, (enum message_kind)answer->kind, status, out);
 }
 
-/* Its slices are copied. */
+/* Queues a deep copy of the reply for the next round. */
 static void leader_check_hold(struct shard *shard, const struct message *answer,
                               struct effects *out) {
     CHECK(shard_leads(shard));
@@ -110,7 +115,7 @@ void leader_check_answer(struct shard *shard, const struct message *answer,
     *effects_message(out, (enum message_kind)answer->header.kind) = *answer;
 }
 
-/* 0: none. */
+/* Returns the term that this replica confirms as a backup, or 0 if it is not a backup. */
 static uint32_t term_confirmed(const struct shard *shard) {
     return shard->role.state == SHARD_BACKUP ? shard->term : 0;
 }
@@ -215,7 +220,8 @@ void leader_check_step_down(struct shard *shard, struct effects *out) {
         leader_check_refuse(shard, &held->answer->header, STATUS_WRONG_PRIMARY, out);
         leader_check_let_go(leader_check, held);
     }
-    LIST_EACH(link, &leader_check->waiters) list_remove(link); /* the participants end them */
+    /* participant_step_down ends their transactions */
+    LIST_EACH(link, &leader_check->waiters) list_remove(link);
     *leader_check = (struct leader_check){.source = leader_check->source,
                                           .pool = leader_check->pool,
                                           .round_begun = leader_check->round_begun};

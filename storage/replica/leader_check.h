@@ -1,8 +1,10 @@
-/* storage/replica/leader_check.h: answers that may go only if this is still the primary (T10).
+/* storage/replica/leader_check.h: replies that may be sent only if this replica is still the
+ * primary (T10).
  *
- * An answer is made at once and held until a confirm round, begun after the request arrived, has
- * come back from every member of the required set. One round a turn serves all that were held in
- * it.
+ * The shard builds such a reply at once and holds it. It sends the reply when every required
+ * replica has confirmed a round of APPEND messages that began after the request arrived. One round
+ * in each turn serves all held replies. This is the leadership check of Raft's read index (Ongaro,
+ * "Consensus: Bridging Theory and Practice", 2014, section 6.4).
  */
 #ifndef STORAGE_REPLICA_LEADER_CHECK_H
 #define STORAGE_REPLICA_LEADER_CHECK_H
@@ -12,40 +14,43 @@
 
 struct leader_check;
 
-/* Something else than an answer that waits for a round: the commit of a transaction that wrote
- * nowhere (X6). */
+/* The commit of a transaction that wrote nothing, while it waits for a leader check (X6). */
 struct leader_check_waiter {
     struct list_link link;
-    uint64_t round; /* 0: not begun */
+    uint64_t round; /* the round that it waits for, or 0 until that round begins */
 };
 
 struct leader_check *leader_check_open(struct shard *shard);
 void leader_check_close(struct leader_check *leader_check);
-/* Whether answers may go now: this node alone is required (or FAULT_SERVE_UNCONFIRMED). */
+/* Returns whether no round is needed, because the primary is the only required replica. */
 bool leader_check_is_trivial(struct shard *shard);
-/* Sends an answer now, or, with a proof, after the next confirm round (T10). */
+/* Whether leader_check_answer sends a reply at once, or after the next successful leader check
+ * (T10). */
 enum answer_check { ANSWER_NOW, ANSWER_PROVEN };
 void leader_check_answer(struct shard *shard, const struct message *answer,
                          enum answer_check leader_check, struct effects *out);
-/* On a backup: a reader who fetches the proof himself asks (cluster/rpc/leader_check.h). */
+/* On a backup, answers a SQL daemon that performs the leader check itself
+ * (cluster/rpc/leader_check.h). */
 void leader_check_on_request(struct shard *shard, const struct message *message,
                              struct effects *out);
-/* At the end of each step: the same for those who need not ask (wire/published_term.h). */
+/* Updates the term that a backup publishes in shared memory (wire/published_term.h). It runs at the
+ * end of each step. */
 void leader_check_publish_term(struct shard *shard, struct effects *out);
-/* For a request to a primary whose answer needs proof. Where this node is that shard's only backup
- * it is the witness itself: nobody else could have taken over. */
+/* Marks a request to a shard's primary as already leader-checked, if this node is that shard's only
+ * backup. No other replica could have become the primary. */
 void leader_check_confirm_own(const struct store_common *store, struct message *request);
-/* Queues it for the next round. */
+/* Queues the waiter for the next round. leader_check_next_proven returns it afterwards. */
 void leader_check_wait(struct shard *shard, struct leader_check_waiter *waiter);
-/* Something waits for a round that has not begun. */
+/* Returns whether a reply or a commit waits for a round that has not begun. */
 bool leader_check_wants_round(const struct shard *shard);
-/* Round `round` begins now: F known now is proven when it ends (T9). */
+/* Assigns the new round to everything that was waiting for one. The fence that is known now counts
+ * as checked when the round ends (T9). */
 void leader_check_on_round_begun(struct shard *shard, uint64_t round);
-/* Sends the answers whose rounds are confirmed by the required set. */
+/* Sends the held replies whose round all required replicas have confirmed. */
 void leader_check_send_proven(struct shard *shard, struct effects *out);
-/* Takes the next waiter whose round is; NULL: none. */
+/* Removes and returns the next waiter whose round is confirmed, or returns NULL. */
 struct leader_check_waiter *leader_check_next_proven(struct shard *shard);
-/* Not primary any more: what was held is refused. */
+/* Refuses all held replies with WRONG_PRIMARY. */
 void leader_check_step_down(struct shard *shard, struct effects *out);
 
 #endif

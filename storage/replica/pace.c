@@ -1,28 +1,30 @@
-/* pace.c: what if the writers are faster than a replica that catches up?
+/* pace.c: write throttling while a learner cannot catch up.
  *
- * Then it would never be in sync. So their commits are confirmed a little later: all that wait go
- * together, and the next ones when as much time has passed as what was written may take. Who writes
- * little notices little.
+ * If clients write faster than a learner receives, the learner never gets in sync. The primary then
+ * delays the confirmation of commits. It releases all waiting commits together, and then waits for
+ * a time that is proportional to the bytes that were logged, so light writers notice little. The
+ * delay per MiB is adjusted at each measurement:
  *
- *   at each look:  somebody falls behind --> a MiB takes half as long again, within limits
- *                  all gain quickly -------> an eighth less
- *                  nobody catches up ------> nothing waits
+ *     a learner gains too slowly  ->  the delay grows by half, within limits
+ *     all learners gain quickly   ->  the delay shrinks by an eighth
+ *     there is no learner         ->  no delay
  *
- *   (REPLICA-PACE-1) A learner falls behind when the distance to it shrinks so slowly that it would
- *       take more than PACE_LOOKS looks from the largest one; a copy, when the log that is held for
- *       it has reached half of what may be.
- *   (REPLICA-PACE-2) A commit waits for PACE_US_MAX at most.
- *   - Reads, and proofs of being primary (T10), wait for nothing here.
+ *   (REPLICA-PACE-1) A learner gains too slowly if closing its largest lag at the current rate
+ *       would take more than PACE_LOOKS measurements. A copy is too slow if the log retained for it
+ *       has reached half of the limit.
+ *   (REPLICA-PACE-2) Throttling delays a commit by at most PACE_US_MAX.
+ *
+ * Leader checks (T10) are never throttled.
  */
 #include "storage/log/redo.h"
 #include "storage/replica/private.h"
 
 #define PACE_LOOK_US      250000
-#define PACE_LOOKS        120 /* half a minute */
+#define PACE_LOOKS        120 /* measurements in half a minute */
 #define PACE_US_A_MIB_MIN 10000
 #define PACE_US_A_MIB_MAX 1000000
 #define PACE_US_MAX       100000
-#define PACE_RECORD_BYTES 1024 /* what a record costs beside its bytes */
+#define PACE_RECORD_BYTES 1024 /* the fixed cost that is charged for each record */
 
 enum pace_gain { GAIN_FAST, GAIN_ENOUGH, GAIN_TOO_LITTLE };
 
@@ -99,5 +101,5 @@ uint64_t pace_deadline(const struct shard *shard) {
 void pace_release(struct shard *shard) {
     CHECK(shard->store->now_us >= shard->replication->pace.open_us);
     shard->replication->pace.is_holding = false;
-    store_want_turn_end(shard->store); /* which confirms */
+    store_want_turn_end(shard->store); /* replica_turn_end then confirms the waiting commits */
 }

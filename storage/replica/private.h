@@ -1,60 +1,64 @@
-/* storage/replica/private.h: what the files of the primary's side share. */
+/* storage/replica/private.h: functions shared by the files of the primary's side of replication. */
 #ifndef STORAGE_REPLICA_PRIVATE_H
 #define STORAGE_REPLICA_PRIVATE_H
 
 #include "storage/replica/replica.h"
 
 struct replica_peer *replica_find(struct shard *shard, uint16_t node, uint32_t incarnation);
-/* NULL: too many. */
+/* Adds a peer in the given state. Returns NULL if there are too many peers. */
 struct replica_peer *replica_add(struct shard *shard, uint16_t node, uint32_t incarnation,
                                  enum replica_state state);
-/* Pointers to peers are void afterwards. */
+/* Removes the peers in REPLICA_GONE. This invalidates all pointers to peers. */
 void replica_forget_gone(struct shard *shard);
-/* It has everything up to there, kept or not. */
+/* Returns the position up to which the peer has the log, whether durably or not. */
 uint64_t replica_has(const struct replica_peer *peer);
-/* What follows `sent` is in memory. */
+/* Returns whether the next record for the peer is still in memory. */
 bool replica_is_in_tail(const struct shard *shard, const struct replica_peer *peer);
-/* The logs agree at `sent`, and not too much is under way. */
+/* Returns whether more records may be sent: the logs must match, and few enough records must be in
+ * flight. */
 bool replica_takes_records(const struct replica_peer *peer);
-/* An APPEND behind what was sent, without records. */
+/* Emits an APPEND that continues after peer->sent. The caller may add records to it. */
 struct append *replica_begin_append(struct shard *shard, struct replica_peer *peer,
                                     struct effects *out);
-/* It needs what nobody here has any more (REPLICA-2). */
+/* Gives up on a peer that needs records which the primary no longer has (REPLICA-2). */
 void replica_lose(struct shard *shard, struct replica_peer *peer);
-/* Confirms of its are counted by meta: it is LISTED or REQUIRED. */
+/* Returns whether the peer is REPLICA_IN_SYNC or REPLICA_REQUIRED, so that only the controller can
+ * remove it. */
 bool replica_may_leave(const struct replica_peer *peer);
-/* A learner that has caught up becomes required and is proposed (R1). */
+/* Makes a learner required if it has caught up, and proposes it for the in-sync set (R1). */
 void replica_promote(struct shard *shard, struct replica_peer *peer, struct effects *out);
-/* Whether its state has a proposal to be made now. */
+/* Returns whether the peer's state calls for a proposal to the controller. */
 bool replica_may_propose(const struct shard *shard, const struct replica_peer *peer);
-/* Asks meta again what the peer's state asks for, if it is time. */
+/* Proposes adding or removing the peer, at most once in REPLICA_PROPOSE_US. */
 void replica_propose(struct shard *shard, struct replica_peer *peer, struct effects *out);
-/* A listed or required one that will not confirm any more: still required until meta has unlisted
- * it (R1). */
+/* Proposes the removal of a silent or dead peer. Commits keep waiting for the peer until the
+ * controller has removed it (R1). */
 void replica_leave(struct shard *shard, struct replica_peer *peer, struct effects *out);
-/* Sends parts of the copy as far as the window allows. */
+/* Sends the part of the copy that was read in this turn, if there is one. */
 void replica_copy_send(struct shard *shard, struct replica_peer *peer, struct effects *out);
 void replica_copy_end(struct replica_peer *peer);
 
-/* ---- gap.c: from the log on disk ---- */
+/* ---- gap.c: catch-up from the log on disk ---- */
 
-/* Holds the log behind `position` for the peer. false: it is not there any more. */
+/* Opens a reader that retains the log after `position` for the peer. Returns false if that log is
+ * gone. */
 bool gap_open(struct shard *shard, struct replica_peer *peer, uint64_t position);
 void gap_close(struct shard *shard, struct replica_peer *peer);
-/* Bytes of this store's log behind its place; UINT64_MAX: they are not held any more. */
+/* Returns the bytes of the store's log after the reader's position, or UINT64_MAX if they are no
+ * longer retained. */
 uint64_t gap_distance(const struct shard *shard, const struct replica_peer *peer);
-/* Asks for the next piece, if the peer needs one and can take it. */
+/* Starts the next disk read if the peer needs one and can accept more records. */
 void gap_read(struct shard *shard, struct replica_peer *peer, struct effects *out);
-/* Sends the piece that has been read, if one has. */
+/* Sends the records of a finished disk read, if there is one. */
 void gap_take(struct shard *shard, struct replica_peer *peer, struct effects *out);
 
-/* ---- pace.c: for who cannot catch up ---- */
+/* ---- pace.c: write throttling ---- */
 
-/* Part of the turn's end. */
+/* Measures the progress of the learners and adjusts the delay, if a measurement is due. */
 void pace_look(struct shard *shard);
-/* A record was written. */
+/* Charges an appended record to the next delay. */
 void pace_on_append(struct shard *shard, size_t record_bytes);
-/* Whether what every required replica has may be confirmed now; if not, at pace_deadline. */
+/* Returns whether the confirmed position may advance now. If not, it may at pace_deadline. */
 bool pace_admits(struct shard *shard);
 uint64_t pace_deadline(const struct shard *shard);
 void pace_release(struct shard *shard);

@@ -1,8 +1,9 @@
-/* replica.c: what the primary sends to its peers, and what their answers confirm. See replica.h.
+/* replica.c: log shipping from the primary, and the computation of the confirmed position. The
+ * invariants are in replica.h.
  *
- * Appends of a turn leave together: one APPEND a peer, while the own disk writes the same records.
- * A peer whose log does not agree answers where it may; the primary goes back to there and sends
- * again. New replicas join through replica/join.c.
+ * The records of one turn go to each peer in one APPEND, while the local disk writes them in
+ * parallel. A peer whose log does not match replies with a position at which it may match, and the
+ * primary resends from there. join.c adds and removes peers.
  */
 #include "storage/replica/replica.h"
 
@@ -83,7 +84,7 @@ void replica_forget_gone(struct shard *shard) {
     replication->peer_count = kept;
 }
 
-/* REPLICA-1 */
+/* Returns whether commits must wait for this peer (REPLICA-1). */
 static bool replica_is_required(const struct replica_peer *peer) {
     return peer->machine.state == REPLICA_REQUIRED || peer->machine.state == REPLICA_IN_SYNC ||
            peer->machine.state == REPLICA_LEAVING;
@@ -130,10 +131,10 @@ bool replica_takes_records(const struct replica_peer *peer) {
     uint64_t has = replica_has(peer);
     if (!peer->is_matched && peer->sent != has) return false;
     if (replica_is_required(peer)) return peer->sent < has + REPLICA_FLIGHT_RECORDS;
-    return has >= peer->window; /* two pieces are under way at most */
+    return has >= peer->window; /* at most two batches are in flight to a learner */
 }
 
-/* What follows `position` is sent (again). */
+/* Rewinds the peer, so that the records after `position` are sent again. */
 static void replica_go_back(struct replica_peer *peer, uint64_t position) {
     peer->sent = position;
     peer->window = MIN(peer->window, position);
@@ -166,8 +167,8 @@ void replica_advance(struct shard *shard) {
             position = MIN(position, peer->confirmed);
         round = MIN(round, peer->round_confirmed);
     }
-    /* A position of an earlier term alone proves nothing: it is confirmed with the TERM record
-     * (R4). */
+    /* Records of an earlier term are confirmed only together with this term's TERM record (R4), as
+     * in Raft's commit rule. */
     bool is_term_kept = shard->term_position != 0 && position >= shard->term_position;
     if (is_term_kept && position > shard->log.confirmed && pace_admits(shard)) {
         if (shard->log.confirmed < replication->awaited) store_want_turn_end(shard->store);
@@ -221,7 +222,7 @@ void replica_on_confirm(struct shard *shard, const struct message *message, stru
     replica_advance(shard);
 }
 
-/* ---- the turn's end ---- */
+/* ---- end of turn ---- */
 
 struct append *replica_begin_append(struct shard *shard, struct replica_peer *peer,
                                     struct effects *out) {
@@ -253,7 +254,8 @@ static void replica_send(struct shard *shard, struct replica_peer *peer, struct 
     if (peer->sent < log->appended) store_want_turn_end(shard->store);
 }
 
-/* Does the peer need a message now? */
+/* Returns whether the peer needs an APPEND now, for records, a leader check or a confirmed
+ * position. */
 static bool replica_is_due(const struct shard *shard, const struct replica_peer *peer) {
     CHECK(peer->sent <= shard->log.appended);
     const struct replication *replication = shard->replication;
@@ -283,7 +285,7 @@ void replica_turn_end(struct shard *shard, struct effects *out) {
         if (may_read) gap_read(shard, peer, out);
     }
     pace_look(shard);
-    replica_advance(shard); /* alone: rounds end at once */
+    replica_advance(shard); /* without required peers, a leader check succeeds at once */
 }
 
 void replica_on_log_read(struct shard *shard, struct effects *out) {
@@ -295,7 +297,7 @@ void replica_on_log_read(struct shard *shard, struct effects *out) {
     }
 }
 
-/* ---- time, connections ---- */
+/* ---- deadlines and connections ---- */
 
 static void replica_peer_deadline(struct shard *shard, struct replica_peer *peer,
                                   struct effects *out) {
@@ -311,8 +313,8 @@ static void replica_peer_deadline(struct shard *shard, struct replica_peer *peer
     }
     bool may_resend = peer->asked_us != 0 && now_us >= peer->asked_us + REPLICA_RESEND_US &&
                       now_us >= peer->resent_us + REPLICA_RESEND_US;
-    bool is_copying =
-        peer->machine.state == REPLICA_COPYING; /* a lost part: the learner asks again */
+    /* Copy parts are not resent, because the learner joins again instead. */
+    bool is_copying = peer->machine.state == REPLICA_COPYING;
     if (may_resend) peer->resent_us = now_us;
     if (may_resend && !is_copying) {
         replica_go_back(peer, replica_has(peer));
@@ -363,7 +365,7 @@ void replica_on_peer(struct shard *shard, const struct peer *peer_event, struct 
         if (peer->node != peer_event->node) continue;
         if (peer_event->peer_state == PEER_OPEN) {
             peer->is_closed = false;
-            peer->asked_us = 0; /* what was under way is lost */
+            peer->asked_us = 0; /* the messages in flight on the old connection are lost */
             replica_go_back(peer, replica_has(peer));
             peer->round_sent = 0;
             store_want_turn_end(shard->store);

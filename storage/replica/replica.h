@@ -1,28 +1,31 @@
-/* storage/replica/replica.h: the primary's side of replication: appends, confirms, the required set
- * (R1 to R3).
+/* storage/replica/replica.h: the primary's side of primary-backup replication (R1 to R3).
  *
- *   append -> redo (own disk) and, at the turn's end, one APPEND a peer (D2)
- *   CONFIRM from each -> confirmed = the least position kept over the required set
- *                     -> shard_log_confirm
+ * The protocol follows PacificA (Lin, Yang, Zhang and Zhou, "PacificA: Replication in Log-Based
+ * Distributed Storage Systems", MSR-TR-2008-25, 2008). A record is confirmed when every replica in
+ * the required set has stored it. There is no quorum, and only the controller can remove a replica.
  *
- *   peer:  copying -> catching -> required -> listed -> leaving -> (gone)
+ *     append -> the local redo log and, at the end of the turn, one APPEND for each peer (D2)
+ *     CONFIRM from each peer -> confirmed = the lowest stored position in the required set
  *
- *   (REPLICA-1) The required set is this node and every peer that is required, listed or leaving. A
- *       learner is required from before it is proposed until meta's configuration, raised by our
- *       own proposal, does not list it: an unknown answer keeps it required (R1).
- *   (REPLICA-2) What a peer lacks comes from the tail, or from the log on disk (gap.c), or with a
- *       copy; who needs what the log has not any more starts over. The tail is trimmed whatever
- *       peers lack: a slow one costs no memory.
- *   (REPLICA-3) A confirm round is a number; a peer's CONFIRM names the last round whose APPEND it
- *       has seen (T10).
- *   (REPLICA-4) Every proposal names the configuration version that it is based on; meta refuses
- *       another (R2).
- *   (REPLICA-5) A peer is proposed to be listed when it is required and has confirmed all that is
- *       confirmed: from then on nothing is acknowledged that it does not keep, and nothing was
- *       before.
- *   (REPLICA-6) While an earlier life of a node is listed it is elected by its log, as if it had
- *       all that is confirmed (R5). So until then nobody gives up his log for a copy, and who lacks
- *       some, because his disk is new, gets nothing: a part would make him look whole.
+ *     peer:  copying -> catching -> required -> in sync -> leaving -> gone
+ *
+ *   (REPLICA-1) The required set is this node and every peer that is required, in sync or leaving.
+ *       A learner becomes required before it is proposed for the in-sync set. It stays required
+ *       until a configuration after our proposal to remove it omits it, so a lost reply from the
+ *       controller is harmless (R1).
+ *   (REPLICA-2) A peer gets missing records from the in-memory tail or from the log on disk
+ *       (gap.c). If both lack them, it starts over with a full copy. The tail is trimmed regardless
+ *       of peers, so a slow peer costs no memory.
+ *   (REPLICA-3) Leader checks are numbered rounds. Each APPEND carries the current round, and a
+ *       CONFIRM returns the last round that the peer has seen (T10).
+ *   (REPLICA-4) Every proposal names the configuration version on which it is based, and the
+ *       controller refuses it if that version is not current (R2).
+ *   (REPLICA-5) A peer is proposed for the in-sync set only when it is required and has stored
+ *       every confirmed record. It therefore has all past and future acknowledged commits.
+ *   (REPLICA-6) While an earlier incarnation of a node is in the in-sync set, the controller may
+ *       choose that node as primary on the strength of its log (R5). So the node must not discard
+ *       its log for a copy yet. A node that lacks confirmed records, for example after a disk
+ *       replacement, receives none, because a partial log would make it look complete.
  */
 #ifndef STORAGE_REPLICA_REPLICA_H
 #define STORAGE_REPLICA_REPLICA_H
@@ -32,117 +35,125 @@
 #include "storage/state/state.h"
 #include "wire/step.h"
 
-#define REPLICA_PEERS_MAX      (2 * REPLICAS_MAX) /* old and new incarnations of all nodes */
-#define REPLICA_APPEND_BYTES   ((size_t)1 << 20)  /* of one APPEND, about */
-#define REPLICA_FLIGHT_RECORDS 32768              /* sent and not confirmed, to a required one */
-#define REPLICA_TELL_US        5000   /* confirmed positions travel with appends, or after this */
-#define REPLICA_RESEND_US      100000 /* without an answer */
-#define REPLICA_LEAVE_US       500000 /* without an answer: asks meta to unlist it */
-#define REPLICA_PROPOSE_US     200000 /* between two proposals of the same */
-#define REPLICA_LAG_MAX        64     /* records behind: near enough to be required */
+#define REPLICA_PEERS_MAX      (2 * REPLICAS_MAX) /* an old and a new incarnation of each node */
+#define REPLICA_APPEND_BYTES   ((size_t)1 << 20)  /* approximate size limit of one APPEND */
+#define REPLICA_FLIGHT_RECORDS 32768 /* limit of unconfirmed records sent to a required peer */
+/* an idle primary announces a new confirmed position after this delay */
+#define REPLICA_TELL_US    5000
+#define REPLICA_RESEND_US  100000 /* unanswered records are sent again after this time */
+#define REPLICA_LEAVE_US   500000 /* after this much silence, the peer's removal is proposed */
+#define REPLICA_PROPOSE_US 200000 /* interval at which a proposal is repeated */
+/* a learner that lacks at most this many records becomes required */
+#define REPLICA_LAG_MAX 64
 
 enum replica_state {
-    REPLICA_COPYING,  /* gets a copy of the rows; the log behind it is kept */
-    REPLICA_CATCHING, /* gets the log; not required */
-    REPLICA_REQUIRED, /* required, proposed to be listed */
+    REPLICA_COPYING,  /* receives a full copy, while the primary retains the log that follows it */
+    REPLICA_CATCHING, /* receives the log, but commits do not wait for it */
+    REPLICA_REQUIRED, /* commits wait for it, and it is proposed for the in-sync set */
     REPLICA_IN_SYNC,
-    REPLICA_LEAVING, /* proposed to be unlisted, still required */
+    REPLICA_LEAVING, /* its removal is proposed, and commits still wait for it */
     REPLICA_GONE,
 };
 
-/* The reader of the own log that a peer is served from (gap.c). */
+/* A reader of the primary's log on disk, from which a lagging peer is served (gap.c). */
 struct replica_gap {
-    uint64_t next; /* position that it gives next */
+    uint64_t next; /* the next position that the reader returns */
     uint32_t reader;
     bool is_open, is_asked;
 };
 
-/* How much later commits are confirmed for a peer that catches up (pace.c). */
+/* The state of write throttling, which lets a slow learner catch up (pace.c). */
 struct replica_pace {
-    uint64_t look_us, open_us; /* when to look again; when the next ones may be confirmed */
-    uint64_t us_a_mib;         /* time that a MiB of records takes at least; 0: none */
-    uint64_t bytes;            /* written since the last ones were confirmed */
-    bool is_holding;           /* some wait for open_us */
+    /* the next measurement, and the earliest time of the next confirmation */
+    uint64_t look_us, open_us;
+    uint64_t us_a_mib; /* the delay for each MiB of log; 0 means no throttling */
+    uint64_t bytes;    /* bytes logged since commits were last released */
+    bool is_holding;   /* whether commits are waiting for open_us */
 };
 
 struct replica_peer {
-    /* request_id of the JOIN that it is served for: one that comes twice is served
-     * once (BACKUP-5) */
+    /* The request id of the JOIN that is being served, so that a duplicate is ignored (BACKUP-5).
+     */
     uint64_t join_id;
     struct machine machine; /* enum replica_state */
     uint16_t node;
     uint32_t incarnation;
-    uint64_t sent;   /* last position sent; its log agrees with ours up to there, or will say so */
-    uint64_t window; /* learner: nothing more is sent until it has everything up to here */
-    uint64_t confirmed; /* last position kept there */
-    uint64_t held;      /* last position in its log, whether what it has counts or not (BACKUP-4) */
-    /* Records that it was behind at the last look, and at most (pace.c). */
+    uint64_t sent;      /* the last position sent; the peer reports it if the logs differ there */
+    uint64_t window;    /* a learner gets no more records until it has all up to this position */
+    uint64_t confirmed; /* the last position that the peer has stored and confirmed */
+    /* the last position that the peer holds, even if its copy is incomplete (BACKUP-4) */
+    uint64_t held;
+    /* The peer's lag in records at the last measurement, and its largest lag (pace.c). */
     uint64_t distance, distance_max;
-    uint64_t base; /* it has everything up to here, kept or not: where it joined, or its copy */
-    uint64_t told; /* last confirmed position that it was told of */
-    uint64_t round_sent, round_confirmed; /* REPLICA-3 */
-    uint64_t asked_us; /* of the oldest message without an answer; 0: none is outstanding */
+    uint64_t base; /* the position at which the peer joined, or that of its copy */
+    uint64_t told; /* the last confirmed position that was announced to the peer */
+    uint64_t round_sent, round_confirmed; /* rounds of the leader check (REPLICA-3) */
+    uint64_t asked_us;                    /* since when a reply is outstanding, or 0 if none is */
     uint64_t resent_us;
-    uint64_t proposed_us; /* 0: not proposed in this state */
-    bool is_matched;      /* it has confirmed in this term that the logs agree at `sent` or below */
-    bool is_closed;       /* the connection is closed, or the process dead */
+    uint64_t proposed_us; /* when the last proposal was made in this state, or 0 */
+    bool is_matched;      /* whether the peer has confirmed in this term that its log matches */
+    bool is_closed;       /* whether the connection is closed or the peer's process is dead */
     struct replica_gap gap;
-    struct replica_copy copy; /* COPYING */
+    struct replica_copy copy; /* used only in REPLICA_COPYING */
 };
 
 struct replication {
     struct replica_peer peers[REPLICA_PEERS_MAX];
     uint32_t peer_count;
-    uint64_t round;        /* last round begun */
-    uint64_t round_proven; /* last round confirmed by the required set */
+    uint64_t round;        /* the last leader check round that has begun */
+    uint64_t round_proven; /* the last round that all required replicas have confirmed */
     struct replica_pace pace;
-    uint64_t gap_count, hold_count; /* pieces of the log read for peers; commits held back */
-    uint64_t tell_us;               /* when peers are told what is confirmed; 0: they know */
-    uint64_t awaited; /* a backup's readers wait to hear that this is confirmed (T11) */
-    /* R7: this must be synced before the last backup is unlisted; 0: not begun */
+    uint64_t gap_count, hold_count; /* statistics: disk reads for peers, and throttling delays */
+    uint64_t tell_us;               /* when to announce the confirmed position to the peers, or 0 */
+    uint64_t awaited; /* readers on a backup wait to hear that this position is confirmed (T11) */
+    /* The position that must be synced before the last backup is removed (R7), or 0. */
     uint64_t sync_position;
 };
 
 struct replication *replication_open(struct shard *shard);
 void replication_close(struct shard *shard);
 
-/* Completes the record (shard, term, position), gives it to this disk, and to the peers at the
- * turn's end. Returns its position. The record is no larger than redo_record_bytes_max. */
+/* Fills in the record's shard, term and position, appends it to the local log, and returns the
+ * position. The peers get it at the end of the turn. The record must not exceed
+ * redo_record_bytes_max. */
 uint64_t replica_append(struct shard *shard, struct record *record, struct effects *out);
 void replica_on_confirm(struct shard *shard, const struct message *message, struct effects *out);
 void replica_on_join(struct shard *shard, const struct message *message, struct effects *out);
 void replica_on_copied(struct shard *shard, const struct message *message, struct effects *out);
-/* This primary's term begins: peers are what the configuration lists. */
+/* Begins a term as primary, with the in-sync replicas of the configuration as peers. */
 void replica_take_over(struct shard *shard);
 void replica_step_down(struct shard *shard);
-/* The shard's configuration changed within the term. */
+/* Updates the peers after the shard's configuration has changed within the term. */
 void replica_on_configuration(struct shard *shard, struct effects *out);
-/* Who is dead, says meta, need not be silent for long. */
+/* Proposes the removal of peers that the controller has declared dead, without waiting for
+ * REPLICA_LEAVE_US. */
 void replica_on_nodes(struct shard *shard, const struct cluster_configuration *configuration,
                       struct effects *out);
-/* The log has read something, perhaps for a peer. */
+/* Sends the records of finished disk reads to the peers that wait for them. */
 void replica_on_log_read(struct shard *shard, struct effects *out);
 void replica_on_peer(struct shard *shard, const struct peer *peer, struct effects *out);
-/* Own disk keeps more, a peer confirmed, or the required set shrank: what is confirmed now? The
- * shard's machine acts on it (log.is_apply_due, leader_check.h) when the call that led here is
- * over. */
+/* Recomputes the confirmed position and the confirmed leader check round. Call it when the local
+ * disk or a peer has progressed, or the required set has shrunk. shard_settle then acts on the
+ * result. */
 void replica_advance(struct shard *shard);
-/* The copy after `copy` (NULL: the first) whose learner can take another part; NULL: none. The part
- * is read by who asks, given to replica_copy_give, and leaves with replica_turn_end. */
+/* Returns the next copy after `copy` whose learner can accept a part, or NULL. Pass NULL to get the
+ * first. The caller reads the part and passes it to replica_copy_give, and replica_turn_end sends
+ * it. */
 struct replica_copy *replica_copy_next(struct shard *shard, const struct replica_copy *copy);
 size_t replica_copy_part_bytes(const struct shard *shard);
 void replica_copy_give(struct replica_copy *copy, struct slice part, enum status status);
-/* Sends what was appended in this turn, and the round that proofs wait for. */
+/* Sends the records that were appended in this turn, and begins a leader check if one is wanted. */
 void replica_turn_end(struct shard *shard, struct effects *out);
 void replica_on_deadline(struct shard *shard, struct effects *out);
 uint64_t replica_deadline(const struct shard *shard);
-/* The other nodes of the required set: bit n % 64 for node n. */
+/* Returns the other nodes of the required set, with bit n % 64 set for node n. */
 uint64_t replica_required(const struct shard *shard);
-/* Nobody but this node is required: proofs and confirms need no message. */
+/* Returns whether no other replica is required, so that commits and leader checks need no message.
+ */
 bool replica_is_alone(const struct shard *shard);
-/* The configuration in force lists everybody who is required. */
+/* Returns whether every required peer is in the current configuration's in-sync set. */
 bool replica_requires_in_sync_only(const struct shard *shard);
-/* Peers are told at once when what is appended now is confirmed. */
+/* Makes the primary announce without delay when the records appended so far are confirmed. */
 void replica_tell_soon(struct shard *shard);
 
 #endif

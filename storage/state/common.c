@@ -1,5 +1,5 @@
-/* common.c: what a shard may ask its store: who leads another shard, which checkpoint comes next.
- * See common.h. */
+/* common.c: the store's services to its shards: finding a shard's primary, and counting
+ * checkpoints. */
 #include "storage/state/common.h"
 
 #include "storage/log/checkpoint.h"
@@ -22,5 +22,5 @@ uint64_t store_checkpoint_next(const struct store_common *store) {
 void store_abandon_checkpoint(struct store_common *store, struct effects *out) {
     if (!checkpoint_is_running(store->checkpoint)) return;
     checkpoint_abandon(store->checkpoint, out);
-    store_want_checkpoint(store); /* another copy may wait for it */
+    store_want_checkpoint(store); /* another shard's copy may be waiting for a checkpoint */
 }

@@ -1,17 +1,19 @@
-/* log.c: appending, feeding redo, cutting, and comparing two logs by their terms. See log.h. */
+/* log.c: appending to and truncating a shard's log, and comparing two logs by their term histories.
+ */
 #include "storage/state/log.h"
 
 #include "storage/log/redo.h"
 #include "storage/state/state.h"
 
-#define TERM_BYTES 12 /* of a packed history */
+#define TERM_BYTES 12 /* size of one entry of a packed term history */
 
 void shard_log_open(struct shard *shard) {
     struct store_common *store = shard->store;
     struct shard_log *log = &shard->log;
     log->terms = arena_array(&store->store_arena, struct shard_term, SHARD_TERMS_MAX);
     size_t tail_chunk_bytes = LOG_TAIL_CHUNK_BYTES;
-    if (store->options.tail_bytes != 0) /* trimming comes near to what is to be kept */
+    /* The tail is trimmed in whole chunks, so a small tail needs small chunks. */
+    if (store->options.tail_bytes != 0)
         tail_chunk_bytes = MIN(tail_chunk_bytes, 256 + store->options.tail_bytes / 4);
     log_tail_open(&log->tail, store->options.source, tail_chunk_bytes);
     list_open(&log->waiters);
@@ -53,8 +55,9 @@ uint32_t shard_log_term(const struct shard *shard, uint64_t position) {
     return 0;
 }
 
-/* Of a turn. The shards of a store share redo's buffer: one with a long backlog would fill it
- * whenever it is emptied, and those behind it would wait until all of that is written. */
+/* The bytes that one shard passes to the redo log in one call. All shards share the redo buffer, so
+ * without this limit a shard with a long backlog would refill it each time and starve the others.
+ */
 #define FEED_BYTES_MAX (REDO_BUFFER_BYTES / 8)
 
 void shard_log_feed(struct shard *shard) {
@@ -66,7 +69,8 @@ void shard_log_feed(struct shard *shard) {
         const struct slice record = log_tail_record(&log->tail, log->fed + 1);
         enum status status = redo_append(shard->store->redo, record);
         bytes += record.size;
-        CHECK(status == STATUS_OK); /* there was room, and the size was checked when it was built */
+        /* the buffer has room, and the record's size was checked earlier */
+        CHECK(status == STATUS_OK);
         log->fed++;
         store_want_turn_end(shard->store);
     }

@@ -1,20 +1,21 @@
-/* storage/state/log.h: the log of a shard as this replica has it: its positions, its terms, and who
- * waits for it.
+/* storage/state/log.h: one replica's view of a shard's log: its positions, its term history, and
+ * the queue of waiters.
  *
- *   tail:  | applied | confirmed | kept ... | appended |
- *            forgotten  waits for   may still be cut (R4)
- *            in time    its turn
+ *     ... applied | confirmed, not yet applied | not confirmed ... appended |
+ *                                                a new primary may truncate these (R4)
  *
- *   (STATE-LOG-1) Positions of a shard count its records without gaps over all terms. applied <=
- *       confirmed <= kept <= appended: rows hold applied ones, every required replica keeps
- *       confirmed ones, this disk kept ones.
- *   (STATE-LOG-2) Whatever waits for a position is a log_waiter in `waiters`, in rising order of
- *       position.
- *   (STATE-LOG-3) Rows of a checkpoint or a copy are fuzzy, and a long transaction is applied in
- *       steps: up to `reach` rows may be newer than applied. All of it was confirmed (R3).
+ *   (STATE-LOG-1) Positions number a shard's records without gaps, across all terms. Always applied
+ *       <= confirmed <= appended. On a primary, a position is confirmed only after the local disk
+ *       has stored it (`kept`). A backup may learn that a position is confirmed before its own disk
+ *       has it.
+ *   (STATE-LOG-2) Everything that waits for a position to be confirmed is a log_waiter in
+ *       `waiters`, in ascending order of position.
+ *   (STATE-LOG-3) Checkpoints and copies are fuzzy, and a long transaction is applied in several
+ *       steps. So the rows may contain changes above `applied`, up to `reach`. All of those changes
+ *       are confirmed (R3).
  *
- * A record goes to redo at once; while redo has no room it waits in the tail, so an append never
- * fails.
+ * An append never fails. If the redo buffer is full, the record waits in the in-memory tail until
+ * shard_log_feed passes it on.
  */
 #ifndef STORAGE_STATE_LOG_H
 #define STORAGE_STATE_LOG_H
@@ -24,16 +25,17 @@
 
 struct shard;
 
-/* What happens when a position is confirmed (STATE-LOG-2). */
+/* The kind of record that a waiter waits for, which selects the function that log_waiter_notify
+ * calls (STATE-LOG-2). */
 enum log_waiter_kind {
-    WAITER_COMMIT,       /* of a transaction: one-shard commit */
-    WAITER_PREPARE,      /* of a transaction */
-    WAITER_COMPLETE,     /* of a transaction: its outcome is on record */
-    WAITER_ABORT_MARKER, /* of an outcome */
-    WAITER_SCHEMA,       /* of a schema change */
+    WAITER_COMMIT,       /* a single-shard commit */
+    WAITER_PREPARE,      /* the prepare of a multi-shard transaction */
+    WAITER_COMPLETE,     /* the outcome of a prepared transaction */
+    WAITER_ABORT_MARKER, /* an abort marker, which blocks a late PREPARE (X4) */
+    WAITER_SCHEMA,       /* a schema change */
     WAITER_TERM,         /* the record that begins this primary's term */
-    WAITER_COUNTER,      /* a range of the snapshot counter is reserved */
-    WAITER_SEQUENCE,     /* a range of a sequence is reserved */
+    WAITER_COUNTER,      /* the reservation of a range of the snapshot counter */
+    WAITER_SEQUENCE,     /* the reservation of a range of AUTO_INCREMENT values */
 };
 struct log_waiter {
     struct list_link link; /* in log.waiters */
@@ -41,56 +43,58 @@ struct log_waiter {
     enum log_waiter_kind kind;
 };
 
-/* Term history: where each term of this replica's log begins (R4). */
+/* An entry of the term history, which records where each term begins in the log (R4). */
 struct shard_term {
     uint32_t term;
-    uint64_t first_position; /* of its TERM record */
+    uint64_t first_position; /* the position of the term's TERM record */
 };
-#define SHARD_TERMS_MAX 1024 /* kept; older ones are merged into the first */
+#define SHARD_TERMS_MAX 1024 /* the history forgets its oldest term beyond this many */
 
 struct shard_log {
-    uint64_t appended;  /* last position in memory */
-    uint64_t fed;       /* last position handed to redo; below `appended` while redo is full */
-    uint64_t kept;      /* last position that this disk keeps as the durability asks */
-    uint64_t synced;    /* last position that is on this disk for sure */
-    uint64_t confirmed; /* last position known to be kept by every required replica */
-    uint64_t applied;   /* last position that the rows hold */
-    uint64_t reach;     /* newest row that may be here above `applied` (STATE-LOG-3) */
+    uint64_t appended; /* the last position in the in-memory tail */
+    uint64_t fed;      /* the last position passed to the redo log; lags while its buffer is full */
+    /* the last position that the local disk has stored as the durability mode requires */
+    uint64_t kept;
+    uint64_t synced;    /* the last position that is synced to the local disk */
+    uint64_t confirmed; /* the last position that all required replicas are known to have stored */
+    uint64_t applied;   /* the last position that is applied to the rows */
+    uint64_t reach;     /* the highest position that any row may reflect (STATE-LOG-3) */
     struct log_tail tail;
-    struct shard_term *terms; /* rising */
+    struct shard_term *terms; /* in ascending order */
     uint32_t term_count;
-    struct list waiters; /* STATE-LOG-2 */
-    bool is_apply_due;   /* more is confirmed: the shard's machine applies it in this step */
+    struct list waiters; /* struct log_waiter, by position (STATE-LOG-2) */
+    bool is_apply_due;   /* `confirmed` has advanced, so shard_settle must apply records */
 };
 
 void shard_log_open(struct shard *shard);
-/* An empty log: a full copy or another checkpoint follows. */
+/* Empties the log before a copy or another checkpoint is loaded. */
 void shard_log_forget(struct shard *shard);
-/* What was brought holds the log up to `position`; it goes on behind that. */
+/* Makes the log continue after `position`, which is the position of a checkpoint or a copy. */
 void shard_log_begin_at(struct shard *shard, uint64_t position);
-/* One record behind the others: into the tail, to redo, and the term history. */
+/* Appends an encoded record to the tail and, if its buffer has room, to the redo log. */
 void shard_log_append(struct shard *shard, struct slice record);
-/* Records above `position` are void (R4). */
+/* Truncates the records after `position`, which must not be confirmed (R4). */
 void shard_log_cut(struct shard *shard, uint64_t position);
-/* Gives redo what it has no room for yet. */
+/* Passes records to the redo log that did not fit into its buffer earlier. */
 void shard_log_feed(struct shard *shard);
-/* Every required replica keeps the log up to `position`, or the primary says so. */
+/* Advances the confirmed position, and marks the new records as due to be applied. */
 void shard_log_confirm(struct shard *shard, uint64_t position);
-/* This disk keeps the log up to `kept`; `synced` of it for sure. */
+/* Records that the local disk has stored the log up to `kept`, and has synced it up to `synced`. */
 void shard_log_keep(struct shard *shard, uint64_t kept, uint64_t synced);
-/* Term of the record at `position`; 0: unknown. */
+/* Returns the term of the record at `position`, or 0 if it is unknown. */
 uint32_t shard_log_term(const struct shard *shard, uint64_t position);
 void shard_log_begin_term(struct shard *shard, uint32_t term, uint64_t first_position);
-/* The terms, packed for a peer: u32 term, u64 first position. */
+/* Returns the term history for a peer, packed as pairs of u32 term and u64 first position. */
 struct slice shard_log_history(const struct shard *shard, struct arena *arena);
-/* Whether those bytes can be one. */
+/* Returns whether the bytes have a valid length for a packed term history. */
 bool shard_log_is_history(struct slice history);
-/* Last position at which a log with that history and end agrees with this one. */
+/* Returns the last position at which this log agrees with a peer's log, given the peer's term
+ * history and last position. */
 uint64_t shard_log_common(const struct shard *shard, struct slice history, uint64_t last_position);
 
-/* Queues `waiter` for the position that was appended last (STATE-LOG-2). */
+/* Queues `waiter` until the most recently appended record is confirmed (STATE-LOG-2). */
 void shard_wait_for_log(struct shard *shard, struct log_waiter *waiter, enum log_waiter_kind kind);
-/* Who waits for `position`, the next to be applied; NULL: nobody. */
+/* Returns the waiter for `position`, or NULL. The position must be the next one to be applied. */
 struct log_waiter *shard_log_waiter_at(struct shard *shard, uint64_t position);
 
 #endif

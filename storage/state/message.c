@@ -1,4 +1,4 @@
-/* message.c: headers of what a shard says. See message.h. */
+/* message.c: the headers of the messages and replies that a shard sends. */
 #include "storage/state/message.h"
 
 #include "storage/state/refusal.h"

@@ -1,4 +1,4 @@
-/* storage/state/message.h: what a shard sends, and how it answers. */
+/* storage/state/message.h: construction of the messages and replies that a shard sends. */
 #ifndef STORAGE_STATE_MESSAGE_H
 #define STORAGE_STATE_MESSAGE_H
 
@@ -6,20 +6,21 @@
 
 struct shard;
 
-/* A message from this shard to another shard's primary, or to a node: header filled but for
- * request_id. */
+/* Emits a message from this shard. The caller fills in the body and, if needed, request_id. */
 struct message *shard_message(struct shard *shard, enum message_kind kind, uint16_t to_node,
                               uint16_t to_shard, struct effects *out);
-/* The answer to a request, with L as the timestamp shown (T4), term, version and fence. */
+/* Emits the reply to a request. Its header carries the shard's term, configuration version, fence
+ * and max commit timestamp (T4). */
 struct message *shard_answer(struct shard *shard, const struct message *request,
                              enum message_kind kind, struct effects *out);
-/* The same, under construction; leader_check_answer sends it. */
+/* Builds a reply like shard_answer, but does not emit it. Pass it to leader_check_answer. */
 void shard_answer_open(const struct shard *shard, const struct message *request,
                        enum message_kind kind, struct message *answer_out);
-/* Answers that the request is refused, in the form that its kind has. */
+/* Refuses a request with the kind of reply that its sender expects. Does nothing if the sender
+ * expects none. */
 void shard_refuse(struct shard *shard, const struct message *request, enum status status,
                   struct effects *out);
-/* The same, where the kind of the answer is known. */
+/* Refuses a request with a reply of the given kind. */
 void shard_refuse_kind(struct shard *shard, const struct message *request,
                        enum message_kind answer_kind, enum status status, struct effects *out);
 /* Returns the header that shard_message would write, for a message that is sent later. */

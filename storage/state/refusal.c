@@ -1,4 +1,4 @@
-/* refusal.c: how is a request told that it was not served? See refusal.h. */
+/* refusal.c: the mapping from each kind of request to its refusal. */
 #include "storage/state/refusal.h"
 
 uint8_t refusal_kind_of(const struct message *request) {
@@ -8,7 +8,7 @@ uint8_t refusal_kind_of(const struct message *request) {
     case MESSAGE_CHANGE: return MESSAGE_WRITTEN;
     case MESSAGE_PREPARE: return MESSAGE_PREPARED;
     case MESSAGE_UNLOCK:   /* only a request for confirmation has an id */
-    case MESSAGE_COMPLETE: /* a coordinator's has no id: it looks again by itself */
+    case MESSAGE_COMPLETE: /* another shard's COMPLETE has no id and needs no reply */
         return request->header.request_id == 0 ? 0 : MESSAGE_DONE;
     case MESSAGE_LIVE:
     case MESSAGE_ROLL_BACK:
@@ -26,7 +26,7 @@ uint8_t refusal_kind_of(const struct message *request) {
     case MESSAGE_SEQUENCE: return MESSAGE_DRAWN;
     case MESSAGE_STATISTICS: return MESSAGE_COUNTED;
     case MESSAGE_CHECK_LEADER: return MESSAGE_LEADER_CHECKED;
-    default: return 0; /* who sends MARK, EDGES, INQUIRE, FENCE, FETCH, READ_INDEX has a deadline */
+    default: return 0; /* the senders of the other requests retry on a timer */
     }
 }
 

@@ -1,17 +1,18 @@
-/* storage/refusal.h: how each request is told that it was not served.
+/* storage/state/refusal.h: the reply with which each kind of request is refused.
  *
- * Every request of a SQL daemon or of meta gets an answer, also from a node that is still reading
- * its disk or has begun a new life: on a connection that stays open nobody would ask again.
+ * A request of a SQL daemon or of the controller must get a reply, even from a node that is
+ * recovering or has restarted. The sender does not repeat a request while its connection stays
+ * open.
  */
 #ifndef STORAGE_REFUSAL_H
 #define STORAGE_REFUSAL_H
 
 #include "wire/step.h"
 
-/* The kind of answer that the request's sender waits for; 0: it needs none, or sends again by
- * itself. */
+/* Returns the kind of reply that the request's sender waits for. Returns 0 if the sender needs none
+ * or retries on a timer. */
 uint8_t refusal_kind_of(const struct message *request);
-/* `answer` is of a kind that refusal_kind_of gives, or FENCED. */
+/* Stores the status in a reply, in the field that the reply's kind uses for it. */
 void refusal_set(struct message *answer, enum status status);
 
 #endif

@@ -1,4 +1,4 @@
-/* rows.c: row changes of a record that another replica made, or that was decided elsewhere. */
+/* rows.c: applies the row changes of a log record as committed versions. */
 #include "storage/log/record.h"
 #include "storage/state/state.h"
 
@@ -8,9 +8,10 @@ enum status shard_apply_ops(struct shard *shard, struct slice ops, uint64_t time
     struct reader reader = reader_of(ops);
     struct record_op op;
     while (record_op_next(&reader, &op)) {
-        if (record_op_is_lock(&op)) continue; /* gone with the decision */
+        /* the locks of a decided transaction are not needed */
+        if (record_op_is_lock(&op)) continue;
         struct shard_table *table = schema_find(&shard->schema, op.table_id);
-        if (table == NULL) continue; /* dropped at a later position of this log */
+        if (table == NULL) continue; /* the table was dropped later in the log */
         struct fragment_image image = {
             .key = fragment_key_of(op.key),
             .row = op.row,

@@ -1,5 +1,5 @@
-/* state.c: what the configuration in force says of a shard: its term, its durability, who has
- * ended. See state.h. */
+/* state.c: queries about a shard's current configuration: its term, its durability mode, and dead
+ * SQL daemons. */
 #include "storage/state/state.h"
 
 #include "storage/log/redo.h"

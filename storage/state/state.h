@@ -1,20 +1,17 @@
-/* storage/state/state.h: what the parts of a shard share: who it is, its times, its log, its rows.
+/* storage/state/state.h: struct shard, the state of one replica that all modules of storage/ share.
  *
- * A shard is one ordered log with one primary. Its parts hang in struct shard by pointers whose
- * bodies only their own rooms know; every part is handed the shard and reaches those below it
- * through their headers:
+ * A shard is one ordered log with one primary. Each module keeps its own state behind a pointer in
+ * struct shard, and calls the modules below it through their headers:
  *
- *     requests -> txn/ --append--> replica/ --bytes--> log/ (own disk), peers
+ *     requests -> txn/ --append--> replica/ --bytes--> log/ (the local disk), peers
  *                  ^                  |
- *                  +--- confirmed ----+      position by position, in order: state/log.h
+ *                  +--- confirmed ----+      in log order (state/log.h)
  *
- *   roles:   idle -> learner -> backup -> equalising -> restoring -> fencing -> primary
- *            (any -> idle when a configuration does not name this node; shard.c has the table)
+ * Only the primary creates log records. A backup appends the records that its primary sends.
+ * storage/shard_role.c has the transitions between the roles.
  *
- *   - Only a primary appends by itself; a backup appends what its primary sent. Both apply in
- *     order.
- *   (STORAGE-STATE-1) Requests are answered in the primary role; while a new primary takes over
- *       they wait (X6).
+ *   (STORAGE-STATE-1) A replica serves requests in the role SHARD_PRIMARY. During the stages of a
+ *       failover that precede it, requests wait (X6).
  */
 #ifndef STORAGE_STATE_STATE_H
 #define STORAGE_STATE_STATE_H
@@ -42,15 +39,16 @@ struct system_shard;
 struct chains;
 struct backup_reads;
 
-/* The order is that of a life; what a message may do depends on comparisons like role >=
- * SHARD_PRIMARY. */
+/* The roles of a replica. Their order matters, because the code compares them: all roles from
+ * SHARD_EQUALISING on belong to a primary. */
 enum shard_role {
-    SHARD_IDLE,       /* no configuration names this replica */
-    SHARD_LEARNER,    /* catches up; not listed */
-    SHARD_BACKUP,     /* listed */
-    SHARD_EQUALISING, /* new primary: its term record must be kept by every listed replica (R4) */
-    SHARD_RESTORING,  /* gives the undecided prepares of its log their versions and locks (X6) */
-    SHARD_FENCING,    /* fetches a fresh C as M and raises F (T9) */
+    SHARD_IDLE,       /* the configuration does not assign the shard to this node */
+    SHARD_LEARNER,    /* catches up, and is not in sync */
+    SHARD_BACKUP,     /* in sync, and follows the primary */
+    SHARD_EQUALISING, /* new primary; waits until all in-sync replicas have its TERM record (R4) */
+    /* new primary; restores the versions and locks of prepared transactions (X6) */
+    SHARD_RESTORING,
+    SHARD_FENCING, /* new primary; fetches the snapshot counter and raises the fence (T9) */
     SHARD_PRIMARY,
 };
 
@@ -58,23 +56,23 @@ struct shard {
     struct store_common *store;
     struct machine role; /* enum shard_role */
     uint16_t id;
-    uint32_t term, version;  /* of the configuration in force; refuses older ones (R2) */
-    uint32_t published_term; /* as it was said last (wire/published_term.h) */
-    struct configuration_shard configured; /* a copy of it */
+    uint32_t term, version;  /* the current term and configuration version (R2) */
+    uint32_t published_term; /* the term last published in shared memory (wire/published_term.h) */
+    struct configuration_shard configured; /* this shard's entry of the latest configuration */
     struct shard_times times;
     struct shard_log log;
-    uint64_t term_position;          /* of the TERM record of this primary */
-    struct fragment_horizon horizon; /* of the last HORIZON (V1) */
-    uint32_t horizon_capacity;       /* of horizon.snapshots */
-    bool is_collect_due;             /* the horizon moved, or versions were superseded */
-    struct arena rows_arena;         /* dies with the rows: fragments, writers */
+    uint64_t term_position;          /* the position of this primary's TERM record, or 0 */
+    struct fragment_horizon horizon; /* the GC horizon and live snapshots last received (V1) */
+    uint32_t horizon_capacity;       /* allocated length of horizon.snapshots */
+    bool is_collect_due;             /* whether garbage collection may find something to free */
+    struct arena rows_arena; /* holds fragments, writers and locks, and is freed with the rows */
     struct shard_schema schema;
     struct fragments *fragments;
     struct writers *writers;
     struct lock_table *locks;
     struct outcomes outcomes;
     struct participants *participants;
-    struct chains *chains; /* parts of long transactions */
+    struct chains *chains; /* the PART records of long transactions */
     struct takeover *takeover;
     struct service *service;
     struct replication *replication;
@@ -88,18 +86,20 @@ struct shard {
 static inline bool shard_is_primary(const struct shard *shard) {
     return shard->role.state == SHARD_PRIMARY;
 }
-/* Whether this node is the primary by configuration, serving or still taking over. */
+/* Returns whether this replica is the primary, even if its failover is not finished yet. */
 static inline bool shard_leads(const struct shard *shard) {
     return shard->role.state >= SHARD_EQUALISING;
 }
-/* R2: a message of that term is of the past. */
+/* Returns whether a message of this term must be refused as stale (R2). */
 bool shard_term_is_old(const struct shard *shard, uint32_t term);
-/* Durability in force by the configuration; alone, it is sync whatever was asked for (R7). */
+/* Passes the configured durability mode to the redo log. A shard with one in-sync replica always
+ * syncs (R7). */
 void shard_set_durability(struct shard *shard);
-/* The ops of a record onto the rows, as decided at that timestamp. FULL: no memory. */
+/* Applies a record's row changes as committed at `timestamp`. Returns FULL if memory is lacking. */
 MUST_USE enum status shard_apply_ops(struct shard *shard, struct slice ops, uint64_t timestamp,
                                      uint64_t position);
-/* Its incarnation has ended, says meta: nothing of that SQL daemon may begin here any more. */
+/* Returns whether the controller has declared this incarnation of a SQL daemon dead. The shard must
+ * then start no transaction for it. */
 bool shard_daemon_is_ended(const struct shard *shard, uint32_t incarnation);
 /* Whether this configuration or a later one is in force here. The shard has then rolled back the
  * unprepared transactions of the incarnations that it ends, and refuses new ones (V5). */

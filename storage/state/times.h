@@ -1,10 +1,9 @@
-/* storage/state/times.h: what a shard remembers of time: M, L, H and F (docs/CORE.md).
+/* storage/state/times.h: the logical timestamps of a shard (docs/internals/protocol.md, "Terms").
  *
- *   - M (snapshot_max) is raised by readers and by the C of a take-over alone, L (decided_max) by
- *     decisions alone (T2, T3). Nothing here ever falls, but H, which begins anew with the rows.
- *
- * Everybody reads the fields; these functions write them, and a search for one of them finds who
- * may.
+ * Only reads and failovers raise the max read timestamp, and only commits raise the max commit
+ * timestamp (T2, T3). No value ever decreases, except that the history start is reset when the rows
+ * are discarded. Any code may read the fields, but only the functions below write them, so a search
+ * for a function finds every writer.
  */
 #ifndef STORAGE_STATE_TIMES_H
 #define STORAGE_STATE_TIMES_H
@@ -12,11 +11,12 @@
 #include "base/check.h"
 
 struct shard_times {
-    uint64_t snapshot_max; /* M: the largest snapshot that was read at */
-    uint64_t decided_max;  /* L: the largest decided commit timestamp */
-    uint64_t history_from; /* H: below it versions may be missing */
-    uint64_t fence_known;  /* F heard of (T9) */
-    uint64_t fence_proven; /* F known when the last good round began (T9) */
+    uint64_t snapshot_max; /* max read timestamp: the largest snapshot that was served */
+    uint64_t decided_max;  /* max commit timestamp: the largest timestamp that was committed */
+    uint64_t history_from; /* history start: snapshots below it may lack row versions */
+    uint64_t fence_known; /* the highest fence (count of failovers) that this shard has seen (T9) */
+    /* the fence known at the start of the last successful leader check (T9) */
+    uint64_t fence_proven;
 };
 
 static inline void times_raise_snapshot(struct shard_times *times, uint64_t snapshot) {
@@ -25,11 +25,12 @@ static inline void times_raise_snapshot(struct shard_times *times, uint64_t snap
 static inline void times_raise_decided(struct shard_times *times, uint64_t timestamp) {
     times->decided_max = MAX(times->decided_max, timestamp);
 }
-/* Versions older than that may be gone, or never came. */
+/* Records that snapshots below `timestamp` can no longer be served. */
 static inline void times_raise_history(struct shard_times *times, uint64_t timestamp) {
     times->history_from = MAX(times->history_from, timestamp);
 }
-/* The rows are given up: what comes instead says what it lacks. */
+/* Resets the history start when the rows are discarded. The next checkpoint or copy sets it again.
+ */
 static inline void times_forget_history(struct shard_times *times) { times->history_from = 0; }
 static inline void times_hear_fence(struct shard_times *times, uint64_t fence) {
     times->fence_known = MAX(times->fence_known, fence);

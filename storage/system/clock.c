@@ -1,15 +1,17 @@
-/* system/clock.c: C and F: snapshots for SQL daemons, floors and fences for other shards (T1, T9).
+/* system/clock.c: the timestamp oracle. It hands out snapshots to SQL daemons, and commit timestamp
+ * floors and fences to other shards (T1, T4, T9).
  *
- *   C: | handed out | C .. may be handed out .. reserved_below (confirmed) | reserve_asked
- *                                                                            (appended)
+ *     | handed out | counter .. reserved_below (confirmed) | .. reserve_asked (appended)
  *
- * The next range is asked for when half of one is left, so nobody waits for the log in normal
- * times.
+ * As in Percolator (Peng and Dabek, OSDI 2010), the oracle reserves a range of values in its log
+ * and serves requests from memory. It reserves the next range when half of the current one is left,
+ * so requests normally do not wait for the log.
  *
- *   (CLOCK-1) C rises at least once in FLOORS_PER_TICK floors, even if no snapshot is taken. So
- *       commits with the same timestamp are close to each other in their shard's log (VERSION-5).
- *   (CLOCK-2) No snapshot is given from COUNTER_END on, which takes 2,000 years at a million
- *       snapshots a second. The values above it are enough for all take-overs and floors.
+ *   (CLOCK-1) The snapshot counter rises at least once in FLOORS_PER_TICK floors, even if no
+ *       snapshot is taken. Commits with equal timestamps are therefore close to each other in their
+ *       shard's log (VERSION-5).
+ *   (CLOCK-2) No snapshot is handed out from COUNTER_END on, which takes 2,000 years to reach at a
+ *       million snapshots per second. The remaining values suffice for all failovers and floors.
  */
 #include "storage/system/private.h"
 
@@ -18,10 +20,10 @@
 #define FLOORS_PER_TICK 65536
 #define CLOCK_WAITS_MAX 65536
 
-/* A request for time that waits for a range of C. */
+/* A SNAPSHOT, FETCH or FENCE request that waits until a new range of the counter is confirmed. */
 struct clock_wait {
     struct list_link link;
-    struct message message; /* no slices */
+    struct message message; /* a shallow copy, because these requests contain no slices */
 };
 
 void clock_open(struct system_clock *clock, struct chunk_source *source) {
@@ -57,7 +59,7 @@ static uint64_t clock_fence(const struct shard *shard) {
 static void clock_reserve(struct shard *shard, struct effects *out) {
     CHECK(shard_leads(shard));
     struct system_clock *clock = &shard->system->clock;
-    if (list_holds(&clock->waiter.link)) return; /* one at a time */
+    if (list_holds(&clock->waiter.link)) return; /* only one reservation is in progress at a time */
     clock->reserve_asked = clock->counter + COUNTER_RANGE;
     struct record record = {.kind = RECORD_COUNTER,
                             .counter = {clock->reserve_asked, clock->fence_count}};
@@ -127,7 +129,7 @@ static void clock_on_snapshot(struct shard *shard, const struct message *message
     leader_check_answer(shard, &answer, ANSWER_PROVEN, out);
 }
 
-/* FETCH and FENCE: the answer goes to the asking shard. */
+/* Answers another shard's FETCH or FENCE with the snapshot counter and the fence. */
 static void clock_on_fence(struct shard *shard, const struct message *message,
                            struct effects *out) {
     struct system_clock *clock = &shard->system->clock;
@@ -137,8 +139,9 @@ static void clock_on_fence(struct shard *shard, const struct message *message,
     struct message answer;
     shard_answer_open(shard, message, MESSAGE_FENCED, &answer);
     answer.header.shard = is_fence ? message->fence.from_shard : message->fetch.from_shard;
-    answer.header.term = 0; /* of another shard */
-    /* A fence's C becomes M, so it is raised like for a snapshot; a floor may equal C. */
+    answer.header.term = 0; /* the system shard's term means nothing to the receiving shard */
+    /* A new primary uses the value as its max read timestamp, so the counter must move past it as
+     * for a snapshot. A floor may equal the counter. */
     uint64_t counter = is_fence ? clock->counter++ : clock_floor(shard, out);
     answer.fenced = (struct fenced){STATUS_OK, counter, clock_fence(shard)};
     times_hear_fence(&shard->times, clock_fence(shard));
@@ -175,7 +178,8 @@ void clock_begin(struct shard *shard) {
     struct system_clock *clock = &shard->system->clock;
     CHECK(!clock->is_serving);
     clock->is_serving = true;
-    times_raise_snapshot(&shard->times, clock->counter); /* T9, for itself */
+    /* the system shard fences off its own predecessor's readers (T9) */
+    times_raise_snapshot(&shard->times, clock->counter);
     clock->counter = shard->times.snapshot_max + 1;
     times_hear_fence(&shard->times, clock_fence(shard));
 }

@@ -23,11 +23,12 @@
 #include "storage/system/private.h"
 #include "storage/system/wait_edges.h"
 
-#define GROUPS_MAX      65536
-#define LIST_BYTES_MAX  ((size_t)16 * MIB) /* of all groups; further waits end by their time-out */
-#define CYCLE_BYTES_MAX MIB                /* 30,000 transactions */
+#define GROUPS_MAX 65536
+/* for all groups; unreported waits end by their timeout */
+#define LIST_BYTES_MAX  ((size_t)16 * MIB)
+#define CYCLE_BYTES_MAX MIB /* enough for a cycle of 30,000 transactions */
 #define LIST_EXPIRY_US  (5 * WAIT_EDGES_REFRESH_US)
-#define REST_US         5000 /* between two passes */
+#define REST_US         5000 /* the pause between two passes */
 
 enum { PASS_IDLE, PASS_BUILDING, PASS_SEARCHING };
 
@@ -41,7 +42,7 @@ struct wait_group {
     struct list_link link;
     uint64_t key;
     uint16_t shard;
-    uint64_t sent_us, received_us; /* by the shard's clock, and by ours */
+    uint64_t sent_us, received_us; /* by the sending shard's clock, and by the detector's */
     uint8_t *list;
     size_t list_bytes;
 };
@@ -49,10 +50,10 @@ struct wait_group {
 enum node_state { NODE_NEW, NODE_ON_PATH, NODE_FINISHED };
 
 struct graph_node {
-    struct graph_arc *arcs;       /* not yet finished; on the path, the first is the one taken */
-    struct graph_node *parent;    /* its predecessor on the path */
-    struct graph_node *next_root; /* of a queue; every cycle passes through one */
-    struct writer_id name;        /* of a transaction */
+    struct graph_arc *arcs;    /* the unfinished outgoing arcs; the search follows the first one */
+    struct graph_node *parent; /* the node's predecessor on the search path */
+    struct graph_node *next_root; /* links all queue nodes, because every cycle contains one */
+    struct writer_id name;        /* set only for a transaction node */
     enum node_state state;
     bool is_queue;
 };
@@ -62,7 +63,7 @@ struct graph_arc {
     struct graph_node *to;
     /* The rest describes a wait, so it is set only on an arc from a transaction. */
     uint64_t wait_id;
-    int64_t since_us; /* by our clock */
+    int64_t since_us; /* when the wait began, converted to the detector's clock */
     uint32_t weight;
     uint16_t shard;
 };
@@ -111,8 +112,9 @@ void deadlock_reset(struct system_shard *system) {
     deadlock_open(system);
 }
 
-/* Returns the group without a list, or NULL if there are too many. A known group keeps its place,
- * so that a pass comes to it once however often it changes. */
+/* Finds or creates a group and frees its old list. Returns NULL if there are too many groups. A
+ * known group keeps its place in the order, so that a pass visits it once however often it changes.
+ */
 static struct wait_group *group_take(struct system_shard *system, uint64_t key) {
     struct system_deadlock *deadlock = &system->deadlock;
     struct wait_group *group = map_find(&deadlock->by_group, key);
@@ -162,8 +164,9 @@ static struct graph_node *node_of(struct system_deadlock *deadlock, uint64_t key
     return node;
 }
 
-/* Two names with the same hash can only make a phantom (DEADLOCK-2). Keys of transactions are odd
- * and keys of queues are even, so the two kinds of node alternate on every path. */
+/* Returns the node of a transaction. A hash collision can only create a phantom cycle, which the
+ * shards reject (DEADLOCK-2). Transaction keys are odd and queue keys are even, so the two kinds
+ * never collide. */
 static struct graph_node *node_of_transaction(struct system_deadlock *deadlock,
                                               struct writer_id name) {
     struct graph_node *node = node_of(deadlock, hash_pair(name.incarnation, name.txn_number) | 1);
@@ -220,7 +223,7 @@ static void build_next(struct shard *shard) {
         build_group(deadlock, group);
 }
 
-/* ---- searching it ---- */
+/* ---- depth-first search ---- */
 
 static bool is_better_victim(const struct graph_node *node, const struct graph_node *other) {
     const struct graph_arc *wait = node->arcs, *other_wait = other->arcs;
@@ -229,7 +232,7 @@ static bool is_better_victim(const struct graph_node *node, const struct graph_n
     return node->name.txn_number > other->name.txn_number;
 }
 
-/* Of a transaction on the cycle: the next one. */
+/* Returns the transaction that this one waits for on the cycle. */
 static struct graph_node *cycle_next(const struct graph_node *node) {
     return node->arcs->to->arcs->to;
 }
@@ -247,8 +250,9 @@ static void cycle_send(struct shard *shard, const struct graph_node *victim, str
     wait_edges_send_cycle(shard, buffer_slice(&cycle), out);
 }
 
-/* The path has come back to `entry`. The search goes on as if the victim were gone. The nodes after
- * the victim leave the path unfinished, because they may be on other cycles. */
+/* Chooses and reports the victim of the cycle that has closed at `entry`. The search continues as
+ * if the victim were gone. The nodes after the victim leave the path unfinished, because they may
+ * be on other cycles. */
 static void cycle_break(struct shard *shard, struct graph_node *entry, struct effects *out) {
     struct system_deadlock *deadlock = &shard->system->deadlock;
     struct graph_node *first = entry->is_queue ? entry->arcs->to : entry, *victim = first;
@@ -303,7 +307,8 @@ void deadlock_on_deadline(struct shard *shard, struct effects *out) {
         deadlock->has_news = false;
         deadlock->next_group = list_first(&deadlock->groups);
     }
-    uint64_t work_end = deadlock->work_count + STEP_ROWS_MAX; /* then the deadline stays due */
+    /* if work remains, the deadline stays due */
+    uint64_t work_end = deadlock->work_count + STEP_ROWS_MAX;
     for (; deadlock->pass.state != PASS_IDLE && deadlock->work_count < work_end;
          deadlock->work_count++) {
         if (deadlock->pass.state == PASS_BUILDING)

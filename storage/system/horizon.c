@@ -1,11 +1,13 @@
-/* system/horizon.c: which snapshots live, so that old versions may go (V1, SYSTEM-SHARD-4).
+/* system/horizon.c: computes the GC horizon and the list of live snapshots, and publishes them to
+ * all replicas (V1, SYSTEM-SHARD-4).
  *
- * X, below which all live snapshots are listed, is the least over the live SQL daemons of
- *     C                    when its report covers everything ever given to it (what comes later is
- *                          above C)
- *     its complete_below   else: something given to it may not be in its list
- * A daemon that has not reported to this primary keeps X where it is. Whatever moves C has X looked
- * at again: who only writes takes no snapshot, and leaves old versions all the same.
+ * All live snapshots below the horizon are in the list. The horizon is the minimum of one bound for
+ * each live SQL daemon. If the daemon's last report covers every snapshot that it was given, its
+ * bound is the snapshot counter. Otherwise it is the complete_below of that report. The horizon
+ * does not advance until every daemon has reported to this primary.
+ *
+ * The horizon is also recomputed whenever the counter moves, because a workload that only writes
+ * takes no snapshots but still leaves old versions.
  */
 #include "storage/system/private.h"
 
@@ -62,7 +64,7 @@ void horizon_note_given(struct shard *shard, const struct message *message, uint
     struct system_horizon *horizon = &shard->system->horizon;
     struct system_daemon *daemon = daemon_find(horizon, incarnation);
     if (daemon == NULL) daemon = daemon_add(horizon, 0, incarnation);
-    if (daemon == NULL) return; /* more daemons than there can be: X stays where it is */
+    if (daemon == NULL) return; /* the table of daemons is full */
     CHECK(snapshot > daemon->given_max || daemon->given_max == 0);
     daemon->given_max = snapshot;
     daemon->given_id = MAX(daemon->given_id, message->snapshot.sequence);
@@ -77,8 +79,8 @@ void horizon_on_time(struct shard *shard) {
     if (shard->system->clock.counter > shard->system->horizon.published) horizon_want(shard);
 }
 
-/* A new replica, or one over a new connection, has missed what was published: an idle cluster would
- * never say it again. */
+/* Publishes the horizon again even if it is unchanged. A new replica, or one on a new connection,
+ * has missed it, and an idle cluster would never repeat it. */
 void horizon_want_again(struct shard *shard) {
     shard->system->horizon.published_count = UINT32_MAX;
     horizon_want(shard);
@@ -90,14 +92,16 @@ void horizon_on_live(struct shard *shard, const struct message *message, struct 
     struct system_shard *system = shard->system;
     uint32_t count = (uint32_t)(live->snapshots.size / 8);
     shard_answer(shard, message, MESSAGE_DONE, out)->done.status = STATUS_OK;
-    if (live->snapshots.size % 8 != 0 || count > SYSTEM_SNAPSHOTS_MAX) return; /* X waits for it */
+    /* an ignored report holds the horizon back */
+    if (live->snapshots.size % 8 != 0 || count > SYSTEM_SNAPSHOTS_MAX) return;
     struct system_daemon *daemon = daemon_find(&system->horizon, live->incarnation);
     if (daemon == NULL)
         daemon = daemon_add(&system->horizon, message->header.from_node, live->incarnation);
     if (daemon == NULL) return;
     uint64_t id = live->sequence;
     bool is_all = live->complete_below == LIVE_IS_ALL;
-    if (id < daemon->report_id || (is_all && id < daemon->given_id)) return; /* late */
+    /* an outdated report */
+    if (id < daemon->report_id || (is_all && id < daemon->given_id)) return;
     if (daemon->snapshots == NULL)
         daemon->snapshots =
             system->source->take(system->source, SYSTEM_SNAPSHOTS_MAX * sizeof(uint64_t));
@@ -149,7 +153,8 @@ static uint64_t horizon_complete_below(const struct shard *shard) {
 }
 
 static void snapshots_sort(uint64_t *snapshots, uint32_t count) {
-    for (uint32_t i = 1; i < count; i++) { /* lists come sorted: nearly a merge */
+    /* insertion sort, because each daemon's list is already sorted */
+    for (uint32_t i = 1; i < count; i++) {
         uint64_t value = snapshots[i];
         uint32_t at = i;
         for (; at > 0 && snapshots[at - 1] > value; at--) snapshots[at] = snapshots[at - 1];
@@ -157,7 +162,7 @@ static void snapshots_sort(uint64_t *snapshots, uint32_t count) {
     }
 }
 
-/* All live ones below X, rising, once each, packed. */
+/* Returns the live snapshots below `below`, packed in ascending order without duplicates. */
 static struct slice horizon_snapshots(const struct system_horizon *horizon, uint64_t below,
                                       struct arena *arena) {
     uint32_t count = 0, kept = 0;
@@ -175,7 +180,8 @@ static struct slice horizon_snapshots(const struct system_horizon *horizon, uint
     return slice_of(all, kept * sizeof(uint64_t));
 }
 
-/* All that hold the shard, learners too: who catches up for long has old versions, too. */
+/* Sends the horizon to every live node of the shard's group. Learners need it too, because old
+ * versions pile up during a long catch-up. */
 static void horizon_tell(struct shard *shard, const struct configuration_shard *entry,
                          const struct horizon *horizon, struct effects *out) {
     const struct cluster_configuration *configuration = shard->store->configuration;
@@ -196,7 +202,8 @@ void horizon_publish(struct shard *shard, struct effects *out) {
     if (complete < horizon->published || complete == 0) return;
     struct slice snapshots = horizon_snapshots(horizon, complete, out->arena);
     uint32_t count = (uint32_t)(snapshots.size / sizeof(uint64_t));
-    /* Below the same X the set only shrinks: what comes later is given at or above C. */
+    /* Under an unchanged horizon the list can only shrink, because new snapshots are at or above
+     * the counter. An equal count therefore means an equal list. */
     if (complete == horizon->published && count >= horizon->published_count) return;
     horizon->published = complete;
     horizon->published_count = count;

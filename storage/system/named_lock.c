@@ -1,16 +1,17 @@
 /* named_lock.c: the replicated table of named locks (GET_LOCK), rule X14.
  *
- * Every change of a name's holder is a record in the system shard's log, so a lock survives a
- * fail-over. Waiters exist only in the primary's memory, in arrival order; their SQL daemons ask
- * the next primary again. A daemon counts nested GET_LOCKs itself, so all requests are idempotent.
+ * Every change of a lock's holder is a record in the system shard's log, so a lock survives a
+ * failover. Waiters exist only in the primary's memory, in arrival order, and their SQL daemons
+ * repeat the requests to the next primary. A daemon counts nested GET_LOCKs itself, so all requests
+ * are idempotent.
  *
- *   (NAMED-LOCK-1) The primary decides from `holder`, which includes unconfirmed records. An answer
- *       is therefore held until all records before it are confirmed. An answer that has no record
- *       of its own also needs a leadership check (T10).
- *   (NAMED-LOCK-2) The requests of one daemon run at most once, in the order of sending. A GET
- *       that the network delayed past its RELEASE would otherwise take a lock that is never freed.
+ *   (NAMED-LOCK-1) The primary decides from `holder`, which includes unconfirmed records. A reply
+ *       is therefore held until all records before it are confirmed. A reply that has no record of
+ *       its own also needs a leader check (T10).
+ *   (NAMED-LOCK-2) The requests of one daemon run at most once, in the order of sending. A GET that
+ *       the network delayed past its RELEASE would otherwise take a lock that is never freed.
  *   (NAMED-LOCK-3) A session that would wait for itself through named locks alone is refused (X10).
- *       A cycle that includes a row lock ends by a time-out, as in MySQL.
+ *       A cycle that includes a row lock ends by a timeout, as in MySQL.
  *
  * named_lock_expel.c frees the locks of dead daemons.
  */
@@ -33,8 +34,8 @@ struct named_request {
 struct named_daemon {
     struct list_link link;
     uint32_t incarnation;
-    uint64_t sequence_max; /* NAMED-LOCK-2 */
-    struct map waiters;    /* owner -> struct named_request; a session waits for one name */
+    uint64_t sequence_max; /* the highest request number seen from this daemon (NAMED-LOCK-2) */
+    struct map waiters;    /* maps a session to its waiting request, of which it has at most one */
 };
 
 void named_locks_open(struct named_locks *named, struct chunk_source *source) {
@@ -110,7 +111,7 @@ static void entry_set_holder(struct shard *shard, struct named_lock_entry *lock,
                             .named_lock = {holder.incarnation, holder.owner, name_of(lock)}};
     lock->holder = holder;
     lock->position = named->position = replica_append(shard, &record, out);
-    list_remove(&lock->link); /* it may have been abandoned */
+    list_remove(&lock->link); /* the lock may be in the `abandoned` list */
     list_push_last(&named->held, &lock->link);
 }
 
@@ -151,7 +152,7 @@ void named_lock_forget(struct named_locks *named) {
 
 /* ---- answers ---- */
 
-/* NAMED-LOCK-1 */
+/* Queues a reply until all named lock records so far are confirmed (NAMED-LOCK-1). */
 static void request_answer(struct named_locks *named, struct named_request *request,
                            enum status status, enum answer_check leader_check) {
     request->answer.status = (uint8_t)status;
@@ -215,7 +216,7 @@ static void waiter_end(struct named_locks *named, struct named_request *waiter, 
     request_answer(named, waiter, status, leader_check);
 }
 
-/* Tells all waiters of the daemon to ask again. */
+/* Refuses all waiting requests of the daemon with UNAVAILABLE, which makes it retry them. */
 static void daemon_end_waiters(struct named_locks *named, struct named_daemon *daemon) {
     struct map waiters = daemon->waiters;
     uint64_t cursor = 0;
@@ -242,7 +243,8 @@ void named_lock_pass_on(struct shard *shard, struct named_lock_entry *lock, stru
     waiter_end(&shard->system->named, waiter, STATUS_OK, ANSWER_NOW);
 }
 
-/* NAMED-LOCK-3. A session waits for one name at a time, so the wait-for graph has no branches. */
+/* Returns whether waiting for the lock would close a cycle (NAMED-LOCK-3). A session waits for one
+ * lock at a time, so the search follows a single chain. */
 static bool would_wait_for_itself(const struct named_locks *named,
                                   const struct named_lock_entry *lock,
                                   struct named_holder session) {
@@ -255,7 +257,8 @@ static bool would_wait_for_itself(const struct named_locks *named,
     return false;
 }
 
-/* A request that repeats an earlier one after a broken connection keeps its place in the queue. */
+/* Queues a request for a lock. A request that repeats an earlier one after a broken connection
+ * keeps its place in the queue. */
 static void waiter_begin(struct shard *shard, struct named_request *request,
                          struct named_lock_entry *lock, uint32_t wait_ms) {
     struct named_locks *named = &shard->system->named;
@@ -389,7 +392,8 @@ void named_lock_on_configuration(struct shard *shard) {
     named_lock_find_abandoned(shard);
 }
 
-/* The unconfirmed records stay in the log. If they survive, this replica applies them later. */
+/* Refuses all requests and reverts each lock to its applied holder. The unconfirmed records stay in
+ * the log, and this replica applies them later if they survive. */
 void named_lock_step_down(struct shard *shard, struct effects *out) {
     struct named_locks *named = &shard->system->named;
     LIST_EACH(link, &named->daemons)

@@ -1,12 +1,13 @@
-/* named_lock_expel.c: frees the named locks of SQL daemons that meta has declared dead (X14).
+/* named_lock_expel.c: frees the named locks of SQL daemons that the controller has declared dead
+ * (X14).
  *
  * Such a daemon may only be paused or cut off, and its sessions may still write. A shard refuses
  * those writes as soon as it has the configuration that ends the daemon's incarnation. The locks
  * are therefore freed only after the primary of every shard has confirmed that configuration. This
- * has the effect of a fencing token (Burrows, "The Chubby lock service", section 2.4), without a
- * token in every write.
+ * has the effect of a fencing token (Burrows, "The Chubby lock service for loosely-coupled
+ * distributed systems", OSDI 2006, section 2.4), without a token in every write.
  *
- *   held --holder is dead--> abandoned --all shards have answered AWAIT_REVISION--> passed on
+ *     held --holder is dead--> abandoned --all shards have answered AWAIT_REVISION--> passed on
  *
  * A shard without a primary is not asked, because its next primary has a later configuration.
  */
@@ -14,10 +15,10 @@
 
 #define RETRY_US        20000
 #define STEP_LOCKS_MAX  256
-#define UNCONFIRMED_MAX 4096 /* records of the log; freeing pauses while there are more */
+#define UNCONFIRMED_MAX 4096 /* freeing stops while more log records than this are unconfirmed */
 
-/* Meta lists only the latest ended incarnations. It numbers all of them from one counter, so an
- * incarnation that is older than the whole list, and that no node has, has ended too. */
+/* The configuration lists only the most recently ended incarnations. All incarnations come from one
+ * counter, so one that is older than the whole list, and that no node has, has ended too. */
 bool named_lock_daemon_is_dead(const struct shard *shard, uint32_t incarnation) {
     const struct cluster_configuration *configuration = shard->store->configuration;
     if (configuration_has_ended(configuration, incarnation)) return true;

@@ -1,4 +1,5 @@
-/* storage/system/private.h: the parts of the system shard. */
+/* storage/system/private.h: the state and internal functions of the system shard's five services.
+ */
 #ifndef STORAGE_SYSTEM_PRIVATE_H
 #define STORAGE_SYSTEM_PRIVATE_H
 
@@ -11,45 +12,45 @@
 #include "storage/system/system_shard.h"
 
 #define SYSTEM_DAEMONS_MAX   SQL_NODES_MAX
-#define SYSTEM_SNAPSHOTS_MAX 4096 /* live ones of a daemon */
+#define SYSTEM_SNAPSHOTS_MAX 4096 /* limit of live snapshots that one SQL daemon reports */
 
-/* A SQL daemon as V1 sees it. */
+/* The snapshots that one SQL daemon holds, from which the GC horizon is computed (V1). */
 struct system_daemon {
     uint16_t node;
     uint32_t incarnation;
-    bool has_reported;       /* to this primary */
-    uint64_t given_max;      /* largest S given by this primary */
-    uint64_t given_id;       /* of the request for it, or of a later one: they rise */
-    uint64_t report_id;      /* of the last report */
-    uint64_t settled_id;     /* of the last that was LIVE_IS_ALL: earlier requests are forgotten */
-    uint64_t complete_below; /* by the last report */
+    bool has_reported;   /* whether the daemon has reported to this primary */
+    uint64_t given_max;  /* the largest snapshot that this primary has given to the daemon */
+    uint64_t given_id;   /* the highest sequence number of an answered SNAPSHOT request */
+    uint64_t report_id;  /* the sequence number of the last report */
+    uint64_t settled_id; /* the last LIVE_IS_ALL report; SNAPSHOT requests before it are ignored */
+    uint64_t complete_below; /* the last report lists all of the daemon's snapshots below this */
     uint32_t snapshot_count;
-    uint64_t *snapshots; /* SYSTEM_SNAPSHOTS_MAX, taken at the first report */
+    uint64_t *snapshots; /* has SYSTEM_SNAPSHOTS_MAX entries; allocated at the first report */
 };
 
 struct system_horizon {
     struct system_daemon daemons[SYSTEM_DAEMONS_MAX];
     uint32_t daemon_count;
-    uint64_t published;       /* complete_below of the last HORIZON */
-    uint32_t published_count; /* of its snapshots; UINT32_MAX: not everybody may have heard it */
-    uint64_t publish_us;      /* when to look again; UINT64_MAX: nothing changed */
-    bool knows_daemons;       /* a configuration was seen in this term */
+    uint64_t published;       /* the GC horizon that was last published */
+    uint32_t published_count; /* the snapshots published with it; UINT32_MAX forces a repeat */
+    uint64_t publish_us; /* when to recompute the horizon, or UINT64_MAX if nothing has changed */
+    bool knows_daemons;  /* whether this primary has read the SQL daemons from a configuration */
 };
 
 struct system_deadlock {
     struct pool pool;
     struct map by_group; /* shard and group -> struct wait_group */
     struct list groups;
-    size_t list_bytes; /* of all groups */
-    uint64_t due_us;   /* of the next step; UINT64_MAX: there is nothing to do */
+    size_t list_bytes; /* total size of the wait lists of all groups */
+    uint64_t due_us;   /* when the next step runs, or UINT64_MAX if there is nothing to do */
     uint64_t rest_until_us;
-    bool has_news;       /* a list has come since the pass began */
-    struct machine pass; /* the rest belongs to the pass that is under way */
+    bool has_news;       /* whether a wait list has arrived since the pass began */
+    struct machine pass; /* this and the following fields describe the current search pass */
     struct list_link *next_group;
     struct arena graph_arena;
     struct map nodes;
     struct graph_node *roots, *path;
-    uint64_t work_count; /* waits, holders and arcs looked at, ever */
+    uint64_t work_count; /* total waits, holders and arcs that were examined */
 };
 
 /* A session of a SQL daemon. Incarnation 0 means "no holder". */
@@ -61,9 +62,11 @@ struct named_holder {
 struct named_lock_entry {
     struct list_link link; /* in `held` or `abandoned` */
     struct named_lock_entry *next_hash;
-    struct named_holder holder;         /* by the last record that was appended (NAMED-LOCK-1) */
-    struct named_holder applied_holder; /* by the last one that was applied; checkpoints use it */
-    uint64_t position;                  /* of this primary's last record for the name, or 0 */
+    /* the holder according to the last appended record (NAMED-LOCK-1) */
+    struct named_holder holder;
+    /* the holder according to the last applied record, as checkpoints store it */
+    struct named_holder applied_holder;
+    uint64_t position; /* the position of this primary's last record for the lock, or 0 */
     struct list waiters;
     uint32_t name_size;
     uint8_t name[NAMED_LOCK_BYTES_MAX];
@@ -76,31 +79,33 @@ struct named_locks {
     /* Only the primary uses the remaining fields. */
     struct pool requests, daemon_pool;
     struct list answers, daemons;
-    struct deadline_heap deadlines; /* of waiters */
-    uint64_t position;              /* of the last record of any named lock */
+    struct deadline_heap deadlines; /* the timeouts of waiting requests */
+    uint64_t position;              /* the position of the last record of any named lock */
     struct list abandoned;          /* locks whose holder's daemon is dead */
-    uint64_t expel_revision;        /* of a configuration that ends all of those daemons */
-    uint64_t expel_at_us; /* when named_lock_expel runs next; UINT64_MAX: no lock is abandoned */
-    bool has_revision[SHARDS_TOTAL_MAX + 1]; /* by shard */
+    uint64_t expel_revision; /* a configuration revision in which all of those daemons are dead */
+    uint64_t expel_at_us;    /* when named_lock_expel runs next; UINT64_MAX: no lock is abandoned */
+    bool has_revision[SHARDS_TOTAL_MAX + 1]; /* whether each shard has confirmed expel_revision */
 };
 
 struct system_clock {
-    uint64_t counter;        /* C */
-    uint64_t reserved_below; /* confirmed */
-    uint64_t reserve_asked;  /* of the last record appended */
+    uint64_t counter;        /* the snapshot counter (T1) */
+    uint64_t reserved_below; /* the end of the confirmed range of values */
+    uint64_t reserve_asked;  /* the end of the range in the last appended record */
     uint64_t fence_count;
-    uint32_t floor_count; /* floors given since one last raised C (CLOCK-1) */
+    uint32_t floor_count; /* floors handed out since a floor last raised the counter (CLOCK-1) */
     struct log_waiter waiter;
     struct pool waits;
-    struct list waiting; /* requests for time */
-    bool is_serving;     /* C is above everything earlier (SYSTEM-SHARD-1) */
+    struct list waiting; /* requests that wait for a new range */
+    /* whether the counter is above all values of earlier primaries (SYSTEM-SHARD-1) */
+    bool is_serving;
 };
 
 struct system_sequences {
     struct pool pool, draws;
-    struct map by_table;   /* table id -> struct number_sequence */
-    struct list drawing;   /* draws that wait */
-    uint64_t sweep_cursor; /* in by_table (SYSTEM-SEQUENCE-2) */
+    struct map by_table; /* table id -> struct number_sequence */
+    struct list drawing; /* requests that wait for a reservation to be confirmed */
+    /* where the search for counters of dropped tables resumes (SYSTEM-SEQUENCE-2) */
+    uint64_t sweep_cursor;
 };
 
 struct system_shard {
@@ -120,11 +125,11 @@ void clock_item(const struct system_clock *clock, struct buffer *items);
 void clock_forget(struct system_clock *clock);
 void clock_take_over(struct shard *shard, struct effects *out);
 void clock_step_down(struct shard *shard, struct effects *out);
-/* SNAPSHOT, FETCH, FENCE. */
+/* Answers a SNAPSHOT, FETCH or FENCE request, or queues it until a range is reserved. */
 void clock_on_ask(struct shard *shard, const struct message *message, struct effects *out);
-/* Returns C as the floor of commits (T4). */
+/* Returns the snapshot counter for use as a commit timestamp floor (T4). */
 uint64_t clock_floor(struct shard *shard, struct effects *out);
-/* The first range of this primary is confirmed: C and F are above everything earlier. */
+/* Starts to serve once this primary's first range is confirmed. */
 void clock_begin(struct shard *shard);
 void clock_serve_waiting(struct shard *shard, struct effects *out);
 
@@ -143,12 +148,12 @@ void sequence_on_confirmed(struct shard *shard, struct effects *out);
 void horizon_on_live(struct shard *shard, const struct message *message, struct effects *out);
 void horizon_on_configuration(struct shard *shard,
                               const struct cluster_configuration *configuration);
-/* Whether its daemon waits for no answer to this SNAPSHOT any more: one that came late, or twice,
- * would hold X for as long as the daemon is idle. */
+/* Returns whether the SQL daemon no longer waits for this SNAPSHOT request. Serving a late or
+ * duplicate request would hold the GC horizon back for as long as the daemon is idle. */
 bool horizon_is_forgotten(const struct shard *shard, const struct message *message);
 void horizon_note_given(struct shard *shard, const struct message *message, uint64_t snapshot);
 void horizon_want_again(struct shard *shard);
-/* C has moved: commits may be above what was published, though no snapshot was given or ended. */
+/* Schedules a new GC horizon if the snapshot counter has passed the published one. */
 void horizon_on_time(struct shard *shard);
 void horizon_publish(struct shard *shard, struct effects *out);
 void horizon_close(struct system_shard *system);

@@ -1,35 +1,38 @@
-/* system/sequence.c: values for AUTO_INCREMENT, out of ranges reserved in the log (SYSTEM-SHARD-3).
+/* system/sequence.c: AUTO_INCREMENT counters, served from ranges that are reserved in the log
+ * (SYSTEM-SHARD-3).
  *
- *   | given | next .. limit (confirmed) .. appended |
+ *     | handed out | next .. limit (confirmed) .. appended |
  *
- * Most draws only move `next` in memory. A draw that goes beyond the limit waits for a record that
- * raises the limit well beyond it. A new primary continues at the limit.
+ * Most requests only advance `next` in memory. A request that passes the limit waits for a log
+ * record that raises the limit well beyond it. A new primary continues at the limit.
  *
- *   (SYSTEM-SEQUENCE-1) An answer needs the leader check of T10. A deposed primary would hand out
+ *   (SYSTEM-SEQUENCE-1) Every reply needs a leader check (T10). A deposed primary would hand out
  *       values that are unique, but lower than those that its successor has already given.
- *   (SYSTEM-SEQUENCE-2) A table's two counters are removed with the table. A late request can
- *       create one again, so each removal also examines a few other counters.
+ *   (SYSTEM-SEQUENCE-2) A table's two counters (AUTO_INCREMENT and the hidden row id) are removed
+ *       with the table. A late request can create one again, so each removal also examines a few
+ *       other counters.
  */
 #include "storage/system/private.h"
 
-#define RESERVE_MIN   64
-#define RESERVE_MAX   8192
-#define SEQUENCES_MAX (4 * FRAGMENTS_MAX) /* two for each table, and as many of dropped ones */
-#define SWEEP_COUNT   16                  /* SYSTEM-SEQUENCE-2 */
+#define RESERVE_MIN 64
+#define RESERVE_MAX 8192
+/* two for each table, and as many again for dropped tables */
+#define SEQUENCES_MAX (4 * FRAGMENTS_MAX)
+#define SWEEP_COUNT   16 /* other counters examined at each drop (SYSTEM-SEQUENCE-2) */
 #define DRAWS_MAX     65536
 
 struct number_sequence {
     uint32_t table_id;
-    uint64_t next;     /* to be drawn next */
-    uint64_t limit;    /* values below it may be given: confirmed */
-    uint64_t appended; /* limit of the last record appended */
-    uint64_t reserve;  /* the last record reached this far beyond `next`; grows with use */
+    uint64_t next;     /* the next value to hand out */
+    uint64_t limit;    /* values below this are reserved by a confirmed record */
+    uint64_t appended; /* the limit in the last appended record */
+    uint64_t reserve;  /* how many spare values the last record reserved; grows with use */
 };
 
-/* An answer that waits for the limit of its sequence. */
+/* A reply that waits until the counter's confirmed limit covers its values. */
 struct draw_wait {
     struct list_link link;
-    struct log_waiter waiter; /* of the record that it appended, if it did */
+    struct log_waiter waiter; /* in use only if this request appended a record */
     struct message_header header;
     uint32_t table_id;
     uint64_t first, count;
@@ -78,7 +81,9 @@ static void sequence_remove(struct system_sequences *sequences, uint32_t name) {
     if (sequence != NULL) pool_give(&sequences->pool, sequence);
 }
 
-/* SYSTEM-SEQUENCE-2. The system shard has a fragment of every table, so it knows which exist. */
+/* Removes the table's counters, and a few that belong to tables dropped earlier
+ * (SYSTEM-SEQUENCE-2). The system shard has a fragment of every table, so it knows which tables
+ * exist. */
 void sequence_drop(struct shard *shard, uint32_t table_id) {
     struct system_sequences *sequences = &shard->system->sequences;
     sequence_remove(sequences, table_id);
@@ -138,8 +143,8 @@ static void sequence_answer(struct shard *shard, const struct message_header *he
     leader_check_answer(shard, &answer, ANSWER_PROVEN, out); /* SYSTEM-SEQUENCE-1 */
 }
 
-/* Raises the limit by a record. The reserve doubles each time, so that a fail-over skips few values
- * of a quiet table and a busy table writes few records. */
+/* Appends a record that raises the limit. The reserve doubles each time, so that a failover skips
+ * few values of a quiet table and a busy table writes few records. */
 static void sequence_reserve(struct shard *shard, struct number_sequence *sequence,
                              struct draw_wait *draw, struct effects *out) {
     uint64_t spare = 0; /* An explicit value reserves nothing, so a restart leaves no gap. */
@@ -164,7 +169,8 @@ void sequence_on_draw(struct shard *shard, const struct message *message, struct
         return;
     }
     uint64_t first = MAX(sequence->next, message->sequence.at_least);
-    count = MIN(count, UINT64_MAX - first); /* what is left; none: the counter is used up */
+    /* a count of 0 tells the requester that the counter is exhausted */
+    count = MIN(count, UINT64_MAX - first);
     sequence->next = first + count;
     *draw = (struct draw_wait){
         .header = message->header, .table_id = sequence->table_id, .first = first, .count = count};
@@ -183,7 +189,8 @@ void sequence_on_confirmed(struct shard *shard, struct effects *out) {
         struct draw_wait *draw = CONTAINER_OF(link, struct draw_wait, link);
         const struct number_sequence *sequence = map_find(&sequences->by_table, draw->table_id);
         bool is_covered = sequence == NULL || draw->first + draw->count <= sequence->limit;
-        if (!is_covered || list_holds(&draw->waiter.link)) continue; /* NULL: the table is gone */
+        /* a NULL sequence belongs to a dropped table */
+        if (!is_covered || list_holds(&draw->waiter.link)) continue;
         sequence_answer(shard, &draw->header, draw->first, draw->count, out);
         list_remove(link);
         pool_give(&sequences->draws, draw);

@@ -1,6 +1,5 @@
-/* system_shard.c: which of its five parts does what: the clock, sequences, the horizon of live
- * snapshots, deadlocks, named locks. See system_shard.h.
- */
+/* system_shard.c: dispatches events to the five services of the system shard. The invariants are in
+ * system_shard.h. */
 #include "storage/system/system_shard.h"
 
 #include "base/deadline.h"
@@ -26,7 +25,7 @@ void system_shard_close(struct system_shard *system) {
     clock_close(&system->clock);
 }
 
-/* ---- by the log ---- */
+/* ---- applying the log ---- */
 
 void system_apply_counter(struct shard *shard, uint64_t reserved_below, uint64_t fence_count) {
     if (shard->system == NULL) return;

@@ -22,11 +22,11 @@ struct listed_wait {
     struct writer_id waiter;
     uint64_t wait_id, since_us;
     uint32_t weight, queue;
-    uint32_t holder_count; /* this many names follow */
+    uint32_t holder_count; /* the number of holder names that follow this wait */
 };
 
 struct cycle_edge {
-    uint16_t shard; /* where the waiter waits */
+    uint16_t shard; /* the shard in which the wait occurs */
     uint64_t wait_id;
     struct writer_id waiter, holder;
 };
