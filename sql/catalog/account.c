@@ -1,13 +1,13 @@
-/* account.c: accounts as bytes of the dictionary, and the list that logins and privilege checks
- * look into.
+/* account.c: the stored format of accounts, and the list that logins and privilege checks search.
  *
- *   (ACCOUNT-1) Order of the list: hosts without wildcards first, then by where the first wildcard
- *       stands, '%' last; of one host named users before the anonymous one. The first that matches
- *       a login is its account, as in MySQL.
- *   (ACCOUNT-2) The list is made again in its own arena when a newer dictionary version asks for
- *       it.
- *   (ACCOUNT-3) What an account has got since the format's first days follows in groups, each of
- *       which may be missing at the end.
+ *   (ACCOUNT-1) The list starts with the hosts that have no wildcard. Host patterns follow, with a
+ *       later first wildcard before an earlier one, so '%' is last. Among equally specific hosts,
+ *       named users come before the anonymous one. As in MySQL, a login uses the first account that
+ *       matches.
+ *   (ACCOUNT-2) The list has its own arena, and is rebuilt from scratch for each newer dictionary
+ *       version.
+ *   (ACCOUNT-3) Fields that were added to the format later follow in groups. An older entry simply
+ *       ends before the groups that it lacks.
  *   (ACCOUNT-4) In earlier releases a definer could run, alter and drop its routines without a
  *       grant. So that these routines keep working, the list adds the grants to each entry that
  *       such a release wrote. The next change of the account stores them, because it starts from
@@ -30,14 +30,14 @@
 struct account_list {
     struct arena arena; /* ACCOUNT-2 */
     struct account **accounts;
-    struct account **by_user; /* chains of equal hashes */
-    uint64_t *walks;          /* of each account: the last walk that came by */
+    struct account **by_user; /* A chained hash table, keyed by user name. */
+    uint64_t *walks;          /* For each account, the last traversal that visited it. */
     uint64_t walk;
     uint32_t count, version, hash_mask;
     bool has_password, has_lost_roles;
 };
 
-/* ---- as bytes ---- */
+/* ---- the stored format ---- */
 
 static void put_slice(struct buffer *out, struct slice bytes) {
     uint8_t size[4];
@@ -119,7 +119,8 @@ static struct slice take_slice(struct reader *reader, struct arena *arena) {
     return arena_copy(arena, reader_take(reader, reader_u32(reader)));
 }
 
-/* How many entries of at least `size` bytes follow: never more than there is room for. */
+/* Reads a count of entries that have at least `size` bytes each. Fails the reader if so many cannot
+ * fit in the remaining bytes. */
 static uint32_t take_count(struct reader *reader, size_t size) {
     uint64_t count = reader_u64(reader);
     if (count > reader_left(reader) / size) {
@@ -141,7 +142,7 @@ static void take_table(struct reader *reader, struct arena *arena, struct accoun
     }
 }
 
-/* ACCOUNT-3 */
+/* Reads the grants on routines, which an older entry lacks (ACCOUNT-3). */
 static void take_routines(struct reader *reader, struct arena *arena, struct account *out) {
     if (reader->failed || reader_left(reader) == 0) return;
     out->routine_count = take_count(reader, 17);
@@ -155,7 +156,7 @@ static void take_routines(struct reader *reader, struct arena *arena, struct acc
     }
 }
 
-/* ACCOUNT-3 */
+/* Reads the roles, which an older entry lacks (ACCOUNT-3). */
 static void take_roles(struct reader *reader, struct arena *arena, struct account *out) {
     if (reader->failed || reader_left(reader) == 0) return;
     out->role_count = take_count(reader, 9);
@@ -167,7 +168,8 @@ static void take_roles(struct reader *reader, struct arena *arena, struct accoun
     }
 }
 
-/* ACCOUNT-3. Returns how many numbers the entry has. */
+/* Reads the numeric attributes and the password history, which an older entry lacks (ACCOUNT-3).
+ * Returns how many numeric attributes the entry has. */
 static uint32_t take_policy(struct reader *reader, struct arena *arena, struct account *out) {
     if (reader->failed || reader_left(reader) == 0) return 0;
     uint32_t count = take_count(reader, 8);
@@ -185,7 +187,8 @@ static uint32_t take_policy(struct reader *reader, struct arena *arena, struct a
     return count;
 }
 
-/* The releases of ACCOUNT-4 are those that stored no ACCOUNT_ID. */
+/* Decodes an account. Sets *is_old_out if the entry has no ACCOUNT_ID, which marks it as needing
+ * implicit grants (ACCOUNT-4). */
 static enum status decode(struct slice bytes, struct arena *arena, struct account *out,
                           bool *is_old_out) {
     struct reader reader = reader_of(bytes);
@@ -228,8 +231,8 @@ struct slice account_object_name(struct slice user, struct slice host, struct ar
     return buffer_slice(&name);
 }
 
-/* The options are stored as exceptions from the global GRANT OPTION, which is the only one that
- * older entries have. */
+/* Returns the dynamic privileges that are grantable by default. Their GRANT OPTIONs are stored as
+ * exceptions from the global GRANT OPTION, which is the only one that older entries have. */
 static uint64_t grantable_by_default(const struct account *account) {
     return (account->global & PRIVILEGE(GRANT)) != 0 ? PRIVILEGES_DYNAMIC : 0;
 }
@@ -413,7 +416,7 @@ void account_list_close(struct account_list *list) { arena_close(&list->arena); 
 
 uint32_t account_list_version(const struct account_list *list) { return list->version; }
 
-/* ACCOUNT-1: smaller is more specific. */
+/* Returns a smaller number for a more specific host pattern (ACCOUNT-1). */
 static size_t host_rank(struct slice host) {
     for (size_t i = 0; i < host.size; i++)
         if (host.data[i] == '%' || host.data[i] == '_') return SIZE_MAX - i - 1;
@@ -437,7 +440,7 @@ static struct account **chain_of(const struct account_list *list, struct slice u
     return &list->by_user[hash_bytes(user) & list->hash_mask];
 }
 
-/* Everybody's place, the chains, and which account is which role. */
+/* Numbers the accounts, builds the hash table, and resolves each role to its account. */
 static void list_link(struct account_list *list) {
     uint32_t chains = 1;
     while (chains < list->count) chains *= 2;
@@ -468,12 +471,13 @@ static void list_link(struct account_list *list) {
 /* An account that an earlier release wrote, while the list adds its grants. */
 struct old_account {
     struct account *account;
-    struct account stored; /* without the added grants, which need not be searched */
+    struct account stored; /* A copy without the added grants, which need not be searched. */
     uint32_t routine_capacity;
     struct old_account *next;
 };
 
-/* Every matching pattern must have the privileges, because only one of them counts. */
+/* Returns whether the account's database grants already include the implicit privileges. Every
+ * matching pattern must have them, because only one pattern counts. */
 static bool holds_implicit_privileges(const struct account *account, struct slice database) {
     bool has_match = false;
     for (uint32_t i = 0; i < account->database_count; i++) {
@@ -504,7 +508,8 @@ static void add_implicit_grant(struct old_account *old, struct slice database,
                                  .privileges = IMPLICIT_PRIVILEGES};
 }
 
-/* `by_place` has an item for each account of the list. */
+/* Adds the implicit grants on the routines of one database. `by_place` has an item for each account
+ * of the list, which is NULL unless the account is old. */
 static void add_implicit_grants_in(struct account_list *list, const struct schema *schema,
                                    struct slice database, struct old_account **by_place) {
     struct schema_cursor cursor = {0};

@@ -1,8 +1,9 @@
-/* sql/catalog/account.h: accounts: who may log in, and what each holds. See NOTES: Accounts.
+/* account.h: user accounts and roles, their grants, and each SQL daemon's list of them.
  *
- * An account is an entry of the dictionary in database `mysql`, named "account/user@host". A
- * daemon's list is made again when the dictionary has a newer version; it is replaced whole, so
- * pointers into it are for the moment only.
+ * An account is an object of the dictionary, named "account/user@host" in the database `mysql`. A
+ * SQL daemon decodes the whole list again when it sees a newer dictionary version. A pointer into
+ * the list is therefore valid only until the fiber waits or the list is renewed.
+ * sql/catalog/README.md has the design.
  */
 #ifndef SQL_CATALOG_ACCOUNT_H
 #define SQL_CATALOG_ACCOUNT_H
@@ -14,7 +15,7 @@
 enum account_tls { ACCOUNT_TLS_NONE, ACCOUNT_TLS_ANY, ACCOUNT_TLS_X509 };
 
 struct account_database {
-    struct slice pattern; /* % and _ as in LIKE, \ escapes */
+    struct slice pattern; /* A database name, with %, _ and \ as in LIKE. */
     uint64_t privileges;
 };
 struct account_column {
@@ -34,42 +35,47 @@ struct account_routine {
 };
 enum account_role_flag {
     ACCOUNT_ROLE_GRANTED = 1,
-    ACCOUNT_ROLE_ADMIN = 2,     /* and may be given on */
-    ACCOUNT_ROLE_DEFAULT = 4,   /* active when a session begins, if it is granted then */
-    ACCOUNT_ROLE_MANDATORY = 8, /* granted to everybody; never stored */
+    ACCOUNT_ROLE_ADMIN = 2,     /* It was granted WITH ADMIN OPTION. */
+    ACCOUNT_ROLE_DEFAULT = 4,   /* It is activated at login, provided that it is granted then. */
+    ACCOUNT_ROLE_MANDATORY = 8, /* It is in mandatory_roles. This flag is never stored. */
 };
 struct account_role {
     struct slice user, host;
     uint8_t flags;
-    const struct account *account; /* in a list alone; NULL: there is none of that name */
+    /* The role's own account, or NULL if it does not exist. Only the accounts in a list have this
+     * set. */
+    const struct account *account;
 };
-/* A password that the account had. */
+/* An entry of an account's password history. */
 struct account_password {
     struct slice stored;
     uint64_t set_us;
 };
-/* What CREATE and ALTER USER say in numbers. Bits are stored in the dictionary: append only. */
+/* The numeric attributes of an account. The order is stored in the dictionary, so new ones go at
+ * the end. */
 enum account_number {
-    /* 0: without a limit */
-    ACCOUNT_QUERIES, /* an hour */
+    /* Resource limits, where 0 means unlimited. */
+    ACCOUNT_QUERIES, /* This limit and the next two are per hour. */
     ACCOUNT_UPDATES,
     ACCOUNT_CONNECTIONS,
-    ACCOUNT_USER_CONNECTIONS, /* at once */
-    ACCOUNT_FAILED_LOGINS,    /* one after the other, before it is locked */
-    ACCOUNT_LOCK_DAYS,        /* UINT64_MAX: until it is unlocked */
-    /* 0: as the system variable says; else the number and one */
+    ACCOUNT_USER_CONNECTIONS, /* Simultaneous connections. */
+    ACCOUNT_FAILED_LOGINS,    /* The consecutive failures that lock the account. */
+    ACCOUNT_LOCK_DAYS,        /* UINT64_MAX means until it is unlocked. */
+    /* Password policies. Each stores its value plus one, and 0 means that the system variable
+     * applies. */
     ACCOUNT_LIFETIME_DAYS,
     ACCOUNT_HISTORY,
     ACCOUNT_REUSE_DAYS,
     ACCOUNT_REQUIRES_CURRENT,
-    ACCOUNT_PASSWORD_US,      /* when the password was set */
-    ACCOUNT_UNLOCKED_US,      /* when failed logins were forgiven */
-    ACCOUNT_ID,               /* drawn at random by CREATE USER; read it with account_id */
-    ACCOUNT_GRANT_EXCEPTIONS, /* see account_grantable */
+    ACCOUNT_PASSWORD_US,      /* The time at which the password was set. */
+    ACCOUNT_UNLOCKED_US,      /* Failed logins before this time do not count. */
+    ACCOUNT_ID,               /* Drawn at random by CREATE USER. Read it with account_id. */
+    ACCOUNT_GRANT_EXCEPTIONS, /* The GRANT OPTIONs of dynamic privileges (account_grantable). */
     ACCOUNT_NUMBER_COUNT
 };
 struct account {
-    struct slice user, host; /* host: a pattern */
+    struct slice user, host; /* The host is a pattern. */
+    /* The authentication plugin, and the password hash in that plugin's format. */
     struct slice plugin, stored;
     uint8_t is_locked, is_expired, is_role;
     uint8_t tls; /* enum account_tls */
@@ -81,15 +87,16 @@ struct account {
     struct account_role *roles;
     uint32_t database_count, table_count, routine_count, role_count;
     uint64_t numbers[ACCOUNT_NUMBER_COUNT];
-    struct slice second;           /* what is stored for RETAIN CURRENT PASSWORD */
-    struct account_password *past; /* oldest first, with the one in use */
+    struct slice second; /* The hash of the secondary password (RETAIN CURRENT PASSWORD). */
+    /* The password history, oldest first, including the current one. */
+    struct account_password *past;
     uint32_t past_count;
-    uint32_t place;               /* in its list */
-    struct account *next_of_hash; /* account.c */
+    uint32_t place;               /* The account's index in its list. */
+    struct account *next_of_hash; /* The list's hash chain. */
 };
 
-/* Tells the account from earlier and later ones of its name. It is never 0, not even for an account
- * that was created before ids were stored. */
+/* Returns an id that distinguishes the account from earlier and later ones of the same name. It is
+ * never 0, not even for an account that was created before ids were stored. */
 static inline uint64_t account_id(const struct account *account) {
     return account->numbers[ACCOUNT_ID] | 1;
 }
@@ -97,22 +104,25 @@ static inline uint64_t account_id(const struct account *account) {
 struct account_list;
 struct account_list *account_list_open(struct arena *arena, struct chunk_source *source);
 void account_list_close(struct account_list *list);
-/* Reads the accounts of a version newer than the list's. */
+/* Decodes the accounts again if `schema` is newer than the list. That invalidates all pointers into
+ * the list. */
 void account_list_renew(struct account_list *list, const struct schema *schema);
 uint32_t account_list_version(const struct account_list *list);
-/* In the order in which logins look at them: most specific first. NULL past the last. */
+/* Returns the account at an index, or NULL past the end. The most specific host comes first, which
+ * is the order in which a login tries them. */
 const struct account *account_list_at(const struct account_list *list, uint32_t place);
-/* Exactly this one, or NULL. */
+/* Returns the account with exactly this user and host pattern, or NULL. */
 const struct account *account_list_find(const struct account_list *list, struct slice user,
                                         struct slice host);
-/* The one that a login of user from host is, or NULL. */
+/* Returns the first account that matches a login of `user` from `host`, or NULL. */
 const struct account *account_list_match(const struct account_list *list, struct slice user,
                                          struct slice host);
-/* Somebody has a password. */
+/* Returns whether any account has a password. */
 bool account_list_has_password(const struct account_list *list);
-/* Somebody has a role that is no account. */
+/* Returns whether any account refers to a role that does not exist. */
 bool account_list_has_lost_roles(const struct account_list *list);
-/* A walk along roles: each account is new in it once. One at a time. */
+/* These keep the set of visited accounts for a traversal of the role graph. account_walk_visit
+ * returns true on the first visit. A list supports one traversal at a time. */
 void account_walk_begin(struct account_list *list);
 bool account_walk_visit(struct account_list *list, const struct account *account);
 bool account_walk_has(const struct account_list *list, const struct account *account);
@@ -122,12 +132,13 @@ bool account_walk_has(const struct account_list *list, const struct account *acc
 uint64_t account_grantable(const struct account *account);
 void account_set_grantable(struct account *account, uint64_t privileges);
 
-/* Deep copy that may be changed. */
+/* Returns a deep copy that the caller may change. */
 struct account *account_copy(const struct account *account, struct arena *arena);
 struct slice account_object_name(struct slice user, struct slice host, struct arena *arena);
 void account_encode(const struct account *account, struct buffer *out);
 MUST_USE enum status account_decode(struct slice bytes, struct arena *arena, struct account *out);
-/* Entries are added when there is none; in the arena. */
+/* Each account_*_of function returns the matching grant entry. If there is none, it adds an empty
+ * one in `arena`, which invalidates pointers to the other entries of that kind. */
 struct account_database *account_database_of(struct account *account, struct slice pattern,
                                              struct arena *arena);
 struct account_table *account_table_of(struct account *account, struct slice database,
@@ -136,17 +147,17 @@ struct account_column *account_column_of(struct account_table *table, struct sli
                                          struct arena *arena);
 struct account_routine *account_routine_of(struct account *account, struct slice database,
                                            uint8_t kind, struct slice name, struct arena *arena);
-/* NULL: it has none. */
+/* Returns the account's grant on a routine, or NULL. */
 struct account_routine *account_routine_find(const struct account *account, struct slice database,
                                              uint8_t kind, struct slice name);
-/* NULL: it has none. */
+/* Returns the account's entry for a role, or NULL. */
 struct account_role *account_role_find(const struct account *account, struct slice user,
                                        struct slice host);
 struct account_role *account_role_of(struct account *account, struct slice user, struct slice host,
                                      struct arena *arena);
-/* Everything that `from` holds, but for its roles, which are added only if they may be given on. */
+/* Adds all privileges of `from` to the account. Of its roles, adds only the admin options. */
 void account_add(struct account *account, const struct account *from, struct arena *arena);
-/* Entries that hold nothing any more go. */
+/* Removes the grant entries that have become empty. */
 void account_tidy(struct account *account);
 
 #endif

@@ -1,11 +1,9 @@
-/* catalog.c: what does a name mean? The dictionary version that the statement holds, the virtual
- * tables, the variables.
+/* catalog.c: resolves the names of tables, views, functions and variables for the binder.
  *
- *   information_schema, performance_schema   no such databases in the dictionary: virtual tables
- *                                            only, any letter case
- *   mysql                                    a database of the dictionary whose tables are virtual
- *                                            ones
- *   all others                               the dictionary, by byte
+ * information_schema and performance_schema are not in the dictionary. They have only virtual
+ * tables, and their names ignore case. The database `mysql` is in the dictionary, but most of its
+ * tables are virtual too. All other names come from the statement's dictionary version and are
+ * compared byte by byte.
  */
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/info_schema.h"
@@ -44,7 +42,8 @@ struct ast_name catalog_name_of(const struct table_definition *table, struct are
                              .table_id = table->id};
 }
 
-/* A table that has another name by now is not found, because privileges are checked by name. */
+/* Finds a table by its id, for a statement that the server has built. A table that has been renamed
+ * since is not found, because the privileges were checked by name. */
 static enum status find_by_id(const struct bind_catalog *base, const struct ast_name *name,
                               const struct table **base_out,
                               const struct virtual_table **virtual_out) {
@@ -85,7 +84,7 @@ bool catalog_view(struct session *session, struct slice database, struct slice n
     return schema_object(session->schema, database, buffer_slice(&key), bytes_out);
 }
 
-/* A view cannot read what it is to replace. */
+/* Returns whether the name is that of the view being defined, which must not read itself. */
 static bool is_being_made(const struct session *session, struct slice schema, struct slice name) {
     const struct ast_name *made = session->frame->made;
     return made != NULL && slice_equal(made->schema, schema) && slice_equal(made->object, name);
@@ -132,11 +131,12 @@ static enum status system_variable(const struct bind_catalog *base, enum ast_sco
 static enum status user_variable(const struct bind_catalog *base, struct slice name,
                                  struct column_type *type_out) {
     struct catalog *catalog = catalog_of(base);
-    catalog->is_constant = 1; /* the plan is made for the type that it has now */
+    catalog->is_constant = 1; /* The plan depends on the variable's current type. */
     return user_variable_type(catalog->session, name, type_out);
 }
 
-/* A function that calls another stored function counts as using tables. */
+/* Returns whether a stored function may access tables. A call of another stored function counts as
+ * an access. */
 static bool may_use_tables(struct session *session, struct slice database,
                            const struct stored_routine *stored) {
     const struct body_scan scan =
@@ -161,7 +161,8 @@ static enum status find_function(const struct bind_catalog *base, const struct a
                               .parameter_count = stored.parameter_count,
                               .is_deterministic = stored.is_deterministic,
                               .may_use_tables = may_use_tables(session, database, &stored)};
-    column_type_encode(&stored.returns, &type); /* its members are to live in the arena */
+    /* Encoding and decoding copies the ENUM or SET members into `arena`. */
+    column_type_encode(&stored.returns, &type);
     struct reader reader = reader_of(buffer_slice(&type));
     column_type_decode(&reader, arena, &out->returns);
     return STATUS_OK;
@@ -264,7 +265,7 @@ uint64_t catalog_counter(struct session *session, const struct table *table) {
     int32_t column = table_auto_increment_column(table->definition);
     uint64_t next;
     CHECK(column >= 0);
-    /* a cluster that does not answer: what the definition says */
+    /* If the cluster does not answer, the definition's start value is shown. */
     enum status status =
         cluster_sequence_peek(session_cluster(session), session->waiter, table, &next);
     if (status != STATUS_OK) next = MAX(table->definition->auto_increment, (uint64_t)1);

@@ -1,41 +1,43 @@
-/* sql/catalog/catalog.h: what the dictionary version that a statement holds says: databases,
- * tables, views, columns.
- */
+/* catalog.h: looks up databases, tables, views and columns in a statement's dictionary version. */
 #ifndef SQL_CATALOG_CATALOG_H
 #define SQL_CATALOG_CATALOG_H
 
 #include "sql/bind/bind.h"
 #include "sql/session/session.h"
 
+/* The binder's access to the names and variables of one session. */
 struct catalog {
     struct bind_catalog base;
     struct session *session;
-    uint8_t is_constant; /* a variable's value became part of the plan: not to be kept */
+    /* The binder has read a variable's value or type, so the plan must not be cached. */
+    uint8_t is_constant;
 };
-/* A view, as kept under VIEW_PREFIX and its name (ddl/view.c). */
+/* A view is the dictionary object with this prefix before its name (sql/ddl/view.c). */
 #define VIEW_PREFIX SLICE_LITERAL("view/")
 struct view {
-    struct slice definer;           /* `user`@`host` */
-    struct slice database;          /* of names without one; may be empty */
-    struct slice algorithm;         /* as written; empty: none */
-    struct slice text;              /* a query */
-    struct ast_identifiers columns; /* their names, when the definition lists them */
+    struct slice definer;           /* In the form `user`@`host`. */
+    struct slice database;          /* The default database of the query. It may be empty. */
+    struct slice algorithm;         /* The ALGORITHM clause, or empty. */
+    struct slice text;              /* The SQL text of the view's query. */
+    struct ast_identifiers columns; /* The column names, if the definition lists them. */
     uint8_t is_invoker;             /* SQL SECURITY INVOKER */
-    uint8_t is_updatable;           /* when it was made */
-    uint16_t collation;             /* of its maker's connection, which literals have */
+    uint8_t is_updatable;           /* As determined when the view was created. */
+    uint16_t collation; /* The creator's connection collation, which the query's literals have. */
     enum bind_view_check check;
 };
 struct slice view_encode(const struct view *view, struct arena *arena);
-/* Slices are the dictionary version's, the list of columns is the statement's. */
+/* Decodes a view, or returns false if there is none. Its slices point into the dictionary version,
+ * and its column list is in the frame's arena. */
 bool view_find(struct session *session, struct slice database, struct slice name,
                struct view *view_out);
-/* The account in `definer`; in the arena. */
+/* Splits the view's definer into a user and a host, which are allocated in `arena`. */
 void view_definer(const struct view *view, struct arena *arena, struct slice *user_out,
                   struct slice *host_out);
-/* As the binder asks for it. */
+/* Converts a view to the form that the binder uses. */
 struct bind_view view_as_found(struct session *session, const struct view *view);
 struct slice view_show_create(struct session *session, const struct view *view, struct slice name);
-/* Its columns, as of a table; in the statement's arena. */
+/* Returns a table definition with the view's columns, in the frame's arena. It has no columns if
+ * the view's query is no longer valid. */
 const struct table_definition *view_definition(struct session *session, struct slice database,
                                                struct slice name);
 /* Fails with ER_VIEW_INVALID (1356) if view_definition() found no columns, which happens when a
@@ -45,84 +47,95 @@ MUST_USE enum status view_check_definition(struct session *session,
 void catalog_open(struct catalog *catalog, struct session *session);
 /* Makes the binder refuse each name on which the principal lacks privileges, before its lookup. */
 void catalog_require_privileges(struct catalog *catalog);
-/* The database that a name means, or 1046. */
+/* Returns `schema`, or the default database if it is empty. Fails with ER_NO_DB_ERROR (1046) if
+ * there is none. */
 MUST_USE enum status catalog_database(struct session *session, struct slice schema,
                                       struct slice *database_out);
-/* 1146 when there is none. */
+/* Finds a temporary or stored table. Fails with ER_NO_SUCH_TABLE (1146) if there is none. */
 MUST_USE enum status catalog_table(struct session *session, const struct ast_name *name,
                                    const struct table **table_out);
-/* The same for statements that report a view as ER_WRONG_OBJECT instead of as a missing table. */
+/* Like catalog_table, but reports a view as ER_WRONG_OBJECT (1347) instead of as a missing table.
+ */
 MUST_USE enum status catalog_base_table(struct session *session, const struct ast_name *name,
                                         const struct table **table_out);
-/* By the names of a session: its temporary tables come first. NULL: there is none. */
+/* Finds a table, or returns NULL. The session's temporary tables hide stored tables of the same
+ * name. */
 const struct table *catalog_find(const struct session *session, struct slice database,
                                  struct slice name);
-/* The next value of the table's AUTO_INCREMENT counter, at most its column's largest. May
- * suspend. */
+/* Returns the next value of the table's AUTO_INCREMENT counter, limited to the column's maximum.
+ * May suspend the fiber. */
 uint64_t catalog_counter(struct session *session, const struct table *table);
+/* Returns whether the database is information_schema or performance_schema. */
 bool catalog_is_virtual(struct slice database);
-/* The database and the id of the table that was made for one statement. A name that the server
- * keeps for itself ends with a space, because the name of a database, table or view cannot. */
+/* The database and the id of the virtual table that exists for one statement (frame.table). The
+ * name ends with a space, so no client's database can have it. */
 #define FRAME_DATABASE SLICE_LITERAL("#own ")
 #define FRAME_TABLE_ID UINT64_MAX
 /* Returns a name that can only mean this table, for a statement that the server builds. */
 struct ast_name catalog_name_of(const struct table_definition *table, struct arena *arena);
+/* Returns whether `database` is that of the current frame's virtual table. */
 bool catalog_is_own(const struct session *session, struct slice database);
-/* The object that a view is; its bytes are view.c's. */
+/* Finds the stored bytes of a view, which view.c decodes. Returns false if there is no such view.
+ */
 bool catalog_view(struct session *session, struct slice database, struct slice name,
                   struct slice *bytes_out);
 
-/* What the binder works with in this session; parameters are the caller's to add. */
+/* Returns the binder's input for this session. The caller adds the parameters. */
 struct bind_input catalog_bind_input(const struct catalog *catalog, struct arena *arena);
 
 /* ---- temporary.c ---- */
 
 const struct table *temporary_find(const struct session *session, struct slice database,
                                    struct slice name);
-/* The definition is copied; the name is free among them. 1114. */
+/* Creates a temporary table from a copy of the definition. No other temporary table of the session
+ * may have its name. Fails with ER_RECORD_FILE_FULL (1114) if there is no memory for it. */
 MUST_USE enum status temporary_create(struct session *session,
                                       const struct table_definition *definition,
                                       const struct table **table_out);
 void temporary_drop(struct session *session, const struct table *table);
 void temporary_rename(struct session *session, const struct table *table, struct slice database,
                       struct slice name);
-/* No transaction is open. */
+/* Drops all temporary tables of the session. No transaction may be open. */
 void temporary_close_all(struct session *session);
-/* Does the statement name a table that a temporary one of this session hides? */
+/* Returns whether the statement names a stored table that a temporary table of this session hides.
+ */
 bool temporary_hides(const struct session *session, const struct bound_statement *bound);
 
 /* ---- dictionary.c ---- */
 
-/* Gives the change to meta with the statement's dictionary version let go, and takes the new one.
- * PUT_OBJECT and DROP_OBJECT are refused with OLD_SCHEMA only when the caller says what they are
- * based on. KILL does not interrupt it if the statement has changed the dictionary before.
- * (fiber) */
+/* Sends a change to the controller and suspends the fiber until it is done. The session releases
+ * its dictionary version meanwhile, and then holds the newest one. PUT_OBJECT and DROP_OBJECT fail
+ * with OLD_SCHEMA only if the caller has set `based_on`. KILL does not interrupt the change if the
+ * statement has already changed the dictionary. */
 MUST_USE enum status dictionary_change(struct session *session, struct ddl_change *change);
-/* Ends a change that was answered BUSY (cluster_ddl_copied); no version is held meanwhile. */
+/* Tells the controller the outcome of the row copy for a change that returned BUSY
+ * (cluster_ddl_copied). The session holds no dictionary version meanwhile. */
 MUST_USE enum status dictionary_copied(struct session *session, const struct ddl_copying *copying,
                                        enum status outcome);
 uint16_t database_collation(struct session *session, struct slice database);
-/* The session uses it from now on; empty: none. collation_database and its partner follow. */
+/* Selects the session's default database, or none if `name` is empty. Also updates
+ * collation_database and character_set_database. */
 void database_use(struct session *session, struct slice name);
-/* What is kept as the database's object. */
+/* Encodes a database's options for the dictionary, in the frame's arena. */
 struct slice database_options_encode(struct session *session, uint16_t collation);
 
 /* ---- column.c ---- */
 
-/* COLUMN_DEFAULT: text or NULL. */
+/* Returns COLUMN_DEFAULT of information_schema.COLUMNS, which is a string or NULL. */
 struct value column_default(const struct column_definition *column, struct arena *arena);
-/* A default that is a value, as it stands in a statement but for quotes. */
+/* Returns a constant default as SQL text, without the enclosing quotes. */
 struct slice column_default_text(const struct column_definition *column, struct arena *arena);
-/* "PRI", "UNI", "MUL" or "". */
+/* Returns COLUMN_KEY: "PRI", "UNI", "MUL" or "". */
 const char *column_key(const struct table_definition *definition, uint32_t column);
-/* "auto_increment", "DEFAULT_GENERATED on update CURRENT_TIMESTAMP" ... */
+/* Returns EXTRA, such as "auto_increment" or "DEFAULT_GENERATED on update CURRENT_TIMESTAMP". */
 struct slice column_extra(const struct column_definition *column, struct arena *arena);
-/* "select,insert,update,references": what the session holds. */
+/* Returns the principal's privileges on the column, such as "select,insert,update,references". */
 struct slice column_privileges(struct session *session, const struct table_definition *definition,
                                uint32_t column, struct arena *arena);
-/* ENUM: characters of the longest name; SET: of all of them with commas. */
+/* Returns the maximum length in characters of an ENUM or SET value. For a SET that is the length of
+ * all members with commas between them. */
 uint32_t column_members_length(const struct column_type *type);
-/* "CURRENT_TIMESTAMP(3)" */
+/* Returns "CURRENT_TIMESTAMP" with the type's precision, such as "CURRENT_TIMESTAMP(3)". */
 struct slice column_now_text(const struct column_type *type, struct arena *arena);
 
 #endif

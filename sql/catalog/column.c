@@ -1,4 +1,4 @@
-/* catalog/column.c: what SHOW, DESCRIBE and information_schema say of a column. */
+/* column.c: formats the attributes of a column for SHOW, DESCRIBE and information_schema. */
 #include "sql/catalog/catalog.h"
 #include "sql/common/primary_key.h"
 

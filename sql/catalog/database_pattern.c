@@ -29,7 +29,8 @@ static bool element_covers(const struct element *held, const struct element *wan
     return wanted->kind == ELEMENT_LITERAL && slice_equal(held->character, wanted->character);
 }
 
-/* Glob matching that backtracks to the last %, with the elements of `wanted` as the text. */
+/* This is glob matching that backtracks to the last %, with the elements of `wanted` as the text.
+ */
 bool database_pattern_covers(struct slice held, struct slice wanted) {
     size_t held_at = 0, wanted_at = 0, held_retry = 0, wanted_retry = 0;
     while (wanted_at < wanted.size) {

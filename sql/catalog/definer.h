@@ -12,7 +12,8 @@
 /* Fails with ER_NO_SUCH_USER (1449) if the account does not exist. */
 MUST_USE enum status definer_check_exists(struct session *session,
                                           const struct account_name *definer);
-/* The same for a view's definer, but ER_ACCESS_DENIED_ERROR (1045) for an account without SUPER. */
+/* Fails if a view's definer does not exist. A principal with SUPER gets ER_NO_SUCH_USER (1449), and
+ * any other gets ER_ACCESS_DENIED_ERROR (1045), which does not name the definer. */
 MUST_USE enum status definer_check_of_view(struct session *session,
                                            const struct account_name *definer);
 /* Pushes a frame with the authority of the view: its definer's, or the current principal's if the
@@ -30,7 +31,8 @@ MUST_USE enum status definer_check_views(struct session *session,
 MUST_USE enum status definer_check_functions(struct session *session,
                                              const struct bound_statement *bound);
 /* Checks that the definers of the statement's views exist, and that each stored function may be
- * executed by the principal that calls it. The check does not wait for a row to make the call. */
+ * executed by the principal that calls it. It runs before execution, so it fails even if no row
+ * would make the call. */
 MUST_USE enum status definer_check_statement(struct session *session,
                                              const struct bound_statement *bound);
 /* Returns "a view", "a trigger" or the like if the account is the definer of one, or NULL. */

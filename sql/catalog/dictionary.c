@@ -1,6 +1,6 @@
-/* catalog/dictionary.c: what the dictionary keeps of a database, and changes that are sent to it.
+/* dictionary.c: the stored options of a database, and a session's changes of the dictionary.
  *
- * A database's options are bytes: | u8 format | u16 collation |. Anything else reads as the
+ * A database's options are a u8 format and a u16 collation. Any other bytes are read as the
  * defaults.
  */
 #include "sql/catalog/catalog.h"

@@ -1,11 +1,13 @@
-/* catalog/event.c: when is an event due, and how does its schedule look from outside?
+/* event.c: computes the due times of an event, and prints its schedule.
  *
- *   starts, starts + interval, starts + 2 * interval, ..  <= ends
+ * A recurring event is due at STARTS, STARTS + interval, STARTS + 2 * interval, and so on up to
+ * ENDS.
  *
- *   (EVENT-1) Whoever asks finds the same moments, whatever has run and whenever it is asked: so
- *       every SQL daemon knows by itself when to try, and the moment names the run.
- *   (EVENT-2) Days and longer units are counted on the zone's calendar, so an event of 3 o'clock
- *       stays there when the clocks change; shorter ones are counted as time passes.
+ *   (EVENT-1) The due times depend only on the schedule, and not on earlier runs or on the current
+ *       time. Every SQL daemon therefore computes the same ones, and a due time identifies a run.
+ *   (EVENT-2) Days and longer units follow the calendar of the event's time zone, so a daily event
+ *       at 3 o'clock stays at 3 o'clock when daylight saving time changes. Shorter units measure
+ *       elapsed time.
  */
 #include "sql/catalog/event.h"
 
@@ -28,8 +30,10 @@ bool event_next(const struct schema *schema, struct slice database, struct schem
 /* ---- intervals ---- */
 
 struct event_unit {
-    uint32_t months, days, seconds; /* one of them: of its smaller part */
-    uint32_t parts[3]; /* how many of one part are one of the next; 0: it has no more */
+    /* The length of the unit's smallest part. Only one of these is set. */
+    uint32_t months, days, seconds;
+    /* For a compound unit, how many of each part make the next larger one. 0 ends the list. */
+    uint32_t parts[3];
     char separators[3];
 };
 
@@ -93,16 +97,16 @@ bool event_schedule_is_legal(const struct stored_schedule *schedule) {
     return !schedule->is_repeated || has_length;
 }
 
-/* ---- moments ---- */
+/* ---- due times ---- */
 
-/* EVENT-2 */
+/* Returns whether the unit follows the calendar instead of elapsed time (EVENT-2). */
 static bool is_of_calendar(const struct event_unit *unit) { return unit->seconds == 0; }
 
 bool event_needs_zone(const struct stored_schedule *schedule) {
     return schedule->is_repeated && is_of_calendar(&units[schedule->unit]);
 }
 
-/* `times` intervals behind its start. */
+/* Returns the due time that lies `times` intervals after the start. */
 static int64_t moment_s(const struct stored_schedule *schedule, const struct time_zone *zone,
                         int64_t times) {
     const struct event_unit *unit = &units[schedule->unit];
@@ -116,7 +120,7 @@ static int64_t moment_s(const struct stored_schedule *schedule, const struct tim
     return time_zone_to_utc(zone, temporal_to_epoch_us(packed)) / US_PER_SECOND;
 }
 
-/* At most: months have 31 days. */
+/* Returns an upper bound on the interval's length, with 31 days for each month. */
 static int64_t length_s(const struct stored_schedule *schedule) {
     const struct event_unit *unit = &units[schedule->unit];
     int64_t days = unit->days + (int64_t)unit->months * 31;
@@ -128,7 +132,7 @@ int64_t event_due_s(const struct stored_schedule *schedule, const struct time_zo
     if (from_s == EVENT_NEVER) return EVENT_NEVER;
     if (!schedule->is_repeated)
         return schedule->starts_s >= from_s ? schedule->starts_s : EVENT_NEVER;
-    /* so many surely lie before it: clocks change by less than a day */
+    /* Skip the intervals that have certainly passed. A zone's offset changes by less than a day. */
     int64_t passed_s = from_s - schedule->starts_s - (event_needs_zone(schedule) ? 86400 : 0);
     int64_t times = passed_s > 0 ? passed_s / length_s(schedule) : 0;
     int64_t due_s = moment_s(schedule, zone, times);
@@ -144,7 +148,7 @@ bool event_is_over(const struct stored_schedule *schedule, const struct time_zon
     return last != NULL && last->due_s >= schedule->starts_s;
 }
 
-/* ---- texts ---- */
+/* ---- printing ---- */
 
 const char *event_status_name(uint8_t status) {
     if (status == AST_EVENT_DISABLED) return "DISABLED";

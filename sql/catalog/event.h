@@ -1,4 +1,7 @@
-/* sql/catalog/event.h: events: when one is due, and which runs there were. See NOTES: Events. */
+/* event.h: the schedules of events, and the tables that record their runs.
+ *
+ * sql/statement/README.md describes the event scheduler.
+ */
 #ifndef SQL_CATALOG_EVENT_H
 #define SQL_CATALOG_EVENT_H
 
@@ -7,77 +10,80 @@
 struct event_run;
 struct time_zone;
 
-/* ---- event.c: what follows from a schedule ---- */
+/* ---- schedules (event.c) ---- */
 
 #define EVENT_NEVER        INT64_MAX
 #define EVENT_INTERVAL_MAX 1000000000
 
-/* The events of a database, one after the other; a zeroed cursor begins. Slices are the
- * dictionary's. */
+/* Returns the next event of a database, or false after the last. A zeroed cursor starts at the
+ * first. The event's slices point into the dictionary version. */
 bool event_next(const struct schema *schema, struct slice database, struct schema_cursor *cursor,
                 struct arena *arena, struct stored_routine *out);
-/* The first time at or behind `from_s` at which it is due, in seconds since 1970 UTC. */
+/* Returns the first due time at or after `from_s`, in seconds since 1970 UTC, or EVENT_NEVER. */
 int64_t event_due_s(const struct stored_schedule *schedule, const struct time_zone *zone,
                     int64_t from_s);
-/* Has it run for the last time? `last`: its row, or NULL. One that is kept is shown as DISABLED
- * then. */
+/* Returns whether the event has expired. `last` is its row in mysql.event_run, or NULL. An expired
+ * event that is preserved is shown as DISABLED. */
 bool event_is_over(const struct stored_schedule *schedule, const struct time_zone *zone,
                    const struct event_run *last, int64_t now_s);
-/* Does the zone matter for it? */
+/* Returns whether the due times depend on the schedule's time zone. */
 bool event_needs_zone(const struct stored_schedule *schedule);
-/* The interval in units of the schedule, or in the smaller part of units like HOUR_MINUTE.
- * OUT_OF_RANGE: 1542. */
+/* Converts the value of EVERY to a count of `unit`. A compound unit such as HOUR_MINUTE is counted
+ * in its smallest part. Returns OUT_OF_RANGE unless the count is from 1 to EVENT_INTERVAL_MAX. */
 MUST_USE enum status event_interval_of(uint8_t unit, const struct value *value,
                                        uint64_t *interval_out);
-/* 5, or '1:30' for units of two parts and more. */
+/* Appends the interval as SQL text, such as 5, or '1:30' for a compound unit. */
 void event_put_interval(const struct stored_schedule *schedule, struct buffer *out);
-/* Foreign bytes are asked this. */
+/* Returns whether a decoded schedule has a valid unit and interval. */
 bool event_schedule_is_legal(const struct stored_schedule *schedule);
-/* ENABLED and kin. */
+/* Returns the status as information_schema.EVENTS shows it, such as "ENABLED". */
 const char *event_status_name(uint8_t status);
-/* "CREATE DEFINER=`a`@`b` EVENT `c` ON SCHEDULE .." with times of the zone. */
+/* Returns the CREATE EVENT statement, with its times in `zone`. */
 struct slice event_show_create(const struct stored_routine *event, const struct time_zone *zone,
                                struct arena *arena);
-/* As a DATETIME of the zone. */
+/* Converts seconds since 1970 UTC to a DATETIME in `zone`, or to NULL if it is out of range. */
 struct value event_time(const struct time_zone *zone, int64_t epoch_s);
 
-/* ---- event_run.c: the table of runs ---- */
+/* ---- mysql.event_run (event_run.c) ---- */
 
 struct event_run {
-    uint64_t event;       /* id of its schedule */
-    int64_t due_s;        /* the last time for which somebody took it */
-    int64_t started_s;    /* when */
-    uint32_t incarnation; /* of the SQL daemon */
-    uint64_t token;       /* of its attempt */
+    uint64_t event;       /* The event's id (stored_schedule.id). */
+    int64_t due_s;        /* The latest due time that was claimed. */
+    int64_t started_s;    /* The time of that claim. */
+    uint32_t incarnation; /* The SQL daemon that claimed it. */
+    uint64_t token;       /* A random number that identifies the claim. */
 };
 
-/* NULL: no event was ever made. */
+/* Returns mysql.event_run, or NULL if it is damaged or no event was ever created. */
 const struct table *event_run_table(const struct schema *schema);
 
-/* Takes a run: OK: it is the caller's. BUSY: it was taken, and by whom is in *last_out. Any other
- * status: not known to be taken, ask again with the same token. */
-struct event_runs { /* who asks: no session is needed */
+/* The context for accessing a system table of events, which needs no session. */
+struct event_runs {
     struct cluster *cluster;
     struct waiter *waiter;
     const struct table *table;
     struct arena *arena;
 };
+/* Claims a run in a transaction. Returns OK if the caller now owns it, or BUSY with the winner in
+ * *last_out. After any other status the outcome is unknown, and the caller retries with the same
+ * token. */
 MUST_USE enum status event_run_take(const struct event_runs *runs, const struct event_run *wanted,
                                     struct event_run *last_out);
-/* NOT_FOUND: it never ran. */
+/* Reads the event's last run. Returns NOT_FOUND if it never ran. */
 MUST_USE enum status event_run_last(const struct event_runs *runs, uint64_t event,
                                     struct event_run *last_out);
-/* All, in the arena. */
+/* Reads the last runs of all events into the arena. */
 MUST_USE enum status event_run_all(const struct event_runs *runs, struct event_run **items_out,
                                    uint32_t *count_out);
-/* The event is gone. */
+/* Deletes the row of an event that was dropped. */
 MUST_USE enum status event_run_forget(const struct event_runs *runs, uint64_t event);
 
 /* A row of mysql.event_attempt (statement/event_guard.c). For the functions below, `runs->table` is
  * that table. */
 struct event_attempt {
     uint64_t event, token;
-    uint32_t incarnation; /* of the SQL daemon that runs it; with has_died, of the dead daemon */
+    /* The SQL daemon that runs the event or, with has_died, the daemon that died. */
+    uint32_t incarnation;
     bool has_died;
 };
 /* Counts the different daemon incarnations that died during attempts of the event. */
@@ -90,16 +96,17 @@ MUST_USE enum status event_attempt_begin(const struct event_runs *runs,
 MUST_USE enum status event_attempt_end(const struct event_runs *runs,
                                        const struct event_attempt *attempt);
 
-/* ---- event_repair.c: changes that the server makes itself ---- */
+/* ---- changes that the server makes itself (event_repair.c) ---- */
 
 struct event_change {
     struct sql_server *server;
     struct waiter *waiter;
-    struct schema *schema; /* held by the caller; the change releases it */
+    struct schema *schema; /* The caller holds this version, and the change releases it. */
     struct arena *arena;
-    uint32_t wait_s; /* as in struct ddl_change */
+    uint32_t wait_s; /* Passed on as ddl_change.wait_s. */
 };
-/* Disables the event and logs the reason. OLD_SCHEMA: the event has changed since `how->schema`. */
+/* Disables the event and logs the reason. Returns OLD_SCHEMA if the event has changed since
+ * `how->schema`. */
 MUST_USE enum status event_disable(const struct event_change *how, struct slice database,
                                    const struct stored_routine *event, const char *reason);
 /* Creates the system tables of events, and replaces damaged ones. The caller holds no schema. */

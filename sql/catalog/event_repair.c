@@ -136,7 +136,8 @@ enum status event_tables_make(struct sql_server *server, struct waiter *waiter, 
         if (is_race_lost) status = ++lost_count < LOST_RACES_MAX ? STATUS_OK : STATUS_UNAVAILABLE;
     }
     arena_close(&arena);
-    if (status == STATUS_UNKNOWN_OUTCOME) return STATUS_UNAVAILABLE; /* it is safe to repeat */
+    /* The change is safe to repeat. */
+    if (status == STATUS_UNKNOWN_OUTCOME) return STATUS_UNAVAILABLE;
     return status == STATUS_END ? STATUS_OK : status;
 }
 

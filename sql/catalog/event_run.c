@@ -1,17 +1,16 @@
-/* catalog/event_run.c: how does an event run once, when every SQL daemon knows that it is due?
+/* event_run.c: ensures that each run of an event happens on at most one SQL daemon.
  *
- * mysql.event_run has a row for each event: the last moment for which somebody ran it. To take a
- * run is to raise that moment to its own, in a transaction; the row's lock and the commit decide.
+ * mysql.event_run has a row for each event, with the latest due time that was claimed. A daemon
+ * claims a run by raising that time in a transaction, so the row lock and the commit choose one
+ * winner. There is no lease and no leader, so nothing has to be renewed or fenced, and no message
+ * is sent while no event is due. This file also accesses mysql.event_attempt.
  *
- *   (EVENT-RUN-1) Moments only rise. Whoever comes later with the same one, or an earlier one, for
- *       its clock is behind or the commit's answer was lost to another, finds that it was taken.
- *   (EVENT-RUN-2) A run is taken before it begins. What a daemon has taken and not finished when it
- *       dies is not done again, as with MySQL; the next one is somebody else's.
- *   (EVENT-RUN-3) An attempt has a token: when the answer to its COMMIT is lost, it asks again and
- *       recognises its own row.
- *
- * No lease and no leader: nothing has to be renewed, handed over or fenced, and there is no message
- * while nothing is due. See NOTES: Events.
+ *   (EVENT-RUN-1) The stored due time only rises. A daemon that tries the same time or an earlier
+ *       one, for example because its clock is slow, finds that the run was claimed.
+ *   (EVENT-RUN-2) A run is claimed before it begins. As in MySQL, a run that dies with its daemon
+ *       is not repeated. Any daemon may claim the next one.
+ *   (EVENT-RUN-3) Each claim has a random token. If the reply to its commit is lost, the daemon
+ *       tries again and recognises its own row by that token.
  */
 #include "base/grow.h"
 #include "row/type/temporal.h"
@@ -32,7 +31,7 @@ static struct slice row_of_values(const struct event_runs *runs, const struct va
     struct buffer bytes = buffer_of(runs->arena);
     struct slice row;
     enum status status = row_encode(runs->table->layout, values, &bytes, &row);
-    CHECK(status == STATUS_OK); /* until the year 9999 */
+    CHECK(status == STATUS_OK); /* This holds until the year 9999. */
     return row;
 }
 
@@ -58,7 +57,7 @@ static struct event_run run_of(const struct event_runs *runs, struct slice row) 
 
 /* ---- reading ---- */
 
-/* One row by its key, or none: END. It is in the arena. */
+/* Reads one event's row into the arena. Returns END if there is none. */
 static enum status find_row(const struct event_runs *runs, struct txn *txn, uint64_t event,
                             enum lock_mode lock_mode, struct slice *row_out) {
     const struct value id = value_of_uint(event);
@@ -101,7 +100,7 @@ enum status event_run_last(const struct event_runs *runs, uint64_t event,
 }
 
 struct row_list {
-    struct slice *items; /* in the arena */
+    struct slice *items; /* In the arena. */
     uint32_t count, capacity;
 };
 
@@ -144,7 +143,7 @@ enum status event_run_all(const struct event_runs *runs, struct event_run **item
     return status;
 }
 
-/* ---- taking ---- */
+/* ---- claiming runs ---- */
 
 static enum status write_row(const struct event_runs *runs, struct txn *txn,
                              const struct row_write *write) {
@@ -178,7 +177,8 @@ enum status event_run_take(const struct event_runs *runs, const struct event_run
     enum status status = raise_row(runs, txn, wanted, last_out);
     if (status == STATUS_OK) return txn_commit(txn, &floor);
     txn_rollback(txn, &floor);
-    return status == STATUS_DUPLICATE ? STATUS_LOCK_TIMEOUT : status; /* another has just begun */
+    /* Another daemon has just inserted the first row. */
+    return status == STATUS_DUPLICATE ? STATUS_LOCK_TIMEOUT : status;
 }
 
 enum status event_run_forget(const struct event_runs *runs, uint64_t event) {
@@ -208,7 +208,8 @@ static struct slice attempt_row(const struct event_runs *runs,
     return row_of_values(runs, values);
 }
 
-/* A SQL daemon cannot record its own death, so has_died is also derived from the configuration. */
+/* Decodes a row of mysql.event_attempt. A SQL daemon cannot record its own death, so has_died is
+ * also derived from the cluster's configuration. */
 static struct event_attempt attempt_of(const struct event_runs *runs, struct slice row) {
     struct value values[ATTEMPT_COLUMN_COUNT];
     row_values(runs->table->layout, row, runs->arena, values);
@@ -221,7 +222,8 @@ static struct event_attempt attempt_of(const struct event_runs *runs, struct sli
                                       cluster_incarnation_is_over(runs->cluster, incarnation)};
 }
 
-/* An event has a row for each of its runs that is under way or was cut short, so there are few. */
+/* Reads all attempts of an event. There are few, because only running or interrupted attempts have
+ * a row. */
 static enum status read_attempts(const struct event_runs *runs, struct txn *txn, uint64_t event,
                                  enum lock_mode lock_mode, struct row_list *rows_out) {
     const struct value id = value_of_uint(event);
@@ -261,7 +263,7 @@ enum status event_attempt_begin(const struct event_runs *runs,
     struct txn *txn = begin(runs);
     const struct row_write insert = {.kind = ROW_INSERT, .row = attempt_row(runs, attempt)};
     enum status status = finish(txn, write_row(runs, txn, &insert));
-    return status == STATUS_DUPLICATE ? STATUS_OK : status; /* an earlier try has committed */
+    return status == STATUS_DUPLICATE ? STATUS_OK : status; /* An earlier try has committed. */
 }
 
 enum status event_attempt_end(const struct event_runs *runs, const struct event_attempt *attempt) {

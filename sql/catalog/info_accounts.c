@@ -1,8 +1,9 @@
-/* info_accounts.c: accounts and what they hold as rows: mysql.user and its kin, the *_PRIVILEGES of
- * information_schema.
+/* info_accounts.c: the virtual grant tables, such as mysql.user and
+ * information_schema.*_PRIVILEGES.
  *
- * mysql.* tables are read only: accounts change by CREATE USER and GRANT alone. The list of
- * accounts may be replaced while rows are given, so it is copied first.
+ * These tables are read-only, so accounts change only through statements such as CREATE USER and
+ * GRANT. Sending a row may wait, and the list of accounts may be replaced meanwhile, so the
+ * accounts are copied first.
  */
 #include "sql/catalog/info_accounts.h"
 
@@ -38,18 +39,20 @@ enum status info_each_account(struct info_row *row, info_on_account *visit) {
     return each_account(row, SEES_ALL, visit);
 }
 
-/* Any account can read information_schema, so its tables filter their rows. */
+/* Visits the accounts whose grants the principal may see. Any account can read information_schema,
+ * so its tables must filter their rows. */
 static enum status each_grantee(struct info_row *row, info_on_account *visit) {
     bool sees_all = (privilege_database(row->session, SYSTEM_DATABASE) & PRIVILEGE(SELECT)) != 0;
     return each_account(row, sees_all ? SEES_ALL : SEES_OWN, visit);
 }
 
-/* `set`: not 0 when it is. */
+/* Adds 'Y' if `set` is not 0, and 'N' otherwise. */
 static void put_flag(struct info_row *row, uint64_t set) {
     info_literal(row, set != 0 ? "Y" : "N");
 }
 
-/* 0: the system variable's. */
+/* Adds a password policy, which is stored as its value plus one. 0 becomes NULL, the server's
+ * default. */
 static void put_policy(struct info_row *row, uint64_t number) {
     if (number == 0)
         info_null(row);
@@ -208,7 +211,8 @@ enum status info_mysql_global_grants(struct info_row *row) {
 
 /* ---- information_schema ---- */
 
-/* Who, and what stands between the catalog and the privilege in the row. */
+/* An account's privileges on one object. `names` holds the object's database, table and column, as
+ * far as it has them. */
 struct grant_place {
     const struct account *account;
     struct slice names[3];

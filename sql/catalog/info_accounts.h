@@ -1,4 +1,4 @@
-/* sql/catalog/info_accounts.h: the accounts that the client may see, for tables made of them. */
+/* info_accounts.h: iteration over the accounts, for the virtual tables that list them. */
 #ifndef SQL_CATALOG_INFO_ACCOUNTS_H
 #define SQL_CATALOG_INFO_ACCOUNTS_H
 

@@ -1,8 +1,7 @@
-/* info_constraints.c: keys, foreign keys and conditions of tables as rows.
+/* info_constraints.c: the tables of information_schema that describe keys and constraints.
  *
- * What ORMs and dump tools ask for first: which column refers to which. A row comes for each
- * constraint (TABLE_CONSTRAINTS and the tables of its kind) or for each of its columns
- * (KEY_COLUMN_USAGE).
+ * ORMs and dump tools read them to find foreign keys. KEY_COLUMN_USAGE has a row for each column of
+ * a constraint, and the other tables have a row for each constraint.
  */
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/privilege.h"
@@ -11,7 +10,8 @@
 
 #define CATALOG "def"
 
-/* Primary and unique keys; a hidden row id is none. */
+/* Returns whether the index is a primary or unique key. The key on a hidden row id does not count.
+ */
 static bool is_constraint(const struct table_definition *definition, uint32_t place) {
     const struct index_definition *index = &definition->indexes[place];
     if (index->state != INDEX_PUBLIC) return false;
@@ -58,7 +58,7 @@ static enum status rows_of_usage(struct info_row *row, const struct table_defini
         for (uint32_t p = 0; p < index->part_count && status == STATUS_OK; p++) {
             bool is_named =
                 (definition->columns[index->parts[p].column].options & COLUMN_HIDDEN) == 0;
-            if (!is_named) continue; /* an expression */
+            if (!is_named) continue; /* The key part is an expression. */
             if (!privilege_sees_column(row->session, definition, index->parts[p].column)) continue;
             put_usage(row, definition, index->name, index->parts[p].column);
             info_uint(row, p + 1);

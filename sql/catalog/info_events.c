@@ -1,7 +1,8 @@
-/* catalog/info_events.c: information_schema.EVENTS.
+/* info_events.c: the table information_schema.EVENTS.
  *
- * Events are seen by who holds EVENT on their database. Their own times are told in their own time
- * zone. When they ran is read from the table of runs, once and only if it is asked for.
+ * An account sees the events of the databases on which it holds EVENT. The times of a schedule are
+ * shown in the event's own time zone. mysql.event_run is read once, and only if the query uses
+ * STATUS or LAST_EXECUTED.
  */
 #include <stdlib.h>
 
@@ -19,7 +20,7 @@ struct event_list {
     uint32_t run_count;
     uint8_t has_runs;
     struct slice zone_name;
-    const struct time_zone *zone; /* of that name */
+    const struct time_zone *zone; /* The loaded zone of zone_name. */
 };
 
 static int by_event(const void *a, const void *b) {
@@ -27,7 +28,8 @@ static int by_event(const void *a, const void *b) {
     return (left->event > right->event) - (left->event < right->event);
 }
 
-/* A cluster that does not answer: they are told as if they had not run. */
+/* Reads the last runs of all events. If the read fails, the events are shown as if they had never
+ * run. */
 static void read_runs(struct event_list *list) {
     struct session *session = list->row->session;
     const struct event_runs runs = {session_cluster(session), session->waiter,
@@ -47,7 +49,7 @@ static const struct event_run *last_run(struct event_list *list, uint64_t event)
     return bsearch(&key, list->runs, list->run_count, sizeof key, by_event);
 }
 
-/* Nearly always the same for all. */
+/* Loads a time zone. The last one is cached, because most events have the same zone. */
 static const struct time_zone *zone_of(struct event_list *list, struct slice name) {
     struct session *session = list->row->session;
     if (slice_equal(name, list->zone_name)) return list->zone;
@@ -111,7 +113,7 @@ static enum status row_of_event(struct event_list *list, struct slice database,
     put_schedule(list, event, zone);
     put_state(list, event, zone);
     info_text(row, event->comment);
-    info_uint(row, 1); /* ORIGINATOR: the cluster is one server */
+    info_uint(row, 1); /* ORIGINATOR is constant, because the cluster acts as one server. */
     info_text(row, event->client_charset);
     info_text(row, event->connection_collation);
     info_text(row, event->database_collation);

@@ -1,9 +1,8 @@
-/* info_quota.c: the views of the use of shared resources by account, ACCOUNT_RESOURCE_USAGE and
- * PREPARED_XA_BRANCHES in information_schema.
+/* info_quota.c: the tables ACCOUNT_RESOURCE_USAGE and PREPARED_XA_BRANCHES of information_schema.
  *
  * Each SQL daemon reports the counters of its own sessions, and the reading daemon adds them up.
- * The shards list the prepared branches, and meta reports the dictionary. A daemon that does not
- * answer in time is left out, as in the process list, because an administrator needs the view most
+ * The shards list the prepared XA branches, and the controller reports the dictionary's size. A
+ * daemon that does not answer in time is left out, because an administrator needs these tables most
  * when the cluster is in trouble.
  */
 #include "row/text/collation.h"
@@ -21,7 +20,7 @@ struct usage {
 
 struct usage_table {
     struct arena *arena;
-    struct slice_map by_account; /* struct usage */
+    struct slice_map by_account; /* Maps an account's key to its struct usage. */
 };
 
 static struct usage *usage_of(struct usage_table *table, const struct account_name *name) {
@@ -34,7 +33,7 @@ static struct usage *usage_of(struct usage_table *table, const struct account_na
     return usage;
 }
 
-/* A daemon's report is a sequence of | user | host | resource | amount |. */
+/* The report has four values for each item: user, host, resource and amount. */
 void quota_use_answer(const struct sql_server *server, struct buffer *out) {
     const struct quota_account *account;
     uint32_t cursor = 0;

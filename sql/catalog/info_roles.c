@@ -1,11 +1,13 @@
-/* info_roles.c: roles as rows: mysql.role_edges and default_roles, and what information_schema says
- * of the client's own: APPLICABLE_ROLES, ENABLED_ROLES, ADMINISTRABLE_ROLE_AUTHORIZATIONS.
+/* info_roles.c: the virtual tables that list roles.
+ *
+ * mysql.role_edges and mysql.default_roles cover all accounts. APPLICABLE_ROLES, ENABLED_ROLES and
+ * ADMINISTRABLE_ROLE_AUTHORIZATIONS of information_schema cover the principal's own roles.
  */
 #include "sql/catalog/info_accounts.h"
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/role.h"
 
-/* Does the role have the flag? */
+/* Adds 'YES' if `flags` contains the flag, and 'NO' otherwise. */
 static void put_flag(struct info_row *row, uint8_t flags, enum account_role_flag flag) {
     info_literal(row, (flags & flag) != 0 ? "YES" : "NO");
 }
@@ -51,7 +53,7 @@ enum status info_mysql_default_roles(struct info_row *row) {
 
 /* ---- information_schema ---- */
 
-/* A role that somebody has, of those whom the client reaches. */
+/* A grant of a role to the principal's account, or to a role that this account has at any depth. */
 struct reached_role {
     struct account_name grantee;
     struct account_role role;
@@ -71,7 +73,8 @@ static void reach(struct reached_roles *reached, struct arena *arena, const stru
     reached->items[reached->count++] = item;
 }
 
-/* The list of accounts may be replaced while rows are given, so all is copied first. */
+/* Collects all role grants that the principal's account reaches. They are copied, because the list
+ * of accounts may be replaced while rows are sent. */
 static struct reached_roles reach_all(struct info_row *row) {
     struct session *session = row->session;
     struct arena *arena = row->arena;
@@ -94,7 +97,7 @@ static struct reached_roles reach_all(struct info_row *row) {
     return reached;
 }
 
-/* Those with one of the flags. */
+/* Emits the reachable role grants that have one of the flags. */
 static enum status rows_of_reached(struct info_row *row, uint8_t flags) {
     const struct account_name *own = &session_principal(row->session)->account;
     struct reached_roles reached = reach_all(row);
@@ -132,7 +135,7 @@ enum status info_enabled_roles(struct info_row *row) {
     if (own == NULL) return STATUS_OK;
     struct role_set set = role_granted(session, own, row->arena);
     struct account_name name;
-    uint32_t at = 0; /* both are in the order of their names */
+    uint32_t at = 0; /* Both lists are sorted by name. */
     while (status == STATUS_OK && role_list_next(&names, row->arena, &name)) {
         while (at < set.count && !(slice_equal(set.items[at].user, name.user) &&
                                    slice_equal(set.items[at].host, name.host)))

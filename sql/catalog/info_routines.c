@@ -1,7 +1,8 @@
-/* catalog/info_routines.c: information_schema's tables about stored programs.
+/* info_routines.c: the tables ROUTINES, PARAMETERS and TRIGGERS of information_schema.
  *
- * Who may run or change a program, or is its definer, sees its row; its text is for the definer and
- * for those who may read everything.
+ * An account sees a routine if it is the definer, or may create, alter or execute it. The body is
+ * visible only to the definer, and to accounts with a global SELECT or SHOW_ROUTINE. An account
+ * sees the triggers of the tables on which it holds TRIGGER.
  */
 #include "row/text/collation.h"
 #include "sql/catalog/info_schema.h"
@@ -13,7 +14,7 @@
 typedef enum status on_routine(struct info_row *row, struct slice database,
                                const struct stored_routine *routine);
 
-/* ---- who sees what ---- */
+/* ---- visibility ---- */
 
 static bool is_definer(const struct session *session, const struct stored_routine *routine) {
     return principal_is_account(session_principal(session), &routine->definer);
@@ -152,7 +153,7 @@ static enum status end_parameter(struct info_row *row, const struct stored_routi
     return info_emit(row);
 }
 
-/* A function's result is parameter 0, without a name. */
+/* Emits the parameters of a routine. A function's result is parameter 0, which has no name. */
 static enum status rows_of_parameters(struct info_row *row, struct slice database,
                                       const struct stored_routine *routine) {
     static const char *const modes[] = {
@@ -177,7 +178,8 @@ enum status info_parameters(struct info_row *row) { return each_routine(row, row
 
 /* ---- TRIGGERS ---- */
 
-/* Its place among those of the same event and time. */
+/* Returns ACTION_ORDER: the trigger's position, from 1, among those with the same event and timing.
+ */
 static uint32_t order_of(const struct stored_triggers *triggers, uint32_t place) {
     const struct stored_routine *trigger = &triggers->items[place];
     uint32_t order = 1;

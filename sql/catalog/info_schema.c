@@ -1,8 +1,8 @@
-/* info_schema.c: the list of virtual tables, and how their rows are put together.
+/* info_schema.c: the definitions of the virtual tables, and the helpers that build their rows.
  *
- * Each table of info_schema.def becomes a table_definition once, in the server's arena, so that the
- * binder treats it as any other; its rows are made anew for each reading from what the statement's
- * dictionary version and the server know.
+ * Each table of info_schema.def becomes a table_definition when the server opens, so that the
+ * binder treats it like any other table. Its rows are generated for each read, from the statement's
+ * dictionary version and the server's state.
  */
 #include "sql/catalog/info_schema.h"
 
@@ -23,7 +23,8 @@ struct info_table {
 
 enum { INFO_TABLE_MAX = 96 };
 
-/* One list holds the columns of all tables; a table's begin where the one's before end. */
+/* One array holds the columns of all tables. An entry without a name precedes those of each table.
+ */
 #define TABLE(database, name, rows)       {NULL, 0, 0, 0},
 #define COLUMN(name, kind, length, flags) {name, COLUMN_##kind, flags, length},
 #define END
@@ -90,7 +91,7 @@ static enum status virtual_rows(const struct virtual_table *base,
     return info_schema_rows(base, &row);
 }
 
-/* What a column holds of the object that a row is about. */
+/* The names of the columns that hold the database or the table that a row describes. */
 static const char *const database_names[] = {
     "TABLE_SCHEMA",   "CONSTRAINT_SCHEMA", "INDEX_SCHEMA",        "TRIGGER_SCHEMA",
     "ROUTINE_SCHEMA", "SPECIFIC_SCHEMA",   "EVENT_OBJECT_SCHEMA", "SCHEMA_NAME"};
@@ -124,7 +125,7 @@ struct info_schema *info_schema_open(struct arena *arena) {
     struct info_schema *info = arena_new(arena, struct info_schema);
     uint32_t at = 0;
     for (uint32_t i = 0; i < ARRAY_COUNT(tables); i++) {
-        uint32_t first = ++at, count = 0; /* behind the table's own mark */
+        uint32_t first = ++at, count = 0; /* Skip the entry that marks the table's start. */
         while (at < ARRAY_COUNT(columns) && columns[at].name != NULL) at++, count++;
         struct info_virtual *made = &info->tables[i];
         made->rows = tables[i].rows;

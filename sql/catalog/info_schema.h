@@ -1,8 +1,7 @@
-/* sql/catalog/info_schema.h: tables whose rows the front end makes: information_schema, and the
- * system tables of `mysql`.
+/* info_schema.h: the virtual tables of information_schema, performance_schema and `mysql`.
  *
- * info_schema.def lists tables and columns; each table has one function that makes its rows, in the
- * file of its subject. SHOW reads the same tables.
+ * The SQL daemon generates their rows on demand. info_schema.def lists the tables and their
+ * columns, and names the function that generates each table's rows. SHOW reads the same tables.
  */
 #ifndef SQL_CATALOG_INFO_SCHEMA_H
 #define SQL_CATALOG_INFO_SCHEMA_H
@@ -13,59 +12,67 @@ struct account_name;
 struct session;
 struct info_schema;
 
-/* Made once, in the server's arena. */
+/* Builds the definitions of all virtual tables in `arena`, once for each server. */
 struct info_schema *info_schema_open(struct arena *arena);
-/* NULL when there is none; both names without regard to case. */
+/* Finds a virtual table, ignoring the case of both names. Returns NULL if there is none. */
 const struct virtual_table *info_schema_find(const struct info_schema *info, struct slice database,
                                              struct slice name);
-/* All tables in order; NULL past the last. */
+/* Returns the virtual table at an index, or NULL past the last. */
 const struct virtual_table *info_schema_at(const struct info_schema *info, uint32_t place);
 
-/* ---- for the functions that make rows ---- */
+/* ---- for the functions that generate rows ---- */
 
-/* A row in the making: values are put from left to right. */
+/* The state of generating a virtual table's rows. A generator adds one value for each column, from
+ * left to right, and then calls info_emit. */
 struct info_row {
     struct session *session;
-    struct arena *arena; /* the statement's */
+    struct arena *arena; /* The statement's arena. */
     enum status (*emit)(void *to, const struct value *values);
     void *to;
-    struct slice database, table; /* rows of others may be left out; empty: all are wanted */
-    uint64_t columns;             /* as in struct virtual_reader, and so is */
-    bool (*wants)(void *to, const struct value *values, uint64_t known); /* NULL: all */
-    uint64_t database_columns, table_columns; /* that hold such names; for `wants` */
+    /* The generator may skip other databases and tables. An empty name means all. */
+    struct slice database, table;
+    uint64_t columns; /* A bit for each column that the reader uses. */
+    /* The reader's filter, as in struct virtual_reader. NULL accepts all rows. */
+    bool (*wants)(void *to, const struct value *values, uint64_t known);
+    /* The columns that hold a database's or a table's name, as bits for `wants`. */
+    uint64_t database_columns, table_columns;
     struct value *values;
     uint32_t count, at;
-    uint64_t sizes_until_us; /* then tables' sizes are waited for no more; 0: none was asked for */
+    /* After this time the generator no longer waits for fresh statistics. 0 before the first wait.
+     */
+    uint64_t sizes_until_us;
 };
-/* The table's rows; the caller has said which, and to whom. */
+/* Generates the table's rows. The caller has set the session, the filters and `emit` in `row`. */
 MUST_USE enum status info_schema_rows(const struct virtual_table *table, struct info_row *row);
 void info_text(struct info_row *row, struct slice text);
 void info_literal(struct info_row *row, const char *text);
 void info_copy(struct info_row *row,
-               struct slice text); /* text that may change while rows are made */
+               struct slice text); /* Copies text that may change while rows are sent. */
 void info_uint(struct info_row *row, uint64_t number);
 void info_int(struct info_row *row, int64_t number);
 void info_null(struct info_row *row);
 void info_nulls(struct info_row *row, uint32_t count);
-/* user@host */
+/* Adds a definer in the form user@host. */
 void info_definer(struct info_row *row, const struct account_name *definer);
-/* Microseconds since 1970 as DATETIME in the session's zone; 0 is NULL. */
+/* Adds microseconds since 1970 as a DATETIME in the session's time zone. 0 becomes NULL. */
 void info_time(struct info_row *row, uint64_t wall_us);
-/* CHARACTER_MAXIMUM_LENGTH to COLLATION_NAME. */
+/* Adds the columns from CHARACTER_MAXIMUM_LENGTH to COLLATION_NAME for a type. */
 void info_type(struct info_row *row, const struct column_type *type);
 void info_value(struct info_row *row, const struct value *value);
-/* Is anything asked for of that database, or with a name of that table? */
+/* Returns false if the query's conditions exclude all rows of this database or, unless `table` is
+ * empty, of this table. A generator uses it to skip work. */
 bool info_wants(struct info_row *row, struct slice database, struct slice table);
-/* All columns have values: the row is given. */
+/* Sends the row, which must have a value for every column, and starts the next one. */
 MUST_USE enum status info_emit(struct info_row *row);
 
-/* Of each table that the session may see, virtual ones and views too (`base` is NULL). */
+/* The visitor of info_each_table, which covers every table that the session may see. `base` is NULL
+ * for a view or a virtual table. */
 typedef enum status info_on_table(struct info_row *row, const struct table_definition *definition,
                                   const struct table *base);
 MUST_USE enum status info_each_table(struct info_row *row, info_on_table *visit);
 
 typedef enum status info_rows(struct info_row *row);
-/* One for each table of info_schema.def. */
+/* Declares the row generator of each table in info_schema.def. */
 #define TABLE(database, name, rows) extern info_rows rows;
 #define COLUMN(name, kind, length, flags)
 #define END

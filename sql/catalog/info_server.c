@@ -1,6 +1,4 @@
-/* info_server.c: what is the same for all databases as rows: character sets, engines, keywords,
- * connections.
- */
+/* info_server.c: the virtual tables of character sets, engines, keywords and connections. */
 #include "row/text/collation.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/info_schema.h"
@@ -52,7 +50,8 @@ enum status info_collation_applicability(struct info_row *row) {
     return status;
 }
 
-/* ORMs ask for InnoDB: what is stored here has its properties. */
+/* Lists one engine under the name InnoDB, because ORMs look for it and Tessera's tables behave like
+ * its tables. */
 enum status info_engines(struct info_row *row) {
     info_literal(row, "InnoDB");
     info_literal(row, "DEFAULT");
@@ -80,7 +79,7 @@ enum status info_stop_words(struct info_row *row) {
     struct slice rest = slice_of_text(full_text_stop_words);
     enum status status = STATUS_OK;
     while (rest.size > 0 && status == STATUS_OK) {
-        rest = slice_part(rest, 1, rest.size); /* a space is before each */
+        rest = slice_part(rest, 1, rest.size); /* A space precedes each word. */
         const uint8_t *end = memchr(rest.data, ' ', rest.size);
         size_t size = end == NULL ? rest.size : (size_t)(end - rest.data);
         info_text(row, slice_part(rest, 0, size));
@@ -90,12 +89,13 @@ enum status info_stop_words(struct info_row *row) {
     return status;
 }
 
-/* ---- connections, of all SQL daemons ---- */
+/* ---- the process list of all SQL daemons ---- */
 
 /* The length of the column INFO. It also bounds the search for passwords. */
 #define OWN_INFO_BYTES_MAX 65535
-#define INFO_BYTES_MAX     (64 * KIB) /* of what another daemon's client runs */
-#define TEXTS_BYTES_MAX    (16 * MIB) /* behind that connections come without what they run */
+#define INFO_BYTES_MAX     (64 * KIB) /* The limit on INFO for the connections of other daemons. */
+/* Once a daemon's list has this size, further connections are listed without INFO. */
+#define TEXTS_BYTES_MAX (16 * MIB)
 
 enum { CONNECTION_VALUES = 8 };
 
@@ -188,7 +188,8 @@ static enum status emit_connections(struct info_row *row, struct slice text) {
     return status;
 }
 
-/* The list is copied first: giving a row may wait, and sessions end meanwhile. */
+/* The list is encoded before any row is sent, because sending may wait, and sessions may end
+ * meanwhile. */
 enum status info_processlist(struct info_row *row) {
     struct session *self = row->session;
     bool sees_all = (privilege_global(self) & PRIVILEGE(PROCESS)) != 0;

@@ -1,4 +1,4 @@
-/* info_state.c: variables and counters as rows, and tables that are always empty here.
+/* info_state.c: the virtual tables of variables, status counters and plugins, and the empty tables.
  */
 #include "row/text/collation.h"
 #include "sql/catalog/catalog.h"
@@ -34,15 +34,15 @@ enum status info_global_variables(struct info_row *row) {
     return rows_of_variables(row, AST_SCOPE_GLOBAL);
 }
 
-/* ---- counters, of one session, one SQL daemon or all ---- */
+/* ---- status counters ---- */
 
 enum { COUNTERS_MAX = TALLY_COUNT + 60 };
 
-enum counter_sum { COUNTER_ADDS, COUNTER_GREATEST, COUNTER_OWN /* adds; each session has one */ };
+enum counter_sum { COUNTER_ADDS, COUNTER_GREATEST, COUNTER_OWN /* per session */ };
 struct counter {
-    const char *name; /* NULL: Com_ and the tally's */
+    const char *name; /* NULL for a Com_* counter, which its tally names. */
     uint64_t number;
-    enum counter_sum sum; /* what all daemons have together */
+    enum counter_sum sum; /* How the values of several daemons are combined. */
 };
 
 static uint32_t put_connections(const struct sql_server *server, struct counter *out) {
@@ -76,7 +76,7 @@ static uint32_t put_executions(const struct work_counts *work, struct counter *o
         {"Select_full_join", executed->full_joins, COUNTER_OWN},
         {"Select_full_range_join", executed->range_joins, COUNTER_OWN},
         {"Select_range", executed->ranges, COUNTER_OWN},
-        {"Select_range_check", 0, COUNTER_OWN}, /* plans are not made anew for each row */
+        {"Select_range_check", 0, COUNTER_OWN}, /* Tessera never plans again for each row. */
         {"Select_scan", executed->scans, COUNTER_OWN},
         {"Sort_merge_passes", executed->sort_merges, COUNTER_OWN},
         {"Sort_range", executed->sort_ranges, COUNTER_OWN},
@@ -106,7 +106,8 @@ static uint32_t put_handlers(const struct work_counts *work, struct counter *out
     return ARRAY_COUNT(list);
 }
 
-/* An open table is its decoded definition, which all sessions share. */
+/* Adds the counters of the table cache. An open table is a decoded definition, which all sessions
+ * share. */
 static uint32_t put_tables(const struct sql_server *server, const struct work_counts *work,
                            struct counter *out) {
     const struct schema_counts tables = schema_counts(server->options.cluster);
@@ -141,7 +142,7 @@ static uint32_t put_server(const struct sql_server *server, struct counter *out)
     return ARRAY_COUNT(list);
 }
 
-/* How many. The tallies come first. */
+/* Fills `out` with all counters, starting with the Com_* ones, and returns their number. */
 static uint32_t counters_of(const struct sql_server *server, const struct work_counts *work,
                             struct counter out[COUNTERS_MAX]) {
     uint32_t count = 0;
@@ -218,7 +219,8 @@ static void counters_take_own(const struct session *session, struct counter *cou
         if (own[i].sum == COUNTER_OWN) counters[i] = own[i];
 }
 
-/* What no session counts is of all SQL daemons, with GLOBAL or without. */
+/* Emits SHOW STATUS. A counter that sessions do not keep for themselves covers all SQL daemons,
+ * even without GLOBAL. */
 static enum status rows_of_status(struct info_row *row, enum ast_scope scope) {
     struct counter counters[COUNTERS_MAX];
     struct peer_query_answers answers;

@@ -1,7 +1,8 @@
-/* info_tables.c: databases, tables, columns and indexes as rows: what the dictionary holds.
+/* info_tables.c: the virtual tables that list databases, tables, views, columns, indexes and
+ * partitions.
  *
- * Rows come for what the session has some privilege on, database by database, table by table.
- * Virtual tables are listed with their databases.
+ * They show only the objects on which the principal has some privilege. Virtual tables are listed
+ * with their databases.
  */
 #include "row/text/collation.h"
 #include "sql/catalog/catalog.h"
@@ -55,7 +56,7 @@ static enum status each_virtual(struct info_row *row, struct slice database, inf
     return status;
 }
 
-/* The database's next view by its name; false: there is none. */
+/* Finds the database's next view in the order of names. Returns false after the last. */
 static bool next_view(const struct schema *schema, struct slice database,
                       struct schema_cursor *cursor, struct slice *name_out) {
     const struct slice prefix = VIEW_PREFIX;
@@ -70,7 +71,7 @@ static bool next_view(const struct schema *schema, struct slice database,
     return false;
 }
 
-/* Tables and views are one list, in the order of their names. */
+/* Visits the tables and views of a database, merged in the order of their names. */
 static enum status each_named(struct info_row *row, struct slice database, info_on_table *visit) {
     const struct schema *schema = row->session->schema;
     struct schema_cursor tables = {0}, views = {0};
@@ -103,7 +104,8 @@ enum status info_each_table(struct info_row *row, info_on_table *visit) {
     struct schema_cursor databases = {0};
     struct slice name;
     const struct table *own = temporary_find(session, row->database, row->table);
-    if (own != NULL) return visit(row, own->definition, own); /* SHOW names it; lists do not */
+    /* Only a SHOW that names a temporary table sees it. */
+    if (own != NULL) return visit(row, own->definition, own);
     enum status status = each_virtual(row, SLICE_LITERAL("information_schema"), visit);
     while (status == STATUS_OK && schema_next_database(session->schema, &databases, &name)) {
         if (!is_wanted(row, name) || !info_wants(row, name, SLICE_EMPTY)) continue;
@@ -130,12 +132,13 @@ enum status info_schemata(struct info_row *row) { return each_database(row, row_
 
 /* ---- TABLES ---- */
 
-/* Does anybody read one of the next `count` values? */
+/* Returns whether the query uses any of the row's next `count` columns. */
 static bool is_read(const struct info_row *row, uint32_t count) {
     return (row->columns >> row->at & (((uint64_t)1 << count) - 1)) != 0;
 }
 
-/* What a load has left is told at once; of very many tables, what was known of the last ones. */
+/* Returns fresh statistics, so that the sizes are right just after a bulk load. After SIZES_WAIT_US
+ * it returns the cached ones instead, so that a list of very many tables stays fast. */
 static const struct table_statistics *statistics_of(struct info_row *row,
                                                     const struct table *base) {
     struct cluster *cluster = session_cluster(row->session);
@@ -362,7 +365,8 @@ static void put_part(struct info_row *row, const struct table_definition *defini
                      const struct index_definition *index, uint32_t part) {
     const struct index_part *piece = &index->parts[part];
     const struct column_definition *column = &definition->columns[piece->column];
-    bool is_full_text = index->kind == INDEX_INVERTED; /* its first part is the words themselves */
+    /* Its first part is a hidden column of words. */
+    bool is_full_text = index->kind == INDEX_INVERTED;
     info_uint(row, is_full_text ? part : part + 1);
     if (column->options & COLUMN_HIDDEN)
         info_null(row);
@@ -374,7 +378,7 @@ static void put_part(struct info_row *row, const struct table_definition *defini
         info_literal(row, piece->flags & INDEX_PART_DESCENDING ? "D" : "A");
 }
 
-#define SPATIAL_SUB_PART 32 /* MySQL shows the size of a bounding box */
+#define SPATIAL_SUB_PART 32 /* MySQL shows the size of a bounding box. */
 
 static enum status row_of_part(struct info_row *row, const struct table *base,
                                const struct index_definition *index, uint32_t part) {
@@ -447,7 +451,7 @@ static void put_chooser(struct info_row *row, const struct table_definition *def
     put_partition_text(row, buffer_slice(&text));
 }
 
-/* Name, position, method and expression, each of the partition and of the subpartition. */
+/* Adds the name, position, method and expression of the partition and of the subpartition. */
 static void put_partition_levels(struct info_row *row, const struct table_definition *definition,
                                  uint32_t place) {
     const struct partitioning *partitioning = definition->partitioning, *sub = partitioning->sub;
@@ -464,7 +468,8 @@ static void put_partition_levels(struct info_row *row, const struct table_defini
     put_chooser(row, definition, sub);
 }
 
-/* Its rows are counted as those of a table of its own, which the shards have. */
+/* Adds the sizes of one partition. The shards store it as a table of its own, which has its own
+ * statistics. */
 static void put_partition_sizes(struct info_row *row, const struct table *base, uint32_t place) {
     struct arena *arena = row->session->frame->arena;
     const struct stored_table stored = {.partition = place + 1};

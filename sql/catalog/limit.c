@@ -1,15 +1,16 @@
-/* limit.c: may this account do that once more?
+/* limit.c: counts an account's queries, updates, connections and failed logins against its limits.
  *
- *   an hour begins with what is done first in it: | queries | updates | connections |
- *   failed logins: 0 -> 1 -> .. -> FAILED_LOGIN_ATTEMPTS: locked for PASSWORD_LOCK_TIME
- *                  ^--- a right password, ACCOUNT UNLOCK ---------------------------|
+ * The hourly counts use a fixed window that starts with the first use. After FAILED_LOGIN_ATTEMPTS
+ * consecutive failures, an account is locked for PASSWORD_LOCK_TIME. A correct password before
+ * that, or ACCOUNT UNLOCK, resets the failures.
  *
- *   (LIMIT-1) Only accounts with limits are in the list. One that has not been seen for an hour,
- *       has no session and is not locked may go when room is wanted.
- *   (LIMIT-2) Each SQL daemon counts what it does itself, and knows of the others' counts what they
- *       said last: at each login, and at most OTHERS_OLD_US ago at a statement. So an account may
- *       do more by what the others do meanwhile.
- *   (LIMIT-3) Failures count in a row: a right password at any daemon ends the row everywhere.
+ *   (LIMIT-1) Only accounts with limits have counters. A sweep removes those that have been idle
+ *       for an hour and have no session and no failed login.
+ *   (LIMIT-2) Each SQL daemon counts its own use and adds what the other daemons last reported. It
+ *       polls them at each login, and at a statement if their report is older than OTHERS_OLD_US.
+ *       An account can therefore exceed a limit by what it does elsewhere between two polls.
+ *   (LIMIT-3) Only consecutive failures count. A correct password on any daemon resets the failures
+ *       on all of them.
  */
 #include "sql/catalog/limit.h"
 #include "sql/catalog/role.h"
@@ -23,29 +24,30 @@
 
 #define HOUR_US      ((uint64_t)3600 * 1000000)
 #define DAY_US       (24 * HOUR_US)
-#define USES_AT_ONCE 1024 /* before the first look for what may go */
+#define USES_AT_ONCE 1024 /* The number of entries that triggers the first sweep. */
 
-#define OTHERS_OLD_US     1000000 /* LIMIT-2 */
+/* The age at which the other daemons' counts are polled again (LIMIT-2). */
+#define OTHERS_OLD_US     1000000
 #define OTHERS_TIMEOUT_MS 500
 
-/* What one daemon, or all others together, say of an account. */
+/* The numbers that a SQL daemon reports about an account. */
 enum use_number {
     USE_SESSIONS,
-    USE_HOUR, /* the first of those in enum limited */
+    USE_HOUR, /* The hourly counts start here, in the order of enum limited. */
     USE_FAILURES = USE_HOUR + LIMITED_COUNT,
-    USE_FAILED_US, /* the last of them */
-    USE_PROVED_US, /* when a password was right last */
+    USE_FAILED_US, /* The time of the last failed login. */
+    USE_PROVED_US, /* The time of the last correct password. */
     USE_NUMBERS,
 };
 
 struct account_use {
-    struct slice key; /* user NUL host */
+    struct slice key; /* The user, a zero byte and the host. */
     struct account_use *next_free;
-    uint64_t hour_us; /* when it began */
+    uint64_t hour_us; /* The start of the current hour. */
     uint64_t counts[LIMITED_COUNT];
     uint64_t failures, failed_us, proved_us;
-    uint64_t others[USE_NUMBERS]; /* LIMIT-2 */
-    uint64_t asked_us;            /* when they said so */
+    uint64_t others[USE_NUMBERS]; /* The combined report of the other daemons (LIMIT-2). */
+    uint64_t asked_us;            /* The time at which they were last polled. */
     uint32_t key_capacity;
 };
 
@@ -85,7 +87,7 @@ static bool is_in_use(const struct sql_server *server, const struct account_use 
     return false;
 }
 
-/* LIMIT-1 */
+/* Recycles the counters of idle accounts (LIMIT-1). */
 static void sweep(struct sql_server *server) {
     struct limit_list *list = server->limits;
     struct account_use *use;
@@ -144,7 +146,7 @@ enum status limits_flush(struct session *session) {
     return sql_peers_query(session, SQL_PEER_FORGET_USE, SLICE_EMPTY, &answers);
 }
 
-/* ---- what it does at the other daemons ---- */
+/* ---- the counts of other SQL daemons ---- */
 
 static uint64_t sessions_of(const struct sql_server *server, const struct account *account) {
     uint64_t count = 0;
@@ -156,13 +158,15 @@ static uint64_t sessions_of(const struct sql_server *server, const struct accoun
     return count;
 }
 
-/* LIMIT-3 */
+/* Discards the failures that precede a correct password on another daemon, and the reverse
+ * (LIMIT-3). */
 static void end_row(struct account_use *use) {
     if (use->failed_us <= use->others[USE_PROVED_US]) use->failures = 0;
     if (use->others[USE_FAILED_US] <= use->proved_us) use->others[USE_FAILURES] = 0;
 }
 
-/* What one of them says: nothing when it knows no such account. */
+/* Merges one daemon's report into `numbers`. The report is empty if that daemon has no such
+ * account. */
 static void others_add(uint64_t *numbers, struct slice text, struct arena *arena) {
     struct reader reader = reader_of(text);
     for (uint32_t i = 0; i < USE_NUMBERS && reader_left(&reader) > 0; i++) {
@@ -173,8 +177,9 @@ static void others_add(uint64_t *numbers, struct slice text, struct arena *arena
     }
 }
 
-/* (fiber) Who does not answer has done nothing. The account is gone afterwards, and its use may be:
- * both are looked for again. */
+/* Polls the other SQL daemons for the account's counts. A daemon that does not answer counts as
+ * zero. The fiber waits, so the caller must look up the account and its counters again afterwards.
+ */
 static void others_ask(struct sql_server *server, struct waiter *waiter,
                        const struct account *account, uint64_t *numbers_out) {
     struct arena arena;
@@ -223,7 +228,7 @@ void limit_answer(struct sql_server *server, struct reader *question, struct are
     }
 }
 
-/* ---- an hour ---- */
+/* ---- hourly limits ---- */
 
 static const struct {
     enum account_number number;
@@ -234,7 +239,7 @@ static const struct {
     [LIMITED_CONNECTIONS] = {ACCOUNT_CONNECTIONS, "max_connections_per_hour"},
 };
 
-/* False: that would be one too many. */
+/* Counts one use, and starts a new hour if the last one is over. Returns false at the limit. */
 static bool count(const struct sql_server *server, struct account_use *use, enum limited what,
                   uint64_t max) {
     if (use->hour_us == 0 || server->wall_us >= use->hour_us + HOUR_US) {
@@ -247,13 +252,15 @@ static bool count(const struct sql_server *server, struct account_use *use, enum
 }
 
 enum status limit_count_slow(struct session *session, enum limited what) {
-    const struct account *account = role_holders(session)->items[0]; /* the list may be a new one */
+    /* This also refreshes session->use. */
+    const struct account *account = role_holders(session)->items[0];
     if (session->use == NULL) return STATUS_OK;
     uint64_t max = account->numbers[limited[what].number];
     bool is_old = session->server->wall_us > session->use->asked_us + OTHERS_OLD_US;
     if (max != 0 && is_old) {
         uint64_t others[USE_NUMBERS];
-        session->use->asked_us = session->server->wall_us; /* once for all who come meanwhile */
+        /* This keeps other sessions from polling too while this one waits. */
+        session->use->asked_us = session->server->wall_us;
         others_ask(session->server, session->waiter, account, others);
         account = role_holders(session)->items[0];
         if (session->use == NULL) return STATUS_OK;
@@ -282,7 +289,8 @@ static uint64_t failures_of(const struct account_use *use) {
     return use->failures + use->others[USE_FAILURES];
 }
 
-/* Days that it is still locked; 0: it is not. */
+/* Returns the number of days for which failed logins still lock the account, or 0 if they do not.
+ */
 static uint64_t days_locked(const struct sql_server *server, const struct account *account,
                             struct account_use *use) {
     uint64_t max = account->numbers[ACCOUNT_FAILED_LOGINS];

@@ -1,9 +1,11 @@
-/* catalog/partition.c: PARTITION BY as SHOW CREATE TABLE writes it, to the byte, and as
- * information_schema tells it in pieces.
+/* partition.c: prints PARTITION BY exactly as MySQL does, for SHOW CREATE TABLE and
+ * information_schema.
  *
- *   PARTITION BY RANGE (year(`d`))                          inside of a comment for versions
- *   (PARTITION p0 VALUES LESS THAN (2020) ENGINE = InnoDB,
- *    PARTITION p1 VALUES LESS THAN MAXVALUE ENGINE = InnoDB)
+ * SHOW CREATE TABLE wraps the clause in a version comment:
+ *
+ *     PARTITION BY RANGE (year(`d`))
+ *     (PARTITION p0 VALUES LESS THAN (2020) ENGINE = InnoDB,
+ *      PARTITION p1 VALUES LESS THAN MAXVALUE ENGINE = InnoDB)
  */
 #include "sql/catalog/partition.h"
 
@@ -35,7 +37,7 @@ static bool is_keyword(struct slice name) {
     return keyword != NULL && keyword->class != KEYWORD_FUNCTION;
 }
 
-/* Quoted only if it has to be, or is a word of MySQL's. */
+/* Appends a name, with quotes only if it needs them or is a keyword. */
 static void put_name(struct buffer *out, struct slice name) {
     bool is_plain = !is_digits(name) && !is_keyword(name);
     for (size_t i = 0; i < name.size; i++) is_plain = is_plain && is_plain_byte(name.data[i]);
@@ -157,7 +159,7 @@ static void put_partition(struct buffer *out, const struct partitioning *partiti
         put_options(out, partition);
 }
 
-/* `word`: PARTITION or SUBPARTITION. */
+/* Appends a BY clause. `word` is "PARTITION" or "SUBPARTITION". */
 static void put_method(struct buffer *out, const struct table_definition *definition,
                        const struct partitioning *partitioning, const char *word) {
     bool has_columns = (partitioning->flags & PARTITIONING_COLUMNS) != 0;
@@ -165,7 +167,7 @@ static void put_method(struct buffer *out, const struct table_definition *defini
     bool is_key = partitioning->kind == PARTITION_BY_KEY;
     const char *method = partition_method_text(partitioning);
     buffer_printf(out, "%s BY ", word);
-    if (has_columns) /* as MySQL has it: "RANGE  COLUMNS(" */
+    if (has_columns) /* MySQL prints two spaces here. */
         buffer_printf(out, "%s  COLUMNS(",
                       partitioning->kind == PARTITION_BY_RANGE ? "RANGE" : "LIST");
     else

@@ -1,19 +1,20 @@
-/* sql/catalog/partition.h: a table's partitions as text. */
+/* partition.h: prints the partitioning of a table. */
 #ifndef SQL_CATALOG_PARTITION_H
 #define SQL_CATALOG_PARTITION_H
 
 #include "row/table/table.h"
 
-/* "RANGE COLUMNS", "LINEAR HASH" .. */
+/* Returns the name of the partitioning method, such as "RANGE COLUMNS" or "LINEAR HASH". */
 const char *partition_method_text(const struct partitioning *partitioning);
 enum partition_names { PARTITION_NAMES_PLAIN, PARTITION_NAMES_QUOTED };
-/* The expression, or the columns by name: `a`,`b`; of the table's partitioning, or of its sub. */
+/* Appends the partitioning expression or column list. `partitioning` is the table's partitioning or
+ * its subpartitioning. */
 void partition_print_chooser(struct buffer *out, const struct table_definition *definition,
                              const struct partitioning *partitioning, enum partition_names names);
-/* Without the parentheses around all: 10 | MAXVALUE | 'a',1 | (1,2),(3,4) */
+/* Appends a partition's VALUES without the outer parentheses, such as MAXVALUE or (1,2),(3,4). */
 void partition_print_values(struct buffer *out, const struct partitioning *partitioning,
                             uint32_t place);
-/* What SHOW CREATE TABLE ends with. */
+/* Appends the PARTITION BY clause that ends SHOW CREATE TABLE. */
 void partition_print_clause(struct buffer *out, const struct table_definition *definition);
 
 #endif

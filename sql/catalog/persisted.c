@@ -1,18 +1,18 @@
-/* persisted.c: SET PERSIST: how does a variable get the same value in all SQL daemons, and in those
- * that start later?
+/* persisted.c: stores the values of SET PERSIST in the dictionary, and applies them on each SQL
+ * daemon.
  *
- * Each value is an object of the dictionary: database `mysql`, name "variable/max_connections".
- * A change of the dictionary returns when every daemon has the new version, and a daemon looks
- * through it before the first statement or login that uses it.
+ * Each value is an object of the database `mysql`, with a name such as "variable/max_connections".
+ * A dictionary change returns when every SQL daemon has the new version. A daemon applies the new
+ * values before the first statement or login that uses that version. The object's format is:
  *
  *   | u8 format | u8 from | u8 kind | u64 number | u64 stamp | text |
  *
- *   (PERSISTED-1) A daemon takes a value over once, as its stamp says: a SET GLOBAL that came later
- *       stays.
- *   (PERSISTED-2) Values are checked by who sets them. One that another release wrote, and that
- *       does not fit the variable here, is left out.
- *   (PERSISTED-3) A daemon in safe mode ignores the values that it finds when it starts. It takes
- *       over those that are set later.
+ *   (PERSISTED-1) Each stored value has a random stamp, and a daemon applies each stamp once. An
+ *       unrelated dictionary change therefore does not undo a later SET GLOBAL.
+ *   (PERSISTED-2) The session that sets a value validates it. A daemon skips a value that is
+ *       illegal for it, which another release may have written.
+ *   (PERSISTED-3) A daemon in safe mode ignores the values that it finds when it starts. It applies
+ *       those that are set later.
  */
 #include "sql/catalog/persisted.h"
 
@@ -25,7 +25,7 @@
 
 struct persisted_list {
     uint32_t version;
-    uint64_t stamp[VARIABLE_COUNT]; /* of the value that was taken over; 0: none */
+    uint64_t stamp[VARIABLE_COUNT]; /* The stamp of the last value that was seen, or 0. */
 };
 
 struct persisted {
@@ -63,7 +63,7 @@ bool persisted_is_legal(struct sql_server *server, enum variable variable,
     return is_legal;
 }
 
-/* ---- as bytes ---- */
+/* ---- the stored format ---- */
 
 static struct slice encode(const struct persisted *persisted, struct arena *arena) {
     const struct value *value = &persisted->value;
@@ -77,7 +77,7 @@ static struct slice encode(const struct persisted *persisted, struct arena *aren
     return buffer_slice(&out);
 }
 
-/* PERSISTED-2 */
+/* Returns whether the value has the kind that the variable's type requires (PERSISTED-2). */
 static bool fits(enum variable variable, const struct value *value) {
     switch ((enum variable_type)variable_info(variable)->type) {
     case VARIABLE_BOOL: return value->kind == VALUE_INT;
@@ -115,10 +115,10 @@ static bool decode(struct slice bytes, enum variable variable, struct persisted 
     return fits(variable, &out->value);
 }
 
-/* ---- all of them ---- */
+/* ---- applying the values ---- */
 
-/* The dictionary's next one; VARIABLE_COUNT past the last. Of a variable that is none here, or
- * cannot be set, there is none. */
+/* Decodes the dictionary's next persisted value, or returns VARIABLE_COUNT after the last. Skips
+ * variables that are unknown or read-only here. */
 static enum variable next(const struct schema *schema, struct schema_cursor *cursor,
                           struct persisted *out) {
     const struct slice prefix = PERSISTED_PREFIX;
@@ -188,13 +188,13 @@ static enum status forget(struct session *session, enum variable variable) {
                                 .database = SYSTEM_DATABASE,
                                 .name = name_of(variable, session->frame->arena)};
     enum status status = dictionary_change(session, &change);
-    return status == STATUS_NOT_FOUND ? STATUS_OK : status; /* another session was faster */
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status; /* Another session was faster. */
 }
 
 enum status persisted_forget(struct session *session, struct slice name) {
     struct persisted persisted;
     if (name.size > 0) return forget(session, variable_find(name));
-    for (;;) { /* each change gives the version away that was looked through */
+    for (;;) { /* Each change releases the dictionary version, so the search starts again. */
         struct schema_cursor cursor = {0};
         enum variable variable = next(session->schema, &cursor, &persisted);
         if (variable == VARIABLE_COUNT) return STATUS_OK;
@@ -203,7 +203,7 @@ enum status persisted_forget(struct session *session, struct slice name) {
     }
 }
 
-/* ---- as rows ---- */
+/* ---- the virtual table ---- */
 
 enum status info_persisted_variables(struct info_row *row) {
     struct schema_cursor cursor = {0};

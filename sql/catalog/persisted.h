@@ -1,5 +1,6 @@
-/* sql/catalog/persisted.h: SET PERSIST: system variables as the whole cluster has them.
- * See NOTES: System variables.
+/* persisted.h: SET PERSIST, which stores the value of a system variable for the whole cluster.
+ *
+ * sql/session/README.md describes the scopes of system variables.
  */
 #ifndef SQL_CATALOG_PERSISTED_H
 #define SQL_CATALOG_PERSISTED_H
@@ -7,29 +8,33 @@
 #include "cluster/cluster.h"
 #include "sql/session/session.h"
 
-/* From when the value is in force: at once, everywhere, or in daemons that start from now on. */
+/* When a value takes effect: at once on all SQL daemons (SET PERSIST), or only on daemons that
+ * start later (SET PERSIST_ONLY). */
 enum persisted_from { PERSISTED_FROM_NOW, PERSISTED_FROM_START };
 
-struct persisted_list; /* what a daemon has taken over so far */
+struct persisted_list; /* The persisted values that this SQL daemon has seen. */
 struct persisted_list *persisted_list_open(struct arena *arena);
-/* Takes over what is new in a newer version of the dictionary. */
+/* Applies the persisted values that are new in `schema`. */
 void persisted_renew_slow(struct sql_server *server, const struct schema *schema);
-/* The variable has a value of this kind here. */
+/* Returns whether this SQL daemon has seen a persisted value of the variable. */
 bool persisted_is_taken(const struct persisted_list *list, enum variable variable);
-/* Returns false in safe mode. */
+/* Returns whether this SQL daemon applies persisted values when it starts, which it does not in
+ * safe mode. */
 bool persisted_is_loaded(const struct sql_server *server);
 uint32_t persisted_version(const struct persisted_list *list);
 static inline void persisted_renew(struct sql_server *server, const struct schema *schema) {
     if (schema_version(schema) > persisted_version(server->persisted))
         persisted_renew_slow(server, schema);
 }
-/* Of a value that another daemon has checked, maybe of another release: it fits here, too. */
+/* Returns whether a value is legal on this SQL daemon. The daemon that validated it may run another
+ * release. */
 bool persisted_is_legal(struct sql_server *server, enum variable variable,
                         const struct value *value);
-/* The value is legal. Returns when it is in force. (fiber) */
+/* Stores a validated value in the dictionary. Suspends the fiber until every SQL daemon has it. */
 MUST_USE enum status persisted_put(struct session *session, enum variable variable,
                                    const struct value *value, enum persisted_from from);
-/* RESET PERSIST: what is in force stays until a daemon starts. An empty name: all. (fiber) */
+/* Removes a persisted value for RESET PERSIST, or all of them if `name` is empty. Running daemons
+ * keep their current values. Suspends the fiber. */
 MUST_USE enum status persisted_forget(struct session *session, struct slice name);
 bool persisted_has(const struct session *session, struct slice name);
 

@@ -1,9 +1,8 @@
-/* privilege.c: may the session do this?
+/* privilege.c: computes a principal's privileges and checks them.
  *
- *   global --or--> database (patterns that match) --or--> table (and its columns)
- *
- * What the session's account and its active roles hold (role.c) is looked up in the daemon's list
- * for the dictionary version that the statement holds; who they are is kept until that changes.
+ * Privileges add up across the levels: global, database, table and column. A database grant names a
+ * pattern, and only one matching pattern counts. The grants come from the principal's account and
+ * its active roles (role.c), in the SQL daemon's list of accounts.
  */
 #include "sql/catalog/privilege.h"
 
@@ -41,7 +40,7 @@ uint64_t privilege_of_level(enum privilege_level level) {
     return privileges;
 }
 
-/* ---- what is held ---- */
+/* ---- the privileges that are held ---- */
 
 static const struct account_name *name_of(const struct session *session) {
     return &session_principal(session)->account;
@@ -70,8 +69,9 @@ uint64_t privilege_grantable(struct session *session) {
 
 typedef bool database_matcher(struct slice pattern, struct slice name);
 
-/* As in MySQL, the grants of one account on several matching patterns do not add up. Only the most
- * specific one counts, so that a narrow grant can make an exception from a wide one. */
+/* Returns the account's grant on a database. As in MySQL, grants on several matching patterns do
+ * not add up. Only the most specific one counts, so that a narrow grant can make an exception from
+ * a wide one. */
 static uint64_t best_grant(const struct account *account, struct slice name,
                            database_matcher *matches) {
     const struct account_database *best = NULL;
@@ -90,8 +90,9 @@ static bool is_plain_name(struct slice pattern) {
            memchr(pattern.data, '_', pattern.size) == NULL;
 }
 
-/* With active roles, MySQL adds up the grants of all holders on the same pattern. Again only one
- * pattern counts: a name without % and _, or else the first in byte order. */
+/* Returns the grant on a database when roles are active. MySQL then adds up the grants of the
+ * account and its roles on the same pattern. Only one pattern counts: a name without % and _, or
+ * else the first in byte order. */
 static uint64_t best_grant_with_roles(const struct holders *holders, struct slice name,
                                       database_matcher *matches) {
     struct account_database best = {0};
@@ -162,7 +163,7 @@ uint64_t privilege_table(struct session *session, struct slice database, struct 
     return table_privileges(&holders, database, table);
 }
 
-/* On all those columns together for which `column` is empty, else on that one. */
+/* Returns the column grants on one column, or on all columns combined if `column` is empty. */
 static uint64_t column_privileges_of(const struct holders *holders, struct slice database,
                                      struct slice table, struct slice column) {
     uint64_t held = 0;
@@ -182,7 +183,8 @@ uint64_t privilege_column(struct session *session, struct slice database, struct
            column_privileges_of(&holders, database, table, column);
 }
 
-/* GRANT OPTION alone allows no operation, so it reveals nothing in a database. */
+/* Returns the privileges of a level that allow an operation. GRANT OPTION alone allows none, so it
+ * reveals nothing in a database. */
 static uint64_t operations_of(enum privilege_level level) {
     return privilege_of_level(level) & ~PRIVILEGE(GRANT);
 }
@@ -191,7 +193,8 @@ bool privilege_any_on_table(struct session *session, struct slice database, stru
     const struct holders holders = holders_of(session);
     for (uint32_t i = 0; i < holders.count; i++) {
         const struct account_table *entry = table_entry(holders.items[i], database, table);
-        if (entry != NULL && entry->privileges != 0) return true; /* even GRANT OPTION alone */
+        /* Even GRANT OPTION alone counts here. */
+        if (entry != NULL && entry->privileges != 0) return true;
     }
     uint64_t held = privilege_column(session, database, table, SLICE_EMPTY);
     return (held & operations_of(PRIVILEGE_TABLE)) != 0;
@@ -356,20 +359,21 @@ bool privilege_reaches_system_user(struct account_list *list, const struct accou
 
 /* ---- tables and columns ---- */
 
-/* What an access lacks; no privileges: nothing. */
+/* The privileges that are missing for an access. The access is allowed if there are none. */
 struct lack {
     uint64_t privileges;
-    struct slice column; /* empty: it lacks them on the table */
+    struct slice column; /* The column that lacks them, or empty for the table. */
 };
 
-/* An access that needs UPDATE but writes no column is a SELECT .. FOR UPDATE. */
+/* Returns whether an access that needs UPDATE writes no column, as in SELECT .. FOR UPDATE. */
 static bool only_locks(const struct bound_access *access) {
     for (uint32_t c = 0; access->columns != NULL && c < access->named->column_count; c++)
         if ((access->columns[c] & NEED_UPDATE) != 0) return false;
     return true;
 }
 
-/* Something on a column is enough for the table, when no column was named: SELECT COUNT(*). */
+/* Returns the privileges that are missing for an access. If the statement names no column, as in
+ * SELECT COUNT(*), a grant on any column suffices. */
 static struct lack lack_of(const struct holders *holders, const struct bound_access *access) {
     uint64_t held = table_privileges(holders, access->schema, access->table);
     uint64_t missing = access->privileges & ~held;
@@ -416,7 +420,8 @@ static enum status check_access(struct session *session, const struct bound_acce
     return lack.privileges == 0 ? STATUS_OK : refuse(session, &lack, access->table);
 }
 
-/* What a view reads: as its definer, or as who runs the statement. */
+/* Checks an access inside a view. It uses the privileges of the view's definer or, with SQL
+ * SECURITY INVOKER, of the current principal. */
 static enum status check_within_view(struct session *session, const struct bound_access *access) {
     const struct bound_security *security = access->security;
     struct holders holders = holders_of(session);

@@ -1,8 +1,8 @@
-/* sql/catalog/privilege.h: the privileges: their names and bits, and what a session may do.
+/* privilege.h: the names and bits of privileges, and the checks of what a principal may do.
  *
- * privilege.def lists them. A session's account is looked up again whenever the dictionary has
- * changed, so a GRANT is in force for the next statement of every session of every SQL daemon once
- * it has returned. See NOTES: Accounts.
+ * privilege.def lists the privileges. A session's account is looked up again whenever the
+ * dictionary has changed. Once a GRANT or REVOKE has returned, it therefore applies to the next
+ * statement of every session on every SQL daemon. sql/catalog/README.md has the design.
  */
 #ifndef SQL_CATALOG_PRIVILEGE_H
 #define SQL_CATALOG_PRIVILEGE_H
@@ -29,73 +29,83 @@ static_assert(PRIVILEGE_COUNT <= 64, "a set of privileges is a uint64_t");
 #define PRIVILEGE_STATIC_COUNT ((uint32_t)PRIVILEGE_PLACE_DROP_ROLE + 1)
 #define PRIVILEGES_DYNAMIC     (PRIVILEGES_ALL >> PRIVILEGE_STATIC_COUNT << PRIVILEGE_STATIC_COUNT)
 
-/* Where a privilege may be granted: bits of `levels`. */
+/* The levels at which a privilege may be granted, as bits of privilege_info.levels. */
 enum privilege_level {
     PRIVILEGE_GLOBAL = 1,
     PRIVILEGE_DATABASE = 2,
     PRIVILEGE_TABLE = 4,
     PRIVILEGE_COLUMN = 8,
     PRIVILEGE_DYNAMIC = 16,
-    PRIVILEGE_ROUTINE = 32, /* of a procedure or function */
+    PRIVILEGE_ROUTINE = 32, /* On a procedure or function. */
 };
 struct privilege_info {
     const char *text;
     uint32_t levels;
 };
 const struct privilege_info *privilege_info(enum privilege_place place);
-/* By its text, upper case; PRIVILEGE_COUNT when there is none. */
+/* Finds a privilege by its name, ignoring case. Returns PRIVILEGE_COUNT if there is none. */
 enum privilege_place privilege_find(struct slice text);
-/* Privileges that may be granted on a level. */
+/* Returns the privileges that may be granted at a level. */
 uint64_t privilege_of_level(enum privilege_level level);
 
-/* What the session's account holds: on everything, a database (with the former), a table (with
- * both). */
+/* These return the principal's privileges globally, on a database and on a table. Each level
+ * includes the levels above it. */
 uint64_t privilege_global(struct session *session);
 uint64_t privilege_database(struct session *session, struct slice database);
 uint64_t privilege_table(struct session *session, struct slice database, struct slice table);
-/* The same, with what it holds on the column. */
+/* Returns the principal's privileges on a column, including those on its table. An empty `column`
+ * combines the privileges on all columns. */
 uint64_t privilege_column(struct session *session, struct slice database, struct slice table,
                           struct slice column);
-/* The dynamic privileges that are held WITH GRANT OPTION. */
+/* Returns the dynamic privileges that the principal holds WITH GRANT OPTION. */
 uint64_t privilege_grantable(struct session *session);
-/* The privileges held on every database that the pattern of a GRANT matches. */
+/* Returns the privileges that the principal holds on every database that the pattern of a GRANT
+ * matches. */
 uint64_t privilege_pattern(struct session *session, struct slice pattern);
-/* Whether some operation is allowed on the table or one of its columns, which makes it visible. */
+/* Returns whether the principal has some privilege on the table or one of its columns, which makes
+ * the table visible. */
 bool privilege_any_on_table(struct session *session, struct slice database, struct slice table);
-/* Whether some operation is allowed on the table as a whole, which reveals its definition. */
+/* Returns whether some operation is allowed on the table as a whole, which reveals its definition.
+ */
 bool privilege_sees_definition(struct session *session, struct slice database, struct slice table);
 bool privilege_sees_column(struct session *session, const struct table_definition *table,
                            uint32_t column);
-/* `kind`: enum ast_routine_kind. */
+/* Returns the principal's privileges on a routine. `kind` is an enum ast_routine_kind. */
 uint64_t privilege_routine(struct session *session, struct slice database, uint8_t kind,
                            struct slice name);
-/* May it give the role on to others? */
+/* Returns whether the principal holds the role WITH ADMIN OPTION. */
 bool privilege_gives_role(struct session *session, struct slice user, struct slice host);
-/* Anything at all in the database: what USE and SHOW TABLES ask. */
+/* Returns whether the principal has any privilege in the database, as USE and SHOW TABLES require.
+ */
 bool privilege_any_in_database(struct session *session, struct slice database);
-/* Whether SHOW DATABASES lists it. */
+/* Returns whether SHOW DATABASES lists the database. */
 bool privilege_sees_database(struct session *session, struct slice database);
-/* Whether the account, or a role that was granted to it at any depth, holds SYSTEM_USER. */
+/* Returns whether the account, or a role that was granted to it at any depth, holds SYSTEM_USER. */
 bool privilege_reaches_system_user(struct account_list *list, const struct account *account,
                                    struct arena *arena);
 
-/* OK, or 1142, 1044, 1227 in the diagnostics. */
+/* Checks the table and column accesses of a bound statement. Like all privilege_check_* functions,
+ * it returns OK or leaves an access error in the diagnostics, such as ER_TABLEACCESS_DENIED_ERROR
+ * (1142). */
 MUST_USE enum status privilege_check_accesses(struct session *session,
                                               const struct bound_access *accesses, uint32_t count);
 MUST_USE enum status privilege_check_table(struct session *session, uint64_t needed,
                                            struct slice database, struct slice table);
-/* 1142, 1143: on the table, or on each of the columns. */
+/* Requires the privileges on the table, or else on each of the columns. With no columns, any one
+ * column suffices. Fails with ER_TABLEACCESS_DENIED_ERROR (1142) or ER_COLUMNACCESS_DENIED_ERROR
+ * (1143). */
 MUST_USE enum status privilege_check_columns(struct session *session, uint64_t needed,
                                              const struct ast_name *table,
                                              const struct slice *columns, uint32_t column_count);
 MUST_USE enum status privilege_check_database(struct session *session, uint64_t needed,
                                               struct slice database);
-/* The check that goes with privilege_any_in_database. */
+/* Fails with ER_DBACCESS_DENIED_ERROR (1044) unless privilege_any_in_database holds. */
 MUST_USE enum status privilege_check_use(struct session *session, struct slice database);
-/* For DESCRIBE, SHOW COLUMNS and SHOW INDEX. */
+/* Checks the privileges for DESCRIBE, SHOW COLUMNS and SHOW INDEX. */
 MUST_USE enum status privilege_check_describe(struct session *session, struct slice database,
                                               struct slice table);
-/* ER_PROCACCESS_DENIED_ERROR (1370). `needed` is EXECUTE or ALTER ROUTINE. */
+/* Requires `needed`, which is EXECUTE or ALTER ROUTINE, on a routine. Fails with
+ * ER_PROCACCESS_DENIED_ERROR (1370). */
 MUST_USE enum status privilege_check_routine(struct session *session, uint64_t needed, uint8_t kind,
                                              const struct ast_name *name);
 /* Requires SYSTEM_USER if the named account holds it. */
@@ -109,15 +119,16 @@ MUST_USE enum status privilege_check_system_definer(struct session *session, str
  * ER_COLUMNACCESS_DENIED_ERROR (1143), so that it cannot probe for the names of the others. */
 MUST_USE enum status privilege_check_unknown_columns(struct session *session,
                                                      const struct bound_statement *bound);
-/* A plan reveals the contents of views. ER_VIEW_NO_EXPLAIN (1345) unless the principal holds SHOW
- * VIEW on them and SELECT on their tables. */
+/* Checks that the principal may see a plan, which reveals the contents of views. Fails with
+ * ER_VIEW_NO_EXPLAIN (1345) unless it holds SHOW VIEW on the views and SELECT on their tables. */
 MUST_USE enum status privilege_check_explain(struct session *session,
                                              const struct bound_statement *bound);
 /* These raise ER_TABLEACCESS_DENIED_ERROR (1142) and ER_ACCESS_DENIED_ERROR (1045). */
 MUST_USE enum status privilege_refuse_table(struct session *session, const char *command,
                                             struct slice table);
 MUST_USE enum status privilege_refuse_account(struct session *session);
-/* One of `needed` is enough. */
+/* Requires any one of the global privileges in `needed`. Fails with ER_SPECIFIC_ACCESS_DENIED_ERROR
+ * (1227). */
 MUST_USE enum status privilege_check_global(struct session *session, uint64_t needed);
 
 #endif

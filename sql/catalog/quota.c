@@ -8,9 +8,10 @@
 
 #define LOGIN_TIMEOUT_MS 500
 
-/* Counting branches asks every shard, so a daemon counts once for this many XA PREPAREs. */
+/* Counting the branches queries every shard, so one count admits up to this many further XA
+ * PREPAREs. */
 #define BRANCH_CREDIT_MAX 63
-/* The credits of all daemons together are at most this fraction of the room that is left. */
+/* The credits of all daemons together are at most this fraction of the remaining quota. */
 #define BRANCH_CREDIT_DIVISOR 8
 
 /* A statement may exceed the limits by this much after its first change, so that it is not cut off
@@ -33,7 +34,8 @@ void quota_connections_answer(const struct sql_server *server, struct slice key,
     value_encode(&count, out);
 }
 
-/* (fiber) A daemon that does not answer counts as having none. */
+/* Returns the account's connections on the other SQL daemons, and suspends the fiber. A daemon that
+ * does not answer counts as having none. */
 static uint64_t connections_elsewhere(struct session *session) {
     struct peer_query_answers answers;
     struct arena arena;
@@ -53,8 +55,8 @@ static uint64_t connections_elsewhere(struct session *session) {
     return count;
 }
 
-/* An account cannot have more than its share of this listener's connections while all accounts
- * together have less, so the usual login sends no message. */
+/* The other daemons are polled only if all accounts together have more connections than one share.
+ * Below that no account can exceed its share, so the usual login sends no message. */
 bool session_admit(struct session *session, uint64_t connection_count,
                    struct sql_refusal *refusal) {
     struct quota_holder *holder = &session->quota;
@@ -82,9 +84,9 @@ bool session_admit(struct session *session, uint64_t connection_count,
 
 /* ---- prepared XA branches ---- */
 
-/* (fiber) Counts the cluster's branches. If one more fits, it gives the account credit for a part
- * of the room that is left. The credit shrinks to one branch near the limit, so the limit is exact
- * unless another daemon still has credit from the time when there was more room. */
+/* Counts the cluster's prepared branches, and suspends the fiber. If one more fits, the account
+ * gets credit for a part of its remaining quota. The credit shrinks to one branch near the limit,
+ * so the limit is exact unless another daemon still has older credit. */
 static enum status branches_count(struct session *session) {
     struct quota_account *account = session->quota.account;
     struct cluster *cluster = session_cluster(session);

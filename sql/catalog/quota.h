@@ -1,8 +1,8 @@
-/* sql/catalog/quota.h: the quotas of sql/session/quota.h, as far as they need accounts, the
- * dictionary or other daemons.
+/* quota.h: the quotas that need accounts, the dictionary or other SQL daemons.
  *
- * Prepared XA branches and entries of the dictionary outlive sessions and restarts. Each is
- * therefore stored with the key of its account (quota_account_key), in its shard or in meta.
+ * sql/session/quota.h has the rules of quotas. Prepared XA branches and dictionary objects outlive
+ * sessions and restarts. Each is therefore stored with the key of its account (quota_account_key),
+ * in its shard or in the controller.
  */
 #ifndef SQL_CATALOG_QUOTA_H
 #define SQL_CATALOG_QUOTA_H
@@ -12,8 +12,9 @@
 /* Tells whether an account with these roles is exempt from shares (QUOTA-2). */
 bool quota_is_administrator(const struct holders *holders);
 
-/* (fiber) Admits one more prepared XA branch of the session's account, or puts an error into the
- * diagnostics. After OK the caller prepares the branch and then calls quota_branch_end. */
+/* Admits one more prepared XA branch of the session's account, or puts an error into the
+ * diagnostics. May suspend the fiber. After OK the caller prepares the branch and then calls
+ * quota_branch_end. */
 MUST_USE enum status quota_branch_begin(struct session *session);
 void quota_branch_end(struct session *session);
 

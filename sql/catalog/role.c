@@ -1,11 +1,11 @@
-/* role.c: whose privileges does a session have?
+/* role.c: finds the accounts whose privileges a session has.
  *
- *   the account -- those of its roles that are active -- their roles, and so on
+ * These accounts, called holders, are the session's own account, its active roles, and the roles of
+ * those roles at any depth.
  *
- *   (ROLE-1) Only what was granted to the account itself, or is in mandatory_roles, can be active.
- *       A role that is taken away or dropped is so no longer from the next statement on.
- *   (ROLE-2) A session without active roles has one holder: its checks cost what they cost without
- *       roles in the world.
+ *   (ROLE-1) A role can be active only if it was granted directly to the account or is in
+ *       mandatory_roles. A role that is revoked or dropped is inactive from the next statement on.
+ *   (ROLE-2) A session without active roles has one holder, so roles add no cost to its checks.
  */
 #include "sql/catalog/role.h"
 
@@ -33,7 +33,8 @@ static void skip_spaces(struct slice *text) {
     while (text->size > 0 && text->data[0] == ' ') skip(text, 1);
 }
 
-/* Behind the opening quote, up to the closing one; two of them are one in the name. */
+/* Consumes a quoted name, in which a doubled quote stands for one. Returns false if it is not
+ * closed. */
 static bool take_quoted(struct slice *text, struct arena *arena, struct slice *name_out) {
     struct buffer name = buffer_of(arena);
     uint8_t quote = text->data[0];
@@ -62,7 +63,7 @@ static bool take_word(struct slice *text, struct arena *arena, struct slice *wor
     return size > 0;
 }
 
-/* Up to the next comma. */
+/* Consumes one item of the list and its comma. Returns false if the item is not a valid name. */
 static bool take_name(struct slice *list, struct arena *arena, struct account_name *name_out) {
     skip_spaces(list);
     bool is_name = take_word(list, arena, &name_out->user);
@@ -91,7 +92,7 @@ void role_put_name(struct buffer *out, struct slice user, struct slice host) {
     quote_name(out, host);
 }
 
-/* ---- what is granted ---- */
+/* ---- granted roles ---- */
 
 static struct slice mandatory_roles(const struct session *session) {
     const struct value roles = settings_global(session->server, VARIABLE_mandatory_roles);
@@ -113,7 +114,7 @@ static int by_name(const void *a, const void *b) {
     return order != 0 ? order : slice_compare(one->host, other->host);
 }
 
-/* With those that are only default, or of no account, at first. */
+/* Adds the mandatory roles to `known`. Skips names without an account, and the account itself. */
 static void add_mandatory(const struct session *session, struct account *known,
                           struct arena *arena) {
     struct slice list = mandatory_roles(session);
@@ -146,7 +147,8 @@ struct role_set role_granted(const struct session *session, const struct account
         bool is_granted =
             (known.roles[i].flags & (ACCOUNT_ROLE_GRANTED | ACCOUNT_ROLE_MANDATORY)) != 0;
         if (!is_granted || known.roles[i].account == NULL) continue;
-        known.roles[count] = known.roles[i]; /* the list may go while rows are sent */
+        /* The names are copied, because the list may be replaced while rows are sent. */
+        known.roles[count] = known.roles[i];
         known.roles[count].user = arena_copy(arena, known.roles[i].user);
         known.roles[count++].host = arena_copy(arena, known.roles[i].host);
     }
@@ -155,7 +157,7 @@ struct role_set role_granted(const struct session *session, const struct account
     return set;
 }
 
-/* ---- what is active ---- */
+/* ---- active roles ---- */
 
 static void put_names(struct buffer *out, const struct role_set *set) {
     for (uint32_t i = 0; i < set->count; i++) {
@@ -171,14 +173,14 @@ static void use_for(struct session *session, struct principal *principal,
     const struct value value = value_of_string(buffer_slice(&text), COLLATION_UTF8MB3_GENERAL_CI);
     kept_value_set(&principal->roles, principal->arena, &value);
     principal->has_set_roles = true;
-    session->accounts_version = 0; /* what it holds is looked up anew */
+    session->accounts_version = 0; /* The holders must be resolved again. */
 }
 
 void role_use(struct session *session, const struct role_set *set) {
     use_for(session, session->frame->principal, set);
 }
 
-/* The roles with which a session of the account begins. */
+/* Returns the roles that a login to the account activates. */
 static struct role_set first_roles(const struct session *session, const struct account *account,
                                    struct arena *arena) {
     bool is_all = settings_global(session->server, VARIABLE_activate_all_roles_on_login).i != 0;
@@ -218,7 +220,7 @@ void role_open(struct session *session) {
     struct role_set set = {0};
     if (account != NULL) set = first_roles(session, account, session->frame->arena);
     use_for(session, &session->client, &set);
-    role_holders(session); /* quotas need to know an administrator before the first statement */
+    role_holders(session); /* Quotas must recognise an administrator before the first statement. */
 }
 
 /* ---- holders ---- */
@@ -245,7 +247,7 @@ void role_add_inner(struct account_list *list, struct arena *arena, struct holde
     }
 }
 
-/* Those of the principal's active roles that its account still has (ROLE-1). */
+/* Returns those of the principal's active roles that its account still has (ROLE-1). */
 static struct role_set still_granted(struct session *session, const struct principal *principal,
                                      const struct account *account) {
     struct arena *arena = session->frame->arena;
@@ -306,7 +308,7 @@ struct holders role_holders_of_definer(struct session *session, const struct acc
     return holders_with(session, account, &set);
 }
 
-/* The active roles of the running definer, whose account is given. */
+/* Returns the active roles of the running definer, whose account is given. */
 static struct role_set definer_roles(struct session *session, const struct account *account) {
     const struct principal *principal = session_principal(session);
     return principal->has_set_roles ? still_granted(session, principal, account)
@@ -316,7 +318,8 @@ static struct role_set definer_roles(struct session *session, const struct accou
 struct holders role_holders_of_principal(struct session *session) {
     if (session_principal(session)->kind == PRINCIPAL_CLIENT) return *role_holders(session);
     const struct account *account = role_own_account(session);
-    if (account == NULL) return (struct holders){0}; /* also PRINCIPAL-2 */
+    /* This includes the system principal (PRINCIPAL-2). */
+    if (account == NULL) return (struct holders){0};
     const struct role_set set = definer_roles(session, account);
     return holders_with(session, account, &set);
 }
@@ -328,7 +331,7 @@ struct slice role_current(struct session *session) {
     const struct account *account = role_own_account(session);
     if (account == NULL) return SLICE_EMPTY;
     if (is_client) {
-        (void)role_holders(session); /* some may be gone (ROLE-1) */
+        (void)role_holders(session); /* This removes the roles that were revoked (ROLE-1). */
         return value_slice(&principal->roles.value);
     }
     const struct role_set set = definer_roles(session, account);

@@ -1,7 +1,7 @@
-/* catalog/routine.c: how a stored program lies in the dictionary, and how it looks from outside.
+/* routine.c: the stored format of stored programs, and their SHOW CREATE output.
  *
- * Its text is kept as it was written, head and body apart; what stands between them in SHOW CREATE
- * is made of the fields, in MySQL's order.
+ * The parameter list and the body are stored as they were written. SHOW CREATE rebuilds the
+ * characteristics between them from the decoded fields, in MySQL's order.
  */
 #include "sql/catalog/routine.h"
 
@@ -139,7 +139,7 @@ static void take_parameters(struct reader *reader, struct arena *arena,
     }
 }
 
-/* Returns false for an unknown format. */
+/* Decodes the fields before the parameters. Returns false for an unknown format. */
 static bool take_head(struct reader *reader, struct stored_routine *out) {
     uint8_t format = reader_u8(reader);
     *out = (struct stored_routine){.has_implicit_grant = format == ROUTINE_FORMAT_IMPLICIT_GRANT};
@@ -184,7 +184,8 @@ bool routine_find(struct session *session, enum ast_routine_kind kind, const str
     struct slice bytes;
     if (!schema_object(session->schema, database, routine_key(arena, kind, name->object), &bytes))
         return false;
-    bytes = arena_copy(arena, bytes); /* the version may be let go before the program runs */
+    /* The dictionary version may be released before the program runs. */
+    bytes = arena_copy(arena, bytes);
     struct reader reader = reader_of(bytes);
     if (bytes_out != NULL) *bytes_out = bytes;
     return routine_decode(&reader, arena, out);
@@ -232,7 +233,7 @@ bool trigger_find(struct session *session, struct slice database, struct slice n
     return false;
 }
 
-/* ---- texts ---- */
+/* ---- printing ---- */
 
 static void put(struct buffer *out, const char *text) { buffer_append(out, slice_of_text(text)); }
 

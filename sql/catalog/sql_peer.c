@@ -1,9 +1,9 @@
-/* sql_peer.c: how are several SQL daemons one server to a client?
+/* sql_peer.c: sends requests to the other SQL daemons and answers theirs, including KILL and SET
+ * GLOBAL.
  *
- *   statement -> own clients' part + a question to each other daemon -> one result
- *   other daemon: one fiber takes questions (sql_server_answer_sql_peers) -> the subject's file
- *
- * What they answer is as old as the way of a message; nothing is kept.
+ * A statement that covers the whole server combines its own daemon's data with a reply from each
+ * other daemon (scatter-gather). On each daemon one fiber, sql_server_answer_sql_peers, dispatches
+ * the incoming requests by topic. This file caches no replies.
  */
 #include "sql/catalog/sql_peer.h"
 
@@ -15,7 +15,8 @@
 #include "sql/catalog/quota.h"
 
 #define ANSWER_TIMEOUT_MS 1000
-#define JOIN_TIMEOUT_MS   300 /* of a start: many may start at once, and answer later */
+/* Short, because daemons that start together cannot answer each other yet. */
+#define JOIN_TIMEOUT_MS 300
 
 enum status sql_peers_query(struct session *session, enum sql_peer_topic topic, struct slice text,
                             struct peer_query_answers *answers_out) {
@@ -42,7 +43,7 @@ struct slice sql_peer_text(const struct value *value) {
 static struct kill_order order_decode(struct reader *reader, struct arena *arena) {
     struct value values[5];
     for (size_t i = 0; i < ARRAY_COUNT(values); i++) values[i] = value_decode(reader, arena);
-    if (reader->failed) return (struct kill_order){0}; /* nobody has that number */
+    if (reader->failed) return (struct kill_order){0}; /* No connection has id 0. */
     return (struct kill_order){.connection_id = values[0].u,
                                .kind = values[1].u == KILL_QUERY ? KILL_QUERY : KILL_CONNECTION,
                                .by = {sql_peer_text(&values[2]), sql_peer_text(&values[3])},
@@ -50,8 +51,9 @@ static struct kill_order order_decode(struct reader *reader, struct arena *arena
                                .is_system = values[4].u == 2};
 }
 
-/* A session that has activated any role counts with all the roles of its account, because only the
- * session's own fiber may resolve its active roles. */
+/* Returns whether the session has SYSTEM_USER. A session that has activated any role counts with
+ * all the roles of its account, because only the session's own fiber may resolve its active roles.
+ */
 static bool is_system_session(struct sql_server *server, const struct session *session) {
     const struct account_name *name = &session->identity->account;
     const struct account *account = account_list_find(server->accounts, name->user, name->host);
@@ -110,7 +112,8 @@ static void setting_encode(const struct sql_server *server, enum variable variab
     value_encode(&value, out);
 }
 
-/* What its port is, and whether it runs events, each daemon is told when it starts. */
+/* Encodes the global variables that were set. It omits read-only ones, such as port, and
+ * event_scheduler, because each daemon gets those from its own configuration. */
 static void settings_encode(const struct sql_server *server, struct buffer *out) {
     for (enum variable variable = 0; variable < VARIABLE_COUNT; variable++) {
         bool is_own = variable_info(variable)->change == VARIABLE_FIXED ||
@@ -120,7 +123,8 @@ static void settings_encode(const struct sql_server *server, struct buffer *out)
     }
 }
 
-/* What was persisted is what a daemon starts with, whatever SET GLOBAL made of it since. */
+/* Whether a value comes from a SET GLOBAL that is running now, or from one before this daemon
+ * started. In the second case a persisted value takes precedence. */
 enum setting_news { SETTING_IS_SET, SETTING_WAS_SET };
 
 static void settings_take(struct sql_server *server, struct slice text, enum setting_news news,
@@ -158,7 +162,7 @@ enum status sql_peers_join(struct sql_server *server, struct waiter *waiter) {
     if (status == STATUS_OK) status = cluster_query_peers(cluster, waiter, &spec, &arena, &answers);
     if (status == STATUS_OK && answers.count > 0)
         settings_take(server, answers.items[0].text, SETTING_WAS_SET,
-                      &arena); /* all have the same */
+                      &arena); /* All daemons have the same values. */
     arena_close(&arena);
     return status;
 }
@@ -193,7 +197,7 @@ static void answer(struct sql_server *server, struct incoming_query *question) {
     } else if (question->topic == SQL_PEER_FORGET_USE) {
         limit_forget_all(server);
     } else {
-        status = STATUS_UNSUPPORTED; /* of a newer daemon */
+        status = STATUS_UNSUPPORTED; /* A newer release sent the topic. */
     }
     cluster_answer(server->options.cluster, question, status, buffer_slice(&text));
     arena_close(&arena);

@@ -30,14 +30,14 @@ enum storage_option {
     STORAGE_OPTION_COUNT,
 };
 
-/* An empty value unsets the option. The value must not contain a comma. */
+/* Sets an option, or unsets it if `value` is empty. The value must not contain a comma. */
 void storage_option_set(struct table_definition *table, enum storage_option option,
                         struct slice value, struct arena *arena);
 
-/* The parts of SHOW CREATE TABLE before ENGINE and after the collation. */
+/* These append the options that SHOW CREATE TABLE prints before ENGINE and after the collation. */
 void storage_option_print_tablespace(const struct table_definition *table, struct buffer *out);
 void storage_option_print_tuning(const struct table_definition *table, struct buffer *out);
-/* The columns ROW_FORMAT and CREATE_OPTIONS of information_schema.TABLES. */
+/* These return the columns ROW_FORMAT and CREATE_OPTIONS of information_schema.TABLES. */
 const char *storage_option_row_format(const struct table_definition *table);
 struct slice storage_option_create_options(const struct table_definition *table,
                                            struct arena *arena);

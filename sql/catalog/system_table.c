@@ -1,7 +1,7 @@
-/* catalog/system_table.c: the definitions of the server's own tables, and their protection.
+/* system_table.c: the definitions of the server's own tables, and their protection from statements.
  *
- * The checks sit where all statements meet, in dictionary_change and after binding. So a new kind
- * of statement is covered without knowing of them.
+ * The checks run in dictionary_change and after binding, which every statement passes. A new kind
+ * of statement is therefore covered without a check of its own.
  */
 #include "sql/catalog/system_table.h"
 
@@ -10,9 +10,10 @@
 
 static const struct system_table_info {
     const char *name, *comment;
-    uint16_t column_count, key_count; /* the primary key is the first `key_count` columns */
+    uint16_t column_count, key_count; /* The first `key_count` columns are the primary key. */
     const char *columns[RUN_COLUMN_COUNT];
-    uint64_t datetimes; /* a bit for each DATETIME column (UTC); the others are BIGINT UNSIGNED */
+    /* A bit for each DATETIME column, which is in UTC. The others are BIGINT UNSIGNED. */
+    uint64_t datetimes;
 } infos[SYSTEM_TABLE_COUNT] = {
     [SYSTEM_EVENT_ATTEMPT] = {.name = "event_attempt",
                               .comment =
@@ -110,7 +111,7 @@ static enum status check_name(struct session *session, struct slice database, st
                              arena_text(arena, database), arena_text(arena, name));
 }
 
-/* A view would take the table's name, and triggers would be attached to it. */
+/* Refuses to store a view under the name of a system table, or triggers for one. */
 static enum status check_object(struct session *session, const struct ddl_change *change) {
     const struct slice prefixes[] = {VIEW_PREFIX,
                                      routine_key(session->frame->arena, AST_TRIGGER, SLICE_EMPTY)};

@@ -10,17 +10,18 @@
 
 struct bound_statement;
 
-/* They are created in this order, with the first event. */
+/* The system tables. They are created in this order, together with the first event. */
 enum system_table { SYSTEM_EVENT_ATTEMPT, SYSTEM_EVENT_RUN, SYSTEM_TABLE_COUNT };
 enum { RUN_EVENT, RUN_DUE, RUN_STARTED, RUN_DAEMON, RUN_TOKEN, RUN_COLUMN_COUNT };
 enum { ATTEMPT_EVENT, ATTEMPT_TOKEN, ATTEMPT_DAEMON, ATTEMPT_DIED, ATTEMPT_COLUMN_COUNT };
 
 struct slice system_table_name(enum system_table which);
-/* Returns true for these names, whether or not the table exists yet. */
+/* Returns whether the name is that of a system table, whether or not the table exists yet. */
 bool system_table_is_named(struct slice database, struct slice name);
-/* Returns NULL if the table is missing, or if an earlier release allowed it to be altered. */
+/* Returns a system table, or NULL if it is missing or was altered, which earlier releases allowed.
+ */
 const struct table *system_table_find(const struct schema *schema, enum system_table which);
-/* The definition with which it is created, in the arena. */
+/* Returns the definition with which a system table is created, in `arena`. */
 struct table_definition *system_table_definition(enum system_table which, struct arena *arena);
 
 /* These fail with ER_NO_SYSTEM_TABLE_ACCESS (3554) if a session's change of the dictionary, or its

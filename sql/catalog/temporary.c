@@ -1,11 +1,13 @@
-/* catalog/temporary.c: which tables has this session for itself?
+/* temporary.c: the names of a session's temporary tables.
  *
- * Their names are looked up before all others, so a temporary table hides a table or view of its
- * name; the rows are cluster/'s (cluster/temp_table/temp_table.h).
+ * Temporary tables are looked up first, so they hide a table or view of the same name.
+ * cluster/temp_table/temp_table.h stores their rows.
  *
- *   (TEMPORARY-1) Views mean what they meant to who made them: never a temporary table.
- *   (TEMPORARY-2) A plan that reads one is kept under a key with the session's number and that of
- *       its last change of these tables, so nobody finds it for another table of that name.
+ *   (TEMPORARY-1) A name inside a view never means a temporary table, so a view has the same
+ *       meaning in every session.
+ *   (TEMPORARY-2) The cache key of a plan that uses a temporary table includes the session's id and
+ *       the version of its temporary tables. The plan is therefore never found for another table of
+ *       that name.
  */
 #include "sql/catalog/catalog.h"
 

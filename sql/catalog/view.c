@@ -1,7 +1,7 @@
-/* catalog/view.c: what is kept of a view, and how it looks from outside.
+/* view.c: the stored format of a view, its columns, and its SHOW CREATE output.
  *
- * A view is an object of the dictionary, "view/NAME": its query as text in our own spelling, and
- * the database that names without one meant.
+ * A view is the dictionary object "view/NAME". It holds the query as SQL text in Tessera's
+ * canonical form, and the default database for that text.
  */
 #include "row/text/collation.h"
 #include "sql/catalog/catalog.h"
@@ -37,7 +37,7 @@ static void decode_options(struct reader *reader, struct arena *arena, struct vi
     view->check = (enum bind_view_check)check;
     view->is_updatable = reader_u8(reader);
     uint32_t count = reader_u32(reader);
-    if (count > reader_left(reader)) reader_fail(reader); /* a name has a byte for its size */
+    if (count > reader_left(reader)) reader_fail(reader); /* Each name needs at least one byte. */
     if (reader->failed || count == 0) return;
     view->columns.items = arena_array(arena, struct slice, count);
     for (uint32_t i = 0; i < count; i++)
@@ -60,7 +60,7 @@ bool view_find(struct session *session, struct slice database, struct slice name
     return format == VIEW_FORMAT && !reader.failed && collation_find(view_out->collation) != NULL;
 }
 
-/* `a``b` is a`b. */
+/* Consumes a name in backticks, in which two backticks stand for one. */
 static struct slice take_quoted(struct slice text, size_t *at, struct arena *arena) {
     struct buffer name = buffer_of(arena);
     for (size_t i = *at + 1; i < text.size; i++) {
@@ -78,7 +78,7 @@ void view_definer(const struct view *view, struct arena *arena, struct slice *us
                   struct slice *host_out) {
     size_t at = 0;
     *user_out = take_quoted(view->definer, &at, arena);
-    at++; /* @ */
+    at++; /* Skip the '@'. */
     *host_out = take_quoted(view->definer, &at, arena);
 }
 
@@ -121,7 +121,7 @@ struct slice view_show_create(struct session *session, const struct view *view, 
     return buffer_slice(&text);
 }
 
-/* What `SELECT * FROM` the view gives; NULL: it does not work any more. */
+/* Binds SELECT * FROM the view. Returns NULL if the view's query is no longer valid. */
 static const struct bound_query *bind_all(struct session *session, struct slice database,
                                           struct slice name) {
     struct arena *arena = session->frame->arena;
@@ -140,7 +140,7 @@ static const struct bound_query *bind_all(struct session *session, struct slice 
     return bind_statement(&bind, result.statement, &bound) == STATUS_OK ? bound->query : NULL;
 }
 
-/* A column of a view shows the default and the comment of the table's column that it selects. */
+/* Copies the default and the comment of the table column that a view's column selects. */
 static void inherit_from_origin(struct session *session, const struct bound_item *item,
                                 struct column_definition *column) {
     struct arena *arena = session->frame->arena;
@@ -167,7 +167,7 @@ const struct table_definition *view_definition(struct session *session, struct s
                                                struct slice name) {
     struct arena *arena = session->frame->arena;
     struct table_definition *definition = arena_new(arena, struct table_definition);
-    struct diagnostics unheard; /* nobody is told here */
+    struct diagnostics unheard; /* The binder's errors are discarded. */
     diagnostics_open(&unheard, arena, 0);
     frame_push(session)->diagnostics = &unheard;
     const struct bound_query *query = bind_all(session, database, name);
