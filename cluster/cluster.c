@@ -169,7 +169,8 @@ struct change_waiter {
     struct waiter *waiter;
 };
 
-void cluster_changed(struct cluster *cluster) { /* CLUSTER-1 */
+/* Wakes every fiber in cluster_wait_change, which rechecks its own condition (CLUSTER-1). */
+void cluster_changed(struct cluster *cluster) {
     LIST_EACH(link, &cluster->change_waiters) {
         struct change_waiter *waiting = CONTAINER_OF(link, struct change_waiter, link);
         list_remove(link);

@@ -465,7 +465,7 @@ struct txn_error {
     uint32_t index;  /* For DUPLICATE, the violated index, as a position in definition->indexes. */
     uint32_t op;     /* The position of the failed write in write_spec.writes. */
     uint32_t column; /* For a conversion error such as OUT_OF_RANGE, the column of the table. */
-    enum met_range met_range; /* LOCK_NOWAIT of a write: the kind of range that it has met */
+    enum met_range met_range; /* For LOCK_NOWAIT, the kind of range lock that a write met. */
     /* For DUPLICATE, the row that was to be written. It is in the statement's arena. */
     struct slice row;
 };

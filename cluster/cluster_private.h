@@ -31,8 +31,8 @@ struct cluster {
     uint64_t register_at_us, retry_at_us;
     /* The daemon needs the whole dictionary, but could not tell the controller yet. */
     bool needs_dictionary;
-    uint64_t
-        timestamp_seen; /* The largest timestamp in any reply so far. Every request carries it (T4). */
+    /* The largest timestamp in any reply so far. Every request carries it (T4). */
+    uint64_t timestamp_seen;
     struct route route;
     struct rpc_table rpcs;
     struct leader_checks leader_checks;

@@ -34,8 +34,7 @@
 /* JOIN: a new or returning replica -> primary. term_history lists the last position of each term in
  * the replica's log, as ascending pairs of u32 term and u64 position. The reply, JOINED, tells the
  * replica to truncate its log to cut_position. If `copy` is 1, a full copy of the shard follows in
- * COPY messages. */
-/* As last_position, this says that the replica has no usable data and needs a full copy. */
+ * COPY messages. A replica without usable data sends JOIN_NOTHING as its last_position. */
 #define JOIN_NOTHING     UINT64_MAX
 #define JOIN_FIELDS(F)   F(u64, last_position) F(bytes, term_history)
 #define JOINED_FIELDS(F) F(u8, status) F(u64, cut_position) F(u8, copy) F(bytes, term_history)

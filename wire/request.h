@@ -208,8 +208,8 @@ enum met_range {
 
 /* WRITTEN: the reply to WRITE and CHANGE. A refused request leaves no change. error_detail is the
  * index of the failed operation for WRITE, and the assigned column for CHANGE. `timestamp` is the
- * commit timestamp if the request had COMMIT_AFTER. is_at_range says that the refused operation met
- * another transaction's range lock (X12). */
+ * commit timestamp if the request had COMMIT_AFTER. met_range tells which kind of range lock, if
+ * any, the refused operation has met (X12). */
 #define WRITTEN_FIELDS(F)                                                                          \
     F(u8, status)                                                                                  \
     F(u32, error_detail)                                                                           \

@@ -256,7 +256,8 @@ enum status lock_scan_next(struct scan *scan) {
      * repeated. */
     bool must_fit = (scan->lock_flags & READ_WITH_LOCK_HASH) != 0 && txn_is_optimistic(scan->txn);
     bool stops_early = locking->row_limit != 0 || locking->is_long || must_fit;
-    if (stops_early && round_count_parts(scan) > 1) { /* LOCK-SCAN-4 */
+    /* Probe first, so that no shard locks rows past the stopping point (LOCK-SCAN-4). */
+    if (stops_early && round_count_parts(scan) > 1) {
         enum status status = round_run(scan, ROUND_PROBE);
         if (status != STATUS_OK) return status;
         locking->until = cursor_keep(round_frontier(scan), &locking->until_entry);

@@ -42,7 +42,8 @@ static void part_request(const struct overflow *overflow, struct slice points, s
         .incarnation = txn->incarnation,
         .txn_number = entry == NULL ? 0 : txn->watermark_entry.number,
         .request_number = entry == NULL ? 0 : entry->request_count,
-        .statement_number = part->statement_below, /* OVERFLOW-1 */
+        /* Ignore what the transaction wrote after it requested the stub (OVERFLOW-1). */
+        .statement_number = part->statement_below,
         .snapshot = spec->lock_mode == LOCK_NONE ? txn->snapshot : 0,
         .table_id = scan_table_id(spec->table, part->partition),
         .lock_wait_ms = txn->options.lock_wait_ms,

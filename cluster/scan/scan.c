@@ -565,7 +565,8 @@ static enum status part_absorb(struct scan_part *part) {
     }
     bool is_blocked = rows->more == ROWS_MORE_LOCKED && scan->locking.round == ROUND_NONE;
     if (is_blocked && !scan->locks_unique_key) return part_meet_lock(part);
-    if (is_blocked) scan->locking.blocked = part; /* SCAN-12 */
+    /* scan_lock_unique_key releases its other locks and then waits in this part (SCAN-12). */
+    if (is_blocked) scan->locking.blocked = part;
     if (rows->rows.size > ARENA_CHUNK_BYTES) part_charge(part);
     part->rows = reader_of(rows->rows);
     part->row_count = rows->row_count;

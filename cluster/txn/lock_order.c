@@ -62,7 +62,8 @@ void txn_count_lock_steps(struct txn *txn, uint32_t count) {
     if (!txn_is_optimistic(txn) && !txn_is_row_by_row(txn)) return;
     uint32_t count_max = txn_is_optimistic(txn) ? OPTIMISTIC_STEPS_MAX : ROW_BY_ROW_STEPS_MAX;
     txn->lock_order_steps += MIN(count, count_max);
-    if (txn->lock_order_steps >= count_max) txn->lock_order = LOCK_ORDER_BATCHED; /* LOCK-ORDER-4 */
+    /* A large statement goes back to batches, to bound its round trips (LOCK-ORDER-4). */
+    if (txn->lock_order_steps >= count_max) txn->lock_order = LOCK_ORDER_BATCHED;
 }
 
 void txn_take_back_statement(struct txn *txn) {

@@ -78,11 +78,12 @@ struct allocation {
 
 /* ---- counters ---- */
 
+/* Returns the number by which the system shard identifies a table's counter (SEQUENCE-3). */
 static uint32_t sequence_name(const struct table *table, enum sequence_kind kind) {
     const struct table_definition *own = table->definition;
     uint32_t id = (uint32_t)(own->base_table_id != 0 ? own->base_table_id : own->id);
     CHECK((id & SEQUENCE_ROW_ID_BIT) == 0);
-    return kind == SEQUENCE_ROW_ID ? id | SEQUENCE_ROW_ID_BIT : id; /* SEQUENCE-3 */
+    return kind == SEQUENCE_ROW_ID ? id | SEQUENCE_ROW_ID_BIT : id;
 }
 
 static void counter_drop_range(struct counter *counter) {
@@ -197,7 +198,8 @@ static void allocations_grant(struct counter *counter, struct list *allocations)
 }
 
 static void counter_on_drawn(struct counter *counter, const struct drawn *drawn) {
-    if (drawn->first != counter->end) counter->next = drawn->first; /* SEQUENCE-4 */
+    /* Keep the cached values only if the new range continues them (SEQUENCE-4). */
+    if (drawn->first != counter->end) counter->next = drawn->first;
     counter->end = drawn->first + MIN(drawn->count, SEQUENCE_LAST - drawn->first);
     allocations_grant(counter, &counter->requested);
     if (counter->end == SEQUENCE_LAST) allocations_refuse(&counter->requested, STATUS_OUT_OF_RANGE);
@@ -296,7 +298,8 @@ static void allocation_queue(struct cluster *cluster, struct counter *counter,
                              struct allocation *allocation) {
     allocation->state = ALLOCATION_QUEUED;
     bool is_in_flight = counter->rpc.state == RPC_SENT;
-    if (is_in_flight && counter->request_turn == cluster->sequences.turn) { /* SEQUENCE-1 */
+    /* Join the request only if it has not been sent yet (SEQUENCE-1). */
+    if (is_in_flight && counter->request_turn == cluster->sequences.turn) {
         request_add(cluster, counter, allocation);
         return;
     }

@@ -96,9 +96,11 @@ void snapshot_on_answer(struct cluster *cluster) {
     snapshots->unsent = NULL;
     if (snapshots->report_at_us == UINT64_MAX)
         snapshots->report_at_us = cluster->now_us + REPORT_US;
+    /* Drop a snapshot from a replaced primary, because its successor does not know that the
+     * snapshot is in use (SNAPSHOT-2). */
     bool is_good = rpc->state == RPC_ANSWERED && rpc->answer.header.kind == MESSAGE_GIVEN &&
                    rpc->answer.given.status == STATUS_OK &&
-                   rpc->answer.header.term >= snapshots->reported_term && /* SNAPSHOT-2 */
+                   rpc->answer.header.term >= snapshots->reported_term &&
                    rpc->answer.given.snapshot >= snapshots->last_given;
     if (!is_good) {
         snapshot_retry(cluster);

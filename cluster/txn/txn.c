@@ -118,7 +118,8 @@ enum status txn_shard_touch(struct txn *txn, uint16_t shard, struct txn_shard **
     const struct route_shard *route = route_shard_find(&cluster->route, shard);
     if (route == NULL) return STATUS_UNAVAILABLE;
     if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
-    if (txn->lock_order == LOCK_ORDER_CONFLICTED) return STATUS_LOCK_TIMEOUT; /* LOCK-ORDER-3 */
+    /* After a conflict, every locking request fails until the restart (LOCK-ORDER-3). */
+    if (txn->lock_order == LOCK_ORDER_CONFLICTED) return STATUS_LOCK_TIMEOUT;
     struct txn_shard *entry = txn_shard_find(txn, shard);
     /* The controller does not wait for a dead daemon before it changes a table. So a transaction's
      * plans are valid only in the incarnation in which it began (V5). */

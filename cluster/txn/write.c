@@ -500,7 +500,8 @@ static enum status batch_fail(struct write_batch *batch, const struct write_grou
     if (status == STATUS_LOCK_NOWAIT) error.met_range = group->rpc.answer.written.met_range;
     if (status == STATUS_DUPLICATE) error.row = spec->writes[origin.write].row;
     txn_set_error(batch->txn, &error);
-    txn_undo_from(batch->txn, batch->statement_first); /* WRITE-1 */
+    /* Undo all pieces of this batch, but not the earlier batches (WRITE-1). */
+    txn_undo_from(batch->txn, batch->statement_first);
     return status;
 }
 
