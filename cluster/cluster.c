@@ -407,7 +407,7 @@ void cluster_step(struct cluster *cluster, const struct event *event, struct eff
     case EVENT_MESSAGE: on_message(cluster, event->message); break;
     case EVENT_DISK_DONE:
     /* The handle starts no operation on a disk or on the configuration store. */
-    case EVENT_STORE_DONE: UNREACHABLE();
+    case EVENT_CONFIG_STORE_DONE: UNREACHABLE();
     }
     on_deadline(cluster);
     cluster_set_deadline(cluster);

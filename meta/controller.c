@@ -575,7 +575,7 @@ void controller_step(struct controller *controller, const struct event *event,
     switch (event->kind) {
     case EVENT_DEADLINE: break;
     case EVENT_MESSAGE: on_message(controller, event->message); break;
-    case EVENT_STORE_DONE: on_store_done(controller, &event->config_store_done); break;
+    case EVENT_CONFIG_STORE_DONE: on_store_done(controller, &event->config_store_done); break;
     case EVENT_DISK_DONE: UNREACHABLE(); /* The controller issues no disk operations. */
     }
     on_deadline(controller);

@@ -574,7 +574,7 @@ static void deliver_node(struct sim *sim, struct node *node, const struct sim_ev
         }
         return;
     case SIM_STORE:
-        step.kind = EVENT_STORE_DONE;
+        step.kind = EVENT_CONFIG_STORE_DONE;
         sim_config_store_perform(sim->store, event, &step.config_store_done);
         node_step(sim, node, &step);
         return;

@@ -386,7 +386,8 @@ static void store_step_recovered(struct store *store, const struct event *event,
     case EVENT_MESSAGE: store_on_message(store, event->message, out); break;
     case EVENT_DISK_DONE: store_on_disk_done(store, event, out); break;
     case EVENT_DEADLINE: store_on_deadline(store, event, out); break;
-    case EVENT_STORE_DONE: UNREACHABLE(); /* a storage daemon never uses the configuration store */
+    case EVENT_CONFIG_STORE_DONE:
+        UNREACHABLE(); /* a storage daemon never uses the configuration store */
     }
     store_on_log_moved(store, out);
     for (uint32_t i = 0; i < store->shard_count; i++) {

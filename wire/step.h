@@ -108,7 +108,7 @@ struct config_store_done {
 
 /* ---- events and effects ---- */
 
-enum event_kind { EVENT_DEADLINE, EVENT_MESSAGE, EVENT_DISK_DONE, EVENT_STORE_DONE };
+enum event_kind { EVENT_DEADLINE, EVENT_MESSAGE, EVENT_DISK_DONE, EVENT_CONFIG_STORE_DONE };
 struct event {
     uint64_t now_us; /* Monotonic time. A state machine has no other clock. */
     enum event_kind kind;

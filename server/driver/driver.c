@@ -207,7 +207,7 @@ static void driven_on_disk_done(void *context, const struct disk_done *done) {
 
 static void driven_on_store_done(void *context, const struct config_store_done *done) {
     struct driven *driven = context;
-    struct event event = {.kind = EVENT_STORE_DONE, .config_store_done = *done};
+    struct event event = {.kind = EVENT_CONFIG_STORE_DONE, .config_store_done = *done};
     driven->driver->now_us = clock_monotonic_us();
     driven_step(driven, &event);
 }

@@ -113,7 +113,7 @@ bool fake_store_next(struct fake_store *store, struct event *event_out) {
     if (store->done_count == 0) return false;
     current = store->dones[0];
     memmove(store->dones, store->dones + 1, --store->done_count * sizeof *store->dones);
-    *event_out = (struct event){.kind = EVENT_STORE_DONE, .config_store_done = current.done};
+    *event_out = (struct event){.kind = EVENT_CONFIG_STORE_DONE, .config_store_done = current.done};
     return true;
 }
 
