@@ -401,6 +401,7 @@ void txn_lock_row_by_row(struct txn *txn);
 bool txn_is_row_by_row(const struct txn *txn);
 
 /* ---- XA branches, whose outcome an external transaction manager decides (X13) ---- */
+
 /* Makes a new transaction the XA branch with this name (XA START). Returns LOCK_NOWAIT if an open
  * or prepared branch has the name already. */
 MUST_USE enum status txn_enter_branch(struct txn *txn, struct slice name);

@@ -170,11 +170,6 @@ enum commit_mode {
     F(u8, wait_policy)                                                                             \
     F(u32, lock_wait_ms) F(u32, lock_round) F(u8, commit_mode) F(u32, op_count) F(bytes, ops)
 
-/* CHANGE: SQL daemon -> primary. It is an UPDATE or DELETE that is pushed down to the shard. The
- * shard locks the rows at the positions exclusively, and updates or deletes those that pass the
- * program's filter. The assignments never touch the primary key, the partition key or a column of a
- * unique index, because those changes may involve other shards. The reply is UNSUPPORTED if the
- * program needs a long value that is stored outside its row. */
 /* These flags share the `flags` field of CHANGE with enum read_flags. */
 enum change_flags {
     /* Adjusts a value that does not fit its column and counts a warning, as IGNORE and non-strict
@@ -182,6 +177,12 @@ enum change_flags {
     CHANGE_LENIENT = 16,
 };
 enum change_kind { CHANGE_UPDATE = 1, CHANGE_DELETE = 2 };
+
+/* CHANGE: SQL daemon -> primary. It is an UPDATE or DELETE that is pushed down to the shard. The
+ * shard locks the rows at the positions exclusively, and updates or deletes those that pass the
+ * program's filter. The assignments never touch the primary key, the partition key or a column of a
+ * unique index, because those changes may involve other shards. The reply is UNSUPPORTED if the
+ * program needs a long value that is stored outside its row. */
 #define CHANGE_FIELDS(F)                                                                           \
     F(u32, incarnation)                                                                            \
     F(u64, txn_number)                                                                             \
