@@ -98,7 +98,7 @@ struct gate {
 static void gate_check(struct gate *gate, const struct table_access *access, uint8_t used) {
     struct session *session = gate->session;
     bool holds_nothing = gate->kept_count == 0 && !session->table_locks->has_locks &&
-                         list_is_empty(&session->lock_owner.claims);
+                         list_is_empty(&session->lock_owner.requests);
     for (const struct table_lock *lock = gate->locks; lock != NULL; lock = lock->next) {
         if (lock->has_lapsed || !(lock->is_sealed || holds_nothing)) continue;
         if (!table_accesses_conflict(&lock->access, access) || table_lock_is_own(session, lock))
