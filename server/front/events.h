@@ -1,4 +1,5 @@
-/* server/front/events.h: fibers for events that are due (sql/statement/event_plan.c says which). */
+/* server/front/events.h: fibers for events that are due (sql/statement/event_scheduler.c says
+ * which). */
 #ifndef SERVER_FRONT_EVENTS_H
 #define SERVER_FRONT_EVENTS_H
 

@@ -113,7 +113,7 @@ static enum status system_variable(const struct bind_catalog *base, enum ast_sco
     struct catalog *catalog = catalog_of(base);
     struct session *session = catalog->session;
     enum variable variable = variable_find(name);
-    catalog->is_constant = 1;
+    catalog->depends_on_variables = 1;
     if (variable == VARIABLE_COUNT) return STATUS_NOT_FOUND;
     const struct variable_info *info = variable_info(variable);
     bool is_session = scope == AST_SCOPE_SESSION || scope == AST_SCOPE_LOCAL;
@@ -131,7 +131,7 @@ static enum status system_variable(const struct bind_catalog *base, enum ast_sco
 static enum status user_variable(const struct bind_catalog *base, struct slice name,
                                  struct column_type *type_out) {
     struct catalog *catalog = catalog_of(base);
-    catalog->is_constant = 1; /* The plan depends on the variable's current type. */
+    catalog->depends_on_variables = 1; /* The plan depends on the variable's current type. */
     return user_variable_type(catalog->session, name, type_out);
 }
 
@@ -221,7 +221,7 @@ struct bind_input catalog_bind_input(const struct catalog *catalog, struct arena
         .diagnostics = session->frame->diagnostics,
         .database = session->frame->database,
         .sql_mode = (uint32_t)session->settings->sql_mode,
-        .inserted_id = session_id_asked_by_null(session),
+        .inserted_id = session_auto_is_null_id(session),
         .connection_collation = session->settings->connection_collation,
         .client_charset = session->settings->client_charset,
         .quotient_places_more = (int8_t)(session->settings->division_scale - DECIMAL_DIV_INCREMENT),

@@ -10,7 +10,7 @@ struct catalog {
     struct bind_catalog base;
     struct session *session;
     /* The binder has read a variable's value or type, so the plan must not be cached. */
-    uint8_t is_constant;
+    uint8_t depends_on_variables;
 };
 /* A view is the dictionary object with this prefix before its name (sql/ddl/view.c). */
 #define VIEW_PREFIX SLICE_LITERAL("view/")

@@ -107,8 +107,8 @@ bool event_needs_zone(const struct stored_schedule *schedule) {
 }
 
 /* Returns the due time that lies `times` intervals after the start. */
-static int64_t moment_s(const struct stored_schedule *schedule, const struct time_zone *zone,
-                        int64_t times) {
+static int64_t due_time_s(const struct stored_schedule *schedule, const struct time_zone *zone,
+                          int64_t times) {
     const struct event_unit *unit = &units[schedule->unit];
     int64_t count = times * (int64_t)schedule->interval, packed;
     if (!is_of_calendar(unit)) return schedule->starts_s + count * unit->seconds;
@@ -135,8 +135,8 @@ int64_t event_due_s(const struct stored_schedule *schedule, const struct time_zo
     /* Skip the intervals that have certainly passed. A zone's offset changes by less than a day. */
     int64_t passed_s = from_s - schedule->starts_s - (event_needs_zone(schedule) ? 86400 : 0);
     int64_t times = passed_s > 0 ? passed_s / length_s(schedule) : 0;
-    int64_t due_s = moment_s(schedule, zone, times);
-    while (due_s < from_s) due_s = moment_s(schedule, zone, ++times);
+    int64_t due_s = due_time_s(schedule, zone, times);
+    while (due_s < from_s) due_s = due_time_s(schedule, zone, ++times);
     bool is_over = schedule->ends_s != 0 && due_s > schedule->ends_s;
     return is_over ? EVENT_NEVER : due_s;
 }

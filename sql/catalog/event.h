@@ -67,8 +67,8 @@ struct event_runs {
 /* Claims a run in a transaction. Returns OK if the caller now owns it, or BUSY with the winner in
  * *last_out. After any other status the outcome is unknown, and the caller retries with the same
  * token. */
-MUST_USE enum status event_run_take(const struct event_runs *runs, const struct event_run *wanted,
-                                    struct event_run *last_out);
+MUST_USE enum status event_run_claim(const struct event_runs *runs, const struct event_run *wanted,
+                                     struct event_run *last_out);
 /* Reads the event's last run. Returns NOT_FOUND if it never ran. */
 MUST_USE enum status event_run_last(const struct event_runs *runs, uint64_t event,
                                     struct event_run *last_out);

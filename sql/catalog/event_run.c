@@ -25,7 +25,7 @@ const struct table *event_run_table(const struct schema *schema) {
 
 /* ---- rows ---- */
 
-static struct value moment(int64_t epoch_s) { return event_time(NULL, epoch_s); }
+static struct value utc_datetime(int64_t epoch_s) { return event_time(NULL, epoch_s); }
 
 static struct slice row_of_values(const struct event_runs *runs, const struct value *values) {
     struct buffer bytes = buffer_of(runs->arena);
@@ -37,8 +37,10 @@ static struct slice row_of_values(const struct event_runs *runs, const struct va
 
 static struct slice row_of(const struct event_runs *runs, const struct event_run *run) {
     const struct value values[RUN_COLUMN_COUNT] = {
-        [RUN_EVENT] = value_of_uint(run->event), [RUN_DUE] = moment(run->due_s),
-        [RUN_STARTED] = moment(run->started_s),  [RUN_DAEMON] = value_of_uint(run->incarnation),
+        [RUN_EVENT] = value_of_uint(run->event),
+        [RUN_DUE] = utc_datetime(run->due_s),
+        [RUN_STARTED] = utc_datetime(run->started_s),
+        [RUN_DAEMON] = value_of_uint(run->incarnation),
         [RUN_TOKEN] = value_of_uint(run->token),
     };
     return row_of_values(runs, values);
@@ -169,8 +171,8 @@ static enum status raise_row(const struct event_runs *runs, struct txn *txn,
     return write_row(runs, txn, &update);
 }
 
-enum status event_run_take(const struct event_runs *runs, const struct event_run *wanted,
-                           struct event_run *last_out) {
+enum status event_run_claim(const struct event_runs *runs, const struct event_run *wanted,
+                            struct event_run *last_out) {
     struct txn *txn = begin(runs);
     uint64_t floor;
     *last_out = (struct event_run){0};

@@ -159,7 +159,7 @@ static uint32_t counters_of(const struct sql_server *server, const struct work_c
 
 static uint32_t counters_of_daemon(const struct sql_server *server,
                                    struct counter out[COUNTERS_MAX]) {
-    struct work_counts work = server->handed_in;
+    struct work_counts work = server->flushed_counts;
     LIST_EACH(link, &server->sessions) {
         work_counts_add(&work, &CONTAINER_OF(link, struct session, link)->counts);
     }

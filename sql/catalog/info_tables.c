@@ -444,10 +444,11 @@ static void put_partition_text(struct info_row *row, struct slice text) {
         info_text(row, text);
 }
 
-static void put_chooser(struct info_row *row, const struct table_definition *definition,
-                        const struct partitioning *level) {
+static void put_partition_expression(struct info_row *row,
+                                     const struct table_definition *definition,
+                                     const struct partitioning *level) {
     struct buffer text = buffer_of(row->session->frame->arena);
-    if (level != NULL) partition_print_chooser(&text, definition, level, PARTITION_NAMES_QUOTED);
+    if (level != NULL) partition_print_expression(&text, definition, level, PARTITION_NAMES_QUOTED);
     put_partition_text(row, buffer_slice(&text));
 }
 
@@ -464,8 +465,8 @@ static void put_partition_levels(struct info_row *row, const struct table_defini
         info_uint(row, place % sub->count + 1);
     info_literal(row, partition_method_text(partitioning));
     put_partition_text(row, sub == NULL ? SLICE_EMPTY : slice_of_text(partition_method_text(sub)));
-    put_chooser(row, definition, partitioning);
-    put_chooser(row, definition, sub);
+    put_partition_expression(row, definition, partitioning);
+    put_partition_expression(row, definition, sub);
 }
 
 /* Adds the sizes of one partition. The shards store it as a table of its own, which has its own

@@ -35,8 +35,8 @@ enum use_number {
     USE_SESSIONS,
     USE_HOUR, /* The hourly counts start here, in the order of enum limited. */
     USE_FAILURES = USE_HOUR + LIMITED_COUNT,
-    USE_FAILED_US, /* The time of the last failed login. */
-    USE_PROVED_US, /* The time of the last correct password. */
+    USE_FAILED_US,    /* The time of the last failed login. */
+    USE_SUCCEEDED_US, /* The time of the last correct password. */
     USE_NUMBERS,
 };
 
@@ -45,9 +45,9 @@ struct account_use {
     struct account_use *next_free;
     uint64_t hour_us; /* The start of the current hour. */
     uint64_t counts[LIMITED_COUNT];
-    uint64_t failures, failed_us, proved_us;
+    uint64_t failures, failed_us, succeeded_us;
     uint64_t others[USE_NUMBERS]; /* The combined report of the other daemons (LIMIT-2). */
-    uint64_t asked_us;            /* The time at which they were last polled. */
+    uint64_t polled_us;           /* The time at which they were last polled. */
     uint32_t key_capacity;
 };
 
@@ -160,9 +160,9 @@ static uint64_t sessions_of(const struct sql_server *server, const struct accoun
 
 /* Discards the failures that precede a correct password on another daemon, and the reverse
  * (LIMIT-3). */
-static void end_row(struct account_use *use) {
-    if (use->failed_us <= use->others[USE_PROVED_US]) use->failures = 0;
-    if (use->others[USE_FAILED_US] <= use->proved_us) use->others[USE_FAILURES] = 0;
+static void reset_failures(struct account_use *use) {
+    if (use->failed_us <= use->others[USE_SUCCEEDED_US]) use->failures = 0;
+    if (use->others[USE_FAILED_US] <= use->succeeded_us) use->others[USE_FAILURES] = 0;
 }
 
 /* Merges one daemon's report into `numbers`. The report is empty if that daemon has no such
@@ -171,7 +171,7 @@ static void others_add(uint64_t *numbers, struct slice text, struct arena *arena
     struct reader reader = reader_of(text);
     for (uint32_t i = 0; i < USE_NUMBERS && reader_left(&reader) > 0; i++) {
         const struct value said = value_decode(&reader, arena);
-        bool is_time = i == USE_FAILED_US || i == USE_PROVED_US;
+        bool is_time = i == USE_FAILED_US || i == USE_SUCCEEDED_US;
         if (reader.failed || said.kind != VALUE_UINT) return;
         numbers[i] = is_time ? MAX(numbers[i], said.u) : numbers[i] + said.u;
     }
@@ -180,7 +180,7 @@ static void others_add(uint64_t *numbers, struct slice text, struct arena *arena
 /* Polls the other SQL daemons for the account's counts. A daemon that does not answer counts as
  * zero. The fiber waits, so the caller must look up the account and its counters again afterwards.
  */
-static void others_ask(struct sql_server *server, struct waiter *waiter,
+static void poll_peers(struct sql_server *server, struct waiter *waiter,
                        const struct account *account, uint64_t *numbers_out) {
     struct arena arena;
     struct peer_query_answers answers = {0};
@@ -202,8 +202,8 @@ static void others_ask(struct sql_server *server, struct waiter *waiter,
 static void others_take(const struct sql_server *server, struct account_use *use,
                         const uint64_t *numbers) {
     memcpy(use->others, numbers, sizeof use->others);
-    use->asked_us = server->wall_us;
-    end_row(use);
+    use->polled_us = server->wall_us;
+    reset_failures(use);
 }
 
 void limit_answer(struct sql_server *server, struct reader *question, struct arena *arena,
@@ -219,7 +219,7 @@ void limit_answer(struct sql_server *server, struct reader *question, struct are
     uint64_t numbers[USE_NUMBERS] = {[USE_SESSIONS] = sessions_of(server, account),
                                      [USE_FAILURES] = use->failures,
                                      [USE_FAILED_US] = use->failed_us,
-                                     [USE_PROVED_US] = use->proved_us};
+                                     [USE_SUCCEEDED_US] = use->succeeded_us};
     if (server->wall_us < use->hour_us + HOUR_US)
         memcpy(numbers + USE_HOUR, use->counts, sizeof use->counts);
     for (uint32_t i = 0; i < USE_NUMBERS; i++) {
@@ -256,12 +256,12 @@ enum status limit_count_slow(struct session *session, enum limited what) {
     const struct account *account = role_holders(session)->items[0];
     if (session->use == NULL) return STATUS_OK;
     uint64_t max = account->numbers[limited[what].number];
-    bool is_old = session->server->wall_us > session->use->asked_us + OTHERS_OLD_US;
+    bool is_old = session->server->wall_us > session->use->polled_us + OTHERS_OLD_US;
     if (max != 0 && is_old) {
         uint64_t others[USE_NUMBERS];
         /* This keeps other sessions from polling too while this one waits. */
-        session->use->asked_us = session->server->wall_us;
-        others_ask(session->server, session->waiter, account, others);
+        session->use->polled_us = session->server->wall_us;
+        poll_peers(session->server, session->waiter, account, others);
         account = role_holders(session)->items[0];
         if (session->use == NULL) return STATUS_OK;
         others_take(session->server, session->use, others);
@@ -274,8 +274,8 @@ enum status limit_count_slow(struct session *session, enum limited what) {
 
 /* ---- logins ---- */
 
-static const struct account *listed(const struct sql_server *server,
-                                    const struct sql_account *account) {
+static const struct account *account_of(const struct sql_server *server,
+                                        const struct sql_account *account) {
     return account_list_find(server->accounts, account->user, account->host_pattern);
 }
 
@@ -323,18 +323,18 @@ static void refuse_locked(struct sql_refusal *refusal, const struct account *acc
 
 void sql_account_refresh(struct sql_server *server, struct waiter *waiter,
                          const struct sql_account *found) {
-    const struct account *account = listed(server, found);
+    const struct account *account = account_of(server, found);
     uint64_t others[USE_NUMBERS];
     if (account == NULL || limit_use(server, account) == NULL) return;
-    others_ask(server, waiter, account, others);
-    account = listed(server, found);
+    poll_peers(server, waiter, account, others);
+    account = account_of(server, found);
     struct account_use *use = account == NULL ? NULL : limit_use(server, account);
     if (use != NULL) others_take(server, use, others);
 }
 
 bool sql_account_denies(struct sql_server *server, const struct sql_account *found,
                         const struct sql_login *login, struct sql_refusal *refusal) {
-    const struct account *account = listed(server, found);
+    const struct account *account = account_of(server, found);
     struct account_use *use = account != NULL ? limit_use(server, account) : NULL;
     if (use == NULL) return false;
     uint64_t left = days_locked(server, account, use);
@@ -347,7 +347,7 @@ bool sql_account_denies(struct sql_server *server, const struct sql_account *fou
 }
 
 void sql_account_failed(struct sql_server *server, const struct sql_account *found) {
-    const struct account *account = listed(server, found);
+    const struct account *account = account_of(server, found);
     struct account_use *use = account != NULL ? limit_use(server, account) : NULL;
     if (use == NULL || days_locked(server, account, use) != 0) return;
     use->failures++;
@@ -356,7 +356,7 @@ void sql_account_failed(struct sql_server *server, const struct sql_account *fou
 
 bool sql_account_refuses(struct sql_server *server, const struct sql_account *found,
                          const struct sql_login *login, struct sql_refusal *refusal) {
-    const struct account *account = listed(server, found);
+    const struct account *account = account_of(server, found);
     struct account_use *use = account != NULL ? limit_use(server, account) : NULL;
     if (account == NULL) return false;
     uint64_t left = use != NULL ? days_locked(server, account, use) : 0;
@@ -372,7 +372,7 @@ bool sql_account_refuses(struct sql_server *server, const struct sql_account *fo
     }
     if (use == NULL) return false;
     use->failures = use->others[USE_FAILURES] = 0;
-    use->proved_us = server->wall_us;
+    use->succeeded_us = server->wall_us;
     uint64_t max = account->numbers[ACCOUNT_CONNECTIONS];
     if (count(server, use, LIMITED_CONNECTIONS, max)) return false;
     refuse(refusal, ER_USER_LIMIT_REACHED, login->user, limited[LIMITED_CONNECTIONS].name, max);

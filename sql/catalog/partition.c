@@ -104,8 +104,9 @@ const char *partition_method_text(const struct partitioning *partitioning) {
     UNREACHABLE();
 }
 
-void partition_print_chooser(struct buffer *out, const struct table_definition *definition,
-                             const struct partitioning *partitioning, enum partition_names names) {
+void partition_print_expression(struct buffer *out, const struct table_definition *definition,
+                                const struct partitioning *partitioning,
+                                enum partition_names names) {
     if (partitioning->flags & PARTITIONING_PRIMARY) return;
     for (uint32_t i = 0; i < partitioning->column_count; i++) {
         const struct column_definition *column = &definition->columns[partitioning->columns[i]];
@@ -172,8 +173,9 @@ static void put_method(struct buffer *out, const struct table_definition *defini
                       partitioning->kind == PARTITION_BY_RANGE ? "RANGE" : "LIST");
     else
         buffer_printf(out, "%s (", method);
-    partition_print_chooser(out, definition, partitioning,
-                            has_columns || is_key ? PARTITION_NAMES_PLAIN : PARTITION_NAMES_QUOTED);
+    partition_print_expression(out, definition, partitioning,
+                               has_columns || is_key ? PARTITION_NAMES_PLAIN
+                                                     : PARTITION_NAMES_QUOTED);
     append(out, ")");
     if (is_counted && (partitioning->flags & PARTITIONING_COUNT_OMITTED) == 0)
         buffer_printf(out, "\n%sS %u", word, (unsigned)partitioning->count);

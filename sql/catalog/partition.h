@@ -9,8 +9,9 @@ const char *partition_method_text(const struct partitioning *partitioning);
 enum partition_names { PARTITION_NAMES_PLAIN, PARTITION_NAMES_QUOTED };
 /* Appends the partitioning expression or column list. `partitioning` is the table's partitioning or
  * its subpartitioning. */
-void partition_print_chooser(struct buffer *out, const struct table_definition *definition,
-                             const struct partitioning *partitioning, enum partition_names names);
+void partition_print_expression(struct buffer *out, const struct table_definition *definition,
+                                const struct partitioning *partitioning,
+                                enum partition_names names);
 /* Appends a partition's VALUES without the outer parentheses, such as MAXVALUE or (1,2),(3,4). */
 void partition_print_values(struct buffer *out, const struct partitioning *partitioning,
                             uint32_t place);

@@ -40,7 +40,7 @@ struct persisted_list *persisted_list_open(struct arena *arena) {
 
 uint32_t persisted_version(const struct persisted_list *list) { return list->version; }
 
-bool persisted_is_taken(const struct persisted_list *list, enum variable variable) {
+bool persisted_is_seen(const struct persisted_list *list, enum variable variable) {
     return list->stamp[variable] != 0;
 }
 
@@ -148,7 +148,7 @@ void persisted_renew_slow(struct sql_server *server, const struct schema *schema
         bool is_due = is_new && (is_start ? persisted_is_loaded(server)
                                           : persisted.from == PERSISTED_FROM_NOW);
         if (is_due && persisted_is_legal(server, variable, &persisted.value))
-            settings_take_global(server, variable, &persisted.value);
+            settings_apply_global(server, variable, &persisted.value);
     }
 }
 

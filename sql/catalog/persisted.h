@@ -17,7 +17,7 @@ struct persisted_list *persisted_list_open(struct arena *arena);
 /* Applies the persisted values that are new in `schema`. */
 void persisted_renew_slow(struct sql_server *server, const struct schema *schema);
 /* Returns whether this SQL daemon has seen a persisted value of the variable. */
-bool persisted_is_taken(const struct persisted_list *list, enum variable variable);
+bool persisted_is_seen(const struct persisted_list *list, enum variable variable);
 /* Returns whether this SQL daemon applies persisted values when it starts, which it does not in
  * safe mode. */
 bool persisted_is_loaded(const struct sql_server *server);

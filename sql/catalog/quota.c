@@ -96,8 +96,8 @@ static enum status branches_count(struct session *session) {
     arena_open(&arena, session_source(session), 0);
     enum status status = cluster_branches_at_once(cluster, session->waiter, &arena, &list);
     /* The list may lack the branches that this daemon was preparing meanwhile. */
-    uint64_t unlisted = account->branches_begun - ended_before + 1;
-    struct quota_demand demand = {.of_account = unlisted, .of_all = unlisted + list.count};
+    uint64_t in_flight = account->branches_begun - ended_before + 1;
+    struct quota_demand demand = {.of_account = in_flight, .of_all = in_flight + list.count};
     for (uint32_t i = 0; i < list.count; i++)
         demand.of_account += slice_equal(list.items[i].owner, account->key);
     arena_close(&arena);

@@ -125,10 +125,10 @@ static void settings_encode(const struct sql_server *server, struct buffer *out)
 
 /* Whether a value comes from a SET GLOBAL that is running now, or from one before this daemon
  * started. In the second case a persisted value takes precedence. */
-enum setting_news { SETTING_IS_SET, SETTING_WAS_SET };
+enum setting_origin { SETTING_IS_SET, SETTING_WAS_SET };
 
-static void settings_take(struct sql_server *server, struct slice text, enum setting_news news,
-                          struct arena *arena) {
+static void settings_apply(struct sql_server *server, struct slice text, enum setting_origin origin,
+                           struct arena *arena) {
     struct reader reader = reader_of(text);
     while (reader_left(&reader) > 0) {
         const struct value name = value_decode(&reader, arena);
@@ -137,9 +137,9 @@ static void settings_take(struct sql_server *server, struct slice text, enum set
         bool is_known =
             variable != VARIABLE_COUNT && variable_info(variable)->change != VARIABLE_FIXED;
         if (reader.failed || !is_known) continue;
-        bool is_mine = news == SETTING_WAS_SET && persisted_is_taken(server->persisted, variable);
+        bool is_mine = origin == SETTING_WAS_SET && persisted_is_seen(server->persisted, variable);
         if (!is_mine && persisted_is_legal(server, variable, &value))
-            settings_take_global(server, variable, &value);
+            settings_apply_global(server, variable, &value);
     }
 }
 
@@ -161,8 +161,8 @@ enum status sql_peers_join(struct sql_server *server, struct waiter *waiter) {
     enum status status = cluster_wait_sql_peers(cluster, waiter, JOIN_TIMEOUT_MS);
     if (status == STATUS_OK) status = cluster_query_peers(cluster, waiter, &spec, &arena, &answers);
     if (status == STATUS_OK && answers.count > 0)
-        settings_take(server, answers.items[0].text, SETTING_WAS_SET,
-                      &arena); /* All daemons have the same values. */
+        settings_apply(server, answers.items[0].text, SETTING_WAS_SET,
+                       &arena); /* All daemons have the same values. */
     arena_close(&arena);
     return status;
 }
@@ -183,7 +183,7 @@ static void answer(struct sql_server *server, struct incoming_query *question) {
     } else if (question->topic == SQL_PEER_COUNTERS) {
         counters_answer(server, &text);
     } else if (question->topic == SQL_PEER_SETTING) {
-        settings_take(server, question->text, SETTING_IS_SET, &arena);
+        settings_apply(server, question->text, SETTING_IS_SET, &arena);
     } else if (question->topic == SQL_PEER_SETTINGS) {
         settings_encode(server, &text);
     } else if (question->topic == SQL_PEER_USE) {

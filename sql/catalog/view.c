@@ -167,9 +167,9 @@ const struct table_definition *view_definition(struct session *session, struct s
                                                struct slice name) {
     struct arena *arena = session->frame->arena;
     struct table_definition *definition = arena_new(arena, struct table_definition);
-    struct diagnostics unheard; /* The binder's errors are discarded. */
-    diagnostics_open(&unheard, arena, 0);
-    frame_push(session)->diagnostics = &unheard;
+    struct diagnostics ignored; /* The binder's errors are discarded. */
+    diagnostics_open(&ignored, arena, 0);
+    frame_push(session)->diagnostics = &ignored;
     const struct bound_query *query = bind_all(session, database, name);
     frame_pop(session);
     uint32_t count = query != NULL ? query->column_count : 0;

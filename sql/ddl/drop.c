@@ -121,7 +121,7 @@ static enum status resolve_target(struct session *session, const struct ast_drop
     enum status status = catalog_database(session, name->schema, &out->database);
     if (status != STATUS_OK) return status;
     out->temporary = temporary_find(session, out->database, name->object);
-    if (out->temporary != NULL && query_is_at(session, out->temporary))
+    if (out->temporary != NULL && query_uses_temporary(session, out->temporary))
         return diagnostics_error(session->frame->diagnostics, ER_CANT_REOPEN_TABLE,
                                  arena_text(session->frame->arena, name->object));
     if (out->temporary != NULL || drop->is_temporary) return STATUS_OK;

@@ -123,7 +123,7 @@ static struct slice key_of(const struct session *session, const struct query *qu
     writer_u8(&writer, session->settings->client_charset);
     writer_u8(&writer, session->settings->division_scale);
     writer_u64(&writer, rules_off_of(session));
-    writer_u8(&writer, session_id_asked_by_null(session) != 0);
+    writer_u8(&writer, session_auto_is_null_id(session) != 0);
     for (uint32_t i = 0; i < value_count; i++) {
         writer_u8(&writer, query->parameters[i].kind);
         if (query->parameters[i].kind == VALUE_STRING)
@@ -208,9 +208,9 @@ static bool entry_is_outgrown(struct session *session, struct plan_entry *entry)
  * session hides one of its tables, or if its tables have changed much in size. */
 static struct plan_entry *entry_find(struct session *session, struct slice key) {
     struct plan_cache *cache = session->server->plans;
-    struct plan_entry *entry = plan_cache_take(cache, key, schema_version(session->schema));
+    struct plan_entry *entry = plan_cache_acquire(cache, key, schema_version(session->schema));
     if (entry != NULL && temporary_hides(session, entry->bound)) {
-        plan_cache_give(cache, entry); /* The plan is still valid for other sessions. */
+        plan_cache_release(cache, entry); /* The plan is still valid for other sessions. */
         return NULL;
     }
     if (entry == NULL || !entry_is_outgrown(session, entry)) return entry;
@@ -224,13 +224,13 @@ static void planning_values(struct session *session, const struct query *query,
                             struct plan_input *plan) {
     struct planning {
         struct eval_context eval;
-        struct diagnostics unheard;
+        struct diagnostics ignored;
     } *planning = arena_new(session->frame->arena, struct planning);
     uint32_t count = query->literal_count + query->parameter_count;
     if (count > 0 && query->parameters == NULL) return; /* PREPARE has no values yet. */
     query_context(session, session->frame->arena, &planning->eval);
-    diagnostics_open(&planning->unheard, session->frame->arena, 0);
-    planning->eval.diagnostics = &planning->unheard;
+    diagnostics_open(&planning->ignored, session->frame->arena, 0);
+    planning->eval.diagnostics = &planning->ignored;
     planning->eval.waiter = NULL;
     planning->eval.parameters = query->parameters;
     planning->eval.parameter_count = count;
@@ -311,10 +311,10 @@ static enum status entry_bind(struct session *session, const struct query *query
     return check_bound(session, query, input, entry, status);
 }
 
-/* Parses, binds and plans the statement into `entry`. Sets *is_lasting_out if the plan may be
+/* Parses, binds and plans the statement into `entry`. Sets *is_cacheable_out if the plan may be
  * cached (QUERY-ENTRY-2). */
 static enum status entry_compile(struct session *session, const struct query *query,
-                                 struct plan_entry *entry, bool *is_lasting_out) {
+                                 struct plan_entry *entry, bool *is_cacheable_out) {
     struct catalog catalog;
     catalog_open(&catalog, session);
     enum status status = entry_parse(session, query, entry);
@@ -343,7 +343,8 @@ static enum status entry_compile(struct session *session, const struct query *qu
     arena_close(&entry->sets);
     entry->schema_version = schema_version(session->schema);
     entry->sized_us = session->server->wall_us;
-    *is_lasting_out = catalog.is_constant == 0 && !warns && entry->bound->depends_on_values == 0;
+    *is_cacheable_out =
+        catalog.depends_on_variables == 0 && !warns && entry->bound->depends_on_values == 0;
     return status;
 }
 
@@ -359,7 +360,7 @@ static struct plan_entry *entry_for_values(struct session *session, const struct
     planning_values(session, query, &input);
     plan_classify(entry->plan, &input, &classes);
     if (memcmp(classes.data, entry->plan->classes, classes.size) == 0) return entry;
-    plan_cache_give(session->server->plans, entry);
+    plan_cache_release(session->server->plans, entry);
     struct buffer other = buffer_of(arena);
     buffer_append(&other, *key);
     buffer_append(&other, classes);
@@ -367,8 +368,8 @@ static struct plan_entry *entry_for_values(struct session *session, const struct
     return entry_find(session, *key);
 }
 
-static enum status entry_take(struct session *session, const struct query *query,
-                              struct plan_entry **entry_out) {
+static enum status entry_acquire(struct session *session, const struct query *query,
+                                 struct plan_entry **entry_out) {
     struct plan_cache *cache = session->server->plans;
     struct slice key = SLICE_EMPTY;
     bool is_own = false; /* The cache has a plan that is private to this session. */
@@ -387,18 +388,18 @@ static enum status entry_take(struct session *session, const struct query *query
     }
     struct plan_entry *entry = plan_entry_new(session_source(session)),
                       *outer = session->frame->entry;
-    bool is_lasting = false;
+    bool is_cacheable = false;
     /* The frame holds the entry, so that session_close frees it if the fiber is abandoned. */
     session->frame->entry = entry;
-    enum status status = entry_compile(session, query, entry, &is_lasting);
+    enum status status = entry_compile(session, query, entry, &is_cacheable);
     session->frame->entry = outer;
     if (status != STATUS_OK) {
-        plan_cache_give(cache, entry);
+        plan_cache_release(cache, entry);
         return status;
     }
     if (entry->bound->temporary_count > 0 && key.size > 0 && !is_own)
         key = key_of(session, query, KEY_OF_SESSION, session->frame->arena);
-    if (key.size > 0 && is_lasting) plan_cache_keep(cache, entry, key); /* QUERY-ENTRY-2 */
+    if (key.size > 0 && is_cacheable) plan_cache_insert(cache, entry, key); /* QUERY-ENTRY-2 */
     *entry_out = entry;
     return STATUS_OK;
 }
@@ -423,11 +424,11 @@ static enum status entry_check(struct session *session, const struct query *quer
 enum status entry_open(struct session *session, const struct query *query,
                        struct plan_entry **entry_out) {
     for (;;) {
-        enum status status = entry_take(session, query, entry_out);
+        enum status status = entry_acquire(session, query, entry_out);
         if (status != STATUS_OK) return status;
         status = entry_check(session, query, *entry_out);
         if (status == STATUS_OK) return STATUS_OK;
-        plan_cache_give(session->server->plans, *entry_out);
+        plan_cache_release(session->server->plans, *entry_out);
         if (status != STATUS_OLD_SCHEMA || session->transaction->is_running) return status;
     }
 }
@@ -435,10 +436,10 @@ enum status entry_open(struct session *session, const struct query *query,
 /* ---- statements that are not run ---- */
 
 /* Compiles a statement that will not be executed. Its privileges are checked as usual. */
-static enum status entry_look(struct session *session, const struct query *query,
-                              struct plan_entry *entry) {
-    bool is_lasting;
-    enum status status = entry_compile(session, query, entry, &is_lasting);
+static enum status entry_compile_only(struct session *session, const struct query *query,
+                                      struct plan_entry *entry) {
+    bool is_cacheable;
+    enum status status = entry_compile(session, query, entry, &is_cacheable);
     if (status != STATUS_OK) return status;
     const struct bound_statement *bound = entry->bound;
     /* A view cannot use a temporary table (TEMPORARY-1). */
@@ -464,7 +465,7 @@ enum status query_accesses(struct session *session, const struct query *query,
     struct plan_cache *cache = session->server->plans;
     struct plan_entry *entry = plan_entry_new(session_source(session));
     struct arena *arena = session->frame->arena;
-    enum status status = entry_look(session, query, entry);
+    enum status status = entry_compile_only(session, query, entry);
     const struct bound_statement *bound = entry->bound;
     *count_out = status == STATUS_OK ? bound->access_count : 0;
     struct bound_access *accesses = arena_array(arena, struct bound_access, *count_out);
@@ -476,7 +477,7 @@ enum status query_accesses(struct session *session, const struct query *query,
                                   .privileges = bound->accesses[i].privileges};
     }
     *out = accesses;
-    plan_cache_give(cache, entry);
+    plan_cache_release(cache, entry);
     return status;
 }
 
@@ -484,7 +485,7 @@ enum status query_describe(struct session *session, const struct query *query,
                            const struct result_column **columns_out, uint32_t *count_out) {
     struct plan_cache *cache = session->server->plans;
     struct plan_entry *entry = plan_entry_new(session_source(session));
-    enum status status = entry_look(session, query, entry);
+    enum status status = entry_compile_only(session, query, entry);
     if (status == STATUS_OK) {
         const struct bound_statement *bound = entry->bound;
         const struct result_column *columns;
@@ -495,6 +496,6 @@ enum status query_describe(struct session *session, const struct query *query,
         copier.sink.columns(&copier.sink, columns, *count_out);
         *columns_out = copier.columns;
     }
-    plan_cache_give(cache, entry);
+    plan_cache_release(cache, entry);
     return status;
 }

@@ -43,7 +43,7 @@ struct attempt {
 };
 
 /* The state that lasts across all attempts of a statement. */
-struct repetition {
+struct retry_state {
     uint32_t attempts;
     uint64_t since_us;
     bool is_blocked; /* A trigger or function of the last attempt met a table lock. */
@@ -246,41 +246,40 @@ static bool must_restart(const struct attempt *attempt, enum status status) {
 
 /* Runs a statement whose batches would take locks in a different order than InnoDB does. If it must
  * restart, undoes the attempt, sets is_restart and returns LOCK_TIMEOUT. */
-static enum status attempt_exec_ordered(struct attempt *attempt, struct repetition *repetition) {
+static enum status attempt_exec_ordered(struct attempt *attempt, struct retry_state *retry) {
     struct session *session = attempt->session;
-    if (repetition->id_memo == NULL)
-        repetition->id_memo = arena_new(session->frame->arena, struct id_memo);
-    attempt->may_restart = !repetition->id_memo->is_replayed;
-    transaction_order_locks(session, repetition->id_memo);
+    if (retry->id_memo == NULL) retry->id_memo = arena_new(session->frame->arena, struct id_memo);
+    attempt->may_restart = !retry->id_memo->is_replayed;
+    transaction_order_locks(session, retry->id_memo);
     enum status status = attempt_exec(attempt);
-    repetition->is_restart = must_restart(attempt, status);
-    if (!repetition->is_restart) return status;
+    retry->is_restart = must_restart(attempt, status);
+    if (!retry->is_restart) return status;
     txn_take_back_statement(session->transaction->txn);
-    repetition->id_memo->is_replayed = true;
+    retry->id_memo->is_replayed = true;
     return STATUS_LOCK_TIMEOUT;
 }
 
-static enum status attempt_exec_outermost(struct attempt *attempt, struct repetition *repetition) {
+static enum status attempt_exec_outermost(struct attempt *attempt, struct retry_state *retry) {
     bool is_ordered = attempt->entry->plan->has_lock_steps && !attempt->query->is_explained &&
                       !runs_once(attempt->session->frame);
-    return is_ordered ? attempt_exec_ordered(attempt, repetition) : attempt_exec(attempt);
+    return is_ordered ? attempt_exec_ordered(attempt, retry) : attempt_exec(attempt);
 }
 
 static enum status query_attempt(struct session *session, const struct query *query,
-                                 struct repetition *repetition) {
+                                 struct retry_state *retry) {
     struct attempt attempt = {.session = session, .query = query};
     struct plan_entry *entry;
     uint32_t use_count = session->table_uses.count;
     enum status status = entry_open(session, query, &entry);
     if (status != STATUS_OK) return status;
-    if (repetition->attempts == 1) status = count_query(session, query, entry);
+    if (retry->attempts == 1) status = count_query(session, query, entry);
     attempt.entry = session->frame->entry = entry;
     const struct bound_statement *bound = entry->bound;
     if (status == STATUS_OK) status = transaction_begin_statement(session, use_of(query, bound));
     if (status == STATUS_OK) {
         transaction_set_reads(session, reads_of(session, query, bound));
         if (!query->is_explained) time_limit_begin(session, entry->ast);
-        status = attempt_exec_outermost(&attempt, repetition);
+        status = attempt_exec_outermost(&attempt, retry);
         status = time_limit_end(session, cause_of(session, status));
         bool needs_no_transaction = bound->access_count + bound->temporary_count == 0 &&
                                     !session->transaction->is_explicit &&
@@ -293,7 +292,7 @@ static enum status query_attempt(struct session *session, const struct query *qu
         table_lock_end_uses(session, use_count);
     }
     session->frame->entry = NULL;
-    plan_cache_give(session->server->plans, entry);
+    plan_cache_release(session->server->plans, entry);
     return status;
 }
 
@@ -316,22 +315,23 @@ static bool has_locks(const struct session *session) {
 }
 
 static bool may_repeat(const struct session *session, enum status status,
-                       const struct repetition *repetition) {
+                       const struct retry_state *retry) {
     if (runs_once(session->frame) || session->must_close ||
         !transaction_may_repeat(session, status))
         return false; /* (SQL-QUERY-2) */
-    if (status != STATUS_OLD_SCHEMA) return repetition->attempts < ATTEMPTS_MAX;
+    if (status != STATUS_OLD_SCHEMA) return retry->attempts < ATTEMPTS_MAX;
     uint64_t limit_us = (uint64_t)session->settings->lock_wait_ms * 1000;
     if (has_locks(session)) limit_us = MIN(limit_us, (uint64_t)LOCKED_WAIT_US);
-    if (repetition->is_blocked) limit_us = (uint64_t)session->settings->table_lock_wait_s * 1000000;
-    return session->waiter->now_us - repetition->since_us < limit_us;
+    if (retry->is_blocked) limit_us = (uint64_t)session->settings->table_lock_wait_s * 1000000;
+    return session->waiter->now_us - retry->since_us < limit_us;
 }
 
 /* Reports that a schema change did not finish in time. A transaction that may be blocking the
  * change is rolled back as a deadlock victim (SQL-QUERY-3). */
-static enum status tell_change(struct session *session, const struct repetition *repetition) {
+static enum status report_schema_change_timeout(struct session *session,
+                                                const struct retry_state *retry) {
     enum status status =
-        has_locks(session) && !repetition->is_blocked ? STATUS_DEADLOCK : STATUS_LOCK_TIMEOUT;
+        has_locks(session) && !retry->is_blocked ? STATUS_DEADLOCK : STATUS_LOCK_TIMEOUT;
     diagnostics_clear(session->frame->diagnostics);
     if (status == STATUS_DEADLOCK) transaction_roll_back(session);
     return diagnostics_status(session->frame->diagnostics, status);
@@ -349,7 +349,8 @@ static bool accesses_table(const struct bound_statement *bound, const struct bou
 
 /* Fails with ER_CANT_UPDATE_USED_TABLE_IN_SF_OR_TRG (1442) if a stored function or trigger would
  * change a table that one of its calling statements uses. */
-static enum status check_free(struct session *session, const struct bound_statement *bound) {
+static enum status check_not_used_by_caller(struct session *session,
+                                            const struct bound_statement *bound) {
     const uint32_t changes = NEED_INSERT | NEED_UPDATE | NEED_DELETE;
     for (uint32_t i = 0; i < bound->access_count; i++) {
         const struct bound_access *access = &bound->accesses[i];
@@ -363,7 +364,7 @@ static enum status check_free(struct session *session, const struct bound_statem
     return STATUS_OK;
 }
 
-bool query_is_at(const struct session *session, const struct table *temporary) {
+bool query_uses_temporary(const struct session *session, const struct table *temporary) {
     for (const struct frame *frame = session->frame; frame != NULL; frame = frame->below) {
         const struct bound_statement *bound = frame->entry != NULL ? frame->entry->bound : NULL;
         for (uint32_t i = 0; bound != NULL && i < bound->temporary_count; i++)
@@ -374,7 +375,7 @@ bool query_is_at(const struct session *session, const struct table *temporary) {
 
 /* Runs a statement of a stored function or trigger. It is not retried here, because only the
  * outermost statement can be run again. */
-static enum status query_inside(struct session *session, const struct query *query) {
+static enum status query_run_nested(struct session *session, const struct query *query) {
     struct attempt attempt = {.session = session, .query = query};
     struct plan_entry *entry;
     struct txn_outer outer;
@@ -382,7 +383,7 @@ static enum status query_inside(struct session *session, const struct query *que
     if (status != STATUS_OK) return status;
     attempt.entry = session->frame->entry = entry;
     status = count_query(session, query, entry);
-    if (status == STATUS_OK) status = check_free(session, entry->bound);
+    if (status == STATUS_OK) status = check_not_used_by_caller(session, entry->bound);
     if (status == STATUS_OK)
         status = transaction_enter_statement(session, use_of(query, entry->bound), &outer);
     if (status == STATUS_OK) {
@@ -396,26 +397,26 @@ static enum status query_inside(struct session *session, const struct query *que
             transaction_leave_statement(session, &outer, cause_of(session, attempt_exec(&attempt)));
     }
     session->frame->entry = NULL;
-    plan_cache_give(session->server->plans, entry);
+    plan_cache_release(session->server->plans, entry);
     return status;
 }
 
 static enum status query_attempts(struct session *session, const struct query *query) {
-    if (session->transaction->is_running) return query_inside(session, query);
-    struct repetition repetition = {.attempts = 1, .since_us = session->waiter->now_us};
-    for (;; repetition.attempts++) {
-        enum status status = query_attempt(session, query, &repetition);
+    if (session->transaction->is_running) return query_run_nested(session, query);
+    struct retry_state retry = {.attempts = 1, .since_us = session->waiter->now_us};
+    for (;; retry.attempts++) {
+        enum status status = query_attempt(session, query, &retry);
         if (status == STATUS_OK) return status;
-        if (repetition.is_restart && status == STATUS_LOCK_TIMEOUT) {
-            repetition.is_restart = false;
+        if (retry.is_restart && status == STATUS_LOCK_TIMEOUT) {
+            retry.is_restart = false;
             transaction_repeat(session);
             diagnostics_clear(session->frame->diagnostics);
             continue;
         }
-        repetition.is_blocked = table_lock_take_blocked(session);
-        if (!may_repeat(session, status, &repetition))
+        retry.is_blocked = table_lock_take_blocked(session);
+        if (!may_repeat(session, status, &retry))
             return status == STATUS_OLD_SCHEMA && !session->frame->answer->has_rows
-                       ? tell_change(session, &repetition)
+                       ? report_schema_change_timeout(session, &retry)
                        : status;
         transaction_repeat(session);
         diagnostics_clear(session->frame->diagnostics);

@@ -68,7 +68,7 @@ MUST_USE enum status query_accesses(struct session *session, const struct query 
                                     const struct bound_access **out, uint32_t *count_out);
 /* Returns whether a running statement uses the temporary table. That includes the statements that
  * called the current function or trigger. */
-bool query_is_at(const struct session *session, const struct table *temporary);
+bool query_uses_temporary(const struct session *session, const struct table *temporary);
 /* Runs a statement that the server has built and stores its rows in the recorder. The client
  * receives none of the rows, and FOUND_ROWS() and LAST_INSERT_ID() keep their values. */
 MUST_USE enum status query_record(struct session *session, struct slice text,

@@ -86,14 +86,14 @@ static struct value value_of_item(const struct hint_item *item) {
  * hold one of those privileges. */
 static enum status put(struct session *session, enum variable variable, const struct value *value,
                        uint64_t needed) {
-    struct diagnostics *heard = session->frame->diagnostics, own;
+    struct diagnostics *reported = session->frame->diagnostics, own;
     diagnostics_open(&own, session->frame->arena, 1);
     session->frame->diagnostics = &own;
     enum status status = needed == 0 ? STATUS_OK : privilege_check_global(session, needed);
     if (status == STATUS_OK) status = settings_put(session, variable, value);
-    session->frame->diagnostics = heard;
+    session->frame->diagnostics = reported;
     if (status == STATUS_OK || own.error.number == 0) return status;
-    diagnostics_warn_text(heard, (enum mysql_error)own.error.number, "%s",
+    diagnostics_warn_text(reported, (enum mysql_error)own.error.number, "%s",
                           arena_text(session->frame->arena, own.error.message));
     return status;
 }

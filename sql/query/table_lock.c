@@ -58,7 +58,7 @@ void table_lock_release(struct session *session) {
 static enum status release_checked(struct session *session) {
     bool was_kept = table_lock_drop(session);
     table_lock_release(session);
-    return was_kept ? STATUS_OK : table_lock_tell_lost(session);
+    return was_kept ? STATUS_OK : table_lock_report_lost(session);
 }
 
 enum status table_lock_release_for_begin(struct session *session) {

@@ -27,7 +27,7 @@
 
 /* ---- the session's own locks ---- */
 
-enum status table_lock_tell_lost(struct session *session) {
+enum status table_lock_report_lost(struct session *session) {
     session->must_close = 1;
     return diagnostics_error_text(
         session->frame->diagnostics, ER_LOCK_ABORTED,
@@ -38,7 +38,7 @@ enum status table_lock_check_kept(struct session *session) {
     const struct table_lock_holder *holder = session->table_locks;
     bool is_kept =
         !holder->has_locks || holder->incarnation == cluster_incarnation(session_cluster(session));
-    return is_kept ? STATUS_OK : table_lock_tell_lost(session);
+    return is_kept ? STATUS_OK : table_lock_report_lost(session);
 }
 
 enum status table_lock_check_own(struct session *session, const struct table_access *access) {
@@ -356,7 +356,7 @@ enum status table_lock_pass_decision(struct session *session) {
         bool is_over =
             cluster_incarnation_is_over(session_cluster(session), lock->owner.incarnation);
         status = is_over ? table_wait_for(session, &wait, lock)
-                         : table_wait_rest(session, &wait, WAITING_FOR_COMMIT);
+                         : table_wait_sleep(session, &wait, WAITING_FOR_COMMIT);
     }
     session->wait_state = NULL;
     return status == STATUS_OK ? STATUS_OK : table_lock_refused(session, status);

@@ -17,8 +17,8 @@
 #include "sql/query/transaction.h"
 
 #define OBJECT_PREFIX "tablelock/"
-#define REST_US_MIN   1000
-#define REST_US_MAX   32000
+#define SLEEP_US_MIN  1000
+#define SLEEP_US_MAX  32000
 
 /* The locks in one version of the dictionary, decoded once for all sessions. */
 struct table_lock_list {
@@ -185,12 +185,12 @@ bool table_lock_drop(struct session *session) {
 
 struct table_wait table_wait_open(const struct session *session) {
     uint64_t limit_us = (uint64_t)session->settings->table_lock_wait_s * 1000000;
-    return (struct table_wait){session->waiter->now_us + limit_us, REST_US_MIN};
+    return (struct table_wait){session->waiter->now_us + limit_us, SLEEP_US_MIN};
 }
 
 /* The statement releases its dictionary version while it sleeps, because the owner of the lock may
  * be waiting until no statement uses that version. A nested statement has to keep the version. */
-enum status table_wait_rest(struct session *session, struct table_wait *wait, const char *state) {
+enum status table_wait_sleep(struct session *session, struct table_wait *wait, const char *state) {
     struct cluster *cluster = session_cluster(session);
     struct waiter *waiter = session->waiter;
     bool renews = session->schema != NULL && !session->transaction->is_running;
@@ -200,9 +200,9 @@ enum status table_wait_rest(struct session *session, struct table_wait *wait, co
         session->schema = NULL;
     }
     session->wait_state = state;
-    uint64_t until_us = MIN(wait->until_us, waiter->now_us + wait->rest_us);
+    uint64_t until_us = MIN(wait->until_us, waiter->now_us + wait->sleep_us);
     enum status status = cluster_wait_change(cluster, waiter, until_us);
-    wait->rest_us = MIN(2 * wait->rest_us, (uint64_t)REST_US_MAX);
+    wait->sleep_us = MIN(2 * wait->sleep_us, (uint64_t)SLEEP_US_MAX);
     if (renews) session->schema = schema_hold(cluster);
     return status;
 }
@@ -226,7 +226,7 @@ enum status table_wait_for(struct session *session, struct table_wait *wait,
         lock->access.mode == TABLE_LOCK_ALL_READ ? WAITING_FOR_GLOBAL : WAITING_FOR_TABLE;
     if (cluster_incarnation_is_over(session_cluster(session), lock->owner.incarnation))
         remove_abandoned(session, lock->owner);
-    return table_wait_rest(session, wait, state);
+    return table_wait_sleep(session, wait, state);
 }
 
 enum status table_lock_refused(struct session *session, enum status status) {

@@ -83,14 +83,14 @@ bool table_lock_drop(struct session *session);
 /* A wait that lock_wait_timeout bounds. */
 struct table_wait {
     uint64_t until_us;
-    uint64_t rest_us; /* The length of the next sleep. It doubles each time, up to a limit. */
+    uint64_t sleep_us; /* The length of the next sleep. It doubles each time, up to a limit. */
 };
 struct table_wait table_wait_open(const struct session *session);
 /* Pauses until the dictionary changes, or briefly, and shows `state` in the process list until
  * the caller resets session->wait_state. Returns OK, TIMEOUT or CANCELLED, without an error. */
-MUST_USE enum status table_wait_rest(struct session *session, struct table_wait *wait,
-                                     const char *state);
-/* Sleeps like table_wait_rest for a lock that blocks the session. First removes that lock if its
+MUST_USE enum status table_wait_sleep(struct session *session, struct table_wait *wait,
+                                      const char *state);
+/* Sleeps like table_wait_sleep for a lock that blocks the session. First removes that lock if its
  * SQL daemon is dead. */
 MUST_USE enum status table_wait_for(struct session *session, struct table_wait *wait,
                                     const struct table_lock *lock);
@@ -98,12 +98,12 @@ MUST_USE enum status table_wait_for(struct session *session, struct table_wait *
  * (1205). */
 MUST_USE enum status table_lock_refused(struct session *session, enum status status);
 
-/* Takes the lock, or fails as table_wait_rest and dictionary_change do. */
+/* Takes the lock, or fails as table_wait_sleep and dictionary_change do. */
 MUST_USE enum status table_lock_take(struct session *session,
                                      const struct table_lock_request *request);
 /* Fails with ER_LOCK_ABORTED (1689), and closes the connection after that error. */
-MUST_USE enum status table_lock_tell_lost(struct session *session);
-/* Fails like table_lock_tell_lost if the session lost its locks because this SQL daemon was
+MUST_USE enum status table_lock_report_lost(struct session *session);
+/* Fails like table_lock_report_lost if the session lost its locks because this SQL daemon was
  * declared dead. */
 MUST_USE enum status table_lock_check_kept(struct session *session);
 /* Fails if the session has locks, and they do not allow the access. */

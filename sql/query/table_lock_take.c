@@ -30,7 +30,7 @@
 #define SEAL_DOUBLINGS_MAX 10u
 #define ANSWER_MS          1000
 
-struct taking {
+struct acquisition {
     struct session *session;
     const struct table_lock_request *request;
     struct table_wait wait;
@@ -40,8 +40,8 @@ struct taking {
     struct branch_table branch;
 };
 
-static const char *state_of(const struct taking *taking) {
-    bool is_global = taking->request->tables[0].mode == TABLE_LOCK_ALL_READ;
+static const char *state_of(const struct acquisition *acquisition) {
+    bool is_global = acquisition->request->tables[0].mode == TABLE_LOCK_ALL_READ;
     return is_global ? WAITING_FOR_GLOBAL : WAITING_FOR_TABLE;
 }
 
@@ -61,24 +61,25 @@ static bool owner_is_lower(struct table_lock_owner a, struct table_lock_owner b)
 
 /* Returns the conflicting lock whose owner sorts first, or NULL. A session that has stored its own
  * request ignores requests that are only queued. */
-static const struct table_lock *rival_of(const struct taking *taking) {
-    struct session *session = taking->session;
-    const struct table_lock *rival = NULL;
+static const struct table_lock *conflicting_lock(const struct acquisition *acquisition) {
+    struct session *session = acquisition->session;
+    const struct table_lock *conflict = NULL;
     for (const struct table_lock *lock = table_locks_of(session); lock != NULL; lock = lock->next) {
         if (!lock->is_sealed && session->table_locks->incarnation != 0) continue;
-        if (table_lock_is_own(session, lock) || !request_conflicts(taking->request, lock)) continue;
-        if (rival == NULL || owner_is_lower(lock->owner, rival->owner)) rival = lock;
+        if (table_lock_is_own(session, lock) || !request_conflicts(acquisition->request, lock))
+            continue;
+        if (conflict == NULL || owner_is_lower(lock->owner, conflict->owner)) conflict = lock;
     }
-    return rival;
+    return conflict;
 }
 
 /* Returns OK if no SQL daemon has a conflicting table use that began before the dictionary version.
  * Returns BUSY if one has, or if one did not answer. */
-static enum status ask_daemons(struct taking *taking, uint32_t before_version) {
-    struct session *session = taking->session;
+static enum status poll_daemons(struct acquisition *acquisition, uint32_t before_version) {
+    struct session *session = acquisition->session;
     struct arena *scratch = &session->table_locks->scratch;
-    const struct table_use_question question = {taking->request->tables,
-                                                taking->request->table_count, before_version,
+    const struct table_use_question question = {acquisition->request->tables,
+                                                acquisition->request->table_count, before_version,
                                                 &session->table_uses};
     if (session->server->options.ignores_table_uses) return STATUS_OK;
     if (table_use_exists(session->server, &question)) return STATUS_BUSY;
@@ -124,68 +125,71 @@ enum branch_search { ANY_BRANCH, SAME_BRANCH };
 
 /* Returns BUSY if a prepared XA branch holds locks in the requested tables, and OK if none does.
  * SAME_BRANCH considers only the branch that was found last. */
-static enum status ask_shards(struct taking *taking, enum branch_search search) {
-    struct session *session = taking->session;
+static enum status poll_shards(struct acquisition *acquisition, enum branch_search search) {
+    struct session *session = acquisition->session;
     struct arena *scratch = &session->table_locks->scratch;
-    const struct table_lock_request *request = taking->request;
+    const struct table_lock_request *request = acquisition->request;
     const struct branch_table *found = NULL;
     struct branch_table_list list;
     enum status status =
         cluster_branch_tables(session_cluster(session), session->waiter, scratch, &list);
     session_renew_schema(session);
     for (uint32_t i = 0; search == SAME_BRANCH && i < list.count; i++)
-        if (list.items[i].incarnation == taking->branch.incarnation &&
-            list.items[i].txn_number == taking->branch.txn_number)
+        if (list.items[i].incarnation == acquisition->branch.incarnation &&
+            list.items[i].txn_number == acquisition->branch.txn_number)
             found = &list.items[i];
     for (uint32_t i = 0; search == ANY_BRANCH && list.count > 0 && i < request->table_count; i++)
         if (found == NULL && request->tables[i].mode != TABLE_LOCK_ALL_READ)
             found = branch_in(session->schema, &request->tables[i], &list);
-    if (found != NULL) taking->branch = *found;
+    if (found != NULL) acquisition->branch = *found;
     arena_reset(scratch);
     return status == STATUS_OK && found != NULL ? STATUS_BUSY : status;
 }
 
 /* ---- the steps ---- */
 
-static enum status wait_for_rivals(struct taking *taking) {
+static enum status wait_for_conflicting_locks(struct acquisition *acquisition) {
     enum status status = STATUS_OK;
-    for (const struct table_lock *rival; status == STATUS_OK && (rival = rival_of(taking)) != NULL;)
-        status = table_wait_for(taking->session, &taking->wait, rival);
+    for (const struct table_lock *conflict;
+         status == STATUS_OK && (conflict = conflicting_lock(acquisition)) != NULL;)
+        status = table_wait_for(acquisition->session, &acquisition->wait, conflict);
     return status;
 }
 
 /* Stores the sealed lock, and polls for a limited time until nothing conflicts with it. Returns OK
  * if the lock is granted, LOCK_NOWAIT if another session's lock conflicts, and BUSY if transactions
  * still use the tables. */
-static enum status seal(struct taking *taking) {
-    struct session *session = taking->session;
-    enum status status = table_lock_put(session, taking->request);
+static enum status seal(struct acquisition *acquisition) {
+    struct session *session = acquisition->session;
+    enum status status = table_lock_put(session, acquisition->request);
     const struct table_lock_owner own = {session->table_locks->incarnation, session->id};
-    uint32_t doublings = taking->failed_count - MIN(taking->failed_count, SEAL_SHORT_COUNT);
+    uint32_t doublings =
+        acquisition->failed_count - MIN(acquisition->failed_count, SEAL_SHORT_COUNT);
     uint64_t until_us =
         session->waiter->now_us + ((uint64_t)SEAL_US << MIN(doublings, SEAL_DOUBLINGS_MAX));
-    taking->wait.rest_us = table_wait_open(session).rest_us;
+    acquisition->wait.sleep_us = table_wait_open(session).sleep_us;
     while (status == STATUS_OK) {
-        const struct table_lock *rival = rival_of(taking); /* TABLE-LOCK-TAKE-1 */
-        if (rival != NULL && owner_is_lower(rival->owner, own)) return STATUS_LOCK_NOWAIT;
-        status = rival != NULL ? STATUS_LOCK_NOWAIT : ask_daemons(taking, UINT32_MAX);
-        if (status == STATUS_OK) status = ask_shards(taking, ANY_BRANCH); /* TABLE-LOCK-TAKE-2 */
+        const struct table_lock *conflict = conflicting_lock(acquisition); /* TABLE-LOCK-TAKE-1 */
+        if (conflict != NULL && owner_is_lower(conflict->owner, own)) return STATUS_LOCK_NOWAIT;
+        status = conflict != NULL ? STATUS_LOCK_NOWAIT : poll_daemons(acquisition, UINT32_MAX);
+        /* TABLE-LOCK-TAKE-2 */
+        if (status == STATUS_OK) status = poll_shards(acquisition, ANY_BRANCH);
         bool is_in_the_way = status == STATUS_BUSY || status == STATUS_LOCK_NOWAIT;
         if (!is_in_the_way || session->waiter->now_us >= until_us) return status;
-        status = table_wait_rest(session, &taking->wait, state_of(taking));
+        status = table_wait_sleep(session, &acquisition->wait, state_of(acquisition));
     }
     return status;
 }
 
 /* Lets blocked transactions proceed again, and waits for the transactions that outlasted the seal.
  */
-static enum status step_back(struct taking *taking) {
-    struct session *session = taking->session;
-    struct table_lock_request queued = *taking->request;
+static enum status back_off(struct acquisition *acquisition) {
+    struct session *session = acquisition->session;
+    struct table_lock_request queued = *acquisition->request;
     queued.stage = LOCK_QUEUED;
     queued.holds_lock = 1;
-    taking->failed_count++;
-    session->wait_state = state_of(taking);
+    acquisition->failed_count++;
+    session->wait_state = state_of(acquisition);
     enum status status = queued.is_online ? STATUS_LOCK_NOWAIT : table_lock_put(session, &queued);
     if (status == STATUS_LOCK_NOWAIT)
         table_lock_drop(session);
@@ -193,25 +197,25 @@ static enum status step_back(struct taking *taking) {
         return status;
     uint32_t version = schema_version(session->schema);
     for (;;) {
-        status = ask_daemons(taking, version);
-        if (status == STATUS_OK) status = ask_shards(taking, SAME_BRANCH);
+        status = poll_daemons(acquisition, version);
+        if (status == STATUS_OK) status = poll_shards(acquisition, SAME_BRANCH);
         if (status != STATUS_BUSY) return status;
-        status = table_wait_rest(session, &taking->wait, state_of(taking));
+        status = table_wait_sleep(session, &acquisition->wait, state_of(acquisition));
         if (status != STATUS_OK) return status;
     }
 }
 
 enum status table_lock_take(struct session *session, const struct table_lock_request *request) {
-    struct taking taking = {session, request, table_wait_open(session), 0, {0}};
+    struct acquisition acquisition = {session, request, table_wait_open(session), 0, {0}};
     enum status status;
     do {
-        status = wait_for_rivals(&taking);
-        if (status == STATUS_OK) status = seal(&taking);
+        status = wait_for_conflicting_locks(&acquisition);
+        if (status == STATUS_OK) status = seal(&acquisition);
         if (status == STATUS_LOCK_NOWAIT) {
             table_lock_drop(session);
-            status = table_wait_rest(session, &taking.wait, state_of(&taking));
+            status = table_wait_sleep(session, &acquisition.wait, state_of(&acquisition));
         } else if (status == STATUS_BUSY) {
-            status = step_back(&taking);
+            status = back_off(&acquisition);
         } else {
             break;
         }

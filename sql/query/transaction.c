@@ -158,7 +158,7 @@ void transaction_roll_back(struct session *session) {
 
 void transaction_abort(struct session *session) {
     transaction_roll_back(session);
-    transaction_of(session)->again = (struct transaction_again){0};
+    transaction_of(session)->retry = (struct transaction_retry){0};
 }
 
 enum status transaction_commit_implicitly(struct session *session) {
@@ -193,7 +193,7 @@ enum status transaction_begin_statement(struct session *session, enum transactio
     else
         transaction->has_read = 1;
     transaction->is_running = 1;
-    transaction->again = (struct transaction_again){0};
+    transaction->retry = (struct transaction_retry){0};
     transaction->statement_count++;
     return STATUS_OK;
 }
@@ -217,9 +217,9 @@ void transaction_order_locks(struct session *session, struct id_memo *memo) {
 
 /* Records how to retry the current statement (TRANSACTION-3). It must be called before the
  * transaction ends, because ending it resets the statement count. */
-static struct transaction_again again_of(const struct transaction *transaction) {
+static struct transaction_retry retry_of(const struct transaction *transaction) {
     CHECK(transaction->txn != NULL);
-    return (struct transaction_again){
+    return (struct transaction_retry){
         .is_possible = transaction->is_autocommit || transaction->statement_count == 1,
         .is_explicit = !transaction->is_autocommit,
         .isolation = transaction->next_isolation,
@@ -229,7 +229,7 @@ static struct transaction_again again_of(const struct transaction *transaction) 
 
 /* Replaces the statement's own error, because the client must learn that its whole transaction was
  * rolled back (TRANSACTION-4). */
-static enum status tell_aborted(struct session *session) {
+static enum status report_aborted(struct session *session) {
     diagnostics_clear(session->frame->diagnostics);
     return diagnostics_status(session->frame->diagnostics, STATUS_ABORTED);
 }
@@ -246,7 +246,7 @@ static enum status end_failed(struct session *session, enum status status) {
     if (txn_fail_statement(transaction->txn) == STATUS_OK && !txn_is_over(transaction->txn))
         return status; /* TRANSACTION-1 */
     transaction_roll_back(session);
-    return tell_aborted(session);
+    return report_aborted(session);
 }
 
 enum status transaction_end_statement(struct session *session, enum status status) {
@@ -255,7 +255,7 @@ enum status transaction_end_statement(struct session *session, enum status statu
     transaction->is_running = 0;
     transaction->id_memo = NULL;
     session->restartable_txn = NULL;
-    transaction->again = again_of(transaction);
+    transaction->retry = retry_of(transaction);
     txn_end_statement(transaction->txn);
     if (status != STATUS_OK || !transaction->is_autocommit) table_lock_end_statement(session);
     if (status != STATUS_OK) return end_failed(session, status);
@@ -291,19 +291,19 @@ bool transaction_may_repeat(const struct session *session, enum status status) {
     if (session->frame->answer->has_rows) return false;
     if (status == STATUS_OLD_SCHEMA) return true;
     return status == STATUS_ABORTED &&
-           session->transaction->again.is_possible; /* (TRANSACTION-3) */
+           session->transaction->retry.is_possible; /* (TRANSACTION-3) */
 }
 
 void transaction_repeat(struct session *session) {
     struct transaction *transaction = transaction_of(session);
-    const struct transaction_again again = transaction->again;
-    transaction->again = (struct transaction_again){0};
+    const struct transaction_retry retry = transaction->retry;
+    transaction->retry = (struct transaction_retry){0};
     /* Only the statement was undone, or no retry is possible. */
-    if (transaction->txn != NULL || !again.is_possible) return;
-    transaction->next_isolation = again.isolation;
-    transaction->next_access = again.access;
-    if (!again.is_explicit) return;
-    transaction_open(session, TXN_EXPLICIT, (enum ast_access)again.access);
+    if (transaction->txn != NULL || !retry.is_possible) return;
+    transaction->next_isolation = retry.isolation;
+    transaction->next_access = retry.access;
+    if (!retry.is_explicit) return;
+    transaction_open(session, TXN_EXPLICIT, (enum ast_access)retry.access);
     transaction->is_explicit = 1;
 }
 
@@ -452,7 +452,7 @@ void transaction_set_branch_phase(struct session *session, enum branch_phase pha
 
 /* Reports a failed XA PREPARE or one-phase commit as ER_XA_RBROLLBACK (1402). That error promises a
  * rollback, so an unknown outcome closes the connection instead. */
-static enum status tell_rolled_back(struct session *session, enum status status) {
+static enum status report_rolled_back(struct session *session, enum status status) {
     if (status == STATUS_OK) return STATUS_OK;
     if (status == STATUS_UNKNOWN_OUTCOME) {
         session_doubt(session); /* TRANSACTION-2 */
@@ -471,7 +471,7 @@ enum status transaction_prepare(struct session *session) {
     session->counts.transactions.prepares++;
     transaction->branch_phase = BRANCH_IS_NONE;
     transaction_forget(session);
-    return tell_rolled_back(session, status);
+    return report_rolled_back(session, status);
 }
 
 enum status transaction_commit_branch(struct session *session) {
@@ -481,7 +481,7 @@ enum status transaction_commit_branch(struct session *session) {
     /* The commit did not start, so the branch stays idle. */
     if (transaction->txn != NULL) return status;
     transaction->branch_phase = BRANCH_IS_NONE;
-    return tell_rolled_back(session, status);
+    return report_rolled_back(session, status);
 }
 
 void transaction_end_branch(struct session *session) {

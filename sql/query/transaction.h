@@ -8,7 +8,7 @@ struct savepoint;
 
 /* Whether, and with which options, a failed statement's transaction can be opened again for a
  * retry. */
-struct transaction_again {
+struct transaction_retry {
     uint8_t is_possible; /* The statement was the first of its transaction. */
     uint8_t is_explicit; /* The transaction continues after the statement. */
     uint8_t isolation, access;
@@ -47,7 +47,7 @@ struct transaction {
     struct id_memo *id_memo;
     /* The options of SET TRANSACTION without a scope, which apply to one transaction only. */
     uint8_t next_isolation, next_access; /* enum ast_isolation, enum ast_access */
-    struct transaction_again again;      /* How to retry the last statement that ended. */
+    struct transaction_retry retry;      /* How to retry the last statement that ended. */
     uint8_t branch_phase;                /* enum branch_phase */
     uint8_t branch_name_size;
     /* The error that XA END reports for a branch that was rolled back, or 0 once it was reported.

@@ -2,7 +2,7 @@
  *
  * An event is kept as a procedure is, with its schedule (catalog/event.c). Times are given in the
  * session's time zone, which the event keeps. When it runs is the business of every SQL daemon
- * (sql/statement/event_plan.c), which learn of it from the dictionary.
+ * (sql/statement/event_scheduler.c), which learn of it from the dictionary.
  */
 #include "sql/catalog/event.h"
 #include "row/type/temporal.h"

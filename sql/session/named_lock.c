@@ -24,7 +24,7 @@ void named_lock_open(struct session *session) {
 
 /* Returns whether an interruption ends only the SLEEP call. As in MySQL, SLEEP then returns 1 if
  * the statement reads no table. A statement that reads tables fails instead. */
-static bool is_alone(const struct session *session) {
+static bool interrupts_only_sleep(const struct session *session) {
     enum cancel_cause cause = session->waiter->cancel;
     bool is_statement = cause == CANCEL_QUERY || cause == CANCEL_TIMEOUT;
     return is_statement && session->frame->entry != NULL &&
@@ -52,7 +52,7 @@ static enum status call_sleep(struct session *session, const struct waiting_call
         waiter->deadline_us = before;
         if (result == WAIT_WOKEN) continue;
         *out = value_of_int(1);
-        if (is_alone(session)) {
+        if (interrupts_only_sleep(session)) {
             waiter_clear_cancel(waiter);
             return STATUS_OK;
         }
@@ -61,7 +61,8 @@ static enum status call_sleep(struct session *session, const struct waiting_call
     return STATUS_OK;
 }
 
-#define LOCK_NAME_BYTES_TOLD 1024 /* Longer than any legal name, and than an error message shows. */
+/* Longer than any legal name, and than an error message shows. */
+#define LOCK_NAME_BYTES_SHOWN 1024
 
 static enum status lock_name(struct session *session, const struct value *arg,
                              struct slice *name_out) {
@@ -69,7 +70,7 @@ static enum status lock_name(struct session *session, const struct value *arg,
     struct slice name = value_is_null(arg)
                             ? SLICE_EMPTY
                             : value_text(arg, arena_alloc(arena, VALUE_TEXT_BYTES_MAX));
-    name = charset_piece(CHARSET_UTF8MB4, name, 0, LOCK_NAME_BYTES_TOLD);
+    name = charset_piece(CHARSET_UTF8MB4, name, 0, LOCK_NAME_BYTES_SHOWN);
     size_t chars = charset_length(CHARSET_UTF8MB4, name);
     if (chars == 0 || chars > LOCK_NAME_CHARS_MAX)
         return diagnostics_error(session->frame->diagnostics, ER_USER_LOCK_WRONG_NAME,

@@ -44,15 +44,15 @@ static void entry_free(struct plan_cache *cache, struct plan_entry *entry) {
 }
 
 static void entry_drop(struct plan_cache *cache, struct plan_entry *entry) {
-    CHECK(entry->is_kept);
+    CHECK(entry->is_cached);
     void *dropped = slice_map_remove(&cache->entries, entry->key);
     CHECK(dropped == entry);
     list_remove(&entry->link);
-    entry->is_kept = 0;
+    entry->is_cached = 0;
     if (entry->use_count == 0) entry_free(cache, entry);
 }
 
-void plan_cache_forget(struct plan_cache *cache) {
+void plan_cache_clear(struct plan_cache *cache) {
     while (!list_is_empty(&cache->by_use)) {
         entry_drop(cache, CONTAINER_OF(list_last(&cache->by_use), struct plan_entry, link));
     }
@@ -67,8 +67,8 @@ void plan_cache_close(struct plan_cache *cache) {
     slice_map_close(&cache->entries);
 }
 
-struct plan_entry *plan_cache_take(struct plan_cache *cache, struct slice key,
-                                   uint32_t schema_version) {
+struct plan_entry *plan_cache_acquire(struct plan_cache *cache, struct slice key,
+                                      uint32_t schema_version) {
     struct plan_entry *entry = slice_map_find(&cache->entries, key);
     if (entry != NULL && entry->schema_version != schema_version) {
         entry_drop(cache, entry);
@@ -124,8 +124,8 @@ static bool make_room(struct plan_cache *cache, uint64_t size) {
     return true;
 }
 
-void plan_cache_keep(struct plan_cache *cache, struct plan_entry *entry, struct slice key) {
-    CHECK(!entry->is_kept && entry->use_count == 1);
+void plan_cache_insert(struct plan_cache *cache, struct plan_entry *entry, struct slice key) {
+    CHECK(!entry->is_cached && entry->use_count == 1);
     if (slice_map_find(&cache->entries, key) != NULL) return; /* Another session was faster. */
     entry->key = arena_copy(&entry->arena, key);
     if (!make_room(cache, entry->arena.used_bytes)) return;
@@ -133,20 +133,20 @@ void plan_cache_keep(struct plan_cache *cache, struct plan_entry *entry, struct 
     meter_move_arena(&entry->sets, cache->source);
     void *before = slice_map_put(&cache->entries, entry->key, entry);
     CHECK(before == NULL);
-    entry->is_kept = 1;
+    entry->is_cached = 1;
     list_push_first(&cache->by_use, &entry->link);
     entry->cached_bytes = entry->arena.used_bytes;
     cache->counts.bytes += entry->cached_bytes;
     drop_old(cache, entry->schema_version);
 }
 
-void plan_cache_give(struct plan_cache *cache, struct plan_entry *entry) {
+void plan_cache_release(struct plan_cache *cache, struct plan_entry *entry) {
     CHECK(entry->use_count > 0);
-    if (--entry->use_count == 0 && !entry->is_kept) entry_free(cache, entry);
+    if (--entry->use_count == 0 && !entry->is_cached) entry_free(cache, entry);
 }
 
 void plan_cache_drop(struct plan_cache *cache, struct plan_entry *entry) {
     /* This does not free the entry, which is still in use. */
-    if (entry->is_kept) entry_drop(cache, entry);
-    plan_cache_give(cache, entry);
+    if (entry->is_cached) entry_drop(cache, entry);
+    plan_cache_release(cache, entry);
 }

@@ -13,7 +13,7 @@ struct plan_entry {
     uint32_t schema_version;
     uint32_t use_count; /* The number of executions that use the entry. */
     /* The entry is in the cache's map. */
-    uint8_t is_kept;
+    uint8_t is_cached;
     uint64_t cached_bytes; /* The bytes that are charged to the cache until the entry is freed. */
     uint64_t sized_us;     /* The time at which the sizes of its tables were last checked. */
     const struct ast_statement *ast;
@@ -31,18 +31,18 @@ void plan_cache_close(struct plan_cache *cache);
 struct plan_cache_counts plan_cache_counts(const struct plan_cache *cache);
 /* Returns the entry for `key` with its use count raised, or NULL. An entry that was planned for
  * another dictionary version is dropped. */
-struct plan_entry *plan_cache_take(struct plan_cache *cache, struct slice key,
-                                   uint32_t schema_version);
+struct plan_entry *plan_cache_acquire(struct plan_cache *cache, struct slice key,
+                                      uint32_t schema_version);
 /* Returns a new entry with one use. Its memory is charged to `source` until the cache takes it
  * over. */
 struct plan_entry *plan_entry_new(struct chunk_source *source);
 /* Adds the entry to the cache, unless it does not fit or the key is already there. The caller keeps
  * its use. */
-void plan_cache_keep(struct plan_cache *cache, struct plan_entry *entry, struct slice key);
+void plan_cache_insert(struct plan_cache *cache, struct plan_entry *entry, struct slice key);
 /* Empties the cache. Entries that are in use are freed when they are released. */
-void plan_cache_forget(struct plan_cache *cache);
+void plan_cache_clear(struct plan_cache *cache);
 /* Releases one use of the entry. The last release frees an entry that is not in the cache. */
-void plan_cache_give(struct plan_cache *cache, struct plan_entry *entry);
+void plan_cache_release(struct plan_cache *cache, struct plan_entry *entry);
 /* Releases one use of the entry, and removes it from the cache. */
 void plan_cache_drop(struct plan_cache *cache, struct plan_entry *entry);
 

@@ -55,7 +55,7 @@ struct sql_server {
     uint64_t statement_bytes_max, memory_bytes;
     uint64_t connections_bytes_max; /* global_connection_memory_limit */
     /* The counts of sessions that have ended or reset their counters. */
-    struct work_counts handed_in;
+    struct work_counts flushed_counts;
     struct quotas quotas;
 
     /* The global variables that differ from their defaults (settings.c). */
@@ -73,7 +73,7 @@ struct sql_server {
     struct routine_cache *routines; /* routine/compile.c */
     /* The callbacks through which a stored program runs its statements. */
     const struct routine_host *routine_host;
-    struct event_scheduler *events; /* statement/event_plan.c */
+    struct event_scheduler *events; /* sql/statement/event_scheduler.c */
     struct waiter
         *events_waiter; /* The event scheduler's waiter while it sleeps, and otherwise NULL. */
 };

@@ -33,7 +33,7 @@ void work_counts_add(struct work_counts *sum, const struct work_counts *more) {
     memcpy(sum, sums, sizeof sums);
 }
 
-void session_hand_in_counts(struct session *session) {
-    work_counts_add(&session->server->handed_in, &session->counts);
+void session_flush_counts(struct session *session) {
+    work_counts_add(&session->server->flushed_counts, &session->counts);
     session->counts = (struct work_counts){0};
 }

@@ -142,7 +142,7 @@ static inline struct slice session_database(const struct session *session) {
 void session_set_database(struct session *session, struct slice name);
 /* Returns the id that `auto_increment_column IS NULL` matches under sql_auto_is_null, or 0 for
  * none. */
-static inline uint64_t session_id_asked_by_null(const struct session *session) {
+static inline uint64_t session_auto_is_null_id(const struct session *session) {
     return session->settings->null_is_inserted_id ? session->frame->recall->last_insert_id : 0;
 }
 /* Marks the session as in doubt: its statement has failed but may have committed. An error would
@@ -161,7 +161,7 @@ static inline bool session_must_restart(const struct session *session) {
     return session->restartable_txn != NULL && txn_has_conflict(session->restartable_txn);
 }
 /* Adds the session's status counters to the server's, and resets them. */
-void session_hand_in_counts(struct session *session);
+void session_flush_counts(struct session *session);
 /* Releases the session's dictionary version and holds the newest one. */
 void session_renew_schema(struct session *session);
 /* Appends a name as SHOW CREATE prints it: in backticks, in double quotes under ANSI_QUOTES, or

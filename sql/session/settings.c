@@ -222,7 +222,7 @@ static void put_text(struct session *session, enum variable variable, const char
     variable_store_put(&store_of(session)->variables, variable, &value);
 }
 
-static void put_three(struct session *session, const struct charset *charset) {
+static void put_client_charsets(struct session *session, const struct charset *charset) {
     put_text(session, VARIABLE_character_set_client, charset->name);
     put_text(session, VARIABLE_character_set_results, charset->name);
     put_text(session, VARIABLE_character_set_connection, charset->name);
@@ -245,7 +245,7 @@ enum status settings_put_names(struct session *session, struct slice name, struc
             return diagnostics_error(session->frame->diagnostics, ER_COLLATION_CHARSET_MISMATCH,
                                      text, charset->name);
     }
-    put_three(session, charset);
+    put_client_charsets(session, charset);
     if (found != NULL) put_text(session, VARIABLE_collation_connection, found->name);
     settings_load(session);
     answer_track(session, 0, SLICE_LITERAL("character_set_client"), slice_of_text(charset->name));
@@ -262,7 +262,7 @@ enum status settings_put_charset(struct session *session, struct slice name) {
         name.size == 0 ? charset_find(CHARSET_UTF8MB4) : charset_find_name(name);
     if (charset == NULL) return unknown_charset(session, name);
     if (is_wide(charset)) return refuse_wide(session, charset);
-    put_three(session, charset);
+    put_client_charsets(session, charset);
     struct value database = setting(session, VARIABLE_collation_database);
     const struct collation *collation = collation_find_name(value_slice(&database));
     put_text(session, VARIABLE_collation_connection, collation->name);
@@ -566,8 +566,8 @@ static struct value partner_value(enum variable variable, const struct value *va
     return text_of(collation_charset(collation_find_name(value_slice(value))->id)->name);
 }
 
-void settings_take_global(struct sql_server *server, enum variable variable,
-                          const struct value *value) {
+void settings_apply_global(struct sql_server *server, enum variable variable,
+                           const struct value *value) {
     enum variable other = partner_of(variable);
     const struct value before = settings_global(server, variable);
     if (variable == VARIABLE_event_scheduler &&
@@ -590,7 +590,7 @@ enum status settings_put_global(struct session *session, enum variable variable,
                                 const struct value *given) {
     struct value value;
     enum status status = settings_check_global(session, variable, given, &value);
-    if (status == STATUS_OK) settings_take_global(session->server, variable, &value);
+    if (status == STATUS_OK) settings_apply_global(session->server, variable, &value);
     return status;
 }
 
@@ -606,10 +606,10 @@ void settings_open(struct session *session, uint16_t collation_id) {
                       /* SET GLOBAL validated the zone, but its file may have been removed since. */
                       &store->settings.zone) != STATUS_OK)
         store->settings.zone = NULL;
-    bool may_speak = collation != NULL && collation->id != COLLATION_BINARY &&
-                     !is_wide(collation_charset(collation->id));
-    if (may_speak) {
-        put_three(session, collation_charset(collation->id));
+    bool is_client_charset = collation != NULL && collation->id != COLLATION_BINARY &&
+                             !is_wide(collation_charset(collation->id));
+    if (is_client_charset) {
+        put_client_charsets(session, collation_charset(collation->id));
         put_text(session, VARIABLE_collation_connection, collation->name);
     }
     settings_load(session);

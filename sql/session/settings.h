@@ -70,8 +70,8 @@ MUST_USE enum status settings_check_global(struct session *session, enum variabl
  * The value was validated by another SQL daemon, which may run another release. */
 bool settings_knows(enum variable variable, const struct value *value);
 /* Sets a global variable on this SQL daemon to a value that has already been validated. */
-void settings_take_global(struct sql_server *server, enum variable variable,
-                          const struct value *value);
+void settings_apply_global(struct sql_server *server, enum variable variable,
+                           const struct value *value);
 /* Implements SET NAMES. An empty `charset` or `collation` means the default. */
 MUST_USE enum status settings_put_names(struct session *session, struct slice charset,
                                         struct slice collation);

@@ -51,7 +51,7 @@ enum status flush_run(struct session *session, const struct ast_statement *state
         status = flush_word(session, flush->what.items[i]);
         if (status == STATUS_OK && is_uses) status = limits_flush(session);
         if (slice_equal_nocase(flush->what.items[i], SLICE_LITERAL("STATUS")))
-            session_hand_in_counts(session);
+            session_flush_counts(session);
     }
     session->server->counters.flushes++;
     return status;
@@ -244,7 +244,7 @@ enum status maintain_run(struct session *session, const struct ast_statement *st
     maintain_columns(session);
     for (uint32_t i = 0; i < maintain->tables.count && status == STATUS_OK; i++)
         status = maintain_row(session, &what, &maintain->tables.items[i]);
-    if (what.counts) plan_cache_forget(session->server->plans);
+    if (what.counts) plan_cache_clear(session->server->plans);
     return status;
 }
 

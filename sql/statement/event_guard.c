@@ -32,7 +32,7 @@ static struct cluster *cluster_of(const struct event_guard *guard) {
 enum attempt_step { ATTEMPT_COUNT, ATTEMPT_BEGIN, ATTEMPT_END };
 
 /* Runs one step on mysql.event_attempt. A step that keeps failing is skipped. */
-static void guard_ask(struct event_guard *guard, enum attempt_step step) {
+static void run_step(struct event_guard *guard, enum attempt_step step) {
     enum status status = STATUS_UNAVAILABLE;
     for (uint32_t i = 0; i < TRIES_MAX && status != STATUS_OK; i++) {
         struct schema *schema = schema_hold(cluster_of(guard));
@@ -114,14 +114,14 @@ bool event_guard_begin(struct event_guard *guard, struct slice database,
                        const struct stored_routine *event) {
     guard->attempt = (struct event_attempt){.event = event->schedule.id,
                                             .token = random_u64(&guard->server->random) | 1};
-    guard_ask(guard, ATTEMPT_COUNT);
+    run_step(guard, ATTEMPT_COUNT);
     if (guard->death_count >= DEATHS_MAX) {
         disable(guard, database, event);
         return false;
     }
     if (guard->death_count > 0) wait_for_turn(guard);
     guard->attempt.incarnation = cluster_incarnation(cluster_of(guard));
-    guard_ask(guard, ATTEMPT_BEGIN);
+    run_step(guard, ATTEMPT_BEGIN);
     note_live_nodes(guard);
     return true;
 }
@@ -130,6 +130,6 @@ void event_guard_end(struct event_guard *guard, enum status outcome) {
     uint32_t dead = outcome == STATUS_OK ? 0 : dead_incarnation(guard);
     guard->attempt.has_died = dead != 0;
     if (dead != 0) guard->attempt.incarnation = dead;
-    guard_ask(guard, ATTEMPT_END);
+    run_step(guard, ATTEMPT_END);
     if (guard->turn->token == guard->attempt.token) guard->turn->until_us = 0;
 }

@@ -84,7 +84,7 @@ static enum status explain_connection(struct session *session, const struct ast_
                                    .eval = &eval};
     status = explain_plan(&context, format, &result);
     session->frame->answer->has_rows = result.has_rows;
-    plan_cache_give(session->server->plans, entry);
+    plan_cache_release(session->server->plans, entry);
     return status;
 }
 

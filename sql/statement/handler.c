@@ -94,7 +94,7 @@ static enum status open_run(struct session *session, const struct ast_table_hand
 
 /* ---- READ ---- */
 
-struct reading {
+struct handler_read {
     struct session *session;
     struct open_table *open;
     const struct ast_table_handler *ast;
@@ -109,13 +109,13 @@ struct reading {
     uint32_t parameter_count, parameter_capacity, type_capacity;
 };
 
-static void put_column(struct reading *read, uint32_t place) {
+static void put_column(struct handler_read *read, uint32_t place) {
     quote_name(&read->text, read->open->alias);
     buffer_append_byte(&read->text, '.');
     quote_name(&read->text, read->table->columns[read->columns[place]].name);
 }
 
-static void put_operator(struct reading *read, uint32_t place, const char *operator) {
+static void put_operator(struct handler_read *read, uint32_t place, const char *operator) {
     struct arena *arena = read->session->frame->arena;
     put_column(read, place);
     buffer_printf(&read->text, " %s ?", operator);
@@ -129,7 +129,7 @@ static void put_operator(struct reading *read, uint32_t place, const char *opera
 
 /* Appends the condition that one column lies after the position, in the direction of reading. NULL
  * sorts before all values. */
-static void put_behind(struct reading *read, uint32_t place) {
+static void put_after(struct handler_read *read, uint32_t place) {
     bool is_null = value_is_null(&read->open->values[place]);
     if (is_null && read->is_backward) {
         buffer_append(&read->text, SLICE_LITERAL("FALSE"));
@@ -146,7 +146,7 @@ static void put_behind(struct reading *read, uint32_t place) {
 }
 
 /* Appends the condition that a row lies after the position: (a > ? OR (a <=> ? AND (b > ? ..))). */
-static void put_place(struct reading *read) {
+static void put_position(struct handler_read *read) {
     bool has_bound = !read->is_backward && !value_is_null(&read->open->values[0]);
     if (has_bound) { /* This bound is redundant, but it gives the planner a range of the index. */
         put_operator(read, 0, ">=");
@@ -154,7 +154,7 @@ static void put_place(struct reading *read) {
     }
     for (uint32_t i = 0; i < read->column_count; i++) {
         buffer_append(&read->text, SLICE_LITERAL("("));
-        put_behind(read, i);
+        put_after(read, i);
         if (i + 1 == read->column_count) break;
         buffer_append(&read->text, SLICE_LITERAL(" OR ("));
         put_operator(read, i, "<=>");
@@ -167,7 +167,7 @@ static void put_place(struct reading *read) {
 
 /* Appends the condition of a READ by key, such as (a, b) >= (1, 2). All columns of the index must
  * be ascending. */
-static enum status put_key(struct reading *read) {
+static enum status put_key(struct handler_read *read) {
     static const char *const operators[] = {[AST_EXPR_EQUAL] = "=",
                                             [AST_EXPR_LESS] = "<",
                                             [AST_EXPR_LESS_EQUAL] = "<=",
@@ -192,7 +192,7 @@ static enum status put_key(struct reading *read) {
     return STATUS_OK;
 }
 
-static void put_order(struct reading *read) {
+static void put_order(struct handler_read *read) {
     for (uint32_t i = 0; i < read->column_count; i++) {
         buffer_append(&read->text, i == 0 ? SLICE_LITERAL(" ORDER BY ") : SLICE_LITERAL(", "));
         put_column(read, i);
@@ -210,11 +210,11 @@ static void put_order(struct reading *read) {
         buffer_append_byte(&read->text, '1');
 }
 
-static enum position end_ahead(const struct reading *read) {
+static enum position end_ahead(const struct handler_read *read) {
     return read->is_backward ? POSITION_BEFORE_FIRST : POSITION_AFTER_LAST;
 }
 
-static enum status put_text(struct reading *read) {
+static enum status put_text(struct handler_read *read) {
     struct buffer *text = &read->text;
     enum status status = STATUS_OK;
     bool is_placed = read->open->index_id == read->index->id;
@@ -239,7 +239,7 @@ static enum status put_text(struct reading *read) {
     if (read->ast->way == AST_HANDLER_KEY)
         status = put_key(read);
     else if (goes_on && read->open->position == POSITION_AT_ROW)
-        put_place(read);
+        put_position(read);
     else if (goes_on && read->open->position == end_ahead(read))
         buffer_append(text, SLICE_LITERAL("FALSE"));
     else
@@ -254,8 +254,8 @@ static enum status put_text(struct reading *read) {
 }
 
 /* Moves the position to the last row that was read, or beyond an end of the index (HANDLER-3). */
-static void keep_place(struct reading *read, const struct recorder *recorder,
-                       uint64_t wanted_count) {
+static void keep_position(struct handler_read *read, const struct recorder *recorder,
+                          uint64_t wanted_count) {
     struct open_table *open = read->open;
     bool is_one_key = read->ast->way == AST_HANDLER_KEY && read->ast->compare == AST_EXPR_EQUAL;
     if (wanted_count == 0) return;
@@ -271,7 +271,7 @@ static void keep_place(struct reading *read, const struct recorder *recorder,
         open->values[i] = value_copy(&values[i], &open->place);
 }
 
-static enum status ask(struct reading *read) {
+static enum status run_select(struct handler_read *read) {
     struct session *session = read->session;
     struct recorder recorder;
     struct answer answer = {0};
@@ -294,13 +294,13 @@ static enum status ask(struct reading *read) {
     answer_columns(session, recorder.columns, shown);
     for (uint64_t i = 0; i < recorder.row_count && status == STATUS_OK; i++)
         status = answer_row(session, recorder.rows[i], shown);
-    if (status == STATUS_OK) keep_place(read, &recorder, wanted.u);
+    if (status == STATUS_OK) keep_position(read, &recorder, wanted.u);
     return status;
 }
 
 /* ---- choosing the index ---- */
 
-static const struct index_definition *index_of(const struct reading *read) {
+static const struct index_definition *index_of(const struct handler_read *read) {
     if (read->ast->index.size == 0) return &read->table->indexes[0];
     for (uint32_t i = 0; i < read->table->index_count; i++)
         if (slice_equal_nocase(read->table->indexes[i].name, read->ast->index))
@@ -319,7 +319,7 @@ static bool is_plain(const struct table_definition *table, const struct index_de
     return true;
 }
 
-static void add_columns(struct reading *read, const struct index_definition *index) {
+static void add_columns(struct handler_read *read, const struct index_definition *index) {
     for (uint32_t i = 0; i < index->part_count; i++) {
         bool is_there = false;
         for (uint32_t c = 0; c < read->column_count; c++)
@@ -328,7 +328,7 @@ static void add_columns(struct reading *read, const struct index_definition *ind
     }
 }
 
-static enum status choose_index(struct reading *read) {
+static enum status choose_index(struct handler_read *read) {
     struct session *session = read->session;
     struct arena *arena = session->frame->arena;
     const struct index_definition *primary = &read->table->indexes[0];
@@ -357,17 +357,17 @@ static enum status read_run(struct session *session, const struct ast_table_hand
         return diagnostics_error(session->frame->diagnostics, ER_UNKNOWN_TABLE,
                                  arena_text(session->frame->arena, ast->table.object), "HANDLER");
     }
-    struct reading read = {.session = session,
-                           .open = open,
-                           .ast = ast,
-                           .table = table->definition,
-                           .text = buffer_of(session->frame->arena)};
+    struct handler_read read = {.session = session,
+                                .open = open,
+                                .ast = ast,
+                                .table = table->definition,
+                                .text = buffer_of(session->frame->arena)};
     read.is_backward = ast->way == AST_HANDLER_LAST || ast->way == AST_HANDLER_PREVIOUS ||
                        (ast->way == AST_HANDLER_KEY &&
                         (ast->compare == AST_EXPR_LESS || ast->compare == AST_EXPR_LESS_EQUAL));
     enum status status = choose_index(&read);
     if (status == STATUS_OK) status = put_text(&read);
-    return status == STATUS_OK ? ask(&read) : status;
+    return status == STATUS_OK ? run_select(&read) : status;
 }
 
 enum status handler_run(struct session *session, const struct ast_statement *statement) {

@@ -44,7 +44,7 @@ struct load {
     struct load_reader reader;
     struct arena row_arena;
     uint8_t charset; /* The character set of the file. */
-    bool is_asked, is_over;
+    bool is_requested, is_over;
     uint32_t chunk_left;
     uint64_t row_count, affected_rows, first_id;
 };
@@ -182,12 +182,12 @@ static enum status find_targets(struct load *load) {
 
 /* ---- rows ---- */
 
-static enum status ask_client(struct load *load) {
+static enum status request_file(struct load *load) {
     struct session *session = load->session;
-    load->is_asked = true;
+    load->is_requested = true;
     enum status status = session->frame->sink->infile_open(session->frame->sink, load->ast->path);
     if (status == STATUS_UNSUPPORTED) {
-        load->is_asked = false;
+        load->is_requested = false;
         return diagnostics_error(session->frame->diagnostics, ER_CLIENT_LOCAL_FILES_DISABLED);
     }
     for (uint64_t i = 0; i < load->ast->ignore_lines && status == STATUS_OK; i++)
@@ -244,7 +244,7 @@ static enum status load_next(const struct virtual_table *table, void *session,
                              struct value *values) {
     struct load *load = load_of(table);
     (void)session;
-    enum status status = load->is_asked ? STATUS_OK : ask_client(load); /* LOAD-2 */
+    enum status status = load->is_requested ? STATUS_OK : request_file(load); /* LOAD-2 */
     if (load->row_arena.used_bytes > 0) arena_reset(&load->row_arena);
     if (status == STATUS_OK && load->chunk_left == 0) return STATUS_END;
     if (status == STATUS_OK) status = load_reader_line(&load->reader);
@@ -325,7 +325,7 @@ static const struct ast_statement *insert_of(const struct load *load) {
 static void finish_reading(struct load *load) {
     struct waiter *waiter = load->session->waiter;
     bool is_over = load->reader.is_at_end && load->reader.status == STATUS_OK;
-    if (!load->is_asked || is_over) return;
+    if (!load->is_requested || is_over) return;
     enum cancel_cause cause = waiter->cancel;
     bool may_go_on = cause == CANCEL_QUERY || cause == CANCEL_TIMEOUT;
     if (may_go_on) {
@@ -335,7 +335,7 @@ static void finish_reading(struct load *load) {
     if (load_reader_drain(&load->reader) != STATUS_OK) load->session->must_close = 1;
 }
 
-static void tell(struct load *load) {
+static void report_counts(struct load *load) {
     struct answer *answer = load->session->frame->answer;
     uint64_t rows = load->row_count, changed = load->affected_rows;
     bool replaces = load->ast->duplicate == AST_LOAD_REPLACE;
@@ -388,7 +388,7 @@ static enum status run(struct load *load) {
     enum status status = transaction_span_begin(session, &span);
     if (status == STATUS_OK) status = run_chunks(load);
     status = transaction_span_end(session, &span, status);
-    if (status == STATUS_OK) tell(load);
+    if (status == STATUS_OK) report_counts(load);
     return status;
 }
 

@@ -4,7 +4,7 @@ sources = files(
     'authorize_account.c',
     'authorize_server.c',
     'event_guard.c',
-    'event_plan.c',
+    'event_scheduler.c',
     'explain.c',
     'handler.c',
     'session_lifecycle.c',

@@ -31,7 +31,7 @@ struct prepared_statement {
     struct arena cursor_arena;
     struct recorder cursor;
     uint64_t cursor_at;
-    uint8_t has_cursor, is_executing, is_doomed;
+    uint8_t has_cursor, is_executing, is_close_pending;
 };
 
 /* ---- memory ---- */
@@ -56,7 +56,7 @@ static void prepared_close(struct session *session, struct prepared_statement *p
     quota_give(&session->quota, QUOTA_PREPARED_STATEMENTS, 1);
     /* The running statement has closed itself, so prepared_run frees it. */
     if (prepared->is_executing)
-        prepared->is_doomed = 1;
+        prepared->is_close_pending = 1;
     else
         prepared_free(prepared);
 }
@@ -294,7 +294,7 @@ static enum status prepared_run(struct session *session, struct prepared_stateme
     }
     frame_pop(session);
     prepared->is_executing = 0;
-    if (prepared->is_doomed) prepared_free(prepared);
+    if (prepared->is_close_pending) prepared_free(prepared);
     return status;
 }
 

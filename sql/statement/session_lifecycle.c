@@ -138,7 +138,7 @@ void session_close(struct session *session) {
     named_lock_release_all(session);
     state_close(session);
     release_tables(session);
-    session_hand_in_counts(session);
+    session_flush_counts(session);
     list_remove(&session->link);
     void *removed = map_remove(&server->sessions_by_id, session->id);
     CHECK(removed == session);
@@ -156,7 +156,7 @@ void session_reset(struct session *session) {
     named_lock_release_all(session);
     state_close(session);
     release_tables(session);
-    session_hand_in_counts(session);
+    session_flush_counts(session);
     arena_reset(&session->state_arena);
     state_open(session);
     statement_forget(session);

@@ -209,7 +209,7 @@ void statement_close(struct session *session) {
     struct client_statement *own = own_of(session);
     for (;; frame_pop(session)) { /* An abandoned fiber leaves its frames behind (FRAME-2). */
         struct frame *frame = session->frame;
-        if (frame->entry != NULL) plan_cache_give(session->server->plans, frame->entry);
+        if (frame->entry != NULL) plan_cache_release(session->server->plans, frame->entry);
         routine_abandon(session, frame);
         frame->entry = NULL;
         if (frame == &session->lowest) break;

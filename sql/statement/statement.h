@@ -53,7 +53,7 @@ statement_handler set_run, show_run, use_run, describe_run, explain_run, kill_ru
     reset_run, handler_run, help_run, checksum_run, maintain_run, alter_table_run, prepare_run,
     execute_run, deallocate_run, do_run, load_run, xa_run;
 
-/* ---- event_plan.c ---- */
+/* ---- event_scheduler.c ---- */
 
 struct event_scheduler *event_scheduler_open(struct sql_server *server);
 void event_scheduler_close(struct event_scheduler *scheduler);

@@ -59,13 +59,13 @@ static enum status start_run(struct session *session, const struct ast_xa *xa, s
 static enum status end_run_of(struct session *session, const struct ast_xa *xa, struct slice name) {
     const struct transaction *transaction = session->transaction;
     enum mysql_error error = (enum mysql_error)transaction->branch_error;
-    bool is_news = transaction->branch_phase == BRANCH_IS_ROLLED_BACK && error != 0;
+    bool is_unreported = transaction->branch_phase == BRANCH_IS_ROLLED_BACK && error != 0;
     if (xa->is_suspend) return refuse(session, ER_XAER_INVAL);
-    if (transaction->branch_phase != BRANCH_IS_ACTIVE && !is_news)
+    if (transaction->branch_phase != BRANCH_IS_ACTIVE && !is_unreported)
         return transaction_refuse_phase(session);
     if (!slice_equal(transaction_branch(session), name)) return refuse(session, ER_XAER_NOTA);
-    transaction_set_branch_phase(session, is_news ? BRANCH_IS_ROLLED_BACK : BRANCH_IS_IDLE);
-    return is_news ? refuse(session, error) : STATUS_OK;
+    transaction_set_branch_phase(session, is_unreported ? BRANCH_IS_ROLLED_BACK : BRANCH_IS_IDLE);
+    return is_unreported ? refuse(session, error) : STATUS_OK;
 }
 
 static enum status prepare_run_of(struct session *session, struct slice name) {

@@ -1,4 +1,4 @@
-/* event_plan.c: the event scheduler, which runs on every SQL daemon without a leader.
+/* event_scheduler.c: the event scheduler, which runs on every SQL daemon without a leader.
  *
  *     dictionary --> compute the due times --> sleep --> claim the run (catalog/event_run.c)
  *                                                          | won                | lost
@@ -10,17 +10,18 @@
  * Every SQL daemon computes the same due times from the same dictionary, and they race to claim
  * each run in a transaction. When one daemon dies, the others therefore need no failover.
  *
- *   (EVENT-PLAN-1) The scheduler sends requests only when an event is due. Until the first event is
- *       created there is no table of runs, and a dictionary change costs one lookup of that table.
- *   (EVENT-PLAN-2) As in MySQL, due times that pass while an event is late are skipped, so the next
- *       one is in the future. An event that runs longer than its interval overlaps with itself.
- *   (EVENT-PLAN-3) An expired event is dropped by the daemon that ran it last, after that run. If
- *       that daemon dies first, any other one drops it.
+ *   (EVENT-SCHEDULER-1) The scheduler sends requests only when an event is due. Until the first
+ *       event is created there is no table of runs, and a dictionary change costs one lookup of
+ *       that table.
+ *   (EVENT-SCHEDULER-2) As in MySQL, due times that pass while an event is late are skipped, so the
+ *       next one is in the future. An event that runs longer than its interval overlaps with
+ *       itself.
+ *   (EVENT-SCHEDULER-3) An expired event is dropped by the daemon that ran it last, after that run.
+ *       If that daemon dies first, any other one drops it.
  *   - EVENT-PLAN-SHARE: A daemon claims no run beyond the definer's quota of running events. The
  *     run stays due, so another daemon may claim it, or else it is late.
  *   - EVENT-PLAN-DEFINER: A run is killed when its definer is dropped. As in MySQL, a run outlasts
- *     DROP EVENT, because events drop themselves and a deployment replaces them while they run.
- */
+ *     DROP EVENT, because events drop themselves and a deployment replaces them while they run. */
 #include "base/deadline.h"
 #include "row/text/collation.h"
 #include "sql/catalog/account.h"
@@ -43,7 +44,7 @@
 /* An enabled event and its next due time. */
 struct planned {
     struct deadline deadline; /* In wall clock time. */
-    struct list_link link;    /* The link in the scheduler's list `over`. */
+    struct list_link link;    /* The link in the scheduler's list `expired`. */
     struct slice database, name;
     struct account_name definer;
     struct stored_schedule schedule;
@@ -59,13 +60,13 @@ struct planned {
 
 struct event_scheduler {
     struct sql_server *server;
-    struct arena arena;       /* Holds the struct planned of all events. */
-    struct arena asking;      /* Memory for one request to mysql.event_run. */
-    struct map by_id;         /* Maps an event's id to its struct planned. */
-    struct deadline_heap due; /* The due times, in wall clock time. */
-    struct list over;         /* Expired events, which are dropped once no daemon runs them. */
-    struct list taken;        /* The claimed runs (struct sql_event). */
-    uint32_t version;         /* The dictionary version that the due times come from, or 0. */
+    struct arena arena;         /* Holds the struct planned of all events. */
+    struct arena request_arena; /* Memory for one request to mysql.event_run. */
+    struct map by_id;           /* Maps an event's id to its struct planned. */
+    struct deadline_heap due;   /* The due times, in wall clock time. */
+    struct list expired;        /* Expired events, which are dropped once no daemon runs them. */
+    struct list taken;          /* The claimed runs (struct sql_event). */
+    uint32_t version;           /* The dictionary version that the due times come from, or 0. */
     /* The dictionary version in which the definers of the running events were last checked. */
     uint32_t definers_version;
     /* When the scheduler was turned on. Earlier runs of recurring events are skipped. */
@@ -90,10 +91,10 @@ struct event_scheduler *event_scheduler_open(struct sql_server *server) {
     struct event_scheduler *scheduler = arena_new(&server->arena, struct event_scheduler);
     scheduler->server = server;
     arena_open(&scheduler->arena, server->source, 0);
-    arena_open(&scheduler->asking, server->source, 0);
+    arena_open(&scheduler->request_arena, server->source, 0);
     map_open(&scheduler->by_id, server->source);
     deadline_open(&scheduler->due, server->source);
-    list_open(&scheduler->over);
+    list_open(&scheduler->expired);
     list_open(&scheduler->taken);
     return scheduler;
 }
@@ -103,7 +104,7 @@ static void plan_forget(struct event_scheduler *scheduler) {
     deadline_close(&scheduler->due);
     deadline_open(&scheduler->due, scheduler->server->source);
     map_close(&scheduler->by_id);
-    list_open(&scheduler->over);
+    list_open(&scheduler->expired);
     arena_reset(&scheduler->arena);
     scheduler->version = 0;
 }
@@ -113,7 +114,7 @@ void event_scheduler_close(struct event_scheduler *scheduler) {
     deadline_close(&scheduler->due);
     map_close(&scheduler->by_id);
     arena_close(&scheduler->arena);
-    arena_close(&scheduler->asking);
+    arena_close(&scheduler->request_arena);
 }
 
 static int64_t now_s(const struct event_scheduler *scheduler) {
@@ -127,7 +128,7 @@ static void plan_at(struct event_scheduler *scheduler, struct planned *planned, 
     if (planned->due_s != EVENT_NEVER)
         deadline_arm(&scheduler->due, &planned->deadline, (uint64_t)planned->due_s * 1000000);
     else if (!planned->schedule.is_preserved)
-        list_push_last(&scheduler->over, &planned->link);
+        list_push_last(&scheduler->expired, &planned->link);
 }
 
 /* Schedules an event of a new dictionary version. An unchanged event keeps its due time from
@@ -180,7 +181,7 @@ static void plan_all(struct event_scheduler *scheduler, const struct schema *sch
     map_open(&scheduler->by_id, scheduler->server->source);
     deadline_close(&scheduler->due);
     deadline_open(&scheduler->due, scheduler->server->source);
-    list_open(&scheduler->over);
+    list_open(&scheduler->expired);
     while (schema_next_database(schema, &cursor, &database))
         plan_database(scheduler, schema, database, &before.by_id);
     map_close(&before.by_id);
@@ -218,8 +219,8 @@ static void kill_runs_without_definer(struct event_scheduler *scheduler,
     }
 }
 
-/* Brings the due times up to date with the newest dictionary, without any request (EVENT-PLAN-1).
- */
+/* Brings the due times up to date with the newest dictionary, without any request
+ * (EVENT-SCHEDULER-1). */
 static void plan_renew(struct event_scheduler *scheduler) {
     struct sql_server *server = scheduler->server;
     struct schema *schema = schema_hold(server->options.cluster);
@@ -258,25 +259,26 @@ void sql_event_close(struct sql_event *event) {
 
 /* Tries to claim the run `wanted` in mysql.event_run. If its due time is 0, only reads the last
  * run. */
-static enum status ask_runs(struct event_scheduler *scheduler, struct waiter *waiter,
-                            const struct event_run *wanted, struct event_run *last_out) {
+static enum status query_runs(struct event_scheduler *scheduler, struct waiter *waiter,
+                              const struct event_run *wanted, struct event_run *last_out) {
     struct cluster *cluster = scheduler->server->options.cluster;
     struct schema *schema = schema_hold(cluster);
-    const struct event_runs runs = {cluster, waiter, event_run_table(schema), &scheduler->asking};
+    const struct event_runs runs = {cluster, waiter, event_run_table(schema),
+                                    &scheduler->request_arena};
     enum status status = STATUS_NOT_FOUND;
     if (runs.table != NULL && wanted->due_s != 0)
-        status = event_run_take(&runs, wanted, last_out);
+        status = event_run_claim(&runs, wanted, last_out);
     else if (runs.table != NULL)
         status = event_run_last(&runs, wanted->event, last_out);
-    arena_reset(&scheduler->asking);
+    arena_reset(&scheduler->request_arena);
     schema_release(cluster, schema);
     return status;
 }
 
 /* Claims the event's due run and schedules the next one. Returns NULL if another daemon has claimed
  * the run, or if the claim failed and will be retried. */
-static struct sql_event *take(struct event_scheduler *scheduler, struct waiter *waiter,
-                              struct planned *planned) {
+static struct sql_event *claim_run(struct event_scheduler *scheduler, struct waiter *waiter,
+                                   struct planned *planned) {
     struct sql_server *server = scheduler->server;
     if (planned->token == 0) planned->token = random_u64(&server->random) | 1;
     const struct event_run wanted = {.event = planned->schedule.id,
@@ -285,14 +287,14 @@ static struct sql_event *take(struct event_scheduler *scheduler, struct waiter *
                                      .incarnation = cluster_incarnation(server->options.cluster),
                                      .token = planned->token};
     struct event_run last;
-    enum status status = ask_runs(scheduler, waiter, &wanted, &last);
+    enum status status = query_runs(scheduler, waiter, &wanted, &last);
     if (status != STATUS_OK && status != STATUS_BUSY) {
         deadline_arm(&scheduler->due, &planned->deadline, server->wall_us + RETRY_US);
         return NULL;
     }
     struct sql_event *event = status == STATUS_OK ? event_make(scheduler, planned) : NULL;
     int64_t passed_s = MAX(now_s(scheduler), status == STATUS_OK ? planned->due_s : last.due_s);
-    plan_at(scheduler, planned, passed_s + 1); /* EVENT-PLAN-2 */
+    plan_at(scheduler, planned, passed_s + 1); /* EVENT-SCHEDULER-2 */
     planned->owner = status == STATUS_OK ? wanted.incarnation : last.incarnation;
     if (event != NULL) event->runs = 1;
     bool is_last = planned->due_s == EVENT_NEVER && !planned->schedule.is_preserved;
@@ -305,8 +307,8 @@ static struct sql_event *take(struct event_scheduler *scheduler, struct waiter *
 
 /* Claims the due run if it fits in the definer's quota (EVENT-PLAN-SHARE). No session exists yet,
  * so only the definer's own privileges exempt it from the quota, and not those of its roles. */
-static struct sql_event *take_within_share(struct event_scheduler *scheduler, struct waiter *waiter,
-                                           struct planned *planned) {
+static struct sql_event *claim_within_quota(struct event_scheduler *scheduler,
+                                            struct waiter *waiter, struct planned *planned) {
     struct sql_server *server = scheduler->server;
     struct schema *schema = schema_hold(server->options.cluster);
     account_list_renew(server->accounts, schema);
@@ -328,7 +330,7 @@ static struct sql_event *take_within_share(struct event_scheduler *scheduler, st
                      server->wall_us + SHARE_RETRY_US + spread_us);
         return NULL;
     }
-    struct sql_event *event = take(scheduler, waiter, planned);
+    struct sql_event *event = claim_run(scheduler, waiter, planned);
     if (event == NULL) return NULL;
     quota_holder_open(&event->quota, &server->quotas, &planned->definer);
     quota_charge(&event->quota, QUOTA_RUNNING_EVENTS, 1);
@@ -342,15 +344,15 @@ static bool is_taken_here(const struct event_scheduler *scheduler, uint64_t id) 
 }
 
 /* Returns whether this daemon may drop an expired event, because no daemon is running it
- * (EVENT-PLAN-3). */
-static bool is_left_alone(struct event_scheduler *scheduler, struct waiter *waiter,
-                          struct planned *planned) {
+ * (EVENT-SCHEDULER-3). */
+static bool may_drop(struct event_scheduler *scheduler, struct waiter *waiter,
+                     struct planned *planned) {
     struct cluster *cluster = scheduler->server->options.cluster;
     const struct event_run question = {.event = planned->schedule.id};
     struct event_run last;
     if (is_taken_here(scheduler, planned->schedule.id)) return false;
     if (planned->owner == 0) {
-        enum status status = ask_runs(scheduler, waiter, &question, &last);
+        enum status status = query_runs(scheduler, waiter, &question, &last);
         if (status == STATUS_NOT_FOUND) return true; /* It expired without ever running. */
         if (status != STATUS_OK) return false;
         planned->owner = last.incarnation;
@@ -359,10 +361,10 @@ static bool is_left_alone(struct event_scheduler *scheduler, struct waiter *wait
            cluster_incarnation_is_over(cluster, planned->owner);
 }
 
-static struct sql_event *take_left_over(struct event_scheduler *scheduler, struct waiter *waiter) {
-    LIST_EACH(link, &scheduler->over) {
+static struct sql_event *claim_expired(struct event_scheduler *scheduler, struct waiter *waiter) {
+    LIST_EACH(link, &scheduler->expired) {
         struct planned *planned = CONTAINER_OF(link, struct planned, link);
-        if (!is_left_alone(scheduler, waiter, planned)) continue;
+        if (!may_drop(scheduler, waiter, planned)) continue;
         struct sql_event *event = event_make(scheduler, planned);
         event->is_dropped_after = 1;
         list_remove(&planned->link);
@@ -393,9 +395,9 @@ static bool check_tables(struct event_scheduler *scheduler, struct waiter *waite
     struct cluster *cluster = scheduler->server->options.cluster;
     if (scheduler->are_tables_checked || scheduler->since_s == 0) return true;
     struct schema *schema = schema_hold(cluster);
-    bool is_needed = event_tables_need_repair(schema, &scheduler->asking);
+    bool is_needed = event_tables_need_repair(schema, &scheduler->request_arena);
     schema_release(cluster, schema);
-    arena_reset(&scheduler->asking);
+    arena_reset(&scheduler->request_arena);
     if (is_needed && event_tables_make(scheduler->server, waiter, 0) != STATUS_OK) return false;
     scheduler->are_tables_checked = true;
     plan_renew(scheduler);
@@ -415,10 +417,10 @@ struct sql_event *sql_event_next(struct sql_server *server, struct waiter *waite
         }
         struct deadline *deadline = deadline_pop(&scheduler->due, server->wall_us);
         if (deadline != NULL)
-            event = take_within_share(scheduler, waiter,
-                                      CONTAINER_OF(deadline, struct planned, deadline));
+            event = claim_within_quota(scheduler, waiter,
+                                       CONTAINER_OF(deadline, struct planned, deadline));
         else
-            event = take_left_over(scheduler, waiter);
+            event = claim_expired(scheduler, waiter);
         if (event == NULL && deadline == NULL && sleep_until_due(scheduler, waiter) != STATUS_OK)
             return NULL;
     }
@@ -482,10 +484,10 @@ static enum status run_body(struct sql_event *event, const struct stored_routine
     struct session *session = event->session;
     const struct event_log log = {event, &stored->definer};
     struct value zone = value_of_string(stored->schedule.zone, COLLATION_UTF8MB4_BIN);
-    struct recorder nobody;
-    recorder_open(&nobody, &event->arena, 0);
-    nobody.sink.columns = ignore_columns;
-    statement_begin(session, &nobody.sink, stored->body, COMMAND_QUERY);
+    struct recorder discard;
+    recorder_open(&discard, &event->arena, 0);
+    discard.sink.columns = ignore_columns;
+    statement_begin(session, &discard.sink, stored->body, COMMAND_QUERY);
     enum status status = settings_put(session, VARIABLE_time_zone, &zone);
     if (status == STATUS_OK) status = routine_event_run(session, event->database, stored, bytes);
     log_outcome(&log, session->frame->diagnostics, status);
@@ -493,7 +495,7 @@ static enum status run_body(struct sql_event *event, const struct stored_routine
     return status;
 }
 
-/* Drops an expired event and its row in mysql.event_run (EVENT-PLAN-3). */
+/* Drops an expired event and its row in mysql.event_run (EVENT-SCHEDULER-3). */
 static void drop(struct sql_event *event, struct waiter *waiter) {
     struct cluster *cluster = event->scheduler->server->options.cluster;
     struct stored_routine stored;
