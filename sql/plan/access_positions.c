@@ -261,7 +261,8 @@ static enum status make_elements(struct maker *maker, uint32_t part,
             add_point(maker, part + 1);
         else if (has_key)
             status = make_part(maker, part + 1, 0);
-        maker->is_whole = MAX(maker->count, ++maker->element_count) > ACCESS_POSITIONS_MAX;
+        maker->element_count++;
+        maker->is_whole = MAX(maker->count, maker->element_count) > ACCESS_POSITIONS_MAX;
         if (status == STATUS_OK && maker->element_count % POINTS_A_TURN == 0)
             status = expr_yield(maker->context);
     }
