@@ -135,8 +135,8 @@ static struct node *node_find(const struct sim *sim, uint16_t number) {
     return NULL;
 }
 
-void *sim_machine_of(const struct sim *sim, uint16_t number) {
-    const struct node *node = node_find(sim, number);
+void *sim_machine_of(const struct sim *sim, uint16_t node_number) {
+    const struct node *node = node_find(sim, node_number);
     return node == NULL ? NULL : node->state;
 }
 
@@ -354,11 +354,11 @@ static void node_step(struct sim *sim, struct node *node, const struct event *ev
 
 /* ---- processes ---- */
 
-void sim_add_node(struct sim *sim, uint16_t number, uint32_t process,
+void sim_add_node(struct sim *sim, uint16_t node_number, uint32_t process,
                   const struct sim_machine *machine, void *context) {
     CHECK(sim->node_count < SIM_NODES_MAX && process < SIM_PROCESSES_MAX);
     struct node *node = &sim->nodes[sim->node_count++];
-    *node = (struct node){.node = number,
+    *node = (struct node){.node = node_number,
                           .process = process,
                           .machine = *machine,
                           .context = context,

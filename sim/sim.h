@@ -74,7 +74,7 @@ void sim_close(struct sim *sim);
 
 /* Adds a node to a process (numbered from 0); it is not started. `context` outlives the
  * simulation. */
-void sim_add_node(struct sim *sim, uint16_t node, uint32_t process,
+void sim_add_node(struct sim *sim, uint16_t node_number, uint32_t process,
                   const struct sim_machine *machine, void *context);
 void sim_start(struct sim *sim, uint32_t process);
 void sim_crash(struct sim *sim, uint32_t process);
@@ -107,7 +107,7 @@ struct random *sim_random(struct sim *sim);
 uint64_t sim_trace_hash(const struct sim *sim);
 const struct sim_counts *sim_counts(const struct sim *sim);
 /* The machine of a running node, NULL when it is down: for checkers. */
-void *sim_machine_of(const struct sim *sim, uint16_t node);
+void *sim_machine_of(const struct sim *sim, uint16_t node_number);
 /* Called after every step of a node that lives, and after its opening. */
 void sim_observe(struct sim *sim, sim_observer *observer, void *context);
 /* Every event is also printed to stderr. */

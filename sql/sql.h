@@ -156,13 +156,13 @@ MUST_USE enum status sql_account_find(struct sql_server *server, struct waiter *
 /* (fiber) If the account has limits, fetches its usage counters from the other SQL daemons. The
  * next three functions work with those counters. */
 void sql_account_refresh(struct sql_server *server, struct waiter *waiter,
-                         const struct sql_account *account);
+                         const struct sql_account *account_handle);
 /* Returns whether failed logins have locked the account, or one more wrong password would lock it.
  * If so, `refusal` is the error to send for a wrong password. */
 bool sql_account_denies(struct sql_server *server, const struct sql_account *account,
                         const struct sql_login *login, struct sql_refusal *refusal);
 /* Records a failed login of the account. */
-void sql_account_failed(struct sql_server *server, const struct sql_account *account);
+void sql_account_failed(struct sql_server *server, const struct sql_account *account_handle);
 /* Returns whether a limit of the account forbids the login although the client has authenticated.
  * If so, `refusal` is the error to send. */
 bool sql_account_refuses(struct sql_server *server, const struct sql_account *account,
@@ -273,7 +273,7 @@ void session_reset(struct session *session);
 
 /* (fiber) Executes the SQL text and sends one reply per statement to the sink. The text may hold
  * several statements if MULTI_STATEMENTS is on. */
-void session_query(struct session *session, struct slice text, struct result_sink *sink);
+void session_query(struct session *session, struct slice query_text, struct result_sink *sink);
 
 /* ---- prepared statements ---- */
 struct prepared_statement;
@@ -295,16 +295,16 @@ struct prepared_statement *session_prepared(struct session *session, uint32_t st
 enum cursor_kind { CURSOR_NONE, CURSOR_READ };
 /* (fiber) Executes a prepared statement. `values` has one value per parameter, with the type that
  * the client sent. With CURSOR_READ, the session keeps the rows for session_fetch. */
-void session_execute(struct session *session, struct prepared_statement *statement,
+void session_execute(struct session *session, struct prepared_statement *prepared,
                      const struct value *values, enum cursor_kind cursor, struct result_sink *sink);
 /* Sends up to `row_count` rows of the statement's open cursor to the sink. */
-void session_fetch(struct session *session, struct prepared_statement *statement,
-                   uint32_t row_count, struct result_sink *sink);
+void session_fetch(struct session *session, struct prepared_statement *prepared, uint32_t row_count,
+                   struct result_sink *sink);
 /* (fiber) Answers a command with the error of the memory limit that the connection last exceeded.
  */
 void session_refuse_for_memory(struct session *session, struct result_sink *sink);
 /* Closes the statement's cursor, for COM_STMT_RESET. */
-void session_statement_reset(struct session *session, struct prepared_statement *statement);
+void session_statement_reset(struct session *session, struct prepared_statement *prepared);
 void session_statement_close(struct session *session, uint32_t statement_id);
 
 /* (fiber) Sends the table's columns whose names match `wildcard`, for COM_FIELD_LIST. */

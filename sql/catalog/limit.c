@@ -322,12 +322,12 @@ static void refuse_locked(struct sql_refusal *refusal, const struct account *acc
 }
 
 void sql_account_refresh(struct sql_server *server, struct waiter *waiter,
-                         const struct sql_account *found) {
-    const struct account *account = account_of(server, found);
+                         const struct sql_account *account_handle) {
+    const struct account *account = account_of(server, account_handle);
     uint64_t others[USE_NUMBERS];
     if (account == NULL || limit_use(server, account) == NULL) return;
     poll_peers(server, waiter, account, others);
-    account = account_of(server, found);
+    account = account_of(server, account_handle);
     struct account_use *use = account == NULL ? NULL : limit_use(server, account);
     if (use != NULL) others_take(server, use, others);
 }
@@ -346,8 +346,8 @@ bool sql_account_denies(struct sql_server *server, const struct sql_account *fou
     return true;
 }
 
-void sql_account_failed(struct sql_server *server, const struct sql_account *found) {
-    const struct account *account = account_of(server, found);
+void sql_account_failed(struct sql_server *server, const struct sql_account *account_handle) {
+    const struct account *account = account_of(server, account_handle);
     struct account_use *use = account != NULL ? limit_use(server, account) : NULL;
     if (use == NULL || days_locked(server, account, use) != 0) return;
     use->failures++;

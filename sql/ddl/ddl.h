@@ -95,7 +95,7 @@ void ddl_table_open(struct ddl_table *table, struct session *session, struct sli
                     struct slice name);
 /* From a definition that exists; without the hidden row id. */
 void ddl_table_of(struct ddl_table *table, struct session *session,
-                  const struct table_definition *definition);
+                  const struct table_definition *stored);
 /* Checks what only the whole shows, sorts the keys as MySQL does, adds the row id. */
 MUST_USE enum status ddl_table_finish(struct ddl_table *table,
                                       struct table_definition **definition_out);

@@ -15,7 +15,6 @@
 #include "sql/function/function.h"
 
 #define TURN_OPERATORS_MAX (1u << 18) /* most expression nodes evaluated between two yields */
-#define YIELD_US           1000
 #define HELD_BYTES_MAX     (1u << 20) /* of rows held back while the statement may restart */
 
 /* ---- operators ---- */
@@ -141,7 +140,6 @@ enum status exec_yield_slow(struct execution *execution) {
     if (waiter_wait(waiter, WAIT_YIELD) == WAIT_CANCELLED) {
         return exec_report_failure(execution, STATUS_CANCELLED);
     }
-    execution->paused_us = waiter->now_us;
     return STATUS_OK;
 }
 
@@ -421,7 +419,6 @@ enum status execution_open(struct execution *execution, struct exec_context *con
                                     .holds = &execution->own_holds,
                                     .stack_floor = stack_floor(context->waiter),
                                     .since_yield = turn_start(plan),
-                                    .paused_us = context->waiter->now_us,
                                     .found_rows = UINT64_MAX};
     execution->slots =
         arena_alloc_zeroed(context->arena, (plan->slot_count + 1) * sizeof(struct value));

@@ -29,7 +29,6 @@ struct execution {
     /* Indexed by plan_node.number: prefetched rows that a scan returns instead of sending a request
      * (exec/gather.c). NULL if the plan has no such scan. */
     const struct scan_batch **gathered;
-    uint64_t paused_us;     /* when the fiber was last resumed */
     struct holds *holds;    /* the holds on the current eval->arena */
     struct holds own_holds; /* the holds on the execution's first arena of temporary values */
     uintptr_t stack_floor;

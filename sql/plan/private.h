@@ -563,7 +563,7 @@ enum path_order plan_path_order(const struct access_path *path, uint32_t column,
 
 /* Passes Bloom filters of a hash join's keys to the scans of its outer side
  * (sql/plan/bloom_filter.c). */
-void plan_push_bloom_filters(struct planner *planner, struct plan_node *join);
+void plan_push_bloom_filters(struct planner *planner, struct plan_node *node);
 
 /* ---- plan/push.c ---- */
 

@@ -233,12 +233,12 @@ static enum status run_next(struct session *session, struct slice text, size_t *
     return statement_dispatch(session, result.statement);
 }
 
-void session_query(struct session *session, struct slice original, struct result_sink *sink) {
+void session_query(struct session *session, struct slice query_text, struct result_sink *sink) {
     size_t offset = 0;
-    while (original.size > 0 && original.data[original.size - 1] == 0) original.size--;
+    while (query_text.size > 0 && query_text.data[query_text.size - 1] == 0) query_text.size--;
     do {
-        statement_begin(session, sink, original, COMMAND_QUERY);
-        struct slice text = statement_in_utf8(session, original);
+        statement_begin(session, sink, query_text, COMMAND_QUERY);
+        struct slice text = statement_in_utf8(session, query_text);
         enum status status = statement_admit(session);
         bool is_done = status != STATUS_OK || (offset == 0 && !session->must_change_password &&
                                                query_run_text(session, text, &status));

@@ -154,10 +154,10 @@ MUST_USE enum status redo_reader_open(struct redo *redo, uint16_t shard, uint64_
 void redo_reader_close(struct redo *redo, uint32_t reader);
 /* Returns how many bytes of log lie between the reader and the end, or UINT64_MAX if the reader can
  * no longer continue. */
-uint64_t redo_reader_distance(const struct redo *redo, uint32_t reader);
+uint64_t redo_reader_distance(const struct redo *redo, uint32_t reader_index);
 /* Starts reading about REDO_READ_BYTES of the log. Fetch the result with redo_reader_take before
  * calling this again. */
-void redo_reader_next(struct redo *redo, uint32_t reader, struct effects *out);
+void redo_reader_next(struct redo *redo, uint32_t reader_index, struct effects *out);
 
 /* The result of one redo_reader_next. */
 struct redo_piece {

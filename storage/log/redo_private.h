@@ -122,7 +122,7 @@ struct slice redo_space_take(struct redo_segment *segment, uint64_t offset, uint
 /* Returns the LSN at which this shard's replay would begin for a checkpoint that starts now. */
 uint64_t redo_slot_replay_lsn(const struct redo *redo, const struct redo_slot *slot);
 /* Handles the completion of a reader's disk read. */
-void redo_reader_on_read(struct redo *redo, uint32_t reader, const struct disk_done *done,
+void redo_reader_on_read(struct redo *redo, uint32_t reader_index, const struct disk_done *done,
                          struct effects *out);
 /* Returns the lowest LSN that a reader needs, or UINT64_MAX if there is no reader. Marks the
  * readers that lag by more than held_bytes as lost. */

@@ -41,9 +41,9 @@ void redo_reader_close(struct redo *redo, uint32_t reader) {
     redo->readers[reader].is_piece_ready = false;
 }
 
-uint64_t redo_reader_distance(const struct redo *redo, uint32_t index) {
-    CHECK(index < REDO_READERS_MAX);
-    const struct redo_reader *reader = &redo->readers[index];
+uint64_t redo_reader_distance(const struct redo *redo, uint32_t reader_index) {
+    CHECK(reader_index < REDO_READERS_MAX);
+    const struct redo_reader *reader = &redo->readers[reader_index];
     CHECK(reader->is_open && reader->lsn <= redo->append_lsn);
     return reader->is_lost ? UINT64_MAX : redo->append_lsn - reader->lsn;
 }
@@ -95,9 +95,9 @@ static uint64_t reader_limit(const struct redo *redo, struct redo_reader *reader
     return reader->lsn < limit ? limit : 0;
 }
 
-void redo_reader_next(struct redo *redo, uint32_t index, struct effects *out) {
-    CHECK(index < REDO_READERS_MAX);
-    struct redo_reader *reader = &redo->readers[index];
+void redo_reader_next(struct redo *redo, uint32_t reader_index, struct effects *out) {
+    CHECK(reader_index < REDO_READERS_MAX);
+    struct redo_reader *reader = &redo->readers[reader_index];
     CHECK(reader->is_open && !reader->is_reading && !reader->is_piece_ready);
     reader->piece = (struct redo_piece){.shard = 0};
     uint64_t limit = reader->is_lost ? 0 : reader_limit(redo, reader);
@@ -108,7 +108,7 @@ void redo_reader_next(struct redo *redo, uint32_t index, struct effects *out) {
     const struct redo_segment *segment = redo_map_segment(&redo->map, reader->lsn);
     uint64_t size = MIN(MAX(reader->bytes_wanted, REDO_READ_BYTES), limit - reader->lsn);
     struct disk_op op = {.kind = DISK_READ,
-                         .tag = redo_tag(REDO_TAG_READ, index),
+                         .tag = redo_tag(REDO_TAG_READ, reader_index),
                          .file = redo_file(segment->file_number),
                          .offset = reader->lsn - segment->number * redo->map.segment_bytes,
                          .size = size};
@@ -164,10 +164,10 @@ static enum status reader_parse(struct redo *redo, struct redo_reader *reader, s
     return STATUS_OK;
 }
 
-void redo_reader_on_read(struct redo *redo, uint32_t index, const struct disk_done *done,
+void redo_reader_on_read(struct redo *redo, uint32_t reader_index, const struct disk_done *done,
                          struct effects *out) {
-    CHECK(index < REDO_READERS_MAX);
-    struct redo_reader *reader = &redo->readers[index];
+    CHECK(reader_index < REDO_READERS_MAX);
+    struct redo_reader *reader = &redo->readers[reader_index];
     CHECK(reader->is_reading);
     reader->is_reading = false;
     if (!reader->is_open) return; /* the reader was closed during the read */

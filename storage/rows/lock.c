@@ -479,8 +479,8 @@ void lock_release_vacated(struct lock_table *table, struct lock_name name, uint3
     if (!holding->is_inline) lock_advance(table, lock);
 }
 
-void lock_enter_round(struct lock_table *table, uint32_t number, uint32_t lock_round) {
-    struct lock_owner *owner = owner_at(table, number);
+void lock_enter_round(struct lock_table *table, uint32_t owner_number, uint32_t lock_round) {
+    struct lock_owner *owner = owner_at(table, owner_number);
     if (owner->lock_round == lock_round) return;
     owner->lock_round = lock_round;
     owner->final_count = owner->count;
@@ -546,8 +546,8 @@ bool lock_release_all(struct lock_table *table, uint32_t number, uint32_t budget
 
 /* ---- counts ---- */
 
-uint64_t lock_count_of(const struct lock_table *table, uint32_t number) {
-    const struct lock_owner *owner = owner_at(table, number);
+uint64_t lock_count_of(const struct lock_table *table, uint32_t owner_number) {
+    const struct lock_owner *owner = owner_at(table, owner_number);
     CHECK((owner->count == 0) == (owner->first == MEMORY_NONE));
     return owner->count + owner->range_count + (owner->waiting != MEMORY_NONE ? 1u : 0u);
 }

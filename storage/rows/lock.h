@@ -124,7 +124,7 @@ void lock_release_unclaimed(struct lock_table *table, struct lock_name name, uin
 void lock_release_vacated(struct lock_table *table, struct lock_name name, uint32_t owner);
 /* Makes the locks of the owner's earlier rounds final. The locks that it takes from now on are
  * tentative, unless lock_round is 0. */
-void lock_enter_round(struct lock_table *table, uint32_t owner, uint32_t lock_round);
+void lock_enter_round(struct lock_table *table, uint32_t owner_number, uint32_t lock_round);
 /* Releases the tentative locks and ranges of `lock_round`, at most *budget_io of them, and
  * subtracts their number from the budget. Returns false if some are left. It must then be called
  * again before any other request of the owner. */
@@ -148,7 +148,7 @@ uint64_t lock_deadline_next(const struct lock_table *table);
 bool lock_expire_next(struct lock_table *table, uint64_t now_us, struct lock_ended *expired_out);
 
 /* Returns the number of locks and ranges that the owner holds or waits for. */
-uint64_t lock_count_of(const struct lock_table *table, uint32_t owner);
+uint64_t lock_count_of(const struct lock_table *table, uint32_t owner_number);
 /* Returns the number of locks that have a holder or a waiter. */
 uint64_t lock_count(const struct lock_table *table);
 uint32_t lock_wait_count(const struct lock_table *table);
@@ -156,9 +156,9 @@ uint32_t lock_wait_count(const struct lock_table *table);
 /* ---- deadlocks (X10) ---- */
 
 #define LOCK_NO_VICTIM UINT32_MAX
-/* Searches the wait-for graph for a cycle through `owner`, which must be waiting. Returns the
+/* Searches the wait-for graph for a cycle through `requester`, which must be waiting. Returns the
  * victim whose wait must be ended, or LOCK_NO_VICTIM. Other cycles may remain after that. */
-uint32_t lock_find_victim(struct lock_table *table, uint32_t owner);
+uint32_t lock_find_victim(struct lock_table *table, uint32_t requester);
 /* Returns how many holders lock_find_victim has visited since the table was opened. */
 uint64_t lock_visit_count(const struct lock_table *table);
 

@@ -203,6 +203,6 @@ bool range_retract(struct lock_table *table, uint32_t owner, uint32_t *budget);
 bool range_is_gate_of(const struct lock_table *table, uint32_t owner, struct lock_name name);
 /* Wakes the transactions that wait for the owner's ranges, so that they check again after some
  * ranges were released. It replaces the owner's gate lock with a new one. */
-void range_reopen_gate(struct lock_table *table, uint32_t owner);
+void range_reopen_gate(struct lock_table *table, uint32_t owner_number);
 
 #endif

@@ -235,17 +235,17 @@ bool range_is_gate_of(const struct lock_table *table, uint32_t number, struct lo
     return lock_is_gate(&name) && gate != 0 && name.key_hash == gate_name(gate).key_hash;
 }
 
-void range_reopen_gate(struct lock_table *table, uint32_t number) {
-    struct lock_owner *owner = owner_at(table, number);
+void range_reopen_gate(struct lock_table *table, uint32_t owner_number) {
+    struct lock_owner *owner = owner_at(table, owner_number);
     const uint64_t old = owner->gate;
     if (old == 0) return;
     owner->gate = 0;
-    const struct range_request wanted = {.owner = number, .need = MEMORY_APPLY};
+    const struct range_request wanted = {.owner = owner_number, .need = MEMORY_APPLY};
     if (owner->range_count > 0 && gate_take(table, &wanted) != STATUS_OK) {
         owner->gate = old; /* without memory the writers go on waiting, which is safe */
         return;
     }
-    enum status status = lock_release_one(table, gate_name(old), number);
+    enum status status = lock_release_one(table, gate_name(old), owner_number);
     CHECK(status == STATUS_OK);
 }
 
