@@ -12,3 +12,6 @@ endforeach
 # This linter reads the static libraries, which are built with the programs.
 test('symbols', python, args: [files('symbols.py'), meson.project_build_root()],
     depends: server_executables, suite: 'lint', priority: 100, workdir: source_root, timeout: 300)
+
+test('clang-tidy', python, args: [files('clang_tidy.py'), meson.project_build_root()],
+    depends: server_executables, suite: ['lint', 'extended'], priority: 100, workdir: source_root, timeout: 600)
