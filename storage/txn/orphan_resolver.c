@@ -294,11 +294,14 @@ static struct verdict verdict_of_transaction(const struct shard *shard,
                                              const struct shard_txn *txn) {
     struct verdict verdict = {.state = OUTCOME_ACTIVE};
     switch ((enum transaction_state)txn->machine.state) {
-    case TXN_FLOOR: /* PARTICIPANT-COMMIT-2 */
+    case TXN_AWAIT_TIMESTAMP:
+    case TXN_AWAIT_LOG_SPACE:
+    case TXN_AWAIT_NEXT_TURN:
+    case TXN_AWAIT_BACKUPS: /* PARTICIPANT-COMMIT-2 */
         verdict.must_wait = txn->chain_first != 0;
         return verdict;
     case TXN_ACTIVE:
-    case TXN_PROVING: return verdict;
+    case TXN_AWAIT_LEADER_CHECK: return verdict;
     case TXN_COMMITTING:
     case TXN_PREPARING:
     case TXN_COMPLETING: verdict.must_wait = true; return verdict;

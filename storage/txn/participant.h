@@ -37,15 +37,20 @@
 struct orphan;
 struct chain;
 
+/* The order matters: a state from TXN_COMMITTING on can no longer be aborted by this shard alone.
+ * docs/internals/life-of-a-commit.md describes each wait, its bound, and how to observe it. */
 enum transaction_state {
-    TXN_ACTIVE,
-    TXN_FLOOR,      /* commit or prepare asked for: waits for a fresh C (T4), for room in the log */
-    TXN_PROVING,    /* wrote nowhere: its commit waits for a confirm round (X6) */
-    TXN_COMMITTING, /* commit record appended */
-    TXN_PREPARING,  /* prepare record appended */
-    TXN_PREPARED,   /* prepare record confirmed; on a backup: applied */
-    TXN_COMPLETING, /* outcome record appended */
-    TXN_STAMPING,   /* decided: versions are being stamped or removed, then locks released */
+    TXN_ACTIVE,             /* runs requests; no COMMIT or PREPARE has been accepted */
+    TXN_AWAIT_TIMESTAMP,    /* waits for a value of the system shard's snapshot counter (T4) */
+    TXN_AWAIT_LOG_SPACE,    /* waits because the redo buffer is full */
+    TXN_AWAIT_NEXT_TURN,    /* is long, and yields between two of its PART records */
+    TXN_AWAIT_BACKUPS,      /* is long, and has logged too far ahead of the replicas */
+    TXN_AWAIT_LEADER_CHECK, /* wrote nothing, so its commit needs only a leader check (X6) */
+    TXN_COMMITTING,         /* waits until the replicas have confirmed its COMMIT record */
+    TXN_PREPARING,          /* waits until the replicas have confirmed its PREPARE record */
+    TXN_PREPARED,           /* has a confirmed PREPARE record, and waits for the outcome */
+    TXN_COMPLETING,         /* waits until the replicas have confirmed its COMPLETE record */
+    TXN_STAMPING,           /* is decided; timestamps or removes its versions, then unlocks */
 };
 
 struct txn_statement {

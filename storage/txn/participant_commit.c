@@ -199,8 +199,9 @@ static enum log_waiter_kind txn_append(struct shard *shard, struct shard_txn *tx
 }
 
 /* PARTICIPANT-COMMIT-1 */
-static void txn_wait_for_room(struct shard *shard, struct shard_txn *txn) {
-    if (txn->machine.state == TXN_ACTIVE) machine_move(&txn->machine, TXN_FLOOR);
+static void txn_wait_for_log(struct shard *shard, struct shard_txn *txn,
+                             enum transaction_state wait) {
+    if (txn->machine.state != wait) machine_move(&txn->machine, (uint8_t)wait);
     CHECK(!list_holds(&txn->work_link));
     list_push_last(&shard->participants->log_room, &txn->work_link);
 }
@@ -214,8 +215,12 @@ static bool txn_is_ahead(const struct shard *shard, const struct shard_txn *txn)
 /* The floor is there: timestamp and record. */
 static void txn_log(struct shard *shard, struct shard_txn *txn, struct effects *out) {
     CHECK(txn->slot != WRITER_NONE && txn->suspended == NULL);
-    if (shard->log.fed < shard->log.appended || txn_is_ahead(shard, txn)) {
-        txn_wait_for_room(shard, txn);
+    if (shard->log.fed < shard->log.appended) {
+        txn_wait_for_log(shard, txn, TXN_AWAIT_LOG_SPACE);
+        return;
+    }
+    if (txn_is_ahead(shard, txn)) {
+        txn_wait_for_log(shard, txn, TXN_AWAIT_BACKUPS);
         return;
     }
     struct part_ops ops = part_ops_open(shard, out->arena);
@@ -228,7 +233,7 @@ static void txn_log(struct shard *shard, struct shard_txn *txn, struct effects *
     struct record_part part = {.op_count = ops.count, .ops = buffer_slice(&ops.ops)};
     if (status == STATUS_END) { /* PARTICIPANT-COMMIT-2 */
         txn_append_part(shard, txn, part, out);
-        txn_wait_for_room(shard, txn);
+        txn_wait_for_log(shard, txn, TXN_AWAIT_NEXT_TURN);
         store_want_turn_end(shard->store);
         return;
     }
@@ -250,7 +255,7 @@ void participant_log_waiting(struct shard *shard, struct effects *out) {
     const struct list_link *last = list_last(waiting), *link = NULL;
     while (link != last && shard->log.fed == shard->log.appended) {
         struct shard_txn *txn = CONTAINER_OF(list_pop_first(waiting), struct shard_txn, work_link);
-        CHECK(txn->machine.state == TXN_FLOOR);
+        CHECK(txn->machine.state != TXN_AWAIT_TIMESTAMP && txn_awaits_append(txn));
         link = &txn->work_link;
         txn_log(shard, txn, out);
     }
@@ -276,7 +281,7 @@ static void txn_log_with_floor(struct shard *shard, struct shard_txn *txn, struc
     } else if (is_skipped || !txn_must_fetch_floor(shard, txn)) {
         txn_log(shard, txn, out);
     } else {
-        machine_move(&txn->machine, TXN_FLOOR);
+        machine_move(&txn->machine, TXN_AWAIT_TIMESTAMP);
         list_push_last(&shard->participants->floor_next, &txn->work_link);
         store_want_turn_end(shard->store);
     }
@@ -289,7 +294,7 @@ void participant_on_floor(struct shard *shard, const struct message *message, st
     participants->floor_asked_us = 0;
     LIST_EACH(link, &participants->floor_asked) {
         struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, work_link);
-        CHECK(txn->machine.state == TXN_FLOOR);
+        CHECK(txn->machine.state == TXN_AWAIT_TIMESTAMP);
         list_remove(&txn->work_link);
         txn->floor = MAX(txn->floor, message->fenced.counter);
         txn_log(shard, txn, out);
@@ -300,7 +305,7 @@ void participant_on_floor(struct shard *shard, const struct message *message, st
 /* ---- requests ---- */
 
 static void txn_on_proven(struct shard *shard, struct shard_txn *txn, struct effects *out) {
-    CHECK(txn->machine.state == TXN_PROVING);
+    CHECK(txn->machine.state == TXN_AWAIT_LEADER_CHECK);
     txn_reply(shard, txn, STATUS_OK, out);
     txn_note_outcome(shard, txn, OUTCOME_KIND_ENDED, 0);
     writer_decide_abort(shard->writers, txn->slot); /* nothing to stamp */
@@ -310,7 +315,7 @@ static void txn_on_proven(struct shard *shard, struct shard_txn *txn, struct eff
 /* Wrote nowhere in this shard and in no other: that term and locks hold needs proof (X6). */
 static void txn_prove(struct shard *shard, struct shard_txn *txn, struct effects *out) {
     CHECK(writer_at(shard->writers, txn->slot)->write_count == 0);
-    machine_move(&txn->machine, TXN_PROVING);
+    machine_move(&txn->machine, TXN_AWAIT_LEADER_CHECK);
     if (leader_check_is_trivial(shard))
         txn_on_proven(shard, txn, out);
     else

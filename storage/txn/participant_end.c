@@ -127,8 +127,8 @@ static void txn_refuse_requests(struct shard *shard, struct shard_txn *txn, enum
 
 void participant_end(struct shard *shard, struct shard_txn *txn, enum status status,
                      struct effects *out) {
-    CHECK(txn->machine.state == TXN_ACTIVE || txn->machine.state == TXN_FLOOR ||
-          txn->machine.state == TXN_PROVING);
+    CHECK(txn->machine.state == TXN_ACTIVE || txn_awaits_append(txn) ||
+          txn->machine.state == TXN_AWAIT_LEADER_CHECK);
     txn_refuse_requests(shard, txn, status, out);
     if (list_holds(&txn->work_link)) list_remove(&txn->work_link);
     if (list_holds(&txn->leader_check.link)) list_remove(&txn->leader_check.link);
@@ -159,7 +159,7 @@ struct run_end participant_on_abort(struct run *run) {
         if (!outcome_is_over(&run->shard->outcomes, id) && id.txn_number != 0 &&
             outcome_find(&run->shard->outcomes, id) == NULL)
             status = outcome_put(&run->shard->outcomes, &ended);
-    } else if (txn->machine.state == TXN_ACTIVE || txn->machine.state == TXN_FLOOR) {
+    } else if (txn->machine.state == TXN_ACTIVE || txn_awaits_append(txn)) {
         participant_end(run->shard, txn, STATUS_ABORTED, run->out);
     } else {
         status = STATUS_WRONG_ORDER; /* once prepared, only the outcome ends it (X7) */

@@ -333,8 +333,8 @@ void participant_on_daemon_gone(struct shard *shard, uint32_t incarnation, struc
         struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
         if (txn->id.incarnation != incarnation) continue;
         txn->is_daemon_gone = true;
-        if (txn->machine.state == TXN_ACTIVE || txn->machine.state == TXN_FLOOR ||
-            txn->machine.state == TXN_PROVING) {
+        if (txn->machine.state == TXN_ACTIVE || txn_awaits_append(txn) ||
+            txn->machine.state == TXN_AWAIT_LEADER_CHECK) {
             txn->reply_kind = 0;
             participant_end(shard, txn, STATUS_ABORTED, out);
         } else if (txn->machine.state == TXN_PREPARED && shard->role.state >= SHARD_FENCING) {

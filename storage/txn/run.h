@@ -44,6 +44,11 @@ static inline struct run_end run_done(void) { return (struct run_end){RUN_DONE, 
 /* Above all that was served here (T3): for the step that appends the record (T7). */
 uint64_t txn_draw_timestamp(struct shard *shard, const struct shard_txn *txn);
 
+/* Returns whether a COMMIT or PREPARE was accepted, but its record is not appended yet. */
+static inline bool txn_awaits_append(const struct shard_txn *txn) {
+    return txn->machine.state >= TXN_AWAIT_TIMESTAMP && txn->machine.state <= TXN_AWAIT_BACKUPS;
+}
+
 struct run_end participant_read(struct run *run);
 struct run_end participant_write(struct run *run);
 struct run_end participant_change(struct run *run);

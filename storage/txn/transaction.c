@@ -17,11 +17,21 @@
 #include "base/grow.h"
 #include "base/hash.h"
 
+#define TO_APPENDED_OR_ENDED (TO(TXN_COMMITTING) | TO(TXN_PREPARING) | TO(TXN_STAMPING))
+
 static const struct machine_state states[] = {
-    [TXN_ACTIVE] = {"active", TO(TXN_FLOOR) | TO(TXN_PROVING) | TO(TXN_COMMITTING) |
-                                  TO(TXN_PREPARING) | TO(TXN_PREPARED) | TO(TXN_STAMPING)},
-    [TXN_FLOOR] = {"floor", TO(TXN_COMMITTING) | TO(TXN_PREPARING) | TO(TXN_STAMPING)},
-    [TXN_PROVING] = {"proving", TO(TXN_STAMPING)},
+    [TXN_ACTIVE] = {"active", TO(TXN_AWAIT_TIMESTAMP) | TO(TXN_AWAIT_LOG_SPACE) |
+                                  TO(TXN_AWAIT_NEXT_TURN) | TO(TXN_AWAIT_LEADER_CHECK) |
+                                  TO(TXN_PREPARED) | TO_APPENDED_OR_ENDED},
+    [TXN_AWAIT_TIMESTAMP] = {"await_timestamp", TO(TXN_AWAIT_LOG_SPACE) | TO(TXN_AWAIT_NEXT_TURN) |
+                                                    TO_APPENDED_OR_ENDED},
+    [TXN_AWAIT_LOG_SPACE] = {"await_log_space", TO(TXN_AWAIT_NEXT_TURN) | TO(TXN_AWAIT_BACKUPS) |
+                                                    TO_APPENDED_OR_ENDED},
+    [TXN_AWAIT_NEXT_TURN] = {"await_next_turn", TO(TXN_AWAIT_LOG_SPACE) | TO(TXN_AWAIT_BACKUPS) |
+                                                    TO_APPENDED_OR_ENDED},
+    [TXN_AWAIT_BACKUPS] = {"await_backups", TO(TXN_AWAIT_LOG_SPACE) | TO(TXN_AWAIT_NEXT_TURN) |
+                                                TO_APPENDED_OR_ENDED},
+    [TXN_AWAIT_LEADER_CHECK] = {"await_leader_check", TO(TXN_STAMPING)},
     [TXN_COMMITTING] = {"committing", TO(TXN_STAMPING)},
     [TXN_PREPARING] = {"preparing", TO(TXN_PREPARED) | TO(TXN_STAMPING)},
     [TXN_PREPARED] = {"prepared", TO(TXN_COMPLETING) | TO(TXN_STAMPING)},
