@@ -1,15 +1,17 @@
-/* backup_read.c: when do a backup's rows have all that a read must see? See backup_read.h.
+/* backup_read.c: batches the reads on a backup, and decides when its rows are recent enough for
+ * them.
  *
- *   reads:  arrived --READ_INDEX--> batch --covered--> ready --> answered      any --> refused
- *   batch:  NONE -> ASKED -> APPLYING -> NONE                             one at a time
+ *     reads:  arrived --request a read index--> batch --reached--> ready --> answered
+ *     batch:  NONE -> ASKED -> APPLYING -> NONE        (one batch at a time)
  *
- *   (BACKUP-READ-1) A batch is covered when the log is applied up to where the primary's ended
- *       after its reads arrived, and every prepare up to there is decided. A backup has prepares
- *       as bytes alone, so a reader would not notice one in its way (T7).
- *   (BACKUP-READ-2) From then on nothing is committed at or below the batch's largest snapshot
- *       (T2), so further reads up to that one need no message.
- *   (BACKUP-READ-3) A newest read needs rows of one moment (T8): no record half applied, and no
- *       undecided prepare, unless it reads a single key. Else it is to come again with a snapshot.
+ *   (BACKUP-READ-1) A batch may run when the log is applied up to its read index, and every PREPARE
+ *       up to there is decided. A backup keeps a prepared transaction only as a log record, so a
+ *       reader would not notice its rows (T7).
+ *   (BACKUP-READ-2) After that, nothing more commits at or below the batch's largest snapshot (T2).
+ *       Later reads up to that snapshot therefore need no message.
+ *   (BACKUP-READ-3) A read of the newest versions needs consistent rows (T8). No record may be
+ *       partly applied, and no PREPARE may be undecided unless the read has a single key. Otherwise
+ *       the read is refused with TOO_LARGE, and the SQL daemon repeats it with a snapshot.
  */
 #include "storage/txn/backup_read.h"
 
@@ -17,8 +19,8 @@
 #include "storage/txn/run.h"
 #include "wire/pack.h"
 
-#define PATIENCE_US 100000 /* with a batch, and with a prepare */
-#define READS_MAX   4096   /* that wait */
+#define PATIENCE_US 100000 /* the longest wait for a read index or for a prepared transaction */
+#define READS_MAX   4096   /* limit of waiting reads */
 #define STEP_READS  64
 
 enum { NONE, ASKED, APPLYING };
@@ -32,10 +34,10 @@ static const struct machine_state states[] = {
 struct backup_reads {
     struct request_queue queue;
     struct list arrived, batch;
-    struct machine machine; /* of the batch */
-    uint32_t term;          /* that it was asked in */
+    struct machine machine; /* the state of the current batch */
+    uint32_t term;          /* the term in which the read index was requested */
     uint64_t request_id, asked_us, snapshot, position;
-    uint64_t snapshot_covered; /* BACKUP-READ-2 */
+    uint64_t snapshot_covered; /* reads up to this snapshot need no read index (BACKUP-READ-2) */
     uint64_t count;
 };
 
@@ -60,7 +62,7 @@ static bool backup_serves(const struct shard *shard, uint32_t term) {
            backup_is_whole(shard) && participant_has_left(shard);
 }
 
-/* The oldest undecided prepare up to that position; NULL: none. */
+/* Returns the oldest undecided transaction that was prepared at or before `position`, or NULL. */
 static const struct shard_txn *undecided_up_to(const struct shard *shard, uint64_t position) {
     if (store_has_fault(shard->store, FAULT_PASS_PREPARES)) return NULL;
     LIST_EACH(link, &shard->participants->transactions) {
@@ -77,7 +79,8 @@ static bool read_is_of_one_key(const struct read *read) {
            unpack_point(&points, &key) && reader_left(&points) == 0;
 }
 
-/* BACKUP-READ-3 */
+/* Returns whether the rows are consistent enough for this read of the newest versions
+ * (BACKUP-READ-3). */
 static bool rows_are_of_one_moment(const struct shard *shard, const struct read *read) {
     return shard->log.applied >= MAX(shard->log.confirmed, shard->log.reach) &&
            (undecided_up_to(shard, UINT64_MAX) == NULL || read_is_of_one_key(read));
@@ -91,12 +94,13 @@ static void read_run(struct shard *shard, const struct message *message, struct 
         shard_refuse(shard, message, STATUS_TOO_LARGE, out);
     } else {
         struct run_end end = participant_read(&run);
-        CHECK(end.result == RUN_DONE); /* no version is pending here */
+        CHECK(end.result == RUN_DONE); /* a backup has no pending versions to wait for */
         shard->backup_reads->count++;
     }
 }
 
-/* BACKUP-READ-2. A change of the table has no timestamp: its reader names it. */
+/* Returns whether the read needs no new read index (BACKUP-READ-2). Schema changes have no
+ * timestamp, so the backup must also have the schema version that the read names. */
 static bool read_is_covered(struct shard *shard, const struct message *message) {
     const struct read *read = &message->read;
     if (store_has_fault(shard->store, FAULT_READ_UNCOVERED)) return true;
@@ -105,7 +109,8 @@ static bool read_is_covered(struct shard *shard, const struct message *message) 
     return table != NULL && table->version >= message->header.schema_version;
 }
 
-/* False: it would wait in vain, or too many do. */
+/* Queues the read for the next read index. Returns false if the queue is full, or if a prepared
+ * transaction has been undecided for so long that the read would probably time out. */
 static bool read_wait(struct shard *shard, const struct message *message) {
     struct backup_reads *reads = shard->backup_reads;
     const struct shard_txn *oldest = undecided_up_to(shard, UINT64_MAX);
@@ -181,7 +186,7 @@ void backup_read_on_applied(struct shard *shard) {
     if (shard->backup_reads->machine.state == APPLYING) store_want_turn_end(shard->store);
 }
 
-/* BACKUP-READ-1 */
+/* Returns whether the backup has reached the batch's read index (BACKUP-READ-1). */
 static bool batch_is_covered(const struct shard *shard) {
     const struct backup_reads *reads = shard->backup_reads;
     return reads->machine.state == APPLYING && shard->log.applied >= reads->position &&
@@ -203,7 +208,8 @@ static void batch_settle(struct shard *shard, struct effects *out) {
     }
 }
 
-/* As a primary's: none begins when half of the step's work is done. */
+/* Runs ready reads. As on a primary, no read starts once half of the step's work budget is spent.
+ */
 static void reads_run_ready(struct shard *shard, struct effects *out) {
     struct request_queue *queue = &shard->backup_reads->queue;
     uint32_t half = shard->store->step_rows / 2;

@@ -1,11 +1,13 @@
-/* storage/txn/backup_read.h: plain reads that a listed backup answers for a hot primary (T11).
+/* storage/txn/backup_read.h: follower reads. An in-sync backup serves non-locking reads to relieve
+ * a busy primary (T11).
  *
- *   READ --> backup --READ_INDEX: largest snapshot--> primary: raises M
- *                   <--READ_INDEX_REPLY: end of its log--
- *            applies up to there, sees those prepares decided, reads
+ *     READ --> backup --COVER: the largest snapshot--> primary raises its max read timestamp
+ *                     <--COVERED: the end of its log--
+ *              the backup applies the log up to there, awaits the outcomes of prepares, and reads
  *
- * As Raft's read index (Ongaro, "Consensus: bridging theory and practice", 6.4), with snapshots.
- * Whatever a backup cannot answer soon it refuses, and the reader asks the primary.
+ * This is Raft's read index (Ongaro, "Consensus: Bridging Theory and Practice", 2014, section 6.4),
+ * extended to snapshots. A backup refuses a read that it cannot answer soon, and the SQL daemon
+ * then sends the read to the primary.
  */
 #ifndef STORAGE_TXN_BACKUP_READ_H
 #define STORAGE_TXN_BACKUP_READ_H
@@ -15,18 +17,19 @@
 
 struct backup_reads *backup_reads_open(struct shard *shard);
 void backup_reads_close(struct backup_reads *reads);
-/* How many were run here. */
+/* Returns how many reads this replica has served as a backup. */
 uint64_t backup_read_count(const struct shard *shard);
 
-/* A READ with READ_AT_BACKUP, in any role. */
+/* Serves, queues or refuses a READ with the flag READ_AT_BACKUP. The replica may be in any role. */
 void backup_read_on_request(struct shard *shard, const struct message *message,
                             struct effects *out);
-/* On the primary. */
+/* On the primary, answers a backup's request for a read index. */
 void backup_read_on_cover(struct shard *shard, const struct message *message, struct effects *out);
 void backup_read_on_covered(struct shard *shard, const struct message *message);
-/* More of the log is in the rows. */
+/* Schedules the waiting reads for another check, because more of the log is applied. */
 void backup_read_on_applied(struct shard *shard);
-/* At the turn's end, and at the deadline: asks, answers and refuses what is due. */
+/* Requests a read index for new reads, runs those that are ready, and refuses those that waited too
+ * long. It runs at the end of a turn and at the deadline. */
 void backup_read_work(struct shard *shard, struct effects *out);
 uint64_t backup_read_deadline(const struct shard *shard);
 

@@ -1,9 +1,10 @@
-/* branch.c: how does a transaction stay prepared until its manager has decided?
+/* branch.c: keeps an XA branch prepared until its transaction manager decides. The invariants are
+ * in branch.h.
  *
- * It is prepared like every other. What is different: nobody finishes it as an orphan once it is
- * whole, and one shard, its first participant, decides: its COMPLETE record is the decision, the
- * others are told and ask until they know. So two who decide at once get one answer, and a manager
- * needs to reach nobody but that shard. See branch.h.
+ * A branch is prepared like any multi-shard transaction, but the participants never commit it by
+ * themselves. The COMPLETE record of its first shard is the decision, and the other participants
+ * keep asking that shard until they know it. Two concurrent decisions therefore get the same
+ * result, and the manager needs to reach only one shard.
  */
 #include "storage/txn/branch.h"
 
@@ -11,11 +12,11 @@
 #include "storage/txn/orphan_resolver.h"
 #include "wire/pack.h"
 
-#define BRANCH_TABLE UINT32_MAX /* of the locks on names */
+#define BRANCH_TABLE UINT32_MAX /* the pseudo table id of the locks on XIDs */
 
 #define LIST_BYTES_MAX (MESSAGE_BYTES_MAX / 2)
 
-/* ---- names ---- */
+/* ---- XIDs ---- */
 
 void branch_take_name(struct shard_txn *txn, struct slice ops) {
     struct reader reader = reader_of(ops);
@@ -66,19 +67,19 @@ struct run_end branch_on_enter(struct run *run) {
     return run_done();
 }
 
-/* ---- who is prepared ---- */
+/* ---- listing prepared branches ---- */
 
 void branch_on_list(struct shard *shard, const struct message *message, struct effects *out) {
     struct buffer list = buffer_of(out->arena);
     struct slice name = message->branches.name;
     LIST_EACH(link, &shard->participants->transactions) {
         const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
-        /* A fail-over can still take back a decision that is not confirmed (BRANCH-4). */
+        /* A failover can still lose a decision that is not confirmed (BRANCH-4). */
         bool is_prepared =
             txn->machine.state == TXN_PREPARED || txn->machine.state == TXN_COMPLETING;
         bool is_here = is_prepared && branch_is_decided_here(shard, txn);
         if (!is_here || (name.size > 0 && !slice_equal(name, txn->branch))) continue;
-        if (list.size >= LIST_BYTES_MAX) break; /* the others show once these are decided */
+        if (list.size >= LIST_BYTES_MAX) break; /* the rest are listed once these are decided */
         pack_u32(&list, txn->id.incarnation);
         pack_u64(&list, txn->id.txn_number);
         buffer_append_byte(&list, (uint8_t)txn->branch.size);
@@ -127,7 +128,8 @@ void branch_on_tables(struct shard *shard, const struct message *message, struct
 
 /* ---- the decision ---- */
 
-/* Of one that is not prepared here: what became of it, for who has lost the answer. */
+/* Answers a DECIDE for a branch that is no longer prepared with its recorded outcome, because the
+ * sender may have lost the first reply. */
 static void answer_ended(struct shard *shard, const struct message *message, struct writer_id id,
                          struct effects *out) {
     const struct outcome_entry *outcome = outcome_find(&shard->outcomes, id);
@@ -173,7 +175,8 @@ void branch_on_decide(struct shard *shard, const struct message *message, struct
         branch_commit(shard, txn, out);
     } else {
         txn->branch_state = BRANCH_DECIDED;
-        orphan_resolver_finish(shard, txn, out); /* BRANCH-1 */
+        /* first find out whether all shards have prepared (BRANCH-1) */
+        orphan_resolver_finish(shard, txn, out);
     }
 }
 
@@ -190,7 +193,7 @@ void branch_pass_readers(struct shard *shard, struct shard_txn *txn, uint64_t ti
 }
 
 void branch_promise(struct shard *shard, struct shard_txn *txn, uint64_t snapshot) {
-    if (snapshot >= TIMESTAMP_MAX) return; /* foreign bytes */
+    if (snapshot >= TIMESTAMP_MAX) return; /* the value came from a damaged message */
     times_raise_snapshot(&shard->times, snapshot);
     branch_pass_readers(shard, txn, shard->times.snapshot_max + 1);
 }

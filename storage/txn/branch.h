@@ -1,20 +1,25 @@
-/* storage/txn/branch.h: branches of distributed transactions, which others decide (X13).
+/* storage/txn/branch.h: XA branches, which are prepared transactions that an external transaction
+ * manager decides (X13).
  *
- *   open --prepared everywhere--> whole --DECIDE--> completing (participant_commit.c)
- *     '-------------DECIDE------> decided --prepared everywhere--^
+ *     open --prepared in all shards--> whole --DECIDE--> completing (participant_commit.c)
+ *       '----------DECIDE------------> decided --prepared in all shards--^
  *
- *   - The states are those of a prepared branch in the shard that decides for it, the first of its
- *     participants; in the others it stays open until they hear the outcome.
- *   (BRANCH-1) What is open may still be an orphan like any other (X4): its client was not told
- *       that it is prepared. What is whole ends by its manager's word alone.
- *   (BRANCH-2) Its record says so in every shard, so no primary finishes it by itself.
- *   (BRANCH-3) Plain readers pass over its rows: the first shard promises them that the commit will
- *       be above their snapshot, by raising its own M to it, as if they read there (T2, T3).
- *       The promise lives only in memory, so it is sent after a leadership check (T10). A later
- *       primary then starts with an M that is at least as high (T9).
+ * These states apply in the branch's first shard, which alone logs the decision. In the other
+ * participants, the branch stays open until they learn the outcome. The XID is reserved by a lock
+ * in the first shard, which belongs to no table and survives a failover like any lock of a prepared
+ * transaction (X6).
+ *
+ *   (BRANCH-1) An open branch can still be resolved as an orphan (X4), because its client was not
+ *       told that it is prepared. Once it is prepared in all shards, only its transaction manager
+ *       can end it.
+ *   (BRANCH-2) The PREPARE record in every shard names the branch, so that no new primary resolves
+ *       it as an ordinary transaction.
+ *   (BRANCH-3) Non-locking reads skip the rows of a branch. The first shard promises that the
+ *       commit timestamp will be above their snapshot, by raising its own max read timestamp (T2,
+ *       T3). The promise lives only in memory, so it is sent after a leader check (T10). A later
+ *       primary starts with a max read timestamp that is at least as high (T9).
  *   (BRANCH-4) The decision exists only when its record is confirmed. Until then the first shard
  *       tells no participant of it, and lists the branch as prepared.
- *   - A name is a lock in the first shard, of no table; a prepare keeps it like every other (X6).
  */
 #ifndef STORAGE_TXN_BRANCH_H
 #define STORAGE_TXN_BRANCH_H
@@ -22,9 +27,11 @@
 #include "storage/txn/participant.h"
 #include "storage/txn/run.h"
 
-/* The transaction is a branch: a participant's request. */
+/* Handles a BRANCH request, which locks the XID for the transaction. It replies LOCK_NOWAIT if
+ * another branch has that XID. */
 struct run_end branch_on_enter(struct run *run);
-/* BRANCH_TABLES. */
+/* Handles BRANCH_TABLES. It lists the tables that undecided branches use, so that DDL can wait for
+ * them (V4). */
 void branch_on_tables(struct shard *shard, const struct message *message, struct effects *out);
 /* Records that a prepared branch holds a lock in the table, so that DDL waits for the branch even
  * if it has written nothing there (V4). Does nothing for other transactions. */
@@ -39,19 +46,23 @@ static inline bool transaction_is_branch(const struct shard_txn *txn) {
 static inline bool branch_is_decided_here(const struct shard *shard, const struct shard_txn *txn) {
     return transaction_is_branch(txn) && txn->first_shard == shard->id;
 }
-/* Another shard decides for it. */
+/* Returns whether the transaction is a branch that another shard decides. */
 static inline bool branch_is_elsewhere(const struct shard *shard, const struct shard_txn *txn) {
     return transaction_is_branch(txn) && txn->first_shard != shard->id;
 }
-/* Its name, in its own arena; from a PREPARE's ops. */
+/* Copies the XID and the owner from a PREPARE record's operations into the transaction, if it is a
+ * branch. */
 void branch_take_name(struct shard_txn *txn, struct slice ops);
-/* The op that says so, and the others behind it. */
+/* Returns `ops` preceded by an operation that names the branch and its owner. */
 struct slice branch_ops(const struct shard_txn *txn, struct slice ops, struct arena *arena);
-/* Prepared in all its participants, as the first one has heard. */
+/* Records in the first shard that all participants have prepared. It commits the branch if XA
+ * COMMIT is already waiting. */
 void branch_on_whole(struct shard *shard, struct shard_txn *txn, struct effects *out);
-/* The first shard has answered that it is not decided: readers below `timestamp` may pass. */
+/* Lets reads at snapshots below `timestamp` skip the branch's rows, as the first shard has promised
+ * (BRANCH-3). */
 void branch_pass_readers(struct shard *shard, struct shard_txn *txn, uint64_t timestamp);
-/* The same in the first shard itself. */
+/* In the first shard, promises that the branch will commit above `snapshot`, and wakes the local
+ * readers (BRANCH-3). */
 void branch_promise(struct shard *shard, struct shard_txn *txn, uint64_t snapshot);
 
 #endif

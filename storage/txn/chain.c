@@ -1,4 +1,4 @@
-/* chain.c: parts of long transactions, kept until their record comes. See chain.h. */
+/* chain.c: keeps the PART records of long transactions in memory until their outcome is applied. */
 #include "storage/txn/chain.h"
 
 struct chains *chains_open(struct shard *shard) {
@@ -90,7 +90,8 @@ struct slice chain_part_ops(const struct chain *chain, uint32_t part) {
     CHECK(part < chain->part_count);
     struct record record;
     enum status status = record_decode(chain->parts[part], &record);
-    CHECK(status == STATUS_OK && record.kind == RECORD_PART); /* it was decoded when it came */
+    /* the record was already decoded once */
+    CHECK(status == STATUS_OK && record.kind == RECORD_PART);
     return record.part.ops;
 }
 

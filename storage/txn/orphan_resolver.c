@@ -1,14 +1,13 @@
-/* orphan_resolver.c: finishing what a SQL daemon left behind, and answering those who ask.
+/* orphan_resolver.c: sends and answers inquiries about the outcome of transactions. The invariants
+ * are in orphan_resolver.h.
  *
- *   orphan (of a transaction prepared here): | first shard asked | participants known: all asked |
- *           decided |
- *   asker (of any transaction): waits until what is appended here is confirmed (ORPHAN-RESOLVER-3)
- *   tombstone: appended where a prepare is missing, by whoever has a reason (ORPHAN-RESOLVER-1)
+ * A struct orphan tracks the inquiries about a transaction that is prepared in this shard. Only the
+ * first shard's PREPARE record lists the participants, so any other shard asks that one first. The
+ * orphan has a flag for each participant instead of a count, because replies can be duplicated or
+ * late.
  *
- * What each participant says is a mark of its own, for answers come twice, late and from any node
- * that leads that shard. There may be as many as the cluster has shards: their list is in the
- * transaction's memory. The participants are in the first shard's record; who has not that record
- * asks the first shard for them.
+ * A struct requester is an inquiry from a shard or a SQL daemon whose reply waits for a log record
+ * (ORPHAN-RESOLVER-3). A struct abort_marker is a marker that is appended and not yet confirmed.
  */
 #include "storage/txn/orphan_resolver.h"
 
@@ -22,12 +21,13 @@
 
 struct orphan_shard {
     uint16_t shard;
-    bool is_prepared; /* it has said so */
+    bool is_prepared; /* whether the participant has reported its PREPARE */
 };
 struct orphan {
     struct shard_txn *txn;
-    struct orphan_shard *shards; /* participants, rising; in the transaction's arena */
-    uint32_t shard_count;        /* 0: only the first is known */
+    /* the participants in ascending order; in the transaction's arena */
+    struct orphan_shard *shards;
+    uint32_t shard_count; /* 0 until the list of participants is known */
     uint32_t unprepared_count;
     uint64_t timestamp;
 };
@@ -48,8 +48,8 @@ struct abort_marker {
 
 struct orphan_resolver {
     struct pool orphans, requesters, abort_markers;
-    struct list waiting; /* askers */
-    struct list placing; /* tombstones appended, not confirmed */
+    struct list waiting; /* struct requester: inquiries whose reply waits for the log */
+    struct list placing; /* abort markers that are appended but not confirmed */
 };
 
 struct orphan_resolver *orphan_resolver_open(struct shard *shard) {
@@ -95,7 +95,8 @@ void orphan_resolver_step_down(struct shard *shard) {
 
 /* ---- asking ---- */
 
-/* X4's reasons. */
+/* Returns whether the SQL daemon has probably failed, so that a missing PREPARE may be blocked by
+ * an abort marker (X4). */
 static bool orphan_may_bury(const struct shard *shard, const struct shard_txn *txn) {
     CHECK(txn->machine.state == TXN_PREPARED);
     if (txn->is_daemon_gone) return true;
@@ -106,7 +107,7 @@ static void orphan_inquire(struct shard *shard, const struct shard_txn *txn, uin
                            struct effects *out) {
     CHECK(of_shard != 0);
     uint16_t node = store_primary_of(shard->store, of_shard);
-    if (node == 0) return; /* asked again when there is one */
+    if (node == 0) return; /* the next retry may find a primary */
     struct message *message = shard_message(shard, MESSAGE_INQUIRE, node, of_shard, out);
     message->inquire = (struct inquire){.incarnation = txn->id.incarnation,
                                         .txn_number = txn->id.txn_number,
@@ -150,8 +151,8 @@ void orphan_resolver_announce(struct shard *shard, const struct shard_txn *txn,
         tell_outcome(shard, txn, load_le16(txn->participant_list.data + at), txn->timestamp, out);
 }
 
-/* ORPHAN-RESOLVER-2. The outcome follows from confirmed records, so the others may hear it at once.
- */
+/* Logs the outcome and sends it to the other participants (ORPHAN-RESOLVER-2). It follows from
+ * confirmed records, so they may learn it before our record is confirmed. */
 static void orphan_decide(struct shard *shard, struct shard_txn *txn, uint64_t timestamp,
                           struct effects *out) {
     CHECK(txn->orphan != NULL && txn->machine.state == TXN_PREPARED);
@@ -181,7 +182,8 @@ static uint64_t orphan_ask_again_at(const struct shard *shard, const struct shar
     return shard->store->now_us + MAX(rest_us, (uint64_t)ORPHAN_RESOLVER_RETRY_US);
 }
 
-/* NULL: there are too many. */
+/* Returns the transaction's resolution state, and creates it if necessary. Returns NULL if the pool
+ * is exhausted. */
 static struct orphan *orphan_of(struct shard *shard, struct shard_txn *txn) {
     if (txn->orphan != NULL) return txn->orphan;
     txn->orphan = pool_take(&shard->orphan_resolver->orphans);
@@ -193,7 +195,8 @@ static struct orphan *orphan_of(struct shard *shard, struct shard_txn *txn) {
 
 void orphan_resolver_decide(struct shard *shard, struct shard_txn *txn, uint64_t timestamp,
                             struct effects *out) {
-    if (timestamp != 0) timestamp = MAX(timestamp, txn->orphan->timestamp); /* it is whole */
+    /* a committing branch has heard all proposals */
+    if (timestamp != 0) timestamp = MAX(timestamp, txn->orphan->timestamp);
     participant_complete(shard, txn, timestamp, out);
 }
 
@@ -223,7 +226,7 @@ void orphan_resolver_finish(struct shard *shard, struct shard_txn *txn, struct e
     orphan_check(shard, txn, out);
 }
 
-/* What the shard says that decides for a branch. */
+/* Handles the reply of an XA branch's first shard, which alone decides the branch. */
 static void on_first_answered(struct shard *shard, struct shard_txn *txn,
                               const struct inquired *inquired, struct effects *out) {
     if (inquired->answering_shard != txn->first_shard || txn->slot == WRITER_NONE) return;
@@ -266,18 +269,18 @@ void orphan_resolver_on_inquired(struct shard *shard, const struct message *mess
         orphan_check(shard, txn, out);
         return;
     }
-    /* unknown or still active there: asked again in time (ORPHAN-RESOLVER-1) */
+    /* The participant has not prepared yet, so the next retry asks it again (ORPHAN-RESOLVER-1). */
 }
 
 /* ---- answering ---- */
 
 struct verdict {
     enum outcome_state state;
-    bool must_wait;  /* appended, not confirmed (ORPHAN-RESOLVER-3) */
+    bool must_wait;  /* the deciding record is not confirmed yet (ORPHAN-RESOLVER-3) */
     bool is_promise; /* the branch will not commit below `timestamp` (BRANCH-3) */
     uint64_t timestamp;
     struct slice participants;
-    uint32_t matched, changed; /* of struct outcome_entry */
+    uint32_t matched, changed; /* affected rows of an autocommit write */
 };
 
 static bool abort_marker_is_placing(const struct shard *shard, struct writer_id id) {
@@ -297,9 +300,8 @@ static struct verdict verdict_of_transaction(const struct shard *shard,
     case TXN_AWAIT_TIMESTAMP:
     case TXN_AWAIT_LOG_SPACE:
     case TXN_AWAIT_NEXT_TURN:
-    case TXN_AWAIT_BACKUPS: /* PARTICIPANT-COMMIT-2 */
-        verdict.must_wait = txn->chain_first != 0;
-        return verdict;
+    /* a long transaction that is being logged counts as appended (PARTICIPANT-COMMIT-2) */
+    case TXN_AWAIT_BACKUPS: verdict.must_wait = txn->chain_first != 0; return verdict;
     case TXN_ACTIVE:
     case TXN_AWAIT_LEADER_CHECK: return verdict;
     case TXN_COMMITTING:
@@ -311,7 +313,7 @@ static struct verdict verdict_of_transaction(const struct shard *shard,
                                    .timestamp = txn->timestamp,
                                    .participants = txn->participant_list};
         return verdict;
-    case TXN_STAMPING: return verdict; /* its outcome is noted: see verdict_of */
+    case TXN_STAMPING: return verdict; /* verdict_of finds a logged outcome before it gets here */
     }
     UNREACHABLE();
 }
@@ -331,8 +333,9 @@ static struct verdict verdict_of(const struct shard *shard, struct writer_id id)
     return (struct verdict){.state = OUTCOME_UNKNOWN};
 }
 
-/* All verdicts but one come from confirmed records, so even a deposed primary may give them. The
- * exception is the first shard's promise that a branch will commit above a timestamp (BRANCH-3). */
+/* Returns whether a verdict needs a leader check. Most come from confirmed records, so even a
+ * deposed primary may give them. The exception is the first shard's promise that a branch will
+ * commit above a timestamp (BRANCH-3). */
 static enum answer_check verdict_leader_check(const struct shard *shard,
                                               const struct verdict *verdict) {
     bool is_checked = verdict->is_promise && !store_has_fault(shard->store, FAULT_UNPROVEN_PROMISE);
@@ -370,7 +373,7 @@ static void requester_wait(struct shard *shard, const struct message *message,
                            struct writer_id id) {
     CHECK(id.txn_number != 0);
     struct requester *requester = pool_take(&shard->orphan_resolver->requesters);
-    if (requester == NULL) return; /* it asks again */
+    if (requester == NULL) return; /* the sender will repeat its inquiry */
     requester->id = id;
     requester->kind = message->header.kind;
     requester->header = message->header;
@@ -379,18 +382,18 @@ static void requester_wait(struct shard *shard, const struct message *message,
     list_push_last(&shard->orphan_resolver->waiting, &requester->link);
 }
 
-/* Ends an unprepared transaction and blocks its prepare for ever; the asker waits for the
- * record. */
+/* Aborts an unprepared transaction, and logs an abort marker that makes the shard refuse its
+ * PREPARE forever. The caller's reply must wait for that record. */
 static void abort_marker_place(struct shard *shard, struct writer_id id, struct effects *out) {
     CHECK(shard_leads(shard) && id.txn_number != 0);
     struct shard_txn *txn = participant_find(shard, id);
-    /* One that is being undone has ended already; its outcome is noted as such. */
+    /* A transaction that is being undone has already ended. */
     bool is_open = txn != NULL && txn->machine.state != TXN_STAMPING;
     if (is_open) participant_end(shard, txn, STATUS_ABORTED, out);
     struct outcome_entry ended = {.id = id, .kind = OUTCOME_KIND_ENDED};
     if (outcome_find(&shard->outcomes, id) == NULL &&
         outcome_put(&shard->outcomes, &ended) != STATUS_OK)
-        return; /* nothing may begin behind the tombstone; without that it is not placed */
+        return; /* without this entry, a late request could restart the transaction */
     struct abort_marker *abort_marker = pool_take(&shard->orphan_resolver->abort_markers);
     if (abort_marker == NULL) return;
     struct record record = {.kind = RECORD_ABORT_MARKER,
@@ -406,7 +409,7 @@ static bool verdict_is_missing(const struct verdict *verdict) {
            (verdict->state == OUTCOME_UNKNOWN || verdict->state == OUTCOME_ACTIVE);
 }
 
-/* May an absent prepare be blocked for ever (ORPHAN-RESOLVER-1)? */
+/* Whether an inquiry allows an abort marker if the PREPARE is missing (ORPHAN-RESOLVER-1). */
 enum burial { BURY_NOT, BURY_ABSENT };
 static enum burial burial_of(uint8_t place_abort_marker) {
     return place_abort_marker != 0 ? BURY_ABSENT : BURY_NOT;
@@ -418,8 +421,9 @@ static void orphan_resolver_answer(struct shard *shard, const struct message *me
     struct verdict verdict = verdict_of(shard, id);
     bool is_unknown = !verdict.must_wait && verdict.state == OUTCOME_UNKNOWN;
     if (is_unknown && outcome_is_over(&shard->outcomes, id)) {
-        if (!outcome_is_presumed_aborted(&shard->outcomes, id)) return; /* X5: nobody can ask it */
-        verdict.state = OUTCOME_ABORTED;                                /* OUTCOME-2 */
+        /* a stale inquiry from below the low watermark (X5) */
+        if (!outcome_is_presumed_aborted(&shard->outcomes, id)) return;
+        verdict.state = OUTCOME_ABORTED; /* OUTCOME-2 */
     }
     if (verdict_is_missing(&verdict) && burial == BURY_ABSENT) {
         abort_marker_place(shard, id, out);
@@ -453,7 +457,7 @@ void coordinator_on_query_outcome(struct shard *shard, const struct message *mes
     orphan_resolver_answer(shard, message, id, burial_of(ask->place_abort_marker), out);
 }
 
-/* What is known of `id` now is confirmed: those who waited for it. */
+/* Answers the waiting inquiries about a transaction whose record has been confirmed. */
 static void requesters_answer(struct shard *shard, struct writer_id id, struct effects *out) {
     CHECK(id.txn_number != 0);
     struct orphan_resolver *orphan_resolver = shard->orphan_resolver;
@@ -499,9 +503,9 @@ void orphan_resolver_on_outcome(struct shard *shard, struct writer_id id, struct
     requesters_answer(shard, id, out);
 }
 
-/* ---- looking in ---- */
+/* ---- status ---- */
 
-/* Bit n: shard n owes an answer about it. */
+/* Sets bit n of `silent` if shard n has not reported its PREPARE of the transaction. */
 static void orphan_note_silent(const struct shard_txn *txn, uint64_t *silent) {
     const struct orphan *orphan = txn->orphan;
     if (orphan == NULL || orphan->shard_count == 0) {
@@ -520,7 +524,7 @@ void orphan_resolver_describe(const struct shard *shard, struct json_builder *js
         const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
         bool is_old = txn->machine.state == TXN_PREPARED && shard->role.state >= SHARD_FENCING &&
                       orphan_age_us(shard, txn) >= ORPHAN_RESOLVER_AWAY_US &&
-                      !transaction_is_branch(txn); /* it waits for its manager */
+                      !transaction_is_branch(txn); /* an XA branch may stay prepared */
         if (!is_old) continue;
         orphan_note_silent(txn, silent);
         count++;

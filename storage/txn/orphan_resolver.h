@@ -1,18 +1,25 @@
-/* storage/txn/orphan_resolver.h: anyone can finish an orphan (X4).
+/* storage/txn/orphan_resolver.h: resolves orphans, which are prepared transactions whose SQL daemon
+ * is dead or silent (X4).
  *
- *   asking first -> asking all -> (completed here, and the others told)
+ * This is the recovery half of parallel commits (Taft et al., "CockroachDB: The Resilient
+ * Geo-Distributed SQL Database", SIGMOD 2020). A transaction is committed exactly if all
+ * participants have prepared, so any participant can find the outcome:
  *
- *   - Begun for a prepared transaction when somebody has waited for it 5 ms (T8), its daemon is
- *     gone, 200 ms have passed, or this primary is new (X6).
- *   (ORPHAN-RESOLVER-1) A tombstone is asked for only when one of X4's reasons holds here; a
- *       missing prepare without one is asked for again later.
- *   (ORPHAN-RESOLVER-2) All prepared: commit at the maximum. One tombstone or abort: abort. One
- *       outcome heard: that.
- *   - Who does not answer is asked for ever, each time after an eighth more of the time that it has
- *       taken: a node group may be away for days. Meanwhile the rows concerned are locked and
- *       prepared as ever, and nothing else waits (X6).
- *   (ORPHAN-RESOLVER-3) `prepared` and outcomes are answered from confirmed records alone; who asks
- *       for an appended one waits. */
+ *     ask the first shard for the participants -> ask all of them -> complete, and tell the others
+ *
+ * Resolution starts when a request has waited 5 ms for the transaction (T8), when its SQL daemon is
+ * gone, 200 ms after it was prepared, or after a failover (X6). A silent participant is asked again
+ * without a time limit, at growing intervals, because a node group may be down for days. Only the
+ * transaction's own rows are blocked meanwhile.
+ *
+ *   (ORPHAN-RESOLVER-1) A shard requests an abort marker only if the SQL daemon is gone or 200 ms
+ *       have passed (X4). Otherwise it asks about a missing PREPARE again later.
+ *   (ORPHAN-RESOLVER-2) If all participants are prepared, the transaction commits at the largest
+ *       proposed timestamp. If one has an abort marker, it aborts. If one knows the outcome, the
+ *       others adopt it.
+ *   (ORPHAN-RESOLVER-3) A shard reports a PREPARE or an outcome only from a confirmed record. If
+ *       the record is appended but not confirmed, the reply waits.
+ */
 #ifndef STORAGE_TXN_ORPHAN_RESOLVER_H
 #define STORAGE_TXN_ORPHAN_RESOLVER_H
 
@@ -20,19 +27,22 @@
 
 struct json_builder;
 
-#define ORPHAN_RESOLVER_ASK_US    5000   /* T8 */
-#define ORPHAN_RESOLVER_ORPHAN_US 200000 /* X4 */
+#define ORPHAN_RESOLVER_ASK_US 5000 /* a request waits this long before resolution starts (T8) */
+/* age at which a prepared transaction counts as an orphan (X4) */
+#define ORPHAN_RESOLVER_ORPHAN_US 200000
 #define ORPHAN_RESOLVER_RETRY_US  50000
-#define ORPHAN_RESOLVER_REST_US   1000000 /* the longest time between two questions */
-#define ORPHAN_RESOLVER_AWAY_US   1000000 /* who has not answered for so long is away */
+#define ORPHAN_RESOLVER_REST_US   1000000 /* the longest interval between two inquiries */
+/* age at which the status reports a transaction as in doubt */
+#define ORPHAN_RESOLVER_AWAY_US 1000000
 
 struct orphan_resolver;
 
 struct orphan_resolver *orphan_resolver_open(struct shard *shard);
 void orphan_resolver_close(struct orphan_resolver *orphan_resolver);
-/* Begins to finish it, or asks again. */
+/* Starts to resolve a prepared transaction, or repeats the inquiries that are unanswered. */
 void orphan_resolver_finish(struct shard *shard, struct shard_txn *txn, struct effects *out);
-/* The manager of a branch has: this shard is its first one (X13). timestamp 0: an abort. */
+/* Logs the transaction manager's decision in an XA branch's first shard (X13). A timestamp of 0
+ * means abort. */
 void orphan_resolver_decide(struct shard *shard, struct shard_txn *txn, uint64_t timestamp,
                             struct effects *out);
 /* Tells the other participants of a branch its outcome, once that is confirmed here (BRANCH-4). */
@@ -44,17 +54,18 @@ void orphan_resolver_on_inquired(struct shard *shard, const struct message *mess
                                  struct effects *out);
 void coordinator_on_query_outcome(struct shard *shard, const struct message *message,
                                   struct effects *out);
-/* A tombstone is confirmed. */
+/* Answers the inquiries that waited for an abort marker, which is now confirmed. */
 void orphan_resolver_on_confirmed(struct shard *shard, struct log_waiter *waiter,
                                   struct effects *out);
-/* A transaction became prepared, or its outcome is confirmed: askers that waited are answered. */
+/* These two answer the inquiries that waited for a transaction's PREPARE or outcome to be
+ * confirmed. */
 void orphan_resolver_on_prepared(struct shard *shard, const struct shard_txn *txn,
                                  struct effects *out);
 void orphan_resolver_on_outcome(struct shard *shard, struct writer_id id, struct effects *out);
-/* How many transactions have waited long for their outcome, and which shards have not told: members
- * of a JSON object. */
+/* Adds `in_doubt` and `waits_for` to a JSON object: the number of transactions that have been
+ * prepared for over a second, and the shards that have not answered about them. */
 void orphan_resolver_describe(const struct shard *shard, struct json_builder *json);
-/* The transaction is over here: forget what was asked about it. */
+/* Frees the resolution state of a transaction, if it has any. */
 void orphan_resolver_forget(struct shard *shard, struct shard_txn *txn);
 void orphan_resolver_step_down(struct shard *shard);
 

@@ -1,11 +1,12 @@
-/* participant.c: what a request does in its shard: it enters its transaction, runs, waits and runs
- * again. See participant.h for the rules.
+/* participant.c: runs, suspends and resumes the requests of transactions. The invariants are in
+ * participant.h.
  *
- *   message -> run -> done: answered, or its answer waits for the log
- *               ^ '-> suspended: a copy of it, in the queue of what it waits for
- *               '------- ready <- lock granted, outcome known, memory freed, time is up
+ *     message -> run -> done: answered, or the reply waits for the log
+ *                 ^ '-> suspended: a copy of the message waits in a queue
+ *                 '------- ready <- lock granted, outcome known, memory freed, or timeout
  *
- * What ends a transaction is in participant_commit.c and participant_end.c.
+ * A resumed request runs again from its start. participant_commit.c and participant_end.c end
+ * transactions.
  */
 #include "storage/txn/branch.h"
 #include "storage/txn/orphan_resolver.h"
@@ -14,8 +15,7 @@
 
 #include "base/grow.h"
 
-#define LOCK_ENDING_US                                                                             \
-    500000 /* NOWAIT waits for the end of a decided transaction; an orphan takes longer */
+#define LOCK_ENDING_US  500000 /* how long NOWAIT waits for a lock holder that is committing */
 #define VICTIMS_AT_ONCE 4
 
 /* ---- requests of a transaction ---- */
@@ -31,7 +31,7 @@ static void txn_note_statement(struct shard_txn *txn, const struct txn_request *
         (struct txn_statement){request->statement_number, request->request_number};
 }
 
-/* The index of the first noted statement with this number or a higher one. */
+/* Returns the index of the first recorded statement with this number or a higher one. */
 static uint32_t txn_statement_search(const struct shard_txn *txn, uint32_t statement_number) {
     uint32_t low = 0, high = txn->statement_count;
     while (low < high) {
@@ -63,7 +63,8 @@ static enum status txn_begin(struct run *run, struct writer_id id) {
     return STATUS_OK;
 }
 
-/* Of a transaction that is not open here: may this request begin it? */
+/* Starts a transaction that is not open in this shard, unless it has already ended or has lost
+ * earlier requests. */
 static enum status txn_enter_unknown(struct run *run, const struct txn_request *request) {
     CHECK(run->txn == NULL);
     struct shard *shard = run->shard;
@@ -73,7 +74,7 @@ static enum status txn_enter_unknown(struct run *run, const struct txn_request *
     const struct outcome_entry *outcome = outcome_find(&shard->outcomes, request->id);
     if (outcome != NULL)
         return outcome->kind == OUTCOME_KIND_COMMITTED ? STATUS_WRONG_ORDER : STATUS_ABORTED;
-    if (request->request_number != 1) return STATUS_ABORTED; /* what it did before is lost */
+    if (request->request_number != 1) return STATUS_ABORTED; /* its earlier requests were lost */
     return txn_begin(run, request->id);
 }
 
@@ -124,10 +125,10 @@ void participant_on_freed(struct shard *shard) {
     request_make_ready(&participants->requests, CONTAINER_OF(link, struct request, link));
 }
 
-/* Returns how long a NOWAIT or SKIP LOCKED request waits all the same. If all transactions in its
- * way are decided or about to be, their clients may have had their OK already (X3), and to them the
- * lock is free. A transaction that is only being stamped or undone ends by this shard's own work,
- * however large it is, so the request waits for it as long as for any lock. */
+/* Returns how long a NOWAIT or SKIP LOCKED request must wait despite its policy. If all blocking
+ * transactions are committing, their clients may already have received OK (X3), and would expect
+ * the lock to be free. A transaction that is only being stamped or undone ends by this shard's own
+ * work, so the request waits for it as long as for any lock. */
 static uint64_t txn_lock_ending_us(const struct shard *shard, const struct lock_request *request) {
     uint32_t owners[LOCK_BLOCKERS_MAX];
     uint32_t count = lock_blockers(shard->locks, request->name, request->owner, owners);
@@ -155,7 +156,7 @@ static uint32_t message_weight(const struct message *message) {
     }
 }
 
-/* How long the request waits for others. */
+/* Returns the request's lock wait timeout. */
 static uint64_t run_patience_us(const struct message *message) {
     switch (message->header.kind) {
     case MESSAGE_READ: return patience_us(message->read.lock_wait_ms);
@@ -201,7 +202,8 @@ enum lock_outcome txn_probe_lock(const struct shard *shard, uint32_t owner,
     return txn_lock_ending_us(shard, &request) != 0 ? LOCK_QUEUED : LOCK_REFUSED;
 }
 
-/* Answers when the transaction's first request_number requests have run. */
+/* Answers an UNLOCK that asks for confirmation, once the transaction's first request_number
+ * requests have run (X15). */
 static struct run_end unlock_confirm(struct run *run) {
     const struct unlock *unlock = &run->message->unlock;
     const struct writer_id id = {unlock->incarnation, unlock->txn_number};
@@ -279,16 +281,16 @@ static uint32_t txn_arrived_count(const struct shard_txn *txn) {
     return count;
 }
 
-/* An earlier ROLL_BACK still owes its answer, and a plain read may belong to an outer statement
- * that goes on. */
+/* Returns whether a waiting request stays when a ROLL_BACK arrives. An earlier ROLL_BACK still
+ * needs its reply, and a non-locking read may belong to an outer statement that continues. */
 static bool request_survives_roll_back(const struct request *request) {
     const struct message *message = request->message;
     if (message->header.kind == MESSAGE_READ) return message->read.lock_mode == LOCK_NONE;
     return message->header.kind == MESSAGE_ROLL_BACK;
 }
 
-/* A ROLL_BACK is sent when its statement is over, so a locking or writing request that still waits
- * belongs to a killed statement. */
+/* Cancels the transaction's waiting requests that lock or write. A ROLL_BACK is sent when its
+ * statement is over, so they belong to a killed statement. */
 static void roll_back_end_waits(struct run *run) {
     struct shard_txn *txn = run->txn;
     struct request_queue *requests = &run->shard->participants->requests;
@@ -312,7 +314,8 @@ static enum status roll_back_enter(struct run *run) {
     txn->request_count = roll_back->request_number;
     uint32_t kept = txn_statement_search(txn, roll_back->statement_number);
     if (kept == txn->statement_count) return STATUS_OK;
-    txn->undo_from = txn->statements[kept].first_request; /* lower than that of a running undo */
+    /* this extends any undo that is in progress */
+    txn->undo_from = txn->statements[kept].first_request;
     txn->statement_count = kept;
     return STATUS_OK;
 }
@@ -382,7 +385,8 @@ static void txn_break_deadlocks(struct shard *shard, const struct shard_txn *txn
     }
 }
 
-/* It waits: from now on as a copy in the queue of what it waits for (REQUEST-QUEUE-1). */
+/* Copies the request and puts it into the queue of the event that it waits for (REQUEST-QUEUE-1).
+ */
 static void run_suspend(struct run *run, const struct run_end *end) {
     struct participants *participants = run->shard->participants;
     struct request *request = run->request;
@@ -422,7 +426,8 @@ static void run_suspend(struct run *run, const struct run_end *end) {
     case RUN_WAIT_MEMORY:
         if (request->since_us == 0) request->since_us = run->shard->store->now_us;
         request_wait_in(&participants->memory_waiting, request, REQUEST_MEMORY);
-        fragments_free_retired(run->shard->fragments); /* what it has undone itself is none of it */
+        /* so that the request's own undo does not wake it */
+        fragments_free_retired(run->shard->fragments);
         participants->memory_used_bytes = run->shard->store->memory.used_bytes;
         return;
     case RUN_AGAIN: request_make_ready(&participants->requests, request); return;
@@ -431,7 +436,7 @@ static void run_suspend(struct run *run, const struct run_end *end) {
     UNREACHABLE();
 }
 
-/* The transaction that the request is one of, if it is open still. */
+/* Returns the transaction in `slot`, or NULL if there is none. */
 static struct shard_txn *request_transaction(const struct shard *shard, uint32_t slot) {
     return slot == WRITER_NONE ? NULL : shard->participants->by_slot[slot];
 }
@@ -441,7 +446,8 @@ void txn_run_queued(struct shard *shard, struct shard_txn *txn) {
     if (txn->suspended != NULL || link == NULL) return;
     struct request *request = CONTAINER_OF(link, struct request, link);
     request_make_ready(&shard->participants->requests, request);
-    if (txn->machine.state == TXN_ACTIVE) txn->suspended = request; /* else it is refused */
+    /* otherwise the request will be refused */
+    if (txn->machine.state == TXN_ACTIVE) txn->suspended = request;
 }
 
 static void run_request(struct shard *shard, const struct message *message, struct request *request,
@@ -457,8 +463,8 @@ static void run_request(struct shard *shard, const struct message *message, stru
         run_suspend(&run, &end);
     else if (request != NULL)
         request_give(&shard->participants->requests, request);
-    /* A plain read that now waits for an outcome does not hold up its transaction's queue. */
-    txn = request_transaction(shard, slot); /* it may have ended */
+    /* A non-locking read that now waits for an outcome must not block its transaction's queue. */
+    txn = request_transaction(shard, slot); /* the request may have ended the transaction */
     if (txn != NULL) txn_run_queued(shard, txn);
 }
 
@@ -488,10 +494,11 @@ static void participant_take_grants(struct shard *shard) {
     }
 }
 
-/* What is left of decided transactions, some of each in turn (PARTICIPANT-END-3). */
+/* Continues the decided transactions that need more steps, in round-robin order
+ * (PARTICIPANT-END-3). */
 static void run_stamping(struct shard *shard) {
     struct participants *participants = shard->participants;
-    uint32_t kept = 0; /* for those who wait */
+    uint32_t kept = 0; /* budget reserved for the requests that are ready */
     if (!list_is_empty(&participants->requests.ready))
         kept = participants->work_left - MIN(participants->work_left, txn_stamp_share(shard));
     while (participants->work_left > kept && !list_is_empty(&participants->stamping)) {
@@ -511,7 +518,7 @@ void participant_run(struct shard *shard, struct effects *out) {
     }
     run_stamping(shard);
     participant_take_grants(shard);
-    /* One request may take a whole step's work: none begins when half of it is done. */
+    /* One request may use a whole step's budget, so none starts once half of it is spent. */
     uint32_t half = shard->store->step_rows / 2;
     for (uint32_t runs = 0; runs < 64 && participants->work_left > half; runs++) {
         struct request *request = request_next_ready(&participants->requests);

@@ -1,27 +1,29 @@
-/* storage/txn/participant.h: transactions as one shard sees them: their requests, locks, versions
- * and outcome.
+/* storage/txn/participant.h: a shard's part in transactions: their requests, locks, pending row
+ * versions and outcome.
  *
- *   active -> committing -> (gone)                         one shard (X3)
- *   active -> preparing -> prepared -> completing -> (gone)  several shards
- *   active -> ending -> (gone)                             abort, deadlock, closed connection
+ *     active -> committing ---------------------------> stamping    single-shard commit (X3)
+ *     active -> preparing -> prepared -> completing --> stamping    multi-shard commit
+ *     active -----------------------------------------> stamping    abort
  *
- *   - A transaction exists here from its first locking or writing request until its outcome is
- *     confirmed. Plain reads leave nothing behind.
- *   (PARTICIPANT-1) request_count counts its locking and writing requests; a gap or a repetition is
- *       refused (X2). A plain read is not counted: it names the count that it wants to find.
- *   (PARTICIPANT-2) One request of a transaction runs at a time; later ones wait behind it, also
- *       while it is ready and has not run: `queued` has something only behind one in `suspended`.
- *   (PARTICIPANT-3) A request that meets a lock or a prepared row after it has found something
- *       answers what it found, with `more`; only one that found nothing yet waits. So nothing half
- *       done waits, save what must be one step (T8): that runs again from the start.
- *   - From append to confirmation a commit is a prepared row (T6); locks go when it becomes
- *     visible.
+ * A transaction exists in a shard from its first locking or writing request until it has released
+ * its locks. Non-locking reads leave no state. Readers treat a commit that is appended but not
+ * confirmed as prepared (T6).
+ *
+ *   (PARTICIPANT-1) request_count counts the locking and writing requests, and the shard refuses a
+ *       gap or a duplicate (X2). A non-locking read is not counted, but names the count that it
+ *       expects.
+ *   (PARTICIPANT-2) A transaction runs one request at a time. While one is in `suspended`, whether
+ *       waiting or ready to run, later ones wait in `queued`. Otherwise `queued` is empty.
+ *   (PARTICIPANT-3) A request that meets a lock or a prepared row after it has made progress
+ *       returns a partial result with `more`. Only a request without progress waits, so no partial
+ *       work is ever suspended. A read that must be one step (T8) discards its progress and
+ *       restarts.
  *   (PARTICIPANT-4) The statement number of a pending version is the number of the request that
- *       wrote it, so that a refused request undoes itself alone; txn->statements says which request
- *       began which statement (X9).
+ *       wrote it, so that a failed request can undo only itself. txn->statements maps each SQL
+ *       statement to its first request (X9).
  *   (PARTICIPANT-5) A large undo takes several steps, and the SQL daemon does not wait for it. So
- *       every later request of the transaction, plain reads included, waits until it is complete.
- *       A ROLL_BACK is counted when it arrives and extends an undo that is under way.
+ *       every later request of the transaction, non-locking reads included, waits until it is
+ *       complete. A ROLL_BACK is counted when it arrives and extends an undo that is under way.
  */
 #ifndef STORAGE_TXN_PARTICIPANT_H
 #define STORAGE_TXN_PARTICIPANT_H
@@ -61,98 +63,107 @@ struct txn_statement {
 struct awaited_lock {
     struct lock_name name;
     enum lock_mode mode;
-    uint32_t request_number; /* 0: there is none that may be given back */
-    bool is_for_ending;      /* its holders were ending, so their clients have seen no conflict */
+    uint32_t request_number; /* the request that waited, or 0 if the lock must not be given back */
+    bool is_for_ending;      /* whether all holders were already committing or aborting */
 };
 struct shard_txn {
     struct machine machine; /* enum transaction_state */
-    struct list_link link;  /* in participants->transactions, by age */
+    struct list_link link;  /* in participants->transactions, oldest first */
     struct shard_txn *next_hash;
     struct writer_id id;
-    uint32_t slot; /* writer and lock owner; WRITER_NONE: only its record is here */
+    uint32_t slot; /* index as writer and lock owner; WRITER_NONE on a backup */
     uint16_t daemon_node;
-    uint32_t request_count; /* PARTICIPANT-1 */
+    uint32_t request_count; /* locking and writing requests received so far (PARTICIPANT-1) */
     uint32_t undo_from; /* the first request whose writes are being undone; 0: no undo is running */
-    struct txn_statement *statements; /* (PARTICIPANT-4), rising */
+    struct txn_statement *statements; /* in ascending order (PARTICIPANT-4) */
     uint32_t statement_count, statement_capacity;
     struct txn_statement statements_inline[4];
-    uint32_t *tables; /* that it wrote to, by id (V3) */
+    uint32_t *tables; /* ids of the tables that it has written to (V3) */
     uint32_t table_count, table_capacity;
     uint32_t tables_inline[4];
     uint64_t floor;
-    uint64_t timestamp;                    /* own one; of the commit once it is decided */
-    uint64_t position;                     /* of its prepare record */
-    struct slice prepare_record;           /* PREPARED: what the log holds, in its arena */
-    struct chain *chain;                   /* PREPARED: the parts before it; NULL: there are none */
-    struct fragment_written_cursor logged; /* FLOOR: what its parts hold already */
-    uint32_t locks_logged;                 /* the same of its locks: see lock_held_next */
-    uint32_t ranges_logged;                /* and of its ranges */
-    uint32_t restored_count; /* PREPARED, on a new primary: parts whose versions and locks it has */
-    uint64_t chain_first;    /* position of its first part; 0: none was appended */
+    /* this shard's proposal, and later the commit timestamp (0 after an abort) */
+    uint64_t timestamp;
+    uint64_t position;           /* the position of its latest PART, COMMIT or PREPARE record */
+    struct slice prepare_record; /* a copy of its PREPARE record, in its arena */
+    struct chain *chain;         /* the PART records of a long prepared transaction, or NULL */
+    struct fragment_written_cursor logged; /* how many of its writes are already logged */
+    uint32_t locks_logged; /* how many of its locks are logged, as a cursor for lock_held_next */
+    /* how many of its range locks are logged, as a cursor for range_held_next */
+    uint32_t ranges_logged;
+    uint32_t restored_count; /* parts whose versions and locks a new primary has restored */
+    uint64_t chain_first;    /* the position of its first PART record, or 0 */
     uint16_t first_shard;
-    struct slice participant_list; /* packed u16, of the first shard; in its arena */
-    bool is_for_prepare;           /* FLOOR: which of the two was asked for */
-    struct message_header reply;   /* of the request whose answer waits */
-    uint8_t reply_kind;            /* WRITTEN, DONE, PREPARED; 0: nobody asked */
-    struct written reply_written;  /* WRITTEN: matched and changed */
+    struct slice participant_list; /* all participants as packed u16; only the first shard has it */
+    bool is_for_prepare;           /* whether the request was PREPARE and not COMMIT */
+    struct message_header reply;   /* the header of the request whose reply is pending */
+    /* MESSAGE_WRITTEN, MESSAGE_DONE or MESSAGE_PREPARED; 0 if no reply is pending */
+    uint8_t reply_kind;
+    struct written reply_written; /* the row counts for a pending WRITTEN reply */
     struct log_waiter waiter;
-    uint64_t gate;          /* hash of the last gate that it waited for (RANGE-LOCK-2); 0: none */
-    uint64_t gate_since_us; /* since when its request waits for gates, one after the other */
-    uint8_t met_range;      /* enum met_range: the last range that its current request has met */
-    uint64_t lookup_lock_count; /* locks that its shared look-ups of primary keys have taken */
+    uint64_t gate; /* the last range owner's gate lock that it waited for (RANGE-LOCK-2), or 0 */
+    uint64_t gate_since_us; /* when the current request first waited for a range lock */
+    /* enum met_range: the kind of range lock that the current request last met */
+    uint8_t met_range;
+    uint64_t lookup_lock_count; /* locks taken by its shared lookups of primary keys */
     struct awaited_lock awaited;
-    struct request *suspended;               /* PARTICIPANT-2: waits, or is ready */
-    struct list queued;                      /* PARTICIPANT-2: requests behind it */
-    struct list waiters;                     /* requests of others that wait for its outcome */
-    struct list_link work_link;              /* FLOOR: floor_*, log_room; STAMPING: stamping */
-    struct leader_check_waiter leader_check; /* PROVING */
-    struct deadline finish_deadline;         /* PREPARED: when the coordinator asks (X4, T8) */
+    struct request *suspended;  /* its request that waits or is ready to run (PARTICIPANT-2) */
+    struct list queued;         /* its later requests, which wait for `suspended` (PARTICIPANT-2) */
+    struct list waiters;        /* requests of other transactions that wait for its outcome */
+    struct list_link work_link; /* in the list of struct participants that its state implies */
+    struct leader_check_waiter leader_check; /* queued in TXN_AWAIT_LEADER_CHECK */
+    struct deadline finish_deadline; /* when the orphan resolver next examines it (X4, T8) */
     uint64_t prepared_us;
-    struct slice branch; /* PREPARED: the name of the branch that it is; in its arena. Or empty */
+    struct slice branch;       /* the XID if it is a prepared XA branch, and otherwise empty */
     struct slice branch_owner; /* the account that prepared the branch; in its arena */
     uint8_t branch_state;      /* enum branch_state */
-    bool is_daemon_gone;       /* closed connection or ended incarnation (X4) */
-    bool is_awaited;           /* it was open when the last round of SCHEMA_AWAIT began */
-    struct orphan *orphan;     /* the coordinator's work on it */
+    bool is_daemon_gone;       /* whether its SQL daemon is dead or disconnected (X4) */
+    bool is_awaited;           /* whether it was open when the last round of SCHEMA_AWAIT began */
+    struct orphan *orphan;     /* the state of its resolution, or NULL */
     struct arena transaction_arena;
 };
 
-/* See branch.h. */
+/* The state of an XA branch in its first shard. branch.h shows the transitions. */
 enum branch_state { BRANCH_OPEN, BRANCH_WHOLE, BRANCH_DECIDED };
 
-/* What the detector of deadlocks hears of this shard (wait_report.h). */
+/* The progress of this shard's reports to the deadlock detector (wait_report.h). */
 struct wait_report {
-    uint64_t at_us;         /* of the next step; UINT64_MAX: no transaction waits for a lock */
-    uint64_t refresh_at_us; /* the first round from then on sends unchanged lists again */
+    uint64_t at_us;         /* when the next report is due, or UINT64_MAX if no lock wait exists */
+    uint64_t refresh_at_us; /* when unchanged lists are next sent again */
     uint32_t refresh_count;
-    bool is_refresh;     /* the round that is under way does so */
-    uint32_t group;      /* where the round goes on */
+    bool is_refresh;     /* whether the current round also sends unchanged lists */
+    uint32_t group;      /* the group of slots at which the current round continues */
     uint32_t sent_count; /* groups whose last list was not empty */
-    uint64_t *hashes;    /* of each group's last list; 0: it was empty */
+    uint64_t *hashes;    /* the hash of each group's last list, or 0 if it was empty */
 };
 
 struct participants {
     struct pool pool;
-    struct map by_hash; /* hash of id -> chain */
+    struct map by_hash; /* maps the hash of a transaction id to a chain linked by next_hash */
     struct shard_txn **by_slot;
-    uint32_t slot_count_max; /* the writer slots grow up to this */
+    uint32_t slot_count_max; /* the limit to which the writer slots may grow */
     struct list transactions;
-    struct list floor_asked, floor_next; /* wait for a fresh C: asked for, to be asked for */
-    struct list log_room;                /* have their floor, redo is full */
-    struct list stamping;                /* with work left */
-    struct list memory_waiting;          /* requests that found none while some is being freed */
-    uint64_t memory_used_bytes;          /* when the last of them came: they try again below it */
+    /* Transactions in TXN_AWAIT_TIMESTAMP: those of the FETCH in flight, and those for the next
+     * one. */
+    struct list floor_asked, floor_next;
+    /* Transactions in TXN_AWAIT_LOG_SPACE, TXN_AWAIT_NEXT_TURN or TXN_AWAIT_BACKUPS. */
+    struct list log_room;
+    struct list stamping;       /* transactions in TXN_STAMPING that need more steps */
+    struct list memory_waiting; /* requests that wait for memory which is being freed */
+    uint64_t memory_used_bytes; /* those requests retry when the used memory falls below this */
     struct request_queue requests;
     struct deadline_heap finish_deadlines;
-    uint32_t leaving_first; /* slots of a former primary's unfinished transactions, by next_free */
-    uint32_t leaving_committed; /* of them; PARTICIPANT-REPLICA-2 */
-    uint32_t work_left;         /* rows of work in this step */
-    bool is_tired;              /* the step's work is done: the rest waits for the turn's end */
-    uint64_t floor_asked_us;    /* 0: not asked */
+    /* A former primary's slots that still need cleanup, linked by next_free
+     * (PARTICIPANT-REPLICA-1). */
+    uint32_t leaving_first;
+    uint32_t leaving_committed; /* how many of those slots are committed (PARTICIPANT-REPLICA-2) */
+    uint32_t work_left;         /* the rest of this step's work budget, in rows */
+    bool is_tired; /* the work budget is spent, so further work waits for the end of the turn */
+    uint64_t floor_asked_us; /* when the outstanding FETCH was sent, or 0 */
     uint64_t floor_ask_id;
     struct wait_report report;
-    bool is_daemon_over; /* the last look: a transaction of a daemon that is gone has left since */
-    uint64_t commit_count, abort_count, wait_count; /* for store_describe */
+    bool is_daemon_over; /* set when a transaction of a dead or disconnected daemon is freed */
+    uint64_t commit_count, abort_count, wait_count; /* statistics for store_describe */
 };
 
 struct participants *participants_open(struct shard *shard, uint32_t transaction_count_max);
@@ -160,72 +171,83 @@ void participants_close(struct participants *participants);
 
 struct shard_txn *participant_find(const struct shard *shard, struct writer_id id);
 
-/* READ, WRITE, CHANGE, ROLL_BACK, COMMIT, PREPARE, COMPLETE, ABORT: admitted ones. */
+/* Runs a transaction's request, such as READ, WRITE, COMMIT or PREPARE. The caller has checked the
+ * role and the term. */
 void participant_on_request(struct shard *shard, const struct message *message,
                             struct effects *out);
-/* There are as many rows of work as a step may do. */
+/* Resets the work budget for a new step. */
 void participant_begin_step(struct shard *shard);
-/* The turn's end: there is work to be done again. */
+/* Resets the work budget at the end of a turn, so that postponed work can continue. */
 void participant_rest(struct shard *shard);
-/* Everything that became ready: grants, time-outs, outcomes. Leaves the rest to the next step. */
+/* Continues decided transactions, ready requests and commits that wait for the log, as far as the
+ * work budget allows. */
 void participant_run(struct shard *shard, struct effects *out);
-/* The turn's work is done: if memory has become free, who waits for it tries again. */
+/* Wakes the requests that wait for memory, if some has been freed. */
 void participant_on_freed(struct shard *shard);
-/* A position was confirmed: WAITER_COMMIT, WAITER_PREPARE, WAITER_COMPLETE. */
+/* Continues the transaction whose COMMIT, PREPARE or COMPLETE record has been confirmed. */
 void participant_on_confirmed(struct shard *shard, struct log_waiter *waiter, struct effects *out);
-/* A fresh C for those that asked (T4): FENCED with the id of the last FETCH. */
+/* Handles the system shard's reply to FETCH, and logs the commits that waited for it as their
+ * timestamp floor (T4). */
 void participant_on_floor(struct shard *shard, const struct message *message, struct effects *out);
-/* As many of those that wait for room in the log as it takes now. */
+/* Retries the commits in participants->log_room while the redo buffer has space. */
 void participant_log_waiting(struct shard *shard, struct effects *out);
-/* A confirm round ended: for transactions that wrote nowhere, too (X6). */
+/* Finishes the commits that wrote nothing and whose leader check has succeeded (X6). */
 void participant_on_round(struct shard *shard, struct effects *out);
-/* The outcome of a prepared transaction is known (X3, X4): timestamp 0 is an abort. */
+/* Logs the outcome of a prepared transaction (X3, X4). A timestamp of 0 means abort. */
 void participant_complete(struct shard *shard, struct shard_txn *txn, uint64_t timestamp,
                           struct effects *out);
-/* Ends an unprepared one by decision of this shard (X10): waiting requests get `status`. */
+/* Aborts a transaction whose COMMIT or PREPARE record is not appended. Its waiting request fails
+ * with `status`. This may free `txn`. */
 void participant_end(struct shard *shard, struct shard_txn *txn, enum status status,
                      struct effects *out);
-/* An undecided prepare as a replica keeps it: its record, no slot. BUSY: too many. */
+/* Applies a PREPARE record on a backup or in recovery. It stores only the record, and creates no
+ * versions or locks. Returns BUSY if there are too many transactions. */
 MUST_USE enum status participant_apply_prepare(struct shard *shard, const struct record *record,
                                                struct slice bytes);
-/* Its outcome came by the log: the rows get it, or not. */
+/* Applies the outcome of such a stored PREPARE and frees the transaction. Returns END or FULL if
+ * the caller must call again. */
 MUST_USE enum status participant_apply_complete(struct shard *shard, struct shard_txn *txn,
                                                 uint64_t timestamp, uint64_t position);
-/* Undecided prepares whose records are applied (D4), `count_out` of them, in `arena`. */
+/* Returns the ids of all undecided prepared transactions, allocated in `arena` (D4). */
 struct writer_id *participant_prepared(const struct shard *shard, struct arena *arena,
                                        uint32_t *count_out);
-/* The PREPARED item of one of them; nothing when it has been decided meanwhile. */
+/* Appends the PREPARED checkpoint item of a transaction, unless it has been decided meanwhile. */
 void participant_item(const struct shard *shard, struct writer_id id, struct buffer *items);
-/* Its daemon has ended what the mark passes: what is open of it here was begun by a request that
- * came late. */
+/* Aborts the active transactions that a SQL daemon's low watermark has passed. The daemon has
+ * finished them, so only a delayed request can have started them here (X5). */
 void participant_on_low_watermark(struct shard *shard, const struct low_watermark *low_watermark,
                                   struct effects *out);
-/* The connection of a SQL daemon is closed, or its incarnation ended: unprepared ones go (X10). */
+/* Aborts the unprepared transactions of a dead or disconnected SQL daemon (X10), and starts to
+ * resolve its prepared ones (X4). */
 void participant_on_daemon_gone(struct shard *shard, uint32_t incarnation, struct effects *out);
-/* Whether one of a daemon that is gone has left since the last call: its incarnation may be over
- * here (X5). */
+/* Returns and clears is_daemon_over. If it was set, the shard may now be able to log the end of an
+ * incarnation (X5). */
 bool participant_take_daemon_over(struct shard *shard);
-/* Whether a transaction of that daemon is open here. */
+/* Returns whether this incarnation of a SQL daemon has an open transaction in the shard. */
 bool participant_has_daemon(const struct shard *shard, uint32_t incarnation);
-/* SCHEMA_AWAIT: those that are open now are awaited; whether one of them has written to the table
- * and is still there. */
+/* participant_await marks all open transactions, for a schema change that must wait for them.
+ * participant_has_awaited returns whether a marked transaction has written to the table and is
+ * still open. */
 void participant_await(struct shard *shard);
 bool participant_has_awaited(const struct shard *shard, uint32_t table_id);
-/* A replica whose rows are given up: forgets its prepared ones. */
+/* Frees all prepared transactions, because the replica's rows are being discarded. */
 void participant_forget(struct shard *shard);
-/* This replica stops being primary: unconfirmed work goes, prepared ones stay as records. */
+/* Ends this replica's work as primary. It refuses all waiting requests and drops the unconfirmed
+ * transactions. Prepared transactions remain only as records. */
 void participant_step_down(struct shard *shard, struct effects *out);
-/* Some of what was unfinished then is taken back; whether all of it is. */
+/* participant_leave does one step of the cleanup after a step down. participant_has_left returns
+ * whether that cleanup is complete. */
 void participant_leave(struct shard *shard);
 bool participant_has_left(const struct shard *shard);
-/* A new primary: prepared records get slots, pending versions and locks again (X6). END: there are
- * more, call again; FULL, BUSY: the same, when there is room. */
+/* Restores the pending versions and locks of prepared transactions on a new primary (X6). Returns
+ * END if the caller must call again, and FULL or BUSY if it must first free memory or slots. */
 MUST_USE enum status participant_take_over(struct shard *shard);
 uint64_t participant_deadline(const struct shard *shard);
 void participant_on_deadline(struct shard *shard, struct effects *out);
-/* The turn's end: asks for a fresh C for those that wait for one (T4). */
+/* Sends one FETCH to the system shard for all commits that need a timestamp floor, unless one is in
+ * flight (T4). */
 void participant_turn_end(struct shard *shard, struct effects *out);
-/* Asks the coordinator to look at it no later than then. */
+/* Makes the orphan resolver examine a prepared transaction no later than `at_us`. */
 void participant_finish_by(struct shard *shard, struct shard_txn *txn, uint64_t at_us);
 
 #endif

@@ -1,25 +1,28 @@
-/* participant_commit.c: COMMIT, PREPARE and COMPLETE: a record is appended, and what it says is
- * done when it is confirmed.
+/* participant_commit.c: the shard's side of COMMIT, PREPARE and COMPLETE. Each appends a log
+ * record, and takes effect when the replicas have confirmed that record.
  *
- *   COMMIT   active -> floor? -> committing --confirmed--> decided
- *   PREPARE  active -> floor? -> preparing --confirmed--> prepared
- *   COMPLETE                     prepared -> completing --confirmed--> decided
+ *     COMMIT    active -> await_* -> committing --confirmed--> stamping
+ *     PREPARE   active -> await_* -> preparing --confirmed--> prepared
+ *     COMPLETE  prepared -> completing --confirmed--> stamping
  *
- * What follows a decision is in participant_end.c.
+ * The confirmed PREPARE records of all participants together are the commit decision (X3), as in
+ * CockroachDB's parallel commits (Taft et al., SIGMOD 2020). docs/internals/life-of-a-commit.md
+ * lists every wait, and participant_end.c does the work after the decision.
  *
- *   (PARTICIPANT-COMMIT-1) While redo is full (a record waits in the log's tail) a commit waits
- *       with what it wrote, in the state of those that wait for a floor: it has no timestamp yet
- *       and is ended by whatever ends an active one. Its floor stays good, because it was read
- *       after the commit was asked for (T4).
- *   (PARTICIPANT-COMMIT-2) What is longer than a part goes into the log some a turn, as PARTs
- *       (chain.h), while others commit. Nobody can change what it wrote meanwhile; who asks for its
- *       outcome waits.
- *   (PARTICIPANT-COMMIT-3) A timestamp is computed in the step that appends its record (T7); from
- *       then on the writer is PREPARED to readers (T6).
- *   (PARTICIPANT-COMMIT-4) A prepare says what it holds: its writes, each lock on a row that it did
- *       not write, and its ranges. So a new primary has all that the old one had (X6).
- *   (PARTICIPANT-COMMIT-5) Parts do not run far ahead of what is confirmed: a backup that is slower
- *       than this disk would have a gigabyte waiting in the tail and on its link, before others'.
+ *   (PARTICIPANT-COMMIT-1) While the redo buffer is full, a commit waits in TXN_AWAIT_LOG_SPACE. It
+ *       has no timestamp yet, and can be aborted like an active transaction. Its timestamp floor
+ *       stays valid, because it was read after the commit was requested (T4).
+ *   (PARTICIPANT-COMMIT-2) A long transaction is logged as a series of PART records (chain.h), and
+ *       other transactions commit in between. Its writes cannot change meanwhile, and inquiries
+ *       about its outcome wait.
+ *   (PARTICIPANT-COMMIT-3) The timestamp is computed in the step that appends the record (T7). From
+ *       then on, readers treat the transaction's rows as prepared (T6).
+ *   (PARTICIPANT-COMMIT-4) A PREPARE record lists the transaction's writes, its locks on rows that
+ *       it did not write, and its range locks. A new primary can therefore restore all of them
+ *       (X6).
+ *   (PARTICIPANT-COMMIT-5) A long transaction waits in TXN_AWAIT_BACKUPS when its parts are far
+ *       ahead of the confirmed position. Otherwise a slow backup could have a gigabyte of parts
+ *       queued in front of the commits of other transactions.
  */
 #include "base/hash.h"
 #include "storage/rows/range_lock.h"
@@ -29,12 +32,13 @@
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
 
-#define LOCKS_LOOKED_MAX (16 * STEP_ROWS_MAX) /* a turn */
-#define AHEAD_BYTES_MAX  (16 * MIB)           /* of the tail, whose older half is there anyway */
+#define LOCKS_LOOKED_MAX (16 * STEP_ROWS_MAX) /* locks examined for one part */
+/* limit of the log in memory, of which 8 MiB is normally applied log */
+#define AHEAD_BYTES_MAX (16 * MIB)
 
-/* ---- the record ---- */
+/* ---- building and appending the record ---- */
 
-/* Ops for a part, or for the record itself. */
+/* The operations that are collected for one PART, COMMIT or PREPARE record. */
 struct part_ops {
     struct buffer ops;
     uint32_t count;
@@ -52,7 +56,8 @@ static struct part_ops part_ops_open(const struct shard *shard, struct arena *ar
     return (struct part_ops){buffer_of(arena), 0, bytes_max, record_max};
 }
 
-/* END: it is full; TOO_LARGE: the op is longer than a record may be. */
+/* Adds an operation. Returns END if the part is full, and TOO_LARGE if the operation fits into no
+ * record. */
 static enum status part_ops_add(struct part_ops *part, const struct record_op *op) {
     size_t size = record_op_size(op);
     if (size > part->record_max) return STATUS_TOO_LARGE;
@@ -63,7 +68,7 @@ static enum status part_ops_add(struct part_ops *part, const struct record_op *o
     return STATUS_OK;
 }
 
-/* What it wrote and no part holds yet. */
+/* Adds the transaction's writes that are not logged yet. */
 static enum status txn_add_writes(struct shard *shard, struct shard_txn *txn,
                                   struct part_ops *part) {
     struct fragment_written_cursor cursor = txn->logged;
@@ -82,7 +87,8 @@ static enum status txn_add_writes(struct shard *shard, struct shard_txn *txn,
     return STATUS_OK;
 }
 
-/* PARTICIPANT-COMMIT-4: behind all writes. */
+/* Adds the locks on rows that the transaction did not write (PARTICIPANT-COMMIT-4). It must run
+ * after txn_add_writes, which marks the other locks as written. */
 static enum status txn_add_locks(struct shard *shard, struct shard_txn *txn,
                                  struct part_ops *part) {
     CHECK(txn->is_for_prepare);
@@ -106,7 +112,7 @@ static enum status txn_add_locks(struct shard *shard, struct shard_txn *txn,
     return STATUS_OK;
 }
 
-/* The same of the ranges that it has locked (X12). */
+/* Adds the transaction's range locks that are not logged yet (X12). */
 static enum status txn_add_ranges(struct shard *shard, struct shard_txn *txn,
                                   struct part_ops *part) {
     CHECK(txn->is_for_prepare);
@@ -131,7 +137,8 @@ static enum status txn_add_ranges(struct shard *shard, struct shard_txn *txn,
     return STATUS_OK;
 }
 
-/* END: there is more; TOO_LARGE: a row is longer than a record may be. */
+/* Collects the operations for the next record. Returns END if more remain, and TOO_LARGE if a row
+ * fits into no record. */
 static enum status txn_ops(struct shard *shard, struct shard_txn *txn, struct part_ops *part) {
     CHECK(txn->slot != WRITER_NONE);
     enum status status = txn_add_writes(shard, txn, part);
@@ -140,7 +147,7 @@ static enum status txn_ops(struct shard *shard, struct shard_txn *txn, struct pa
     return status == STATUS_OK ? txn_add_ranges(shard, txn, part) : status;
 }
 
-/* PARTICIPANT-COMMIT-2 */
+/* Appends one PART record of a long transaction (PARTICIPANT-COMMIT-2). */
 static void txn_append_part(struct shard *shard, struct shard_txn *txn, struct record_part part,
                             struct effects *out) {
     part.first_position = txn->chain_first;
@@ -158,7 +165,8 @@ void txn_void_chain(struct shard *shard, struct shard_txn *txn, struct effects *
 uint64_t txn_draw_timestamp(struct shard *shard, const struct shard_txn *txn) {
     uint64_t timestamp = MAX(MAX(shard->times.snapshot_max + 1, shard->times.decided_max),
                              MAX(txn->floor, (uint64_t)1));
-    return MIN(timestamp, TIMESTAMP_MAX); /* only a damaged message gets this far (CLOCK-2) */
+    /* only a damaged message can exceed the limit (CLOCK-2) */
+    return MIN(timestamp, TIMESTAMP_MAX);
 }
 
 static enum log_waiter_kind txn_append(struct shard *shard, struct shard_txn *txn, struct slice ops,
@@ -198,7 +206,7 @@ static enum log_waiter_kind txn_append(struct shard *shard, struct shard_txn *tx
     return WAITER_PREPARE;
 }
 
-/* PARTICIPANT-COMMIT-1 */
+/* Queues a commit that cannot append its next record now. participant_log_waiting retries it. */
 static void txn_wait_for_log(struct shard *shard, struct shard_txn *txn,
                              enum transaction_state wait) {
     if (txn->machine.state != wait) machine_move(&txn->machine, (uint8_t)wait);
@@ -206,13 +214,15 @@ static void txn_wait_for_log(struct shard *shard, struct shard_txn *txn,
     list_push_last(&shard->participants->log_room, &txn->work_link);
 }
 
-/* PARTICIPANT-COMMIT-5. Its own last part counts, so others' records never starve it. */
+/* Returns whether a long transaction must wait for the replicas (PARTICIPANT-COMMIT-5). It waits
+ * only while its own last part is unconfirmed, so other transactions cannot starve it. */
 static bool txn_is_ahead(const struct shard *shard, const struct shard_txn *txn) {
     return txn->chain_first != 0 && txn->position > shard->log.confirmed &&
            shard->log.tail.bytes > AHEAD_BYTES_MAX;
 }
 
-/* The floor is there: timestamp and record. */
+/* Appends the next record of a commit that has its timestamp floor, or queues the commit if it must
+ * wait. With the final record, it also chooses the timestamp. */
 static void txn_log(struct shard *shard, struct shard_txn *txn, struct effects *out) {
     CHECK(txn->slot != WRITER_NONE && txn->suspended == NULL);
     if (shard->log.fed < shard->log.appended) {
@@ -249,7 +259,8 @@ static void txn_log(struct shard *shard, struct shard_txn *txn, struct effects *
     shard_wait_for_log(shard, &txn->waiter, kind);
 }
 
-/* Each of them once: a long one comes again behind the others. */
+/* Each waiting commit gets one attempt, and a long transaction then returns to the end of the
+ * queue. */
 void participant_log_waiting(struct shard *shard, struct effects *out) {
     struct list *waiting = &shard->participants->log_room;
     const struct list_link *last = list_last(waiting), *link = NULL;
@@ -261,16 +272,19 @@ void participant_log_waiting(struct shard *shard, struct effects *out) {
     }
 }
 
-/* One participant's floor is enough, because the commit is at the maximum (T3). The system shard
- * has the counter at hand, so the first shard fetches it only if that shard takes no part. */
+/* Returns whether this shard must fetch the timestamp floor. One participant's floor is enough,
+ * because the transaction commits at the largest proposal (T3). The first shard fetches it, unless
+ * the system shard participates and can read its own counter. */
 static bool txn_must_fetch_floor(const struct shard *shard, const struct shard_txn *txn) {
     if (!txn->is_for_prepare) return true;
     struct slice shards = txn->participant_list;
-    bool has_system = shards.size > 0 && load_le16(shards.data) == SHARD_SYSTEM; /* they rise */
+    /* the list is sorted */
+    bool has_system = shards.size > 0 && load_le16(shards.data) == SHARD_SYSTEM;
     return txn->first_shard == shard->id && !has_system;
 }
 
-/* Logs a commit or prepare with a value of the counter that is read after it was asked for (T4). */
+/* Obtains the timestamp floor and then logs the COMMIT or PREPARE. The floor is a value of the
+ * snapshot counter that is read after the commit was requested (T4). */
 static void txn_log_with_floor(struct shard *shard, struct shard_txn *txn, struct effects *out) {
     CHECK(txn->machine.state == TXN_ACTIVE);
     txn->floor = txn->reply.timestamp_seen;
@@ -308,11 +322,13 @@ static void txn_on_proven(struct shard *shard, struct shard_txn *txn, struct eff
     CHECK(txn->machine.state == TXN_AWAIT_LEADER_CHECK);
     txn_reply(shard, txn, STATUS_OK, out);
     txn_note_outcome(shard, txn, OUTCOME_KIND_ENDED, 0);
-    writer_decide_abort(shard->writers, txn->slot); /* nothing to stamp */
+    /* it has no versions, so aborting only releases its locks */
+    writer_decide_abort(shard->writers, txn->slot);
     txn_stamp_begin(shard, txn);
 }
 
-/* Wrote nowhere in this shard and in no other: that term and locks hold needs proof (X6). */
+/* Commits a transaction that wrote nothing in any shard. It needs no log record, only a leader
+ * check to show that its locks were still valid (X6). */
 static void txn_prove(struct shard *shard, struct shard_txn *txn, struct effects *out) {
     CHECK(writer_at(shard->writers, txn->slot)->write_count == 0);
     machine_move(&txn->machine, TXN_AWAIT_LEADER_CHECK);
@@ -339,14 +355,15 @@ void participant_commit(struct run *run) {
         txn_log_with_floor(run->shard, txn, run->out);
 }
 
-/* Of a transaction that is not open here, or over: what its COMMIT or PREPARE is told. */
+/* Returns the status for a COMMIT or PREPARE of a transaction that is not open here, from its
+ * recorded outcome. */
 static enum status txn_absent_status(const struct shard *shard, struct writer_id id,
                                      uint64_t *timestamp_out) {
     *timestamp_out = 0;
     if (outcome_is_over(&shard->outcomes, id)) return STATUS_WRONG_ORDER;
     const struct outcome_entry *outcome = outcome_find(&shard->outcomes, id);
     if (outcome == NULL)
-        return STATUS_ABORTED; /* nothing of it is here, and its requests are refused */
+        return STATUS_ABORTED; /* the shard has lost the transaction, or never had it */
     *timestamp_out = outcome->timestamp;
     return outcome->kind == OUTCOME_KIND_COMMITTED ? STATUS_OK : STATUS_ABORTED;
 }
@@ -395,7 +412,7 @@ struct run_end participant_on_prepare(struct run *run) {
     }
     if (txn->suspended != NULL && txn->machine.state == TXN_ACTIVE)
         return (struct run_end){RUN_WAIT_TRANSACTION, txn->slot};
-    if (txn->machine.state == TXN_PREPARED) { /* asked again */
+    if (txn->machine.state == TXN_PREPARED) { /* a repeated PREPARE */
         answer_prepared(run, STATUS_OK, txn->timestamp);
         return run_done();
     }
@@ -420,7 +437,8 @@ struct run_end participant_on_prepare(struct run *run) {
 void participant_complete(struct shard *shard, struct shard_txn *txn, uint64_t timestamp,
                           struct effects *out) {
     CHECK(txn->machine.state == TXN_PREPARED);
-    CHECK(timestamp == 0 || timestamp >= txn->timestamp); /* the maximum (T3) */
+    /* the commit timestamp is the largest proposal (T3) */
+    CHECK(timestamp == 0 || timestamp >= txn->timestamp);
     struct record record = {.kind = RECORD_COMPLETE};
     record.complete = (struct record_complete){txn->id.incarnation, txn->id.txn_number, timestamp};
     replica_append(shard, &record, out);
@@ -440,7 +458,7 @@ struct run_end participant_on_complete(struct run *run) {
     if (txn == NULL) {
         (void)txn_absent_status(run->shard, id, &timestamp);
         participant_answer_done(run, id, STATUS_OK,
-                                timestamp); /* known, or forgotten because all know it */
+                                timestamp); /* the outcome is recorded, or no longer needed */
         return run_done();
     }
     bool is_prepared = txn->machine.state == TXN_PREPARED;
@@ -454,7 +472,8 @@ struct run_end participant_on_complete(struct run *run) {
         return run_done();
     }
     if (run->message->header.request_id != 0) {
-        /* Several daemons may complete a branch at once. The earlier one is told to ask again. */
+        /* Several SQL daemons may complete an XA branch at once. The earlier one gets BUSY and
+         * retries. */
         txn_reply(run->shard, txn, STATUS_BUSY, run->out);
         txn->reply = run->message->header;
         txn->reply_kind = MESSAGE_DONE;
@@ -463,7 +482,7 @@ struct run_end participant_on_complete(struct run *run) {
     return run_done();
 }
 
-/* ---- confirmed ---- */
+/* ---- confirmed records ---- */
 
 static void on_commit_confirmed(struct shard *shard, struct shard_txn *txn, struct effects *out) {
     CHECK(txn->machine.state == TXN_COMMITTING && txn->timestamp > 0);

@@ -1,21 +1,22 @@
-/* participant_end.c: what ends a transaction here: the work behind a decision, ends without one.
+/* participant_end.c: aborts, and the cleanup after a transaction's outcome is known.
  *
- *   decided (participant_commit.c), or ended: ABORT, a deadlock, a closed connection
- *       -> who waited for its outcome runs -> versions stamped or removed, some a step
- *       -> locks released -> gone
+ *     committed or aborted -> wake the requests that waited for the outcome
+ *         -> stamp or remove the pending versions -> release the locks -> free the transaction
  *
- *   (PARTICIPANT-END-1) L is raised before locks go (T3); stamping may take several steps, and
- *       readers see the outcome at once.
- *   (PARTICIPANT-END-2) What ended here without a record is remembered as ended, so that a late
- *       request does not begin it anew (X10).
- *   (PARTICIPANT-END-3) Stamping, undoing and releasing take from the rows of work that a step has,
- *       like requests: a share at once, which is all of a small transaction, the rest in later
- *       steps, beside those who wait.
+ * To stamp a pending version is to write the commit timestamp and log position into it.
+ *
+ *   (PARTICIPANT-END-1) The max commit timestamp is raised before the locks are released (T3).
+ *       Stamping may take several steps, but readers see the outcome at once.
+ *   (PARTICIPANT-END-2) The shard remembers a transaction that ended without a log record, so that
+ *       a delayed request cannot start it again (X10).
+ *   (PARTICIPANT-END-3) Stamping, undoing and unlocking use the step's work budget, as requests do.
+ *       A small transaction finishes at once, and a large one shares later steps with other
+ *       requests.
  */
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
 
-/* The answer that a transaction owes (reply). */
+/* Sends the reply that is pending in txn->reply, if there is one. */
 void txn_reply(struct shard *shard, struct shard_txn *txn, enum status status,
                struct effects *out) {
     if (txn->reply_kind == 0) return;
@@ -43,7 +44,8 @@ void txn_reply(struct shard *shard, struct shard_txn *txn, enum status status,
 
 /* ---- decided ---- */
 
-/* Everybody who waited for its outcome runs again; so do its own late requests, to be refused. */
+/* Wakes the requests that waited for the outcome, and the transaction's own queued requests, which
+ * will be refused. */
 static void txn_wake_waiters(struct shard *shard, struct shard_txn *txn) {
     struct request_queue *requests = &shard->participants->requests;
     list_append(&txn->waiters, &txn->queued);
@@ -51,7 +53,8 @@ static void txn_wake_waiters(struct shard *shard, struct shard_txn *txn) {
     request_make_ready(requests, CONTAINER_OF(link, struct request, link));
 }
 
-/* A row of work is a version and its lock. */
+/* Stamps or undoes up to `budget` versions, and then releases locks. A version and its lock count
+ * as one row of work. Returns true when nothing is left. */
 static bool txn_stamp_rows(struct shard *shard, uint32_t slot, uint32_t budget) {
     const struct writer_slot *writer = writer_at(shard->writers, slot);
     uint64_t writes = writer->write_count, locks = lock_count_of(shard->locks, slot);
@@ -144,7 +147,8 @@ void participant_end(struct shard *shard, struct shard_txn *txn, enum status sta
     if (is_asked_for) txn_void_chain(shard, txn, out);
     txn_stamp_begin(shard, txn);
     if (is_asked_for) orphan_resolver_on_outcome(shard, id, out);
-    store_want_turn_end(shard->store); /* whoever gets its locks runs then, if not before */
+    /* so that the requests which get its locks run in this turn */
+    store_want_turn_end(shard->store);
 }
 
 struct run_end participant_on_abort(struct run *run) {
@@ -153,7 +157,7 @@ struct run_end participant_on_abort(struct run *run) {
     struct shard_txn *txn = participant_find(run->shard, id);
     enum status status = STATUS_OK;
     if (id.incarnation == 0) {
-        status = STATUS_INVALID; /* nobody's */
+        status = STATUS_INVALID; /* no SQL daemon has incarnation 0 */
     } else if (txn == NULL) {
         struct outcome_entry ended = {.id = id, .kind = OUTCOME_KIND_ENDED}; /* PARTICIPANT-END-2 */
         if (!outcome_is_over(&run->shard->outcomes, id) && id.txn_number != 0 &&
@@ -162,7 +166,8 @@ struct run_end participant_on_abort(struct run *run) {
     } else if (txn->machine.state == TXN_ACTIVE || txn_awaits_append(txn)) {
         participant_end(run->shard, txn, STATUS_ABORTED, run->out);
     } else {
-        status = STATUS_WRONG_ORDER; /* once prepared, only the outcome ends it (X7) */
+        /* once its record is appended, only its outcome can end it (X7) */
+        status = STATUS_WRONG_ORDER;
     }
     participant_answer_done(run, id, status, 0);
     return run_done();

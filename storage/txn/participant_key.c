@@ -1,19 +1,19 @@
 /* participant_key.c: the locks on keys that have no row, and on keys that an insert finds taken.
  *
- * A lock is named by a key, so a key without a row can be locked like a row. InnoDB has no record
- * to lock there, and an exclusive lock would make statements wait, and deadlock, where InnoDB lets
- * them run. So the mode follows what the key holds:
+ * A lock is named by a key, so a key without a row (a vacant key) can be locked like a row. InnoDB
+ * has no record to lock there, and an exclusive lock would make statements wait, and deadlock,
+ * where InnoDB lets them run. So the lock mode depends on whether the key has a row:
  *
- *   (PARTICIPANT-KEY-1) A search locks a vacant key in shared mode, like a gap lock: it keeps out
- *       inserts and no other search. READ COMMITTED does not lock the key at all.
+ *   (PARTICIPANT-KEY-1) A search locks a vacant key in shared mode. Like a gap lock, this blocks
+ *       inserts but not other searches. READ COMMITTED does not lock the key at all.
  *   (PARTICIPANT-KEY-2) An insert locks a key in shared mode unless the key is vacant, because a
  *       duplicate only reads the row. The insert stops there, and locks no later key.
- *   (PARTICIPANT-KEY-3) An insert that is undone gives its key back. Only the shared lock of an
- *       earlier search stays.
+ *   (PARTICIPANT-KEY-3) An insert that is undone releases the lock on its key. Only the shared lock
+ *       of an earlier search stays.
  *
- * A key may change while a request waits for it. The request then gives back the lock that it was
- * granted and asks for the right one. Two inserts that wait for a rollback therefore do not
- * deadlock over their shared locks, as they do on InnoDB.
+ * A key may gain or lose its row while a request waits for it. The request then releases the lock
+ * that it was granted and requests the right mode. Two inserts that wait for a rollback therefore
+ * do not deadlock over their shared locks, as they do on InnoDB.
  */
 #include "storage/txn/run.h"
 
@@ -25,7 +25,7 @@ static bool has_waited_for(const struct run *run, struct lock_name name) {
 }
 
 /* Releases the lock if this request has waited for it in another mode. An upgraded lock stays, and
- * so does one that an earlier op of the request has asked for again. */
+ * so does one that an earlier operation of the request has requested again. */
 static void give_back_awaited(struct run *run, const struct txn_lock *lock) {
     struct awaited_lock *awaited = &run->txn->awaited;
     if (!has_waited_for(run, lock->name) || awaited->mode == lock->mode) return;
@@ -46,7 +46,7 @@ static void forget_wait_for_ending(struct run *run, struct lock_name name) {
 void txn_choose_search_lock(struct run *run, const struct shard_table *table,
                             const struct fragment_key *key, uint8_t read_flags,
                             struct txn_lock *lock_io) {
-    /* Other reads look a key up in order to insert it, and must queue. */
+    /* Other locking reads look a key up in order to insert it, so they keep their lock mode. */
     bool is_search = (read_flags & (READ_LOCK_RANGES | READ_RELEASE_FILTERED)) != 0 ||
                      lock_io->wait_policy == WAIT_SKIP_LOCKED;
     if (!is_search) return;
@@ -58,8 +58,9 @@ void txn_choose_search_lock(struct run *run, const struct shard_table *table,
     if ((read_flags & READ_RELEASE_FILTERED) != 0) forget_wait_for_ending(run, lock_io->name);
 }
 
-/* Whether a key that the transaction has locked holds a row. The transaction may have deleted it.
- * An earlier op of the same request may do so too, and is not applied yet. */
+/* Returns whether a key that the transaction has locked exclusively has a row. It returns false
+ * after a DELETE in the same request, because that DELETE is not applied yet and may remove the
+ * row. */
 static bool is_own_duplicate(const struct run *run, const struct shard_table *table,
                              const struct fragment_key *key) {
     struct version_view view = version_view_newest();
@@ -83,8 +84,8 @@ bool txn_lock_duplicate(struct run *run, const struct shard_table *table,
         *outcome_out = LOCK_GRANTED;
         return is_own_duplicate(run, table, key);
     }
-    /* A tentative round takes locks of one mode. The SQL daemon takes the round back, writes the
-     * earlier rows, and then sends this one alone. */
+    /* A round of tentative locks has only one mode (X15). After this refusal, the SQL daemon
+     * releases the round, writes the earlier rows, and then sends this row alone. */
     bool is_tentative = run->message->write.lock_round != 0;
     *outcome_out = is_tentative ? LOCK_REFUSED : txn_lock(run, &shared);
     if (*outcome_out != LOCK_GRANTED) return true;

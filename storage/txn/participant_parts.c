@@ -1,14 +1,17 @@
-/* participant_parts.c: how do the parts of long values (row/format/stub.h) stay with their row?
+/* participant_parts.c: keeps the parts of long values consistent with their row
+ * (row/format/stub.h).
  *
- * They lie in the row's fragment, and the log, replicas and versions take them for rows. So all
- * that happens to a table, or to a transaction, happens to them. What is left is here.
+ * A row that is too long for one log record is stored as a stub, with its long values in separate
+ * parts. The parts are rows of the same fragment, so logging, replication and versioning need no
+ * special code for them. This file has the remaining rules:
  *
- *   (PARTICIPANT-PARTS-1) A part comes only to a stub that its writer has just written, and goes in
- *       the step in which that is replaced or deleted, whoever does it and however little he has
- *       looked at the row. None is ever without its stub.
- *   (PARTICIPANT-PARTS-2) The stub's lock is the parts', too.
- *   (PARTICIPANT-PARTS-3) Parts are read as their stub was. A stub that the reader has written may
- *       name parts that are younger than his snapshot: he has changed other columns of a newer row.
+ *   (PARTICIPANT-PARTS-1) A transaction may insert a part only for a stub that it has written
+ *       itself. The shard deletes the parts in the step that replaces or deletes the stub, so no
+ *       part outlives its stub.
+ *   (PARTICIPANT-PARTS-2) The lock on the stub also protects its parts.
+ *   (PARTICIPANT-PARTS-3) Parts are read at the same snapshot as their stub, unless the reader
+ *       wrote the stub. It may then have updated other columns of a row that is newer than its
+ *       snapshot, so it reads the newest parts.
  */
 #include "storage/txn/participant_parts.h"
 
@@ -17,7 +20,8 @@
 static_assert(STUB_ROW_BYTES_MAX + KEY_ENCODED_BYTES_MAX + 8 * KIB <= RECORD_BYTES_MAX,
               "a row that stays whole fits into a record");
 
-/* Empty unless the view has a stub of its own writer there. */
+/* Returns the stub to which a part belongs if the view's own transaction wrote it, and otherwise an
+ * empty slice. */
 static struct slice own_stub(const struct shard_table *table, struct slice part_key,
                              const struct version_view *view) {
     const struct fragment_key key = fragment_key_of(stub_row_key(part_key));

@@ -1,19 +1,21 @@
-/* storage/txn/participant_parts.h: what requests do about the parts of long values. */
+/* storage/txn/participant_parts.h: reading and writing the parts of long values. A stub is the
+ * shortened row that refers to those parts. */
 #ifndef STORAGE_TXN_PARTICIPANT_PARTS_H
 #define STORAGE_TXN_PARTICIPANT_PARTS_H
 
 #include "storage/txn/run.h"
 #include "wire/pack.h"
 
-/* May the op write its part? INVALID (PARTICIPANT-PARTS-1). */
+/* Returns OK if the operation inserts a part of a stub that this transaction has written, and
+ * otherwise INVALID (PARTICIPANT-PARTS-1). */
 MUST_USE enum status parts_admit(const struct run *run, const struct shard_table *table,
                                  const struct pack_op *op);
-/* The write has replaced or deleted a stub: its parts go, unless the new row has them. FULL: the
- * request is to be undone. */
+/* Deletes the parts of a stub that `write` has replaced or deleted, unless the new row still uses
+ * them. After FULL, the caller must undo the request. */
 MUST_USE enum status parts_follow(struct run *run, struct shard_table *table,
                                   const struct fragment_write *write, struct slice replaced);
-/* The view in which the stub was read becomes that of the part at the first point
- * (PARTICIPANT-PARTS-3). */
+/* Adjusts the view for a read of parts. If the transaction wrote their stub, it must see their
+ * newest versions (PARTICIPANT-PARTS-3). */
 void parts_view(const struct shard_table *table, struct slice points, struct version_view *view_io);
 
 #endif

@@ -1,13 +1,15 @@
-/* participant_range.c: which ranges does a scan lock, and which keep a row from being written
- * (X12)?
+/* participant_range.c: range locks, which prevent phantoms. Scans take them, and writes wait for
+ * them (X12).
  *
- *   scan:   | begin ........ row that it stopped at | ...... end |     locks the first part only
- *   write:  each index where the row gets a new entry --> somebody's range? --> waits for him
+ *     scan:   | begin ........ the row where it stopped | ...... end |   locks only the first part
+ *     write:  each new index entry --> in another transaction's range? --> wait for that owner
  *
- * A shard's step is not interrupted: what a scan passes in a step and locks at its end was never
- * open to others in between. So it is known how far it came, and a LIMIT closes no more than what
- * decided about it. A scan that reports a locked row closes the gap before that row, as a waiting
- * next-key lock does in InnoDB.
+ * A step is never interrupted, so a scan can lock its range at the end of the step, when it knows
+ * how far it came. A scan with a LIMIT therefore locks nothing after its last row. A scan that
+ * reports a locked row locks the gap before that row, as a waiting next-key lock does in InnoDB.
+ *
+ * A writer waits for a range by requesting its owner's gate, which is an ordinary lock that the
+ * owner holds until it ends. Timeouts and deadlock detection thus work as for row locks.
  */
 #include "row/format/stub.h"
 #include "storage/rows/range_lock.h"
@@ -38,7 +40,8 @@ static uint32_t index_id_of(const struct table_definition *definition, uint32_t 
 enum status position_scan_close_range(struct position_scan *scan, const struct pack_range *range,
                                       enum scan_stop stop) {
     CHECK(scan->lock_mode != LOCK_NONE && scan->run->txn != NULL);
-    if (stop == SCAN_STOP_LOCK || stop == SCAN_STOP_FAILED) return STATUS_OK; /* it begins again */
+    /* the request will restart or fail */
+    if (stop == SCAN_STOP_LOCK || stop == SCAN_STOP_FAILED) return STATUS_OK;
     bool is_done = stop == SCAN_STOP_NONE;
     if (!is_done && scan->entry.size == 0) return STATUS_OK;
     bool is_descending = (scan->flags & READ_DESCENDING) != 0;
@@ -64,11 +67,13 @@ enum status position_scan_close_range(struct position_scan *scan, const struct p
 void txn_leave_gate(struct shard *shard, struct shard_txn *txn) {
     enum status status =
         lock_release_one(shard->locks, (struct lock_name){0, txn->gate}, txn->slot);
-    CHECK(status == STATUS_OK || status == STATUS_NOT_FOUND); /* its wait may have ended without */
+    /* the wait may have ended without a grant */
+    CHECK(status == STATUS_OK || status == STATUS_NOT_FOUND);
     txn->gate = 0;
 }
 
-/* One gate after the other, all within the time that a request waits for one lock. */
+/* Waits for the owner of a range lock. Successive waits of one request share a single lock wait
+ * timeout. */
 static enum lock_outcome txn_wait_for_gate(struct run *run, struct lock_name gate,
                                            uint8_t wait_policy, uint32_t lock_wait_ms) {
     struct shard_txn *txn = run->txn;
@@ -84,7 +89,8 @@ static enum lock_outcome txn_wait_for_gate(struct run *run, struct lock_name gat
     return outcome;
 }
 
-/* Whether somebody's range holds an entry of that index that the row does not have yet. */
+/* Returns whether the write creates an entry of this index inside another transaction's locked
+ * range. */
 static bool arrival_is_barred(const struct run *run, const struct txn_arrival *arrival,
                               uint32_t ordinal, struct lock_name *gate_out) {
     const struct fragment *fragment = arrival->table->fragment;
@@ -121,7 +127,7 @@ enum lock_outcome txn_pass_ranges(struct run *run, const struct txn_arrival *arr
 
 /* ---- rows that a range covers (RANGE-LOCK-6) ---- */
 
-/* The row as it was last committed. Returns false if there is none. */
+/* Finds the row's last committed version. Returns false if there is none. */
 static bool row_last_committed(const struct shard_table *table, const struct fragment_key *key,
                                struct slice *row_out) {
     const struct version_view view = version_view_snapshot(SNAPSHOT_DECIDED);

@@ -1,20 +1,24 @@
-/* participant_read.c: READ: plain at a snapshot, plain at the newest, or locking.
+/* participant_read.c: the READ request: snapshot reads, reads of the newest versions, and locking
+ * reads.
  *
- *   (PARTICIPANT-READ-1) A plain read raises M to its snapshot first (T2) and leaves nothing else
- *       behind.
- *   (PARTICIPANT-READ-2) A newest plain read is one step, waits for prepared rows (T8), and its
- *       answer needs proof (T10).
- *   (PARTICIPANT-READ-3) A snapshot read needs a new confirm round only when its F is above the
- *       last proven one (T9).
- *   (PARTICIPANT-READ-4) A snapshot below what this replica keeps gets SNAPSHOT_ENDED (V1).
- *   (PARTICIPANT-READ-5) Groups and first rows are collected up to a number of bytes, then given as
- *       they are, with `more`: whoever asks merges the parts of one shard as he merges those of
- *       several.
- *   (PARTICIPANT-READ-6) A stub whose cut values are wanted is given as it is stored, and its parts
- *       to further requests. So it is no answer to a newest read, which has no second step.
- *   (PARTICIPANT-READ-7) A row that the program has given up becomes a stub without parts.
- *   (PARTICIPANT-READ-8) A probe is only a hint for the locking read that follows it. It leaves
- *       nothing behind, so it needs no transaction, no request number and no proof.
+ *   (PARTICIPANT-READ-1) A snapshot read first raises the shard's max read timestamp (T2), and
+ *       leaves no other state.
+ *   (PARTICIPANT-READ-2) A non-locking read of the newest versions is one step, waits for prepared
+ *       rows (T8), and needs a leader check (T10).
+ *   (PARTICIPANT-READ-3) A snapshot read needs a leader check only if its fence is above the fence
+ *       of the last successful check (T9).
+ *   (PARTICIPANT-READ-4) A read fails with SNAPSHOT_ENDED if this replica may lack versions for its
+ *       snapshot (V1).
+ *   (PARTICIPANT-READ-5) Pushed-down aggregates and top-n rows are collected up to
+ *       COLLECTED_BYTES_MAX and then returned with `more`. The SQL daemon merges the partial
+ *       results of one shard as it merges those of several.
+ *   (PARTICIPANT-READ-6) If the read needs a long value that is stored in parts, it returns the
+ *       row's stub, and the SQL daemon fetches the parts. A read of the newest versions fails
+ *       instead, because it must be one step.
+ *   (PARTICIPANT-READ-7) If the pushed-down program exceeds its work budget on a row, the row is
+ *       returned as a stub without parts, and the SQL daemon evaluates it.
+ *   (PARTICIPANT-READ-8) A probe only predicts the locking read that follows it. It leaves no
+ *       state, so it needs no transaction, request number or leader check.
  */
 #include "base/hash.h"
 #include "row/format/stub.h"
@@ -28,8 +32,8 @@
 struct read_answer {
     struct buffer rows;
     uint32_t row_count, byte_limit;
-    size_t arena_bytes_max; /* PARTICIPANT-READ-5: the arena holds what is collected */
-    size_t probed_bytes;    /* that the rows of a probe would take */
+    size_t arena_bytes_max; /* collecting stops at this arena size (PARTICIPANT-READ-5) */
+    size_t probed_bytes;    /* the bytes that a probe's rows would take in a reply */
     bool is_collected, is_keys_only, is_with_keys, has_stubs;
     bool has_prefixes; /* a key or a lock hash comes before each row */
 };
@@ -43,7 +47,8 @@ static void read_refuse(struct run *run, enum status status, uint32_t detail) {
     leader_check_answer(run->shard, &answer, ANSWER_NOW, run->out);
 }
 
-/* PARTICIPANT-READ-4 */
+/* Returns SNAPSHOT_ENDED if garbage collection may have removed versions of this snapshot
+ * (PARTICIPANT-READ-4). */
 static enum status read_check_snapshot(const struct shard *shard, uint64_t snapshot) {
     CHECK(snapshot != 0);
     if (snapshot > TIMESTAMP_MAX) return STATUS_INVALID;
@@ -64,7 +69,8 @@ static enum status read_view_own(const struct run *run, struct version_view *vie
     if (txn->machine.state != TXN_ACTIVE) return STATUS_WRONG_ORDER;
     view_out->writer = txn->slot;
     if (txn->undo_from != 0) return STATUS_END;
-    bool is_part = (read->flags & READ_PART) != 0; /* others of its scan may still wait */
+    /* other requests of its scan may still be waiting */
+    bool is_part = (read->flags & READ_PART) != 0;
     if (read->position_kind == POSITION_RANGES || is_part)
         view_out->statement_below = txn_statement_first(txn, read->statement_number);
     if (is_part || read->request_number == txn->request_count) return STATUS_OK;
@@ -75,7 +81,7 @@ static enum status read_view_own(const struct run *run, struct version_view *vie
     return run->request != NULL ? STATUS_OK : STATUS_WRONG_ORDER;
 }
 
-/* What a plain read sees. */
+/* Chooses the versions that a non-locking read sees, and raises the max read timestamp. */
 static enum status read_view_plain(struct run *run, struct version_view *view_out) {
     CHECK(run->message->read.lock_mode == LOCK_NONE);
     const struct read *read = &run->message->read;
@@ -95,7 +101,8 @@ static enum status read_view_plain(struct run *run, struct version_view *view_ou
     return STATUS_OK;
 }
 
-/* PARTICIPANT-READ-8 */
+/* Returns the view of a probe: the newest versions and the transaction's own writes
+ * (PARTICIPANT-READ-8). */
 static struct version_view read_view_probe(const struct run *run) {
     const struct read *read = &run->message->read;
     const struct writer_id id = {read->incarnation, read->txn_number};
@@ -129,8 +136,8 @@ static enum status read_view(struct run *run, struct version_view *view_out) {
     return status;
 }
 
-/* READ_WITH_KEYS: u16 size and bytes of the row's key in the index, so that shards' rows can be
- * merged. */
+/* Appends the row's index key with a u16 length, so that the SQL daemon can merge the rows of
+ * several shards in order. */
 static void read_put_key(struct position_scan *scan, struct slice key, struct slice row,
                          struct buffer *rows) {
     size_t at = rows->size;
@@ -163,7 +170,8 @@ static inline size_t read_open_row(struct position_scan *scan, struct slice key,
     return opened;
 }
 
-/* A row into the answer, through the program's outputs. BUSY: the answer is as it was. */
+/* Appends a row, or the program's outputs for it, to the reply. Returns BUSY if the program
+ * exceeded its work budget. The reply is unchanged after any failure. */
 static inline enum status read_put(struct position_scan *scan, struct slice key, struct slice row) {
     CHECK(!((struct read_answer *)scan->context)->is_collected);
     struct read_answer *answer = scan->context;
@@ -176,7 +184,7 @@ static inline enum status read_put(struct position_scan *scan, struct slice key,
     size_t before = answer->rows.size, opened = read_open_row(scan, key, row);
     struct slice output;
     if (answer->is_keys_only) {
-        /* nothing more: that it exists is the answer */
+        /* The read asks only whether the row exists. */
     } else if (scan->program_run == NULL) {
         buffer_append(&answer->rows, row);
     } else {
@@ -196,7 +204,8 @@ static bool read_needs_parts(const struct position_scan *scan, struct slice stub
     return !answer->is_keys_only && stub_lacks_used_value(stub, scan->program, SECTION_OUTPUT);
 }
 
-/* (PARTICIPANT-READ-6), (PARTICIPANT-READ-7) */
+/* Appends the row as a stub, which the SQL daemon completes and evaluates (PARTICIPANT-READ-6,
+ * PARTICIPANT-READ-7). */
 static enum scan_stop read_put_stub(struct position_scan *scan, struct slice key,
                                     struct slice row) {
     const struct read *read = &scan->run->message->read;
@@ -210,7 +219,7 @@ static enum scan_stop read_put_stub(struct position_scan *scan, struct slice key
     return SCAN_STOP_NONE;
 }
 
-/* The next row would make the answer too long. */
+/* Returns whether the next row would make the reply too long. */
 static bool read_is_full(const struct position_scan *scan, size_t row_size) {
     const struct read_answer *answer = scan->context;
     if (answer->is_collected)
@@ -246,7 +255,7 @@ static enum scan_stop read_accept_probe(struct position_scan *scan, struct slice
     return SCAN_STOP_NONE;
 }
 
-/* Groups and top-n of what this request saw, as partial rows. */
+/* Appends the groups or top-n rows that this request has collected, as partial results. */
 static enum status read_collected(struct position_scan *scan, struct read_answer *answer) {
     CHECK(scan->program_run != NULL && answer->is_collected);
     enum status status = program_finish(scan->program_run);
@@ -260,11 +269,11 @@ static enum status read_collected(struct position_scan *scan, struct read_answer
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-/* (PARTICIPANT-READ-2), (PARTICIPANT-READ-3) */
+/* Returns whether the reply needs a leader check (PARTICIPANT-READ-2, PARTICIPANT-READ-3). */
 static enum answer_check read_leader_check(const struct run *run) {
     const struct read *read = &run->message->read;
-    if (read->lock_mode != LOCK_NONE) return ANSWER_NOW; /* its commit proves it */
-    if (read->flags & READ_AT_BACKUP) return ANSWER_NOW; /* its cover was proven */
+    if (read->lock_mode != LOCK_NONE) return ANSWER_NOW; /* the commit verifies the term */
+    if (read->flags & READ_AT_BACKUP) return ANSWER_NOW; /* the read index had a leader check */
     if (read->snapshot == 0) return ANSWER_PROVEN;
     return run->message->header.fence > run->shard->times.fence_proven ? ANSWER_PROVEN : ANSWER_NOW;
 }
@@ -274,7 +283,7 @@ static enum rows_more read_more(struct position_scan *scan, enum scan_stop stop)
     if (stop == SCAN_STOP_FULL) return ROWS_MORE_FULL;
     if (!scan->reports_locks) return ROWS_MORE_NONE;
     if (stop != SCAN_STOP_LOCKED) return stop == SCAN_STOP_LIMIT ? ROWS_MORE_FULL : ROWS_MORE_NONE;
-    /* A semi-consistent read is of the primary key, whose entries are the rows' keys. */
+    /* A semi-consistent read always scans the primary key, so the index entry is the row's key. */
     bool adds_row = scan->locked_row.size > 0 && (scan->lock_flags & READ_WITH_LOCK_HASH) != 0 &&
                     read_put(scan, buffer_slice(&scan->entry), scan->locked_row) == STATUS_OK;
     return adds_row ? ROWS_MORE_LOCKED_ROW : ROWS_MORE_LOCKED;
@@ -299,7 +308,7 @@ static void read_give(struct run *run, struct position_scan *scan, struct read_a
     leader_check_answer(run->shard, &answer, read_leader_check(run), run->out);
 }
 
-/* Only the statement fails (X9). */
+/* Refuses the read. Only the statement fails, and the transaction stays open (X9). */
 static struct run_end read_failed(struct run *run, enum status status, uint32_t detail) {
     read_refuse(run, status, detail);
     return run_done();
@@ -314,8 +323,9 @@ static struct run_end read_stopped(struct run *run, struct position_scan *scan,
     case SCAN_STOP_FAILED: return read_failed(run, scan->status, scan->error_detail);
     case SCAN_STOP_LOCK: return (struct run_end){RUN_WAIT_LOCK, WRITER_NONE};
     case SCAN_STOP_OUTCOME:
+        /* a snapshot read can skip the branch (BRANCH-3) */
         if (is_newest && transaction_is_branch(run->shard->participants->by_slot[scan->waits_for]))
-            return read_failed(run, STATUS_TOO_LARGE, 0); /* it passes at a snapshot (BRANCH-3) */
+            return read_failed(run, STATUS_TOO_LARGE, 0);
         if (!may_cut) return (struct run_end){RUN_WAIT_OUTCOME, scan->waits_for};
         break;
     case SCAN_STOP_FULL:
@@ -388,7 +398,7 @@ struct run_end participant_read(struct run *run) {
     if (status != STATUS_OK) return read_failed(run, status, 0);
     if (read->flags & READ_PART) parts_view(scan.table, read->positions, &scan.view);
     rows.is_collected = scan.program != NULL && program_is_collected(scan.program);
-    if (rows.is_collected) scan.row_limit = 0; /* a limit of groups is the program's own */
+    if (rows.is_collected) scan.row_limit = 0; /* the program applies the limit to its own output */
     scan.only_counts = rows.is_collected && read_only_counts(&scan);
     if (read->lock_mode != LOCK_NONE) status = read_open_locking(&scan, &rows);
     if (status != STATUS_OK) return read_failed(run, status, 0);

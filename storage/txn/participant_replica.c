@@ -1,18 +1,19 @@
-/* participant_replica.c: transactions when the role changes, by time, and as the log tells of them.
+/* participant_replica.c: transactions on backups and across role changes, and the timers of
+ * transactions.
  *
- *   primary                               backup, recovery
- *   prepared: slot, pending versions,  <->  prepared: its record alone
- *             locks, record
+ *     on the primary                                   on a backup, and in recovery
+ *     prepared: record, pending versions, locks  <-->  prepared: only the record
  *
- * Stepping down takes back what is not confirmed: the rows hold what is applied, everything else is
- * in the log's tail and may be confirmed later by another primary, or cut. Taking over does the
- * opposite for undecided prepares, some a step (X6); from then on they are like any other.
+ * A primary that steps down removes all unconfirmed changes from its rows. Their records stay in
+ * the log, where the next primary either confirms or truncates them. A new primary does the
+ * opposite for undecided prepared transactions, over several steps (X6).
  *
- *   (PARTICIPANT-REPLICA-1) What large transactions have written is taken back in pieces, beside
- *       the work of a backup: their slots stay, aborted and without a transaction, in a list. It is
- *       empty before the shard changes tables or serves again.
- *   (PARTICIPANT-REPLICA-2) Slots of committed ones are there, too. Until their versions are
- *       stamped no further record is applied: what the log brings next lies above them.
+ *   (PARTICIPANT-REPLICA-1) After a step down, large transactions are undone over several steps
+ *       while the replica already works as a backup. Their writer slots wait in a list, which must
+ *       be empty before the shard applies a schema change or serves again.
+ *   (PARTICIPANT-REPLICA-2) That list also holds committed slots whose versions are not stamped
+ *       yet. No further record is applied until they are, because later records build on those
+ *       versions.
  */
 #include "base/deadline.h"
 #include "storage/log/checkpoint.h"
@@ -26,7 +27,7 @@
 #define MEMORY_WAIT_US    1000000
 #define TIME_OUTS_AT_ONCE 128
 
-/* ---- by the log ---- */
+/* ---- applying the log ---- */
 
 enum status participant_apply_prepare(struct shard *shard, const struct record *record,
                                       struct slice bytes) {
@@ -106,7 +107,8 @@ void participant_item(const struct shard *shard, struct writer_id id, struct buf
 
 /* ---- roles ---- */
 
-/* A step's work on the slots of (PARTICIPANT-REPLICA-1); true: there are none. */
+/* Does one step of cleanup on a former primary's writer slots (PARTICIPANT-REPLICA-1). Returns true
+ * if none is left. */
 static bool leaving_work(struct shard *shard) {
     uint32_t *first = &shard->participants->leaving_first;
     uint64_t left = shard->store->step_rows;
@@ -135,7 +137,7 @@ bool participant_has_left(const struct shard *shard) {
     return shard->participants->leaving_first == WRITER_NONE;
 }
 
-/* Takes the slot away (PARTICIPANT-REPLICA-1). */
+/* Detaches the transaction's writer slot and queues it for cleanup (PARTICIPANT-REPLICA-1). */
 static void txn_drop_slot(struct shard *shard, struct shard_txn *txn) {
     CHECK(!list_holds(&txn->waiter.link));
     if (txn->slot == WRITER_NONE) return;
@@ -161,7 +163,8 @@ static void txn_step_down(struct shard *shard, struct shard_txn *txn) {
     deadline_disarm(&shard->participants->finish_deadlines, &txn->finish_deadline);
     orphan_resolver_forget(shard, txn);
     txn->suspended = NULL;
-    txn->reply_kind = 0; /* the outcome is not known here: its daemon asks the new primary (X7) */
+    /* the outcome is unknown here, so the SQL daemon asks the new primary (X7) */
+    txn->reply_kind = 0;
     txn->branch_state = BRANCH_OPEN;
     txn_drop_slot(shard, txn);
     if (txn->machine.state == TXN_COMPLETING) {
@@ -204,7 +207,8 @@ static enum status restore_lock(struct shard *shard, const struct shard_txn *txn
     case LOCK_GRANTED: return STATUS_OK;
     case LOCK_FULL: return STATUS_FULL;
     case LOCK_QUEUED:
-    case LOCK_REFUSED: return STATUS_CORRUPT; /* two held it: no log of ours says so */
+    /* two prepared transactions cannot hold conflicting locks */
+    case LOCK_REFUSED: return STATUS_CORRUPT;
     }
     UNREACHABLE();
 }
@@ -225,7 +229,7 @@ static enum status restore_range(struct shard *shard, const struct shard_txn *tx
 
 static enum status restore_op(struct shard *shard, struct shard_txn *txn,
                               const struct record_op *op) {
-    if (op->kind == RECORD_OP_BRANCH) return STATUS_OK; /* participant_apply_prepare */
+    if (op->kind == RECORD_OP_BRANCH) return STATUS_OK; /* participant_apply_prepare has read it */
     branch_note_locked(shard, txn, op->table_id);
     if (record_op_is_range(op)) return restore_range(shard, txn, op);
     if (record_op_is_lock(op)) {
@@ -234,7 +238,7 @@ static enum status restore_op(struct shard *shard, struct shard_txn *txn,
                             op->kind == RECORD_OP_SHARE ? LOCK_SHARED : LOCK_EXCLUSIVE);
     }
     struct shard_table *table = schema_find(&shard->schema, op->table_id);
-    if (table == NULL) return STATUS_OK; /* dropped at a later position of this log */
+    if (table == NULL) return STATUS_OK; /* the table was dropped later in the log */
     txn_note_table(txn, table);
     struct fragment_key key = fragment_key_of(op->key);
     struct lock_name name = {op->table_id, key.hash};
@@ -247,10 +251,12 @@ static enum status restore_op(struct shard *shard, struct shard_txn *txn,
                                    .statement = 1,
                                    .need = MEMORY_APPLY};
     status = fragment_write(table->fragment, &write);
-    return status == STATUS_NOT_FOUND ? STATUS_OK : status; /* deleted when it came first */
+    /* a DELETE of a row that is already absent */
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
-/* All or some; what is there already changes nothing when it comes again. */
+/* Restores the operations of one record. It may fail midway, and repeating an operation is
+ * harmless. */
 static enum status restore_ops(struct shard *shard, struct shard_txn *txn, struct slice packed) {
     enum status status = STATUS_OK;
     struct reader ops = reader_of(packed);
@@ -264,7 +270,8 @@ static bool txn_is_restored(const struct shard *shard, const struct shard_txn *t
            writer_at(shard->writers, txn->slot)->state == WRITER_PREPARED;
 }
 
-/* The next part of its versions and locks, as the prepare had them (X6). */
+/* Restores the versions and locks from the transaction's next PART record, or finally from its
+ * PREPARE record (X6). */
 static enum status txn_restore_part(struct shard *shard, struct shard_txn *txn) {
     enum status status = txn->slot == WRITER_NONE ? txn_give_slot(shard, txn) : STATUS_OK;
     if (status != STATUS_OK) return status;
@@ -291,7 +298,8 @@ enum status participant_take_over(struct shard *shard) {
         while (!txn_is_restored(shard, txn)) {
             if (memory->touch_count > touched_max) return STATUS_END;
             enum status status = txn_restore_part(shard, txn);
-            if (status == STATUS_FULL) txn_drop_slot(shard, txn); /* others need what it took */
+            /* frees its memory for the other shards */
+            if (status == STATUS_FULL) txn_drop_slot(shard, txn);
             if (status != STATUS_OK) return status;
         }
     }
@@ -302,7 +310,8 @@ enum status participant_take_over(struct shard *shard) {
 
 void participant_forget(struct shard *shard) {
     CHECK(!shard_leads(shard));
-    while (!leaving_work(shard)) {} /* who has time does it before, see shard_empty */
+    /* shard_empty spreads this work over several steps beforehand */
+    while (!leaving_work(shard)) {}
     LIST_EACH(link, &shard->participants->transactions) {
         struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
         CHECK(txn->machine.state == TXN_PREPARED && txn->slot == WRITER_NONE);
@@ -311,7 +320,7 @@ void participant_forget(struct shard *shard) {
     }
 }
 
-/* ---- daemons ---- */
+/* ---- SQL daemons ---- */
 
 bool participant_has_daemon(const struct shard *shard, uint32_t incarnation) {
     LIST_EACH(link, &shard->participants->transactions) {
@@ -338,14 +347,15 @@ void participant_on_daemon_gone(struct shard *shard, uint32_t incarnation, struc
             txn->reply_kind = 0;
             participant_end(shard, txn, STATUS_ABORTED, out);
         } else if (txn->machine.state == TXN_PREPARED && shard->role.state >= SHARD_FENCING) {
-            /* X4; while this shard is equalising the outcome may lie in its log: see
-             * participant_take_over */
+            /* Resolve it now (X4). A shard in an earlier stage of its failover must not, because
+             * the outcome may be in the unapplied part of its log. */
             participant_finish_by(shard, txn, shard->store->now_us);
         }
     }
 }
 
-/* Every waiting transaction is among the exceptions, which rise, so they are searched by halves. */
+/* Returns whether the SQL daemon has finished this transaction. The exceptions are sorted and can
+ * be many, so the search is binary. */
 static bool low_watermark_passes(const struct low_watermark *low_watermark, uint64_t txn_number) {
     if (txn_number == 0 || txn_number >= low_watermark->low_watermark) return false;
     size_t low = 0, high = low_watermark->exceptions.size / 8;
@@ -374,7 +384,7 @@ void participant_on_low_watermark(struct shard *shard, const struct low_watermar
     }
 }
 
-/* ---- time ---- */
+/* ---- timers ---- */
 
 void participant_finish_by(struct shard *shard, struct shard_txn *txn, uint64_t at_us) {
     CHECK(txn->machine.state == TXN_PREPARED);
@@ -383,7 +393,8 @@ void participant_finish_by(struct shard *shard, struct shard_txn *txn, uint64_t 
     deadline_arm(&shard->participants->finish_deadlines, deadline, at_us);
 }
 
-/* NOWAIT or SKIP LOCKED: it waited only for the end of a decided transaction. */
+/* Returns whether the request has NOWAIT or SKIP LOCKED. Such a request waits only for lock holders
+ * that are already ending. */
 static bool request_is_impatient(const struct message *message) {
     switch (message->header.kind) {
     case MESSAGE_READ: return message->read.wait_policy != WAIT_TIMEOUT;
@@ -393,7 +404,7 @@ static bool request_is_impatient(const struct message *message) {
     }
 }
 
-/* It has waited long enough. */
+/* Fails a waiting request with LOCK_TIMEOUT, and lets the transaction's next request run. */
 static void participant_time_out(struct shard *shard, struct request *request,
                                  struct effects *out) {
     struct participants *participants = shard->participants;
@@ -413,10 +424,12 @@ static void participant_expire_locks(struct shard *shard, struct effects *out) {
         if (!lock_expire_next(shard->locks, shard->store->now_us, &ended)) return;
         struct shard_txn *txn = participants->by_slot[ended.owner];
         CHECK(txn != NULL);
-        store_want_turn_end(shard->store); /* those behind it may pass */
+        /* later requests in the lock's queue may now be granted */
+        store_want_turn_end(shard->store);
         struct request *request = txn->suspended;
         if (request == NULL || request->wait != REQUEST_LOCK) continue;
-        if (request_is_impatient(request->message)) { /* refused or skipped now, as it asked for */
+        /* It runs once more, and then fails or skips the row. */
+        if (request_is_impatient(request->message)) {
             request->is_last_try = true;
             request_make_ready(&participants->requests, request);
             continue;
@@ -429,12 +442,12 @@ static void participant_expire_outcomes(struct shard *shard, struct effects *out
     struct request_queue *requests = &shard->participants->requests;
     struct request *request;
     while ((request = request_expire_next(requests, shard->store->now_us)) != NULL) {
-        store_want_turn_end(shard->store); /* those behind it run */
+        store_want_turn_end(shard->store); /* the transaction's queued requests can now run */
         participant_time_out(shard, request, out);
     }
 }
 
-/* When the first of those that wait for memory has waited long enough. */
+/* Returns when the oldest request that waits for memory times out. */
 static uint64_t memory_deadline(const struct participants *participants) {
     const struct list_link *link = list_first(&participants->memory_waiting);
     if (link == NULL) return UINT64_MAX;
@@ -461,7 +474,8 @@ void participant_on_deadline(struct shard *shard, struct effects *out) {
     }
     if (participants->floor_asked_us != 0 &&
         now_us >= participants->floor_asked_us + FLOOR_RETRY_US) {
-        participants->floor_asked_us = 0; /* lost, or the system shard has moved */
+        /* resend: the FETCH was lost, or the system shard failed over */
+        participants->floor_asked_us = 0;
         store_want_turn_end(shard->store);
     }
 }
@@ -479,12 +493,13 @@ uint64_t participant_deadline(const struct shard *shard) {
 
 void participant_turn_end(struct shard *shard, struct effects *out) {
     struct participants *participants = shard->participants;
-    if (participants->floor_asked_us != 0) return; /* one at a time: the rest waits for the next */
-    /* A repeated FETCH keeps its id and its batch, so that a slow answer to the first counts. */
+    if (participants->floor_asked_us != 0) return; /* only one FETCH is in flight at a time */
+    /* A repeated FETCH keeps its id and its batch, so that a slow reply to the first one still
+     * counts. */
     if (list_is_empty(&participants->floor_asked)) {
         if (list_is_empty(&participants->floor_next)) return;
         list_append(&participants->floor_asked, &participants->floor_next);
-        participants->floor_ask_id += 2; /* even; odd ones are fences, see shard_on_fenced */
+        participants->floor_ask_id += 2; /* even ids mark a FETCH, and odd ids a FENCE */
     }
     CHECK(shard->id != SHARD_SYSTEM);
     uint16_t node = store_primary_of(shard->store, SHARD_SYSTEM);

@@ -1,18 +1,21 @@
-/* participant_scan.c: points and ranges in order, rows locked before they are looked at.
+/* participant_scan.c: key lookups and index range scans, with or without row locks.
  *
- *   plain:    fragment_read / SCAN_VISIBLE               -> filter -> accept
- *   locking:  lock the key -> fragment_read (newest, own) -> still that entry? -> filter -> accept
+ *     non-locking:  read the visible version                              -> filter -> accept
+ *     locking:      lock the key -> read the newest -> recheck the entry  -> filter -> accept
  *
- * A point of the primary key goes by the hash index and is locked even when there is no row
- * (participant_key.c).
- * A point of another index is the range of the entries that begin with it. A locking scan takes
- * candidates, in entry order, so that each row comes once although its entry may change under it.
- * Of an inverted index, where a row has several entries, the last one counts: a locking scan looks
- * for later ones with the row's lock in hand, and keeps it, so that nobody takes them away.
- * What it has passed it may close to new entries: see participant_range.c.
+ * A lookup of a primary key uses the hash index, and locks the key even if it has no row
+ * (participant_key.c). A lookup in another index scans the entries that begin with the key. A
+ * locking scan treats index entries as candidates and rechecks each under the row's lock, so it
+ * returns a row once even if the row's entry changes. participant_range.c locks the ranges that a
+ * scan has passed.
  *
- * A step has its rows, and its effort for the program: no row is begun behind step_work, and
- * one is given up at twice that. Then it is the SQL daemon's, which can let others run meanwhile.
+ * An inverted index has several entries for a row, and the scan returns the row at its last
+ * matching entry. A locking scan keeps the row's lock from the first entry on, so that the later
+ * entries cannot disappear.
+ *
+ * Each step has a budget of rows, and a work budget for the pushed-down program. The scan starts no
+ * row after step_work is spent, and abandons a row at twice that. The SQL daemon then evaluates
+ * that row, because it can yield in the middle of an expression.
  */
 #include "storage/txn/participant_scan.h"
 
@@ -22,9 +25,9 @@
 
 #define SCAN_BATCH_ROWS  64
 #define POINTS_AHEAD     16
-#define ESCALATION_STEPS 4 /* a transaction's row locks, in steps, before RANGE-LOCK-6 applies */
-/* The shared look-ups of a transaction may take one lock in a shard for so many bytes of the
- * store's memory, which makes about 1% of it. */
+#define ESCALATION_STEPS 4 /* locks escalate at this many steps' worth of rows (RANGE-LOCK-6) */
+/* A transaction's shared key lookups may take one lock in a shard for this many bytes of the
+ * store's memory. Those locks then use about 1% of the memory. */
 #define MEMORY_BYTES_PER_LOOKUP_LOCK 4096
 
 enum status position_scan_program(struct position_scan *scan, struct slice program_bytes,
@@ -49,7 +52,7 @@ enum status position_scan_program(struct position_scan *scan, struct slice progr
     return STATUS_OK;
 }
 
-/* The point or range number `position` is behind the reader afterwards. */
+/* Skips `count` keys or ranges. Returns false if the request has fewer. */
 static bool positions_skip(struct position_scan *scan, uint32_t count) {
     struct slice point;
     struct pack_range range;
@@ -111,7 +114,7 @@ static inline bool scan_has_toiled(const struct position_scan *scan) {
     return scan->work_budget != NULL && scan->work_budget->spent >= scan->work_budget->limit / 2;
 }
 
-/* The next row goes beyond what one step may do. */
+/* Charges one row to the step's budget. Returns whether the scan must stop before that row. */
 static bool scan_is_spent(struct position_scan *scan) {
     if (scan_has_toiled(scan)) return true;
     scan->examined++;
@@ -123,13 +126,13 @@ static bool scan_is_spent(struct position_scan *scan) {
     return scan->has_progress;
 }
 
-/* The filter reads a value of which only the beginning is here. */
+/* Returns whether the filter needs a long value of which the row's stub has only a prefix. */
 static inline bool scan_cannot_judge(const struct position_scan *scan, struct slice row) {
     return row_is_stub(row) && stub_lacks_used_value(row, scan->program, SECTION_FILTER);
 }
 
-/* A row that is visible, and locked if it has to be. One that is passed on without a judgement
- * counts for no limit. */
+/* Applies the filter to a visible row, and passes the row to `accept` if it qualifies. A row that
+ * the filter cannot evaluate is passed on too, but does not count towards the row limit. */
 static inline enum scan_stop scan_judge(struct position_scan *scan, struct slice key,
                                         struct slice row, bool *kept_out) {
     CHECK(key.size > 0);
@@ -162,7 +165,8 @@ enum scan_stop position_scan_locked(struct position_scan *scan, enum lock_outcom
     case LOCK_QUEUED:
         if (!scan->has_progress) return SCAN_STOP_LOCK;
         lock_cancel(scan->run->shard->locks,
-                    scan->run->txn->slot); /* PARTICIPANT-3: the next request waits */
+                    /* return the progress now, and let the next request wait (PARTICIPANT-3) */
+                    scan->run->txn->slot);
         return SCAN_STOP_FULL;
     case LOCK_REFUSED:
         *skip_out = scan->wait_policy == WAIT_SKIP_LOCKED;
@@ -173,8 +177,8 @@ enum scan_stop position_scan_locked(struct position_scan *scan, enum lock_outcom
     UNREACHABLE();
 }
 
-/* A row that another transaction holds is judged by what was committed last: READ COMMITTED's
- * UPDATE, which would give the row back anyway, does not wait for it in vain. */
+/* Returns whether a semi-consistent read may skip a locked row, because the filter rejects its last
+ * committed version. An UPDATE under READ COMMITTED would release such a row anyway. */
 static bool scan_passes_held(struct position_scan *scan, const struct fragment_key *key) {
     bool accepts = true;
     if (!scan->is_semi_consistent) return false;
@@ -233,9 +237,10 @@ static enum scan_stop scan_lock_key(struct position_scan *scan, const struct loc
     return SCAN_STOP_NONE;
 }
 
-#define KEYS_BYTES_A_ROW 1024 /* of a row, whose keys are looked through as fast as rows are */
+#define KEYS_BYTES_A_ROW 1024 /* examining this many bytes of a row's keys costs one row of work */
 
-/* FRAGMENT-INVERTED-2 */
+/* Returns whether the scan will meet this row again at a later entry of an inverted index
+ * (FRAGMENT-INVERTED-2). */
 static bool scan_leaves_for_later(struct position_scan *scan, const struct fragment_row *row) {
     const struct fragment_ranges ranges = {scan->range, scan->reader};
     uint32_t *left = &scan->run->shard->participants->work_left;
@@ -246,8 +251,9 @@ static bool scan_leaves_for_later(struct position_scan *scan, const struct fragm
     return fragment_row_recurs(scan->table->fragment, scan->ordinal, row, &ranges);
 }
 
-/* READ_ENTRY_SUFFICES. InnoDB locks only the entry of the secondary index here, which a change of
- * other columns leaves alone. */
+/* Returns whether a READ_ENTRY_SUFFICES read may skip the lock of a row whose writer leaves this
+ * index entry unchanged. InnoDB locks only the secondary index entry here, so it would not wait
+ * either. */
 static bool scan_trusts_entry(struct position_scan *scan, const struct fragment_key *key,
                               struct slice entry) {
     if ((scan->lock_flags & READ_ENTRY_SUFFICES) == 0 || scan->ordinal == 0) return false;
@@ -266,8 +272,8 @@ static bool scan_trusts_entry(struct position_scan *scan, const struct fragment_
     return true;
 }
 
-/* One key: locked, read, kept if it is still what the scan came for. `entry` is empty for
- * points. */
+/* Locks and reads one row, and filters it if it still has the index entry `entry`. For a primary
+ * key lookup, `entry` is empty. */
 static enum scan_stop scan_locked_key(struct position_scan *scan, struct slice key_bytes,
                                       struct slice entry) {
     CHECK(key_bytes.size > 0);
@@ -296,7 +302,8 @@ static enum scan_stop scan_locked_key(struct position_scan *scan, struct slice k
         if (!kept) stop = scan_judge(scan, key.bytes, row.row, &kept);
         break;
     }
-    /* A row that did not fit the answer lies after the place that the scan reports as reached. */
+    /* A row that did not fit into the reply lies after the resume cursor, so its lock must be
+     * released. */
     bool is_unneeded =
         stop == SCAN_STOP_FULL || (!kept && (scan->flags & READ_RELEASE_FILTERED) != 0);
     if (is_unneeded && !scan_is_probe(scan) && !scan->covers_rows)
@@ -304,7 +311,7 @@ static enum scan_stop scan_locked_key(struct position_scan *scan, struct slice k
     return stop;
 }
 
-/* ---- points of the primary key ---- */
+/* ---- primary key lookups ---- */
 
 static enum scan_stop scan_point(struct position_scan *scan, struct slice key_bytes) {
     CHECK(scan->ordinal == 0);
@@ -322,8 +329,8 @@ static enum scan_stop scan_point(struct position_scan *scan, struct slice key_by
     return scan_judge(scan, key.bytes, row, &kept);
 }
 
-/* Many points are twice as many cache misses, of the hash index and of rows: those of the next
- * points overlap. */
+/* Prefetches the hash buckets and rows of the next keys. Each lookup has two cache misses, and
+ * prefetching lets them overlap. */
 static void points_read_ahead(const struct position_scan *scan) {
     uint64_t hashes[POINTS_AHEAD];
     uint32_t count = 0;
@@ -345,7 +352,7 @@ static enum scan_stop scan_points(struct position_scan *scan) {
         if (!unpack_point(&scan->reader, &key)) break;
         if (done % POINTS_AHEAD == 0) points_read_ahead(scan);
         if (key.size == 0) return scan_fail(scan, STATUS_INVALID);
-        bool has_row = key.size <= KEY_ENCODED_BYTES_MAX; /* no row has a longer one */
+        bool has_row = key.size <= KEY_ENCODED_BYTES_MAX; /* no stored key is longer */
         enum scan_stop stop = SCAN_STOP_NONE;
         if (scan_is_spent(scan))
             stop = SCAN_STOP_FULL;
@@ -365,7 +372,7 @@ static enum scan_stop scan_points(struct position_scan *scan) {
 
 /* ---- ranges ---- */
 
-/* Behind the row at hand. */
+/* Moves the resume cursor past this row. */
 static void scan_pass(struct position_scan *scan, const struct fragment_row *row) {
     CHECK(row->key.size > 0);
     scan->entry.size = 0;
@@ -398,7 +405,8 @@ static enum scan_stop scan_batch_rows(struct position_scan *scan,
             stop = scan_judge(scan, row->key, row->row, &kept);
         if (stop == SCAN_STOP_NONE && scan->has_enough) return SCAN_STOP_NONE;
         if (stop != SCAN_STOP_NONE) {
-            /* stopped before the row: go on behind the one before it; or with it, at the limit */
+            /* Resume after the previous row. A locking scan that reached its limit, or that reports
+             * a lock, resumes after this row. */
             if (is_locking && (stop == SCAN_STOP_LIMIT || stop == SCAN_STOP_LOCKED))
                 scan_pass(scan, row);
             else if (i > 0)
@@ -416,7 +424,7 @@ static uint32_t scan_batch_size(const struct position_scan *scan) {
     return MIN((uint32_t)SCAN_BATCH_ROWS, scan->row_limit - scan->accepted);
 }
 
-/* Some rows of the range; *done_out: it has no more. */
+/* Scans one batch of the range. Sets *done_out if the range has no more rows. */
 static enum scan_stop scan_range_some(struct position_scan *scan, const struct pack_range *range,
                                       const struct ordered_cursor *begin, bool *done_out) {
     struct fragment_row rows[SCAN_BATCH_ROWS];
@@ -452,7 +460,8 @@ static enum scan_stop scan_range_some(struct position_scan *scan, const struct p
                                                   : SCAN_STOP_NONE;
 }
 
-/* A point of an index is the range of entries that begin with it. */
+/* Reads the request's next position as a range. A key becomes the range of entries that begin with
+ * it. */
 static bool scan_next_range(struct position_scan *scan, struct pack_range *range_out) {
     if (scan->position_kind == POSITION_RANGES) return unpack_range(&scan->reader, range_out);
     struct slice point;
@@ -471,8 +480,8 @@ static void range_set_upper(struct pack_range *range, struct slice key, uint8_t 
     range->flags = (range->flags & (RANGE_LOWER_NONE | RANGE_LOWER_OPEN)) | flags;
 }
 
-/* Cuts the range at hand down to what this request visits, so that it locks no more than that.
- * Returns false if the range lies after the scan's end. */
+/* Narrows the current range to the part that this request visits, so that it locks no more than
+ * that. Returns false if the range lies after the scan's end. */
 static bool scan_narrow_range(struct position_scan *scan, struct pack_range *range) {
     const struct position_cursor *until = &scan->until;
     bool is_descending = (scan->flags & READ_DESCENDING) != 0;
@@ -491,7 +500,7 @@ static bool scan_narrow_range(struct position_scan *scan, struct pack_range *ran
     return true;
 }
 
-/* NONE: all of it is passed. */
+/* Scans the rest of one range. Returns SCAN_STOP_NONE if it reached the range's end. */
 static enum scan_stop scan_range(struct position_scan *scan, const struct pack_range *range,
                                  const struct ordered_cursor *begin) {
     bool done = false;
@@ -505,8 +514,8 @@ static enum scan_stop scan_range(struct position_scan *scan, const struct pack_r
     return SCAN_STOP_NONE;
 }
 
-/* Whether nothing new may come into what was passed (X12). The key of a unique index that has its
- * row gets no other one. */
+/* Returns whether the scan must lock the range that it has passed (X12). A lookup of a unique key
+ * that found its row needs no range, because no second row can have that key. */
 static bool scan_closes_range(const struct position_scan *scan) {
     if (store_has_fault(scan->run->shard->store, FAULT_OPEN_RANGES)) return false;
     bool is_asked = scan->lock_mode != LOCK_NONE && (scan->flags & READ_LOCK_RANGES) != 0 &&
@@ -514,13 +523,15 @@ static bool scan_closes_range(const struct position_scan *scan) {
     return is_asked && (scan->position_kind == POSITION_RANGES || !scan->has_met);
 }
 
-/* The beginnings of the ranges behind the one at hand. */
+/* The start cursors of the next ranges, which are found together so that their cache misses
+ * overlap. */
 struct ranges_ahead {
     struct fragment_seeks seeks;
     uint32_t taken;
 };
 
-/* Where the next range begins; NULL: it will seek. Only a plain read leaves the trees alone. */
+/* Returns the start cursor of the next range, or NULL if the range must seek by itself. Only a
+ * non-locking read seeks ahead, because other scans may change the index trees. */
 static const struct ordered_cursor *scan_next_begin(const struct position_scan *scan,
                                                     struct ranges_ahead *ahead) {
     bool may_seek = scan->lock_mode == LOCK_NONE && scan->position_kind == POSITION_RANGES &&
@@ -558,7 +569,8 @@ static enum scan_stop scan_ranges(struct position_scan *scan) {
     return SCAN_STOP_END;
 }
 
-/* Whether a shared scan stops locking single rows, because its transaction holds many locks. */
+/* Returns whether a shared scan escalates from row locks to range locks, because its transaction
+ * holds many locks. */
 static bool scan_escalates(const struct position_scan *scan) {
     return scan->lock_mode == LOCK_SHARED && scan->position_kind == POSITION_RANGES &&
            !scan->is_inverted && scan_closes_range(scan) &&
@@ -594,8 +606,9 @@ static enum scan_stop scan_positions(struct position_scan *scan) {
     return may_escalate ? scan_shared_points(scan) : scan_points(scan);
 }
 
-/* Whether the scan resumes with a lock that it has waited for. A search for a primary key asks for
- * that lock again in any case. Other scans do not if the row has left its place meanwhile. */
+/* Returns whether the scan resumes with a lock that it has waited for and may no longer need. A
+ * primary key lookup always requests that lock again, but another scan does not if the row has
+ * moved meanwhile. */
 static bool scan_take_awaited(const struct position_scan *scan, struct lock_name *name_out) {
     struct shard_txn *txn = scan->run->txn;
     if (scan->run->request == NULL || txn == NULL || scan->lock_mode == LOCK_NONE) return false;
@@ -608,8 +621,9 @@ static bool scan_take_awaited(const struct position_scan *scan, struct lock_name
            lock_held(scan->run->shard->locks, *name_out, txn->slot) != LOCK_NONE;
 }
 
-/* As in InnoDB, a row that the scan has waited for stays locked even if the filter rejects it. A
- * wait for a transaction that was ending does not count, because InnoDB would not have had it. */
+/* Resumes a scan after a lock wait. As in InnoDB, the awaited row stays locked even if the filter
+ * rejects it. A wait for a transaction that was already ending does not count, because InnoDB would
+ * not have waited. */
 static enum scan_stop scan_resume_positions(struct position_scan *scan, struct lock_name awaited) {
     struct lock_table *locks = scan->run->shard->locks;
     const uint32_t owner = scan->run->txn->slot;
@@ -630,7 +644,7 @@ enum scan_stop position_scan_run(struct position_scan *scan) {
     bool has_awaited = scan_take_awaited(scan, &awaited) && !scan->covers_rows;
     enum scan_stop stop = has_awaited ? scan_resume_positions(scan, awaited) : scan_positions(scan);
     uint32_t *left = &scan->run->shard->participants->work_left;
-    if (scan->work_budget != NULL) /* as rows, for the other requests of this turn */
+    if (scan->work_budget != NULL) /* Charge the program's work to the step's row budget. */
         *left -= (uint32_t)MIN((uint64_t)*left,
                                scan->work_budget->spent / (STEP_WORK_MAX / STEP_ROWS_MAX));
     return stop;

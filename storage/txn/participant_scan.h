@@ -1,10 +1,11 @@
-/* storage/txn/participant_scan.h: the rows of a READ's or CHANGE's positions, one after the other,
- * locked if asked.
+/* storage/txn/participant_scan.h: the scan that READ and CHANGE share. It visits the request's
+ * positions, which are keys or key ranges, and locks their rows if requested.
  *
- *   (PARTICIPANT-SCAN-1) A scan goes on from `resume` and leaves one behind: | u32 position | entry
- *       key behind which to go on |.
- *   - It stops before what it must wait for, and before more than a step's rows; what is done stays
- *     done.
+ *   (PARTICIPANT-SCAN-1) A scan is resumable. It starts at the cursor `resume` and returns a new
+ *       one, which consists of a u32 position number and the index key after which to continue.
+ *
+ * A scan stops before a row that it would have to wait for, and when the step's work budget is
+ * spent.
  */
 #ifndef STORAGE_TXN_PARTICIPANT_SCAN_H
 #define STORAGE_TXN_PARTICIPANT_SCAN_H
@@ -13,14 +14,14 @@
 #include "wire/pack.h"
 
 enum scan_stop {
-    SCAN_STOP_NONE,    /* goes on */
+    SCAN_STOP_NONE,    /* the scan continues */
     SCAN_STOP_END,     /* all positions are done */
-    SCAN_STOP_FULL,    /* a limit of this step or answer: more from resume on */
-    SCAN_STOP_LIMIT,   /* the row limit: nothing more is wanted */
-    SCAN_STOP_LOCK,    /* the row behind resume is locked: the lock request is queued */
-    SCAN_STOP_LOCKED,  /* the row before resume is locked, and the scan only reports that */
-    SCAN_STOP_OUTCOME, /* the row behind resume is prepared by `waits_for` */
-    SCAN_STOP_FAILED,  /* `status` */
+    SCAN_STOP_FULL,    /* the step's budget or the reply is full; the next request resumes */
+    SCAN_STOP_LIMIT,   /* the row limit is reached */
+    SCAN_STOP_LOCK,    /* the next row is locked, and the lock request is queued */
+    SCAN_STOP_LOCKED,  /* the last visited row is locked, and the scan only reports that */
+    SCAN_STOP_OUTCOME, /* the next row is prepared by the transaction in `waits_for` */
+    SCAN_STOP_FAILED,  /* the error is in `status` */
 };
 
 /* A place in a scan's order, as wire/request.h describes it. */
@@ -32,64 +33,70 @@ struct position_cursor {
 struct position_scan {
     struct run *run;
     struct shard_table *table;
-    uint32_t ordinal; /* of the index */
+    uint32_t ordinal; /* the index's ordinal in the table; 0 is the primary key */
     enum lock_mode lock_mode;
     uint8_t wait_policy, position_kind, flags;
     uint8_t lock_flags; /* enum read_lock_flags */
     uint32_t lock_wait_ms;
-    uint32_t row_limit; /* accepted rows; 0: none */
+    uint32_t row_limit; /* the limit of accepted rows, or 0 for none */
     struct version_view view;
     struct slice positions;
-    const struct program *program; /* NULL: none */
+    const struct program *program; /* the pushed-down program, or NULL */
     struct program_run *program_run;
-    const struct work_budget *work_budget; /* the run's */
+    const struct work_budget *work_budget; /* the work budget of program_run */
     bool has_filter;
     bool only_counts; /* rows of ranges go to program_count, not to `accept` */
 
-    /* the work on an accepted row: READ gives, CHANGE writes; may stop. A row that the filter could
-     * not judge comes, too: then `is_unjudged`. */
+    /* Called for each row that passes the filter: READ returns the row and CHANGE writes it. It is
+     * also called, with `is_unjudged` set, for a row on which the filter could not be evaluated. */
     enum scan_stop (*accept)(struct position_scan *scan, struct slice key, struct slice row);
     void *context;
 
-    uint32_t position;            /* ordinal of the point or range at hand */
-    struct buffer entry;          /* entry key behind which to go on in it; empty: from its begin */
+    uint32_t position; /* the number of the current key or range */
+    /* the index key after which the current range continues; empty at its start */
+    struct buffer entry;
     struct position_cursor until; /* where the scan ends */
-    struct reader reader;         /* of positions, behind the one at hand */
-    struct pack_range range;      /* at hand */
-    bool is_inverted;             /* the index has several entries a row (FRAGMENT-INVERTED-2) */
+    struct reader reader;         /* reads the positions after the current one */
+    struct pack_range range;      /* the current range */
+    bool is_inverted; /* whether the index has several entries for a row (FRAGMENT-INVERTED-2) */
     uint32_t accepted, examined;
-    bool is_unjudged;  /* the row at hand: a stub without its values, or too much for a step */
-    bool has_met;      /* a row of the position at hand, dropped by the filter or not */
-    bool has_enough;   /* of that position: READ_ONE_OF_EACH */
-    bool has_progress; /* something was passed since the scan began */
-    /* a row that another transaction holds is passed over, not waited for, when the filter drops
-     * what was committed last */
+    bool is_unjudged; /* the filter needs a long value of this row, or exceeded its work budget */
+    bool has_met;    /* whether the current position had a row, even one that the filter rejected */
+    bool has_enough; /* whether READ_ONE_OF_EACH has its row for the current position */
+    bool has_progress; /* whether the scan has advanced in this request */
+    /* Whether the scan skips a locked row without waiting if the filter rejects its last committed
+     * version, as in InnoDB's semi-consistent read. */
     bool is_semi_consistent;
     bool reports_locks; /* a locked row ends the scan with LOCKED instead of a wait or an error */
-    bool covers_rows;   /* its ranges stand for the shared locks of their rows (RANGE-LOCK-6) */
-    /* With LOCKED in a semi-consistent read: the row's last committed version; or empty. */
+    bool covers_rows;   /* whether range locks replace shared row locks (RANGE-LOCK-6) */
+    /* After SCAN_STOP_LOCKED in a semi-consistent read, the row's last committed version. It may be
+     * empty. */
     struct slice locked_row;
     uint32_t waits_for;
     enum status status;
     uint32_t error_detail;
 };
 
-/* Opens program and parameters: OK, CORRUPT, INVALID. */
+/* Decodes the pushed-down program and its parameters. Returns CORRUPT or INVALID if they are
+ * malformed. */
 MUST_USE enum status position_scan_program(struct position_scan *scan, struct slice program,
                                            struct slice parameters);
 /* Begins at the cursor `resume` and ends at `until` (PARTICIPANT-SCAN-1). Either may be empty.
  * Returns CORRUPT if one is malformed. */
 MUST_USE enum status position_scan_open(struct position_scan *scan, struct slice resume,
                                         struct slice until);
-/* Runs until it stops. */
+/* Runs the scan and returns why it stopped. */
 enum scan_stop position_scan_run(struct position_scan *scan);
-/* What a lock said: go on, `skip_out` without the row, or stop. */
+/* Translates the result of a lock request into the scan's next action. It sets *skip_out if the
+ * scan must continue without the row. */
 enum scan_stop position_scan_locked(struct position_scan *scan, enum lock_outcome outcome,
                                     bool *skip_out);
-/* participant_range.c: locks what was passed of the range before `stop`; NONE: all of it. FULL. */
+/* Locks the part of `range` that the scan has passed, which is all of it if `stop` is
+ * SCAN_STOP_NONE. Returns FULL if memory is lacking. It is defined in participant_range.c. */
 MUST_USE enum status position_scan_close_range(struct position_scan *scan,
                                                const struct pack_range *range, enum scan_stop stop);
-/* Where it stopped, in the effects' arena (PARTICIPANT-SCAN-1). */
+/* Returns the cursor at which the scan stopped, allocated in the effects' arena
+ * (PARTICIPANT-SCAN-1). */
 struct slice position_scan_resume(const struct position_scan *scan);
 
 #endif

@@ -1,24 +1,23 @@
-/* participant_write.c: WRITE and CHANGE: lock, then write pending versions, maybe commit in the
- * same step.
+/* participant_write.c: the WRITE and CHANGE requests, which lock rows, write pending versions, and
+ * may also commit.
  *
- *   WRITE   first all locks, in the order of the ops; then all ops. Nothing is written before the
- *           last lock is there, so a request that waits has nothing to undo.
- *   CHANGE  row by row along its positions (participant_scan.c). It is cut before a lock that it
- *           would have to wait for (PARTICIPANT-3).
+ * A WRITE carries complete rows. It takes all locks first and then writes, so a WRITE that waits
+ * has nothing to undo. A CHANGE is a pushed-down UPDATE or DELETE that scans its own rows
+ * (participant_scan.c). It returns a partial result instead of waiting in the middle
+ * (PARTICIPANT-3).
  *
- *   (PARTICIPANT-WRITE-1) After a refusal nothing of the request stays (txn_undo_request); its
- *       locks on existing rows do, as in InnoDB.
- *       It may wait then, when memory was lacking and old rows are on their
- *       way out: who has deleted inserts again.
- *   (PARTICIPANT-WRITE-2) Foreign rows are verified against the table's layout before they are
- *       stored.
- *   (PARTICIPANT-WRITE-3) The first pass of a WRITE meets a few cache misses at every op of a large
- *       table; fetching ahead lets them overlap.
- *   (PARTICIPANT-WRITE-4) A row that no record of the log can hold is refused with its statement:
- *       at COMMIT it would take the transaction along. SQL daemons send such rows as stubs.
- *   (PARTICIPANT-WRITE-5) A CHANGE works on a stub as long as it has nothing to do with the values
- *       that are cut, and on any row as long as a step's effort suffices. Else it is refused, and
- *       the SQL daemon reads and writes the rows.
+ *   (PARTICIPANT-WRITE-1) A failed request undoes all of its writes (txn_undo_request), but keeps
+ *       its locks on existing rows, as in InnoDB. If it lacked memory while some is being freed, it
+ *       waits and runs again, so that an INSERT after a DELETE succeeds.
+ *   (PARTICIPANT-WRITE-2) Rows from the network are verified against the table's layout before they
+ *       are stored.
+ *   (PARTICIPANT-WRITE-3) In a large table, each operation of a WRITE has a few cache misses. The
+ *       locking pass prefetches, so that they overlap.
+ *   (PARTICIPANT-WRITE-4) A row that fits into no log record fails its statement, because at COMMIT
+ *       it would abort the whole transaction. SQL daemons split such rows into a stub and parts.
+ *   (PARTICIPANT-WRITE-5) A CHANGE fails with UNSUPPORTED if it needs a long value that is stored
+ *       in parts, or if one row exceeds the step's work budget. The SQL daemon then reads and
+ *       writes the rows itself.
  */
 #include "row/format/stub.h"
 #include "storage/rows/range_lock.h"
@@ -34,7 +33,8 @@ static void answer_written(struct run *run, const struct written *written) {
     leader_check_answer(run->shard, &answer, ANSWER_NOW, run->out);
 }
 
-/* Refused: the statement fails (X9). */
+/* Handles a request that cannot proceed. It waits if the cause is an earlier request or memory that
+ * is being freed. Otherwise the statement fails (X9). */
 static struct run_end write_failed(struct run *run, enum status status, uint32_t detail) {
     CHECK(status != STATUS_OK);
     if (status == STATUS_END) return (struct run_end){RUN_WAIT_TRANSACTION, run->txn->slot};
@@ -47,7 +47,7 @@ static struct run_end write_failed(struct run *run, enum status status, uint32_t
     return run_done();
 }
 
-/* What was asked for is written: commit, or answer. */
+/* Replies to a successful request, or starts the commit if the request carries COMMIT_AFTER. */
 static struct run_end write_done(struct run *run, const struct written *written,
                                  uint8_t commit_mode) {
     CHECK(written->status == STATUS_OK && run->txn != NULL);
@@ -73,18 +73,18 @@ static enum status write_lock_status(enum lock_outcome outcome) {
     UNREACHABLE();
 }
 
-/* The ops of a WRITE, read some places ahead: what one will look up is on its way to the cache by
- * then (PARTICIPANT-WRITE-3). */
+/* An operation of a WRITE that was decoded early, so that its lock and row are prefetched
+ * (PARTICIPANT-WRITE-3). */
 struct op_ahead {
     struct pack_op op;
     struct fragment_key key;
 };
 struct op_walk {
     struct reader reader;
-    const struct lock_table *locks;  /* of the pass for the locks, or NULL */
-    const struct fragment *fragment; /* the same: that pass brings the rows into the cache */
+    const struct lock_table *locks;  /* the lock table to prefetch from; NULL in the writing pass */
+    const struct fragment *fragment; /* the fragment to prefetch from; NULL in the writing pass */
     uint32_t table_id;
-    uint32_t first, count; /* of `ahead`, a ring */
+    uint32_t first, count; /* the used part of the ring buffer `ahead` */
     struct op_ahead ahead[OPS_AHEAD];
 };
 
@@ -107,7 +107,8 @@ static bool op_walk_read(struct op_walk *walk) {
     return true;
 }
 
-/* NULL at the end, and at a damage. Valid until the next call. */
+/* Returns the next operation, which is valid until the next call. Returns NULL at the end or at
+ * malformed input. */
 static const struct op_ahead *op_walk_next(struct op_walk *walk) {
     while (walk->count < OPS_AHEAD && op_walk_read(walk)) {}
     if (walk->count == 0) return NULL;
@@ -120,8 +121,8 @@ static const struct op_ahead *op_walk_next(struct op_walk *walk) {
     return next;
 }
 
-/* Whether the row may come to where ranges are locked (X12). Damaged ones are refused later, and
- * parts are in no range. */
+/* Checks the row's new index entries against range locks (X12). A malformed row passes here and is
+ * refused later. Parts of long values are in no range. */
 static enum lock_outcome op_pass_ranges(struct run *run, struct shard_table *table,
                                         const struct op_ahead *next) {
     const struct write *write = &run->message->write;
@@ -141,8 +142,8 @@ static enum lock_outcome op_pass_ranges(struct run *run, struct shard_table *tab
     return txn_pass_ranges(run, &arrival);
 }
 
-/* Who brings a new row waits before he has locked its key: the one whose range it is may write that
- * very row. */
+/* Takes the lock for one operation. An insert waits for range locks before it locks its key,
+ * because the range's owner may insert the same key and would deadlock. */
 static enum lock_outcome op_lock(struct run *run, struct shard_table *table,
                                  const struct op_ahead *next, bool *is_duplicate_out) {
     const struct write *write = &run->message->write;
@@ -162,7 +163,8 @@ static enum lock_outcome op_lock(struct run *run, struct shard_table *table,
     return outcome;
 }
 
-/* All locks. false: one is queued. */
+/* Takes the locks of all operations in order. Returns false if a lock request is queued. Otherwise
+ * *status_out is the result, and *at_out is the operation at which locking stopped. */
 static bool write_lock_ops(struct run *run, struct shard_table *table, enum status *status_out,
                            uint32_t *at_out) {
     CHECK(run->txn != NULL);
@@ -184,7 +186,8 @@ static bool write_lock_ops(struct run *run, struct shard_table *table, enum stat
     return true;
 }
 
-/* PARTICIPANT-WRITE-4 */
+/* Writes one pending version, and deletes the parts of a stub that it replaces. Returns TOO_LARGE
+ * if the row fits into no log record (PARTICIPANT-WRITE-4). */
 static enum status write_row(struct run *run, struct shard_table *table,
                              struct fragment_write write) {
     struct slice replaced = SLICE_EMPTY;
@@ -196,7 +199,7 @@ static enum status write_row(struct run *run, struct shard_table *table,
     return status == STATUS_OK && was_stub ? parts_follow(run, table, &write, replaced) : status;
 }
 
-/* PARTICIPANT-WRITE-2 */
+/* Validates the key and the row of an operation (PARTICIPANT-WRITE-2). */
 static enum status op_verify(const struct run *run, const struct shard_table *table,
                              const struct pack_op *op) {
     if (op->key.size == 0) return STATUS_INVALID;
@@ -231,11 +234,12 @@ static enum status write_apply_ops(struct run *run, struct shard_table *table, u
         enum status status = write_op(run, table, next);
         if (status != STATUS_OK) return status;
     }
-    CHECK(!walk.reader.failed); /* the pass for the locks saw all of it */
+    CHECK(!walk.reader.failed); /* the locking pass has decoded all operations */
     return STATUS_OK;
 }
 
-/* V3: a change of the table waits for who uses it, and lets nobody new in. */
+/* Registers the transaction as a writer of the table. Returns OLD_SCHEMA if a pending schema change
+ * has closed the table to new writers (V3). */
 static enum status write_use_table(struct run *run, uint32_t table_id,
                                    struct shard_table **table_out) {
     CHECK(run->txn != NULL);
@@ -289,7 +293,7 @@ struct change_work {
     enum assign_mode mode;
 };
 
-/* Whether the changed row may come to where ranges are locked (X12). */
+/* Checks the changed row's new index entries against range locks (X12). */
 static enum scan_stop change_pass_ranges(struct position_scan *scan,
                                          const struct fragment_write *write, struct slice old_row,
                                          bool *skip_out) {
@@ -304,13 +308,13 @@ static enum scan_stop change_pass_ranges(struct position_scan *scan,
     return position_scan_locked(scan, txn_pass_ranges(scan->run, &arrival), skip_out);
 }
 
-/* PARTICIPANT-WRITE-5 */
+/* Fails the CHANGE, so that the SQL daemon updates the rows itself (PARTICIPANT-WRITE-5). */
 static enum scan_stop change_refuse(struct position_scan *scan) {
     scan->status = STATUS_UNSUPPORTED;
     return SCAN_STOP_FAILED;
 }
 
-/* The new row; none when it is as it was, or is passed over. */
+/* Computes the updated row in write->row. That stays empty if the row is unchanged or skipped. */
 static enum scan_stop change_assign(struct position_scan *scan, struct slice row,
                                     struct fragment_write *write) {
     struct change_work *work = scan->context;
@@ -329,7 +333,8 @@ static enum scan_stop change_assign(struct position_scan *scan, struct slice row
     return stop;
 }
 
-/* Its parts may be as many as a step has rows. */
+/* Checks whether a CHANGE can process this stub now. Deleting its parts may take a whole step, so
+ * the scan stops first if the budget is spent. */
 static enum scan_stop change_meet_stub(struct position_scan *scan, struct slice stub) {
     const struct program *program = scan->program;
     if (program != NULL && stub_lacks_used_value(stub, program, SECTION_ASSIGN))
@@ -405,8 +410,9 @@ static enum status change_open(struct run *run, struct position_scan *scan) {
     return position_scan_open(scan, change->resume, SLICE_EMPTY);
 }
 
-/* READ COMMITTED's UPDATE that looks for rows, as InnoDB does it: not for one that it names, where
- * who waits learns whether a job was taken, and not for DELETE. */
+/* Returns whether the CHANGE uses InnoDB's semi-consistent read. Only an UPDATE under READ
+ * COMMITTED that scans the primary key does. A DELETE, and an UPDATE of given keys, wait for the
+ * lock. */
 static bool change_is_semi_consistent(const struct change *change, uint32_t ordinal) {
     return change->change_kind == CHANGE_UPDATE && (change->flags & READ_RELEASE_FILTERED) != 0 &&
            change->position_kind == POSITION_RANGES && ordinal == 0;

@@ -1,4 +1,4 @@
-/* storage/txn/run.h: what the participant's files share: one request being run. */
+/* storage/txn/run.h: the internal interface of txn/, centred on one execution of a request. */
 #ifndef STORAGE_TXN_RUN_H
 #define STORAGE_TXN_RUN_H
 
@@ -8,40 +8,43 @@
 #include "storage/state/message.h"
 #include "storage/txn/participant.h"
 
-/* Transactions of a shard at a time. Those that wait for a lock count too, so there must be room
- * for a queue of all connections. The slots start few and double as they are needed. */
+/* The limit of open transactions in a shard. Transactions that wait for a lock count too, so the
+ * limit exceeds the number of connections. The writer slots start few and double as needed. */
 #define TXN_COUNT_MAX      131072
 #define TXN_SLOT_DOUBLINGS 7
 static_assert(TXN_COUNT_MAX > CONNECTIONS_MAX, "a queue on one row leaves slots for other rows");
 
-#define TXN_LOCK_WAIT_MS 50000 /* of a request that names none: MySQL's default */
+#define TXN_LOCK_WAIT_MS 50000 /* the default lock wait timeout, as in MySQL */
 
-/* One request, run for the first time (request NULL) or again. */
+/* One execution of a request. `request` is NULL the first time, and is the queued copy when the
+ * request runs again. */
 struct run {
     struct shard *shard;
     const struct message *message;
     struct request *request;
     struct effects *out;
-    struct shard_txn *txn; /* its own, once entered */
-    bool has_tombstone;    /* a WRITE has locked the key of a deletion in this run */
+    struct shard_txn *txn; /* the request's transaction, once txn_enter has found it */
+    bool has_tombstone;    /* whether this WRITE has locked the key of a DELETE so far */
 };
 
-/* What a handler says: done (answered, or its answer waits elsewhere), or what it waits for. */
+/* The result of a request handler: either the handler is done with the request, or the request must
+ * wait. */
 enum run_result {
     RUN_DONE,
-    RUN_WAIT_LOCK,        /* txn's lock request is queued */
-    RUN_WAIT_OUTCOME,     /* of the transaction in `waits_for` */
-    RUN_WAIT_TRANSACTION, /* PARTICIPANT-2 */
-    RUN_WAIT_MEMORY,      /* what others have given up is being freed */
-    RUN_AGAIN,            /* there is more work than a step may do: goes on in the next one */
+    RUN_WAIT_LOCK,        /* the transaction's lock request is queued */
+    RUN_WAIT_OUTCOME,     /* a row is prepared by the transaction in `waits_for` */
+    RUN_WAIT_TRANSACTION, /* an earlier request of the transaction must finish (PARTICIPANT-2) */
+    RUN_WAIT_MEMORY,      /* memory is lacking, but some is being freed */
+    RUN_AGAIN,            /* the work budget is spent, and the request continues in a later step */
 };
 struct run_end {
     enum run_result result;
-    uint32_t waits_for; /* slot */
+    uint32_t waits_for; /* the writer slot of the awaited transaction */
 };
 static inline struct run_end run_done(void) { return (struct run_end){RUN_DONE, WRITER_NONE}; }
 
-/* Above all that was served here (T3): for the step that appends the record (T7). */
+/* Returns this shard's proposal for the commit timestamp (T3). The caller must append the record in
+ * the same step (T7). */
 uint64_t txn_draw_timestamp(struct shard *shard, const struct shard_txn *txn);
 
 /* Returns whether a COMMIT or PREPARE was accepted, but its record is not appended yet. */
@@ -58,54 +61,58 @@ struct run_end participant_on_prepare(struct run *run);
 struct run_end participant_on_complete(struct run *run);
 struct run_end participant_on_abort(struct run *run);
 
-/* What the fields that all counted requests begin with say. */
+/* The fields that all locking and writing requests share. */
 struct txn_request {
     struct writer_id id;
     uint32_t request_number, statement_number;
-    uint32_t lock_round; /* 0: its locks are final at once (X15) */
+    uint32_t lock_round; /* the round of tentative locks, or 0 if the locks are final (X15) */
 };
-/* Finds or begins the transaction of a counted request and counts it (PARTICIPANT-1); when it runs
- * again: its transaction as it was. OK; INVALID, ABORTED, WRONG_ORDER, BUSY: refuse. END: an
- * earlier request of it waits, wait behind that (PARTICIPANT-2). */
+/* Finds or starts the request's transaction, stores it in run->txn, and counts the request once
+ * (PARTICIPANT-1). Returns END if the request must wait for an earlier one (PARTICIPANT-2). After
+ * INVALID, ABORTED, WRONG_ORDER or BUSY, the caller refuses the request. */
 MUST_USE enum status txn_enter(struct run *run, const struct txn_request *request);
-/* First request of this statement (PARTICIPANT-4); UINT32_MAX: it made none yet. */
+/* Returns the number of the statement's first request, or UINT32_MAX if it has made none
+ * (PARTICIPANT-4). */
 uint32_t txn_statement_first(const struct shard_txn *txn, uint32_t statement_number);
-/* Notes that it writes to the table (V3). */
+/* Records that the transaction writes to the table, so that schema changes wait for it (V3). */
 void txn_note_table(struct shard_txn *txn, struct shard_table *table);
-/* Undoes what this request has written so far: one request's work, as much as a step has done. */
+/* Undoes the writes of the current request at once. They are at most one step's work. */
 void txn_undo_request(struct shard *shard, struct shard_txn *txn, uint32_t request_number);
-/* One-shard commit of its writes; the answer to run->message goes when it survives. */
+/* Starts a single-shard commit. The reply to run->message is sent when the commit is confirmed. */
 void participant_commit(struct run *run);
-/* It was refused for memory and has undone itself: there may be some soon. */
+/* Returns whether a request that ran out of memory should wait, because memory is being freed. */
 bool txn_may_wait_for_memory(const struct run *run);
-/* Without a slot. NULL: too many. */
+/* Creates a transaction without a writer slot. Returns NULL if there are too many. */
 struct shard_txn *txn_new(struct shard *shard, struct writer_id id);
 MUST_USE enum status txn_give_slot(struct shard *shard, struct shard_txn *txn);
-/* The longest change of one row that the log takes. */
+/* Returns the size of the longest row change that fits into a log record. */
 size_t txn_op_bytes_max(const struct shard *shard);
-/* The parts of it that are in the log lead nowhere. */
+/* Logs a void PART record, which makes the replicas discard the parts of an aborted transaction. */
 void txn_void_chain(struct shard *shard, struct shard_txn *txn, struct effects *out);
-/* Nobody waits for it, its slot has no versions and no locks. */
+/* Frees a transaction. It must have no waiting requests, versions or locks. */
 void txn_free(struct shard *shard, struct shard_txn *txn);
-/* The answer that it owes, if any. */
+/* Sends the transaction's pending reply, if there is one. */
 void txn_reply(struct shard *shard, struct shard_txn *txn, enum status status, struct effects *out);
 void txn_note_outcome(struct shard *shard, const struct shard_txn *txn, enum outcome_kind kind,
                       uint64_t timestamp);
-/* Decided: no reader waits for it any more; what is left is done over some
- * steps (PARTICIPANT-END-1). */
+/* Wakes the waiters of a decided transaction and starts its cleanup (PARTICIPANT-END-1). This frees
+ * a small transaction at once. */
 void txn_stamp_begin(struct shard *shard, struct shard_txn *txn);
-/* Some of that work, as many rows; true: the transaction is gone. */
+/* Does up to `budget` rows of a decided transaction's cleanup. Returns true if it has freed the
+ * transaction. */
 bool txn_stamp(struct shard *shard, struct shard_txn *txn, uint32_t budget);
-/* What one transaction may do of it beside others (PARTICIPANT-END-3). */
+/* Returns the rows that one transaction's cleanup may use in a step while others have work
+ * (PARTICIPANT-END-3). */
 static inline uint32_t txn_stamp_share(const struct shard *shard) {
     return shard->store->step_rows / 4 + 1;
 }
-/* None of its requests waits or runs: the next one that queued runs (PARTICIPANT-2). */
+/* Makes the transaction's next queued request ready, unless an earlier one is still suspended
+ * (PARTICIPANT-2). */
 void txn_run_queued(struct shard *shard, struct shard_txn *txn);
 /* Refuses txn->suspended, which must be there, and cancels its wait for a lock. */
 void txn_refuse_suspended(struct shard *shard, struct shard_txn *txn, enum status status,
                           struct effects *out);
-/* A lock on a row for this transaction, as the request says. */
+/* A request for one row lock. */
 struct txn_lock {
     struct lock_name name;
     enum lock_mode mode;
@@ -121,7 +128,7 @@ enum lock_outcome txn_probe_lock(const struct shard *shard, uint32_t owner,
 
 /* participant_key.c */
 
-/* Weakens the lock of a read or a change, perhaps to LOCK_NONE, if its key is vacant. */
+/* Weakens the lock of a key lookup, perhaps to LOCK_NONE, if the key has no row. */
 void txn_choose_search_lock(struct run *run, const struct shard_table *table,
                             const struct fragment_key *key, uint8_t read_flags,
                             struct txn_lock *lock_io);
@@ -136,25 +143,27 @@ MUST_USE bool txn_undo_writes(struct shard *shard, struct shard_txn *txn, uint32
 
 /* participant_range.c (X12) */
 
-/* A row that is written: whether its new entries may come where they belong. QUEUED: the
- * transaction waits for who has locked a range there, as for a row. */
+/* A row that is being written, for txn_pass_ranges. That function returns QUEUED if a new index
+ * entry of the row lies in another transaction's locked range, and GRANTED if the write may
+ * proceed. */
 struct txn_arrival {
     struct shard_table *table;
-    struct slice key, row; /* as it will be */
-    struct slice old_row;  /* as it is; empty: there is none */
+    struct slice key, row; /* the primary key and the new row */
+    struct slice old_row;  /* the current row, or empty for an insert */
     uint8_t wait_policy;
     uint32_t wait_ms;
 };
 enum lock_outcome txn_pass_ranges(struct run *run, const struct txn_arrival *arrival);
-/* Whether another transaction's range stands for a shared lock on the row with this primary key
- * (RANGE-LOCK-6). If so, *gate_out is the lock to wait for. `owner` may be WRITER_NONE. */
+/* Returns whether another transaction's escalated range replaces a shared lock on the row with this
+ * primary key (RANGE-LOCK-6). If so, *gate_out is the lock to wait for. `owner` may be WRITER_NONE.
+ */
 bool txn_finds_row_covered(const struct run *run, uint32_t owner, const struct shard_table *table,
                            const struct fragment_key *key, struct lock_name *gate_out);
 /* As txn_lock, for the row with this primary key. An exclusive lock first waits for the ranges that
  * cover the row. */
 enum lock_outcome txn_lock_row(struct run *run, const struct shard_table *table,
                                const struct fragment_key *key, const struct txn_lock *lock);
-/* It runs again, or anew: what it asked for to wait is given back. */
+/* Releases the gate lock through which the transaction waited for the owner of a range. */
 void txn_leave_gate(struct shard *shard, struct shard_txn *txn);
 
 void participant_answer_done(struct run *run, struct writer_id id, enum status status,

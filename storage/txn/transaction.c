@@ -1,13 +1,12 @@
-/* transaction.c: what a shard keeps of a transaction while it is open: how it is found, begun and
- * freed.
+/* transaction.c: the table of a shard's open transactions, and their state machine.
  *
- *   request -txn_enter-> active --COMMIT--> floor? -> committing --confirmed----> stamping -> gone
- *                           |---PREPARE--> floor? -> preparing --> prepared --> completing --^
- *                           |---- wrote nowhere: proving ------------------------------------^
- *                           '---- ABORT, deadlock, closed connection ------------------------^
+ *     active --COMMIT---> await_* -> committing ---------------------------> stamping -> freed
+ *        |-----PREPARE--> await_* -> preparing -> prepared -> completing -------^
+ *        |-----COMMIT without writes--> await_leader_check ---------------------^
+ *        '-----ABORT, deadlock or closed connection ----------------------------^
  *
- * What its requests do is in participant.c and the files of READ, WRITE and CHANGE; what ends it in
- * participant_commit.c and participant_end.c.
+ * participant.c runs the requests of a transaction, and participant_commit.c and participant_end.c
+ * end it.
  */
 #include "storage/txn/chain.h"
 #include "storage/txn/orphan_resolver.h"
@@ -74,7 +73,7 @@ void participants_close(struct participants *participants) {
     pool_abandon(&participants->pool);
 }
 
-/* ---- finding, beginning, freeing ---- */
+/* ---- finding, creating and freeing ---- */
 
 static uint64_t txn_hash(struct writer_id id) { return hash_pair(id.incarnation, id.txn_number); }
 

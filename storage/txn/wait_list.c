@@ -1,15 +1,17 @@
 /* wait_list.c: a shard's list of the requests that wait for a lock.
  *
  * SHOW PROCESSLIST asks for the list (cluster/txn/lock_wait.c). The shard builds it on demand from
- * its open transactions, so a lock wait costs nothing extra until an administrator looks. The
- * answer needs no leadership check, because no decision depends on it. */
+ * its open transactions, so a lock wait costs nothing extra until an administrator looks. The reply
+ * needs no leader check, because no decision depends on it.
+ */
 #include "storage/txn/wait_list.h"
 
 #include "storage/txn/branch.h"
 #include "storage/txn/run.h"
 #include "wire/pack.h"
 
-/* Whether the transaction will release its locks without a further statement from a client. */
+/* Returns whether the transaction will release its locks without a further statement from a client.
+ */
 static bool is_releasing(const struct shard_txn *txn) {
     if (txn == NULL) return true;
     if (txn->machine.state == TXN_PREPARED) return !transaction_is_branch(txn);

@@ -11,8 +11,8 @@
 #include "storage/system/wait_edges.h"
 
 #define GROUP_SLOTS 64
-/* Once a list has this many holders, its remaining waits come without theirs. Each refresh begins
- * at another slot, so every lock has its turn. */
+/* Once a list has this many lock holders, its remaining waits are sent without their holders. Each
+ * refresh begins at another slot, so every lock's holders are reported eventually. */
 #define GROUP_HOLDERS_MAX 16384
 
 static uint32_t group_count_of(uint32_t slot_count) {
@@ -36,13 +36,15 @@ uint64_t wait_report_deadline(const struct shard *shard) {
 
 /* ---- reports ---- */
 
-/* Appends the holders that could be waiting themselves. Returns how many it has looked at. */
+/* Appends the lock holders that could be waiting themselves. Returns how many holders it examined.
+ */
 static uint32_t list_holders(struct shard *shard, uint32_t waiter, struct buffer *names,
                              uint32_t *count_out) {
     uint32_t cursor = 0, slot, looked = 0;
     for (; lock_holder_next(shard->locks, waiter, &cursor, &slot); looked++) {
         struct shard_txn *holder = shard->participants->by_slot[slot];
-        if (holder->machine.state == TXN_PREPARED) /* T8: it is time to ask for its outcome */
+        /* A prepared holder has blocked a request long enough to be resolved (T8). */
+        if (holder->machine.state == TXN_PREPARED)
             participant_finish_by(shard, holder, shard->store->now_us);
         if (holder->machine.state != TXN_ACTIVE) continue;
         wait_edges_put_name(names, holder->id);
@@ -143,7 +145,7 @@ void wait_report_on_victim(struct shard *shard, const struct message *message,
         if (edge.shard != shard->id)
             wait_edges_put_edge(&rest, &edge);
         else if (!edge_exists(shard, &edge))
-            return; /* DEADLOCK-2 */
+            return; /* the cycle was a phantom (DEADLOCK-2) */
     }
     if (victim.shard != shard->id)
         wait_edges_send_cycle(shard, buffer_slice(&rest), out);

@@ -5,15 +5,16 @@
 
 #include "storage/txn/participant.h"
 
-#define WAIT_REPORT_US 20000 /* the detector hears of waits that are at least this old */
+#define WAIT_REPORT_US 20000 /* only waits that are at least this old are reported */
 
 void wait_report_open(struct wait_report *report, struct arena *arena, uint32_t slot_count);
-/* A wait for a lock has begun. */
+/* Schedules a report, because a lock wait has begun. */
 void wait_report_want(struct shard *shard);
 /* Does one step of a round of reports, if one is due. */
 void wait_report_on_deadline(struct shard *shard, struct effects *out);
 uint64_t wait_report_deadline(const struct shard *shard);
-/* If the cycle's edges in this shard still exist, passes the others on or ends the victim. */
+/* Confirms a cycle's edges in this shard. If they all still exist, it forwards the cycle to the
+ * next shard or aborts the victim. */
 void wait_report_on_victim(struct shard *shard, const struct message *message, struct effects *out);
 
 #endif
