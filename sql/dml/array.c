@@ -1,22 +1,27 @@
-/* dml/array.c: the keys of a row in multi-valued indexes of several parts, and in unique ones.
+/* array.c: builds the keys of multi-valued indexes, and finds duplicates in unique ones.
+ *
+ * A multi-valued index has one entry for each element of a JSON array. A hidden generated column of
+ * the row lists these keys. In a composite index, the other key parts surround each element:
  *
  *   KEY (shop, (CAST(tags AS ..ARRAY)), day)      key = | head: shop | element | tail: day |
  *
- * The generated column gives the elements. Other parts get their values later (AUTO_INCREMENT), or
- * change while the document stays (UPDATE, ON UPDATE CASCADE), so they are put around the elements
- * in a step of its own.
+ * The generated column yields only the elements. The other parts may get their values later
+ * (AUTO_INCREMENT), or may change while the JSON document stays the same (UPDATE, ON UPDATE
+ * CASCADE). A separate step therefore adds them just before the row is encoded.
  *
- *   (DML-ARRAY-1) An item's number has the sizes of its head and tail, so the step may be repeated.
+ *   (DML-ARRAY-1) The `number` of each list item records the sizes of its head and tail. The step
+ *       can thus strip the old head and tail, and may run any number of times.
  */
 #include "row/format/key_list.h"
 #include "row/text/collation.h"
 #include "sql/dml/private.h"
 
-#define LIST_BYTES_MAX (4 * MIB) /* a shard puts a row's entries in one step */
+/* Limits the key list of one row, because a shard inserts all its index entries in one step. */
+#define LIST_BYTES_MAX (4 * MIB)
 #define SIZE_BITS      13
 static_assert(KEY_LIST_KEY_BYTES_MAX < 1 << SIZE_BITS, "DML-ARRAY-1");
 
-/* Appends the parts [from, to) of the row's key. */
+/* Appends the encoded key parts [from, to) of the row to `out`. */
 static enum status parts_append(const struct key_layout *layout, const struct value *values,
                                 uint32_t from, uint32_t to, struct buffer *out) {
     const struct key_layout some = {
@@ -26,7 +31,7 @@ static enum status parts_append(const struct key_layout *layout, const struct va
     return key_of_values(&some, parts, some.part_count, out);
 }
 
-/* `key` holds the head. */
+/* Rewrites each key of `list` as head + element + tail. On entry, `key` holds the new head. */
 static enum status list_complete(struct value *list, struct buffer *key, struct slice tail) {
     struct key_list_reader old = key_list_of(value_slice(list));
     struct buffer made = buffer_of(key->arena);
@@ -83,7 +88,8 @@ void dml_array_positions(struct slice row, struct arena *arena, struct scan_spec
     spec->sees_statement = 1;
 }
 
-/* NULL: the statement does not name the table; a foreign key's action has changed it. */
+/* Returns the bound generated columns of `table`. Returns NULL if the table is not a target of the
+ * statement, which happens when a foreign key action has changed it. */
 static const struct bound_generated *generated_of(const struct bound_statement *bound,
                                                   const struct table *table) {
     if (bound->kind == BOUND_INSERT)
@@ -94,7 +100,7 @@ static const struct bound_generated *generated_of(const struct bound_statement *
     return NULL;
 }
 
-/* Keys cannot be read back, so the document is computed once more. */
+/* An encoded key cannot be decoded, so this evaluates the indexed JSON expression again. */
 struct value dml_array_shown(struct execution *execution, const struct txn_error *error) {
     const struct table *table = error->table;
     const struct bound_generated *generated = generated_of(execution->context->plan->bound, table);

@@ -1,14 +1,15 @@
-/* dml/batch.c: how do many rows get written, when some of them are there already?
+/* batch.c: collects the row writes of a statement and sends them in batches.
  *
- * The cluster writes a batch all or none, and says which write met a duplicate first. Where that is
- * not the statement's end, the writes before it are sent alone, the one is ignored, and
- * the rest goes on in pieces that grow again:
+ * The cluster applies a batch entirely or not at all, and reports the first write that hit a
+ * duplicate key. A batch without duplicates therefore needs one call. Under UPDATE IGNORE a
+ * duplicate does not end the statement. We then send the writes before the duplicate again, skip
+ * the duplicate, and send the rest in pieces that start small and double:
  *
- *   | written | duplicate | rest |        a batch without duplicates is one request
+ *     | written | duplicate | rest |
  *
- * A statement that reads all its rows before it writes any keeps them in its batch, and beyond what
- * an operator may keep in a file. They are written as others are, in pieces, unless they may refer
- * to each other.
+ * Some statements must read all their rows before they write any. They keep their writes in the
+ * batch, and spill them to a file when they exceed an operator's memory limit. These writes are
+ * later sent in ordinary pieces, unless the rows may reference each other through a foreign key.
  */
 #include "base/grow.h"
 #include "base/yielding_copy.h"
@@ -16,10 +17,11 @@
 #include "sql/dml/copy.h"
 #include "sql/dml/foreign_key.h"
 
-#define BATCH_ROWS_MAX        1000
-#define BATCH_BYTES_MAX       ((size_t)1 << 20)
-#define BATCH_LISTS_BYTES_MAX ((size_t)1 << 17) /* with a full-text or multi-valued index */
-#define PIECE_FIRST           8                 /* rows that are tried behind a duplicate */
+#define BATCH_ROWS_MAX  1000
+#define BATCH_BYTES_MAX ((size_t)1 << 20)
+/* The byte limit of a batch for a table with a full-text or multi-valued index. */
+#define BATCH_LISTS_BYTES_MAX ((size_t)1 << 17)
+#define PIECE_FIRST           8 /* The number of rows in the first piece after a duplicate. */
 
 void dml_batch_open(struct dml_batch *batch, struct execution *execution,
                     const struct table *table) {
@@ -34,7 +36,8 @@ void dml_batch_add(struct dml_batch *batch, const struct row_write *write) {
     batch->bytes += write->row.size + write->old_row.size;
 }
 
-bool dml_row_is_long(size_t size) { return size >= 2 * BATCH_BYTES_MAX; /* if it is an estimate */ }
+/* The factor of two leaves a margin, because `size` may be an overestimate. */
+bool dml_row_is_long(size_t size) { return size >= 2 * BATCH_BYTES_MAX; }
 
 enum status dml_encode(struct execution *execution, const struct row_layout *layout,
                        const struct value *values, struct arena *arena, struct slice *row_out) {
@@ -46,7 +49,9 @@ enum status dml_encode(struct execution *execution, const struct row_layout *lay
     return row_encode_yielding(layout, values, execution->context->waiter, &bytes, row_out);
 }
 
-/* Each word or element of a row is an entry of its own, and a shard takes a batch in one step. */
+/* Returns whether the table has a full-text or multi-valued index. Such a table gets smaller
+ * batches, because each word or array element is an index entry and a shard applies a batch in one
+ * step. */
 static bool has_key_lists(const struct table *table) {
     for (uint32_t i = 1; i < table->definition->index_count; i++)
         if (index_has_key_list(&table->definition->indexes[i])) return true;
@@ -64,7 +69,7 @@ bool dml_batch_is_full(const struct dml_batch *batch) {
     return batch->bytes >= BATCH_LISTS_BYTES_MAX && has_key_lists(batch->table);
 }
 
-/* ---- writes that wait ---- */
+/* ---- spilling writes to a file ---- */
 
 enum status dml_batch_put_off(struct dml_batch *batch) {
     struct execution *execution = batch->execution;
@@ -133,7 +138,8 @@ static void print_key(struct execution *execution, const struct txn_error *error
     }
 }
 
-/* "Duplicate entry '1-a' for key 't.PRIMARY'" */
+/* Formats the message "Duplicate entry '1-a' for key 't.PRIMARY'". A nonempty `shown` replaces the
+ * table's name. */
 static const char *duplicate_text(struct execution *execution, const struct txn_error *error,
                                   struct slice shown) {
     const struct table_definition *table = error->table->definition;
@@ -141,7 +147,8 @@ static const char *duplicate_text(struct execution *execution, const struct txn_
     struct buffer key = buffer_of(execution->eval->arena);
     print_key(execution, error, &key);
     struct slice name = table->indexes[error->index].name;
-    size_t size = MIN(key.size, (size_t)64); /* whole characters */
+    /* The message shows at most 64 bytes of the key, cut at a UTF-8 character boundary. */
+    size_t size = MIN(key.size, (size_t)64);
     for (int i = 0; i < 3 && size < key.size && (key.data[size] & 0xc0) == 0x80; i++) size--;
     return arena_printf(execution->eval->arena, "Duplicate entry '%.*s' for key '%.*s.%.*s'",
                         (int)size, (const char *)key.data, (int)shown.size,
@@ -156,7 +163,8 @@ enum status dml_duplicate_error(struct execution *execution, const struct txn_er
 
 void dml_duplicate_warn(struct execution *execution, const struct txn_error *error) {
     struct diagnostics *diagnostics = execution->eval->diagnostics;
-    bool is_kept = diagnostics->count < diagnostics->count_max; /* Else it is only counted. */
+    /* A warning beyond the limit is only counted, so its text need not be formatted. */
+    bool is_kept = diagnostics->count < diagnostics->count_max;
     diagnostics_warn_text(diagnostics, ER_DUP_ENTRY, "%s",
                           is_kept ? duplicate_text(execution, error, SLICE_EMPTY) : "");
 }
@@ -176,20 +184,21 @@ static enum status batch_write(struct dml_batch *batch, const struct write_spec 
     const struct dml_sending sending = {batch->execution->context->txn, batch->relations, arena};
     const struct arena_mark mark = arena_mark(arena);
     enum status status = dml_send(&sending, spec);
-    if (arena != batch->execution->arena) arena_release(arena, &mark); /* the requests */
+    /* Frees the encoded requests. */
+    if (arena != batch->execution->arena) arena_release(arena, &mark);
     for (uint32_t i = 0; i < spec->count && status == STATUS_OK; i++)
         dml_count_rows(batch->execution, spec->writes[i].kind, 1);
     return status;
 }
 
-/* IGNORE leaves out what foreign keys refuse. */
+/* Under IGNORE, removes the writes that would violate a foreign key. */
 static enum status filter(struct dml_batch *batch, struct row_write *writes, uint32_t *count_io) {
     bool is_ignore = (batch->execution->eval->mode & EVAL_IGNORE) != 0;
     if (batch->relations == NULL || !is_ignore) return STATUS_OK;
     return dml_relations_filter(batch->relations, writes, count_io);
 }
 
-/* Returns END if IGNORE would leave one of the writes out. */
+/* Returns END if IGNORE would skip one of the writes because it violates a foreign key. */
 static enum status check_unfiltered(struct dml_batch *batch, const struct write_spec *spec) {
     if (batch->relations == NULL) return STATUS_OK;
     uint32_t kept = spec->count;
@@ -227,8 +236,9 @@ static enum status batch_duplicate(struct dml_batch *batch, uint32_t at) {
 
 /* ---- sending ---- */
 
-/* Writes `count` of them. END: the first one is a duplicate that has been dealt with. DUPLICATE: a
- * later one is; how many come before it is in *clean_out. */
+/* Sends spec->count writes, beginning at index `at` of the batch. Returns END if the first write is
+ * a duplicate that IGNORE has skipped. Returns DUPLICATE if nothing was written and the caller
+ * should send the first *clean_out writes again. */
 static enum status piece_send(struct dml_batch *batch, uint32_t at, struct write_spec *spec,
                               uint32_t *clean_out) {
     struct txn *txn = batch->execution->context->txn;
@@ -242,7 +252,8 @@ static enum status piece_send(struct dml_batch *batch, uint32_t at, struct write
     if (status != STATUS_DUPLICATE) return exec_report_failure(batch->execution, status);
     *clean_out = txn_error(txn)->op;
     status = batch->redraw == NULL ? STATUS_END : batch->redraw(batch, at, txn_error(txn)->index);
-    if (status == STATUS_OK) *clean_out = spec->count; /* the same again */
+    /* The rows have new AUTO_INCREMENT values, so the whole piece is retried. */
+    if (status == STATUS_OK) *clean_out = spec->count;
     if (status != STATUS_END) return status == STATUS_OK ? STATUS_DUPLICATE : status;
     if (*clean_out > 0 && batch->on_duplicate != DUPLICATE_ERROR) return STATUS_DUPLICATE;
     status = batch_duplicate(batch, at + *clean_out);
@@ -254,8 +265,10 @@ bool dml_batch_is_inseparable(const struct dml_batch *batch) {
            dml_relations_follow_delete(batch->relations);
 }
 
-/* Rows that IGNORE leaves out are gone before the rest is sent; where rows refer to each other,
- * each is looked at when it is its turn. *count_io: how many are sent next. */
+/* Under IGNORE, removes the writes that would violate a foreign key, and sets *count_io to the
+ * number of writes to send next. Normally the whole batch is filtered before its first piece. In a
+ * self-referencing table each row is checked just before it is sent, because an earlier row may be
+ * its parent. */
 static enum status batch_filter(struct dml_batch *batch, uint32_t at, uint32_t *count_io) {
     bool is_ignore = (batch->execution->eval->mode & EVAL_IGNORE) != 0;
     if (batch->relations == NULL || !is_ignore) return STATUS_OK;
@@ -269,7 +282,7 @@ static enum status batch_filter(struct dml_batch *batch, uint32_t at, uint32_t *
     return status;
 }
 
-/* So many of the rows from there on that they are no more than an ordinary batch. */
+/* Returns how many writes from index `at` fit into one request, up to `most`. */
 static uint32_t portion(const struct dml_batch *batch, uint32_t at, uint32_t most) {
     size_t bytes = 0;
     uint32_t count = 0;
@@ -290,7 +303,7 @@ enum status dml_batch_send(struct dml_batch *batch, enum write_extent extent) {
                                   .extent = WRITE_PART};
         enum status filtered = batch_filter(batch, at, &spec.count);
         if (filtered != STATUS_OK) return filtered;
-        if (spec.count == 0) { /* left out */
+        if (spec.count == 0) { /* IGNORE skipped the row. */
             at++;
             continue;
         }

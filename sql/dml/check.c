@@ -1,15 +1,17 @@
-/* dml/check.c: does a row that is about to be written meet its table's conditions (CHECK)?
+/* check.c: enforces CHECK constraints and the WITH CHECK OPTION of views.
  *
- * Asked once its values are those that will be stored; an unknown answer (NULL) is no refusal. A
- * generated AUTO_INCREMENT value is not there yet, and no condition may name it (3818).
+ * A CHECK constraint is evaluated once the row has the values that will be stored. A result of NULL
+ * passes. A generated AUTO_INCREMENT value is not known yet, but DDL rejects a constraint on that
+ * column with ER_CHECK_CONSTRAINT_REFERS_AUTO_INCREMENT_COLUMN (3818).
  *
- * A view WITH CHECK OPTION asks whether it would show the row: its conditions read the columns' own
- * slots, which get the new values, and an unknown answer refuses. A generated AUTO_INCREMENT value
- * is 0 to them, as in MySQL.
+ * WITH CHECK OPTION tests whether the view would show the new row. We copy the new values into the
+ * slots that the view's conditions read. Here a result of NULL fails. The conditions see 0 for an
+ * AUTO_INCREMENT value that is still to be generated, as in MySQL.
  */
 #include "sql/dml/copy.h"
 
-/* A made name follows the table's, which a copy in the making does not have yet. */
+/* Returns the constraint's name for an error message. A generated name contains the table's name,
+ * so during ALTER by copy it is built from the name that the new table will finally have. */
 static struct slice shown_name(const struct execution *execution,
                                const struct check_definition *check) {
     const struct exec_copy *copy = execution->context->copy;

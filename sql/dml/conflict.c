@@ -1,31 +1,36 @@
-/* dml/conflict.c: look-ups of unique keys for ON DUPLICATE KEY UPDATE, REPLACE and INSERT IGNORE.
+/* conflict.c: unique key lookups for ON DUPLICATE KEY UPDATE, REPLACE and INSERT IGNORE.
  *
  * Keys are looked up before anything is written, in InnoDB's order: the primary key first, then the
- * unique indexes. A unique key leads over its entry in the index's hidden table to the row.
+ * unique indexes. A unique index is stored as an index table, whose entries map a unique key to the
+ * primary key of its row.
  *
- *   (DML-CONFLICT-1) A statement never waits for a row while it holds that row's entry. UPDATE and
- *       DELETE lock the row first and the entry second, so the opposite order would deadlock with
- *       them. When the row is locked, the entry is given back. The row's lock alone is enough,
- *       because a transaction needs it to remove the entry.
- *   (DML-CONFLICT-2) A free key is locked exclusively, too, so statements that bring the same new
- *       key queue. INSERT IGNORE takes shared locks as in InnoDB, and keeps none on a free key.
- *       READ COMMITTED locks no free primary key for a row that may turn into an update.
- *   (DML-CONFLICT-3) A batch keeps the state of each key that its proposals have. Its own writes
- *       change these states, so each proposal meets the rows before it as if they were stored.
+ *   (DML-CONFLICT-1) A statement never waits for a row while it holds the lock on that row's index
+ *       entry. UPDATE and DELETE lock the row first and the entry second, so the opposite order
+ *       would deadlock with them. If another transaction has locked the row, we release the entry
+ *       and then wait. The row lock alone is enough, because a transaction needs it to remove the
+ *       entry.
+ *   (DML-CONFLICT-2) A key that no row has is locked exclusively too, so statements that insert the
+ *       same new key queue up. INSERT IGNORE takes shared locks as in InnoDB, and keeps none on an
+ *       absent key. Under READ COMMITTED, ON DUPLICATE KEY UPDATE keeps no lock on an absent
+ *       primary key if another unique index could still turn the insert into an update.
+ *   (DML-CONFLICT-3) A batch tracks the state of every key that its proposed rows have. Its own
+ *       writes update these states, so each row sees the earlier rows as if they were stored.
  */
 #include "sql/dml/conflict.h"
 
 #include "base/yielding_copy.h"
 #include "row/text/collation.h"
 
-#define LOADED_BYTES_MAX ((size_t)8 * MIB) /* of the stored rows that a batch reads */
-#define RESTARTS_MAX     10000             /* each means that a waited-for row has lost the key */
+/* The most bytes of stored rows that one batch may read. */
+#define LOADED_BYTES_MAX ((size_t)8 * MIB)
+/* A lookup restarts each time it had to wait for a row. This bounds the number of restarts. */
+#define RESTARTS_MAX 10000
 
 enum key_status { KEY_UNKNOWN, KEY_FREE, KEY_STORED, KEY_WRITTEN };
 
 struct key_state {
     enum key_status status;
-    struct slice row; /* that holds the key */
+    struct slice row; /* The row that has the key. */
 };
 
 /* Keys of one index that are looked up together. */
@@ -34,8 +39,9 @@ struct lookup {
     enum wait_policy wait_policy;
     struct arena *arena;
     size_t bytes_left;
-    struct slice *rows;         /* the proposed rows */
-    struct slice *primary_keys; /* of the rows to read; empty: there is none */
+    struct slice *rows; /* The proposed rows. */
+    /* For each key, the primary key of the row to read. Empty if the index has no such key. */
+    struct slice *primary_keys;
     struct key_state **states;
 };
 
@@ -78,8 +84,7 @@ bool conflict_keys_equal(const struct conflict_search *search, uint32_t index, s
 
 /* ---- reading ---- */
 
-/* DML-CONFLICT-2 */
-/* DML-CONFLICT-2 */
+/* Returns whether a lookup in the index keeps its lock when no row has the key (DML-CONFLICT-2). */
 static bool locks_free_key(const struct conflict_search *search, uint32_t index) {
     if (search->use != CONFLICTS_UPDATED) return search->use == CONFLICTS_REPLACED;
     if (index != 0 || !txn_releases_rejected(search->execution->context->txn)) return true;
@@ -99,7 +104,8 @@ static struct scan_spec locking_read(const struct conflict_search *search,
         .flags = locks_free_key(search, lookup->index) ? 0 : READ_RELEASE_FILTERED};
 }
 
-/* `places` gives the key of the lookup for each position; NULL: all positions are of the first. */
+/* Runs the locking read and stores each row found in the state of its key. `places` maps a position
+ * of the scan to a key of the lookup. If it is NULL, all positions belong to the first key. */
 static enum status read_into_states(const struct conflict_search *search, struct lookup *lookup,
                                     struct scan_spec *spec, const uint32_t *places) {
     const struct exec_context *context = search->execution->context;
@@ -134,7 +140,7 @@ static enum status read_rows(const struct conflict_search *search, struct lookup
         lookup->states[i]->status = KEY_FREE;
         if (lookup->primary_keys[i].size == 0) continue;
         if (lookup->index != 0 && search->use == CONFLICTS_SKIPPED) {
-            lookup->states[i]->status = KEY_STORED; /* The entry says enough. */
+            lookup->states[i]->status = KEY_STORED; /* INSERT IGNORE does not need the row. */
             continue;
         }
         scan_add_point(&positions, lookup->primary_keys[i]);
@@ -144,7 +150,7 @@ static enum status read_rows(const struct conflict_search *search, struct lookup
     return spec.position_count == 0 ? STATUS_OK : read_into_states(search, lookup, &spec, places);
 }
 
-/* Fills in the primary keys to which the lookup's keys lead. */
+/* Fills in lookup->primary_keys. For a unique index this locks and reads its entries. */
 static enum status read_primary_keys(const struct conflict_search *search, struct lookup *lookup) {
     if (lookup->index == 0) {
         for (uint32_t i = 0; i < lookup->count; i++)
@@ -163,8 +169,9 @@ static enum status read_primary_keys(const struct conflict_search *search, struc
     return txn_lock_entries(search->execution->context->txn, &spec, lookup->arena);
 }
 
-/* The entries of a multi-valued index name no row, and a temporary table has no entries. The index
- * itself is read for the lookup's only key. */
+/* Looks up a single key by scanning the index itself. This is needed for a multi-valued index,
+ * whose index table does not name the rows, and for a temporary table, which has no index tables.
+ */
 static enum status read_index(const struct conflict_search *search, struct lookup *lookup) {
     struct scan_spec spec = locking_read(search, lookup);
     spec.index = lookup->index;
@@ -181,10 +188,11 @@ static enum status read_index(const struct conflict_search *search, struct looku
     return spec.position_count == 0 ? STATUS_OK : read_into_states(search, lookup, &spec, NULL);
 }
 
-/* ---- one row, with waits ---- */
+/* ---- one row, waiting for locks ---- */
 
-/* Returns END when the locks of the earlier indexes were given up to wait (DML-CONFLICT-1). The
- * state then has the row that is locked instead, if that row still holds the key. */
+/* Looks up the row's key in one index. Returns END if it had to release the attempt's locks in
+ * order to wait for a row (DML-CONFLICT-1), so that the caller must start again. If that row still
+ * has the key, it stays locked and `state` holds it. */
 static enum status find_in_index(const struct conflict_search *search, struct slice row,
                                  uint32_t index, struct key_state *state) {
     struct slice primary_key;
@@ -212,7 +220,8 @@ static enum status find_in_index(const struct conflict_search *search, struct sl
     return STATUS_END;
 }
 
-/* `locked_io` is a row that the attempt has locked already, or empty. */
+/* Searches the indexes from conflict_io->index on. Returns END if the search must start again.
+ * *locked_io is a row that the attempt has already locked, or is empty. */
 static enum status find_once(const struct conflict_search *search, const struct proposal *proposal,
                              struct slice *locked_io, struct conflict *conflict_io) {
     for (; conflict_io->index < search->table->definition->index_count; conflict_io->index++) {
@@ -269,7 +278,8 @@ static struct key_state *state_add(const struct conflict_search *search, uint32_
     return value_table_note(keys, found != ROW_NONE ? found : value_table_add(keys, hash, &key, 1));
 }
 
-/* Whether the proposal has a conflict before the index, so that InnoDB would not look further. */
+/* Returns whether the proposed row already conflicts in an index before `index`. InnoDB would stop
+ * there, so we must not lock its later keys. REPLACE always goes on. */
 static bool is_decided(const struct conflict_search *search, uint32_t place, uint32_t index) {
     struct key_state **states = states_of(search, place);
     for (uint32_t i = 0; search->use != CONFLICTS_REPLACED && i < index; i++)
@@ -320,7 +330,7 @@ enum status conflict_batch_find(const struct conflict_search *search, uint32_t p
     return STATUS_NOT_FOUND;
 }
 
-/* A key that no proposal has needs no state. */
+/* Updates the state of the row's key. Keys that no proposed row has are not tracked. */
 static void state_set(const struct conflict_search *search, uint32_t index, struct slice row,
                       enum key_status status) {
     const struct value_table *keys = &search->keys[index];

@@ -1,11 +1,10 @@
-/* dml/copy.c: how do the rows of a table get into its successor, when one transaction is too small
- * for them?
+/* copy.c: writes the rows of an ALTER by copy, one transaction for each batch.
  *
- *   read by one snapshot --> piece | piece | piece      each piece is a transaction of its own
+ *     read at one snapshot --> batch | batch | batch
  *
- * Nobody sees the new table before all is there, so what is left of a copy that fails is dropped
- * with it. A piece whose transaction is certainly undone (deadlock, fail-over) is written again;
- * one of unknown outcome ends the copy.
+ * No client can see the new table before the copy is complete, so a failed copy needs no rollback:
+ * the new table is dropped. A batch whose transaction certainly aborted, after a deadlock or a
+ * failover, is written again. A batch with an unknown outcome fails the copy.
  */
 #include "sql/dml/copy.h"
 #include "sql/dml/foreign_key.h"

@@ -1,24 +1,26 @@
-/* sql/dml/copy.h: INSERT .. SELECT in pieces, for ALTER TABLE: what a statement cannot keep in
- * one transaction.
- */
+/* copy.h: an INSERT .. SELECT that commits each batch separately. ALTER TABLE uses it to copy a
+ * table that may be too large for one transaction. */
 #ifndef SQL_DML_COPY_H
 #define SQL_DML_COPY_H
 
 #include "sql/dml/private.h"
 
-/* Of one copy; the execution reads in the session's transaction and writes in these. */
+/* The state of one table copy. The statement reads in the session's transaction, and writes each
+ * batch in a separate transaction. */
 struct exec_copy {
-    struct txn *txn; /* of the piece under way; NULL: none */
+    struct txn *txn; /* The transaction of the batch being written, or NULL. */
     uint32_t lock_wait_ms;
-    uint64_t floor;              /* in: the session's; out: raised */
-    uint64_t row_count;          /* committed */
-    uint8_t keeps_zero;          /* 0 asks for no AUTO_INCREMENT value */
-    uint8_t checks_foreign_keys; /* there is a new foreign key */
-    struct slice shown_table;    /* for messages: the name that the new table will have */
+    uint64_t floor;     /* The session's commit timestamp floor. Each commit raises it. */
+    uint64_t row_count; /* The number of rows committed so far. */
+    /* A 0 in the AUTO_INCREMENT column is kept, not replaced by a generated value. */
+    uint8_t keeps_zero;
+    /* The ALTER adds a foreign key, so the copied rows must be checked. */
+    uint8_t checks_foreign_keys;
+    struct slice shown_table; /* The name that the new table will have, for error messages. */
 };
 
-/* Writes and commits what is in the batch. 1062 and other errors are in the diagnostics; earlier
- * pieces stay. */
+/* Writes and commits the batch. Errors such as ER_DUP_ENTRY (1062) go to the diagnostics. Earlier
+ * batches stay committed after an error. */
 MUST_USE enum status dml_copy_flush(struct dml_batch *batch, struct exec_copy *copy);
 
 #endif

@@ -1,14 +1,19 @@
-/* dml/counter.c: the AUTO_INCREMENT values and hidden row ids of new rows.
+/* counter.c: assigns AUTO_INCREMENT values and hidden row ids to new rows.
  *
- *   - AUTO_INCREMENT values of one VALUES list follow each other: they are drawn at once.
- *   (DML-COUNTER-1) A generated value above the column's largest becomes that, which 1062 answers
- *       for where it is taken; behind the statement's first one it is 1264. A counter that is used
- *       up (2^64 - 1) is 1467.
- *   (DML-COUNTER-2) A generated value that is there already was taken out of this daemon's range by
- *       somebody who named it, through another daemon: the rows at hand get new ones (CORE X11).
- *   (DML-COUNTER-3) Rows that are taken back and settled again (ON-DUPLICATE-1) get the same
- *       values. The statement keeps its draws for that, and uses them again before it draws anew.
- *   (DML-COUNTER-4) A statement that restarts takes the values of its first run from its id_memo.
+ * A statement draws a range of values from the table's sequence and hands them out to its rows. One
+ * VALUES list draws once, so its generated values are consecutive.
+ *
+ *   (DML-COUNTER-1) A generated value above the column's maximum is clamped to that maximum, and
+ *       fails with ER_DUP_ENTRY (1062) if a row already has it. In strict mode, any such value
+ *       after the statement's first generated value fails with ER_WARN_DATA_OUT_OF_RANGE (1264). A
+ *       sequence that has reached 2^64 - 1 fails with ER_AUTOINC_READ_FAILED (1467).
+ *   (DML-COUNTER-2) Each SQL daemon caches a range of the sequence. A client of another daemon may
+ *       insert a value of that range explicitly. When a generated value turns out to be a
+ *       duplicate, we therefore discard the range and give the rows new values (X11).
+ *   (DML-COUNTER-3) Rows of an upsert that are undone and processed again (ON-DUPLICATE-1) get the
+ *       same values. The statement remembers its ranges and reuses them before it draws more.
+ *   (DML-COUNTER-4) A statement that is restarted takes the values of its first run from its
+ *       id_memo.
  */
 #include "base/grow.h"
 #include "row/type/convert.h"
@@ -17,7 +22,7 @@
 #define SELECT_DRAW_MAX 65536
 #define REDRAWS_MAX     4
 
-/* ---- drawing ---- */
+/* ---- drawing values from the sequence ---- */
 
 static bool is_zero(const struct value *value) {
     double number;
@@ -34,8 +39,8 @@ enum status insertion_raise_counter(struct insertion *insertion) {
     return status == STATUS_OK ? STATUS_OK : exec_report_failure(insertion->execution, status);
 }
 
-/* How many rows a draw is for. As in InnoDB, a statement's first draw is for all rows of its VALUES
- * list, also those before the row at hand. The draws of INSERT .. SELECT double. */
+/* Returns the number of rows to draw values for. As in InnoDB, the first draw covers all rows of
+ * the VALUES list, including those before the current row. INSERT .. SELECT doubles each draw. */
 static uint64_t rows_to_draw(const struct insertion *insertion) {
     const struct counter_state *counter = &insertion->counter;
     if (insertion->plan->query != NULL) return counter->draw_size;
@@ -56,19 +61,21 @@ static enum status range_draw(struct insertion *insertion, enum sequence_kind ki
     return STATUS_OK;
 }
 
-/* Values up to an explicit one are not used any more. */
+/* Discards the drawn values up to and including an explicit value. */
 static void skip_drawn(struct drawn_range *drawn, uint64_t explicit) {
     if (drawn->end > 0 && explicit >= drawn->next) drawn->next = MIN(explicit, drawn->end - 1) + 1;
 }
 
-/* DML-COUNTER-4 */
+/* Takes `count` values that the statement's first run drew for the table (DML-COUNTER-4). Returns
+ * false if no remembered range has that many left. */
 static bool memo_take(struct id_memo *memo, uint64_t table_id, uint64_t count,
                       struct drawn_range *range_out) {
     for (uint32_t i = 0; i < memo->count; i++) {
         struct id_range *range = &memo->ranges[i];
         if (range->table_id != table_id) continue;
         if (range->end - range->next < count) {
-            range->next = range->end; /* Later values must not be lower than this draw's. */
+            /* Skip the range, so that later values are not lower than those of this draw. */
+            range->next = range->end;
             continue;
         }
         *range_out = (struct drawn_range){range->next, range->next + count};
@@ -93,7 +100,8 @@ static enum status counter_draw_new(struct insertion *insertion, uint64_t count)
     struct counter_state *counter = &insertion->counter;
     struct id_memo *memo = insertion->execution->context->id_memo;
     uint64_t table_id = insertion->table->definition->id;
-    enum status status = insertion_raise_counter(insertion); /* Draws lie above explicit values. */
+    /* The sequence is raised first, so that the new range lies above the explicit values. */
+    enum status status = insertion_raise_counter(insertion);
     if (status != STATUS_OK) return status;
     if (memo != NULL && memo->is_replayed && memo_take(memo, table_id, count, &counter->drawn)) {
         skip_drawn(&counter->drawn, counter->explicit_max);
@@ -110,7 +118,8 @@ static enum status counter_draw(struct insertion *insertion) {
     uint64_t step = MAX(insertion->execution->context->auto_increment_increment, (uint64_t)1);
     uint64_t count = rows_to_draw(insertion) * step;
     counter->draw_size = MIN((uint64_t)SELECT_DRAW_MAX, counter->draw_size * 2);
-    if (counter->draws_used < insertion->draw_count) { /* DML-COUNTER-3 */
+    /* Reuse a range that was drawn for rows which were then undone (DML-COUNTER-3). */
+    if (counter->draws_used < insertion->draw_count) {
         counter->drawn = insertion->draws[counter->draws_used++];
         skip_drawn(&counter->drawn, counter->explicit_max);
         return STATUS_OK;
@@ -144,12 +153,14 @@ enum status insertion_fill_row_id(struct insertion *insertion) {
     return STATUS_OK;
 }
 
-/* The next drawn value that is offset + n * increment. */
+/* Takes the next drawn value of the form auto_increment_offset + n * auto_increment_increment, and
+ * draws a new range if necessary. */
 static enum status counter_next(struct insertion *insertion, uint64_t *out) {
     struct exec_context *context = insertion->execution->context;
     uint64_t step = MAX(context->auto_increment_increment, (uint64_t)1);
     uint64_t offset = context->auto_increment_offset % step;
-    if (context->insert_id != 0) { /* the statement's values follow it */
+    /* After SET insert_id, the values count up from that number and nothing is drawn. */
+    if (context->insert_id != 0) {
         *out = insertion->counter.first_generated == 0
                    ? context->insert_id
                    : insertion->counter.drawn.next +
@@ -170,7 +181,7 @@ static enum status counter_next(struct insertion *insertion, uint64_t *out) {
     }
 }
 
-/* DML-COUNTER-1 */
+/* Stores a generated value in the AUTO_INCREMENT column, clamped to its type (DML-COUNTER-1). */
 static enum status fit_generated(struct insertion *insertion, uint64_t generated) {
     struct execution *execution = insertion->execution;
     const struct column_definition *column =
@@ -188,7 +199,8 @@ static enum status fit_generated(struct insertion *insertion, uint64_t generated
                              (long)insertion->row_at + 1);
 }
 
-/* Returns 0 for a value that does not raise the counter. */
+/* Returns the value as an unsigned integer. Returns 0 if it is not positive, because such a value
+ * never raises the sequence. */
 static uint64_t positive_number(const struct value *value) {
     uint64_t number;
     if (value->kind == VALUE_INT && value->i <= 0) return 0;
@@ -200,7 +212,8 @@ static enum status fill_generated(struct insertion *insertion) {
     enum status status = counter_next(insertion, &generated);
     if (status == STATUS_OK) status = fit_generated(insertion, generated);
     if (status != STATUS_OK) return status;
-    if (insertion->counter.first_generated == 0) /* The column may have cut the value. */
+    /* The value is read back from the column, because it may have been clamped. */
+    if (insertion->counter.first_generated == 0)
         insertion->counter.first_generated =
             positive_number(&insertion->values[insertion->counter_column]);
     insertion->counter.generated = generated;
@@ -247,8 +260,9 @@ bool insertion_counter_is_fresh(const struct insertion *insertion) {
     const struct column_type *type =
         &insertion->table->definition->columns[insertion->counter_column].type;
     if (insertion->execution->context->insert_id != 0) return false;
+    /* A value at the maximum may have been clamped (DML-COUNTER-1). */
     return !column_kind_is_integer(type->kind) ||
-           insertion->counter.generated < column_type_int_max(type); /* DML-COUNTER-1 */
+           insertion->counter.generated < column_type_int_max(type);
 }
 
 void insertion_give_back_counter(struct insertion *insertion) {
@@ -261,7 +275,7 @@ void insertion_give_back_counter(struct insertion *insertion) {
     }
     counter->drawn = before->drawn;
     counter->explicit_max = before->explicit_max;
-    /* In INSERT .. SELECT, InnoDB raises its counter for such a row all the same. */
+    /* In INSERT .. SELECT, InnoDB raises its counter even for a row that is not inserted. */
     if (insertion->plan->query == NULL) counter->raise_to = before->raise_to;
 }
 
@@ -286,7 +300,7 @@ bool insertion_discard_counter(struct insertion *insertion) {
     return true;
 }
 
-/* ---- generated values that are taken (DML-COUNTER-2) ---- */
+/* ---- generated values that already exist (DML-COUNTER-2) ---- */
 
 static bool may_redraw(const struct insertion *insertion, uint32_t index) {
     const struct index_definition *key = &insertion->table->definition->indexes[index];
@@ -296,7 +310,7 @@ static bool may_redraw(const struct insertion *insertion, uint32_t index) {
            insertion->redraw_count < REDRAWS_MAX && insertion->execution->context->insert_id == 0;
 }
 
-/* Whether the column takes it as it is: DML-COUNTER-1. */
+/* Returns whether the column can store the value without clamping it (DML-COUNTER-1). */
 static bool generated_fits(const struct insertion *insertion, uint64_t generated) {
     const struct column_definition *column =
         &insertion->table->definition->columns[insertion->counter_column];
@@ -317,7 +331,7 @@ static enum status redraw_row(struct insertion *insertion, struct row_write *wri
     return insertion_encode(insertion, &write->row);
 }
 
-/* They follow each other, as those of before did. */
+/* All remaining rows of the batch get new values from one draw, so that they stay consecutive. */
 enum status insertion_redraw(struct dml_batch *batch, uint32_t at, uint32_t index) {
     struct insertion *insertion = batch->context;
     struct exec_context *context = insertion->execution->context;

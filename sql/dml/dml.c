@@ -1,5 +1,4 @@
-/* dml/dml.c: which function does this change, and was it refused after all?
- */
+/* dml.c: the entry point for statements that change rows. */
 #include "sql/dml/private.h"
 
 static enum status run(struct execution *execution, struct exec_result *result) {

@@ -1,27 +1,30 @@
-/* sql/dml/foreign_key.c: what do foreign keys ask of a batch of writes?
+/* foreign_key.c: enforces foreign keys for a batch of writes, and runs referential actions.
  *
- *   child written      the parents' rows, by their keys     a shared lock, to the end of the
- *                                                           transaction
- *   parent's key goes  the children's rows, by the index    RESTRICT: there must be none;
- *                      that begins with the key             CASCADE, SET NULL: locked exclusively,
- *                                                           and written by a batch of their own
+ * When a child row is written, we read its parent by key with a shared lock, which is held until
+ * the transaction ends. When a parent key is deleted or changed, we read its children through the
+ * child's index on the foreign key. RESTRICT requires that there are none. CASCADE and SET NULL
+ * lock them exclusively and write them in a separate batch. sql/dml/README.md explains why this
+ * needs no gap locks.
  *
- * See NOTES: Foreign keys for why this is right without locks on gaps.
- *   (FOREIGN-KEY-1) Parents are asked for while the children are on their way: one request more,
- *       at the same time. A table that references itself waits: a row's parent may be in its batch.
- *   (FOREIGN-KEY-2) Children are looked for behind the parent's write, in what the transaction
- *       has written until then; what the actions write meanwhile is not met again.
- *   (FOREIGN-KEY-3) A batch counts as one change: rows that refer to each other go together.
- *   (FOREIGN-KEY-4) An ON UPDATE action that comes back to a table that it has changed already is
- *       RESTRICT; 15 actions may follow from each other.
- *   (FOREIGN-KEY-5) However many writes a batch has, keys of so many at a time are looked for: a
- *       list of positions goes along with each request that a scan needs.
- *   (FOREIGN-KEY-6) A key that is not public may be taken back, so it changes no row: each action
- *       is RESTRICT. Who gives an unused one a value waits until it is public, or gone.
- *   (FOREIGN-KEY-7) A statement waits for a parent with the child's key locked, but the child
- *       unwritten. InnoDB has not entered the child into the foreign key's index at that point, so
- *       the parent's holder can search that index without a deadlock. An update therefore asks for
- *       its parents first. An insert is optimistic (X16), and is undone before it waits.
+ *   (FOREIGN-KEY-1) The parent lookups are sent together with the write of the children, which
+ *       saves a round trip. In a self-referencing table they follow the write, because a row's
+ *       parent may be in the same batch.
+ *   (FOREIGN-KEY-2) Children are looked up after the parent is written. The scan sees all earlier
+ *       writes of the transaction, but not the rows that the actions write while it runs.
+ *   (FOREIGN-KEY-3) A batch counts as one change, so rows that reference each other can be inserted
+ *       or deleted together.
+ *   (FOREIGN-KEY-4) An ON UPDATE action acts as RESTRICT if the same cascade has already changed
+ *       the child table. A cascade may be 15 actions deep.
+ *   (FOREIGN-KEY-5) The keys of at most PIECE_WRITES writes are looked up at a time, because every
+ *       request of a scan carries the whole list of keys.
+ *   (FOREIGN-KEY-6) A foreign key that ALTER TABLE has not yet made public may still be removed, so
+ *       it must change no rows: all its actions are RESTRICT. A write that sets a value for a key
+ *       in state CONSTRAINT_UNUSED waits until the key is public or gone.
+ *   (FOREIGN-KEY-7) While a statement waits for a parent, the child's primary key is locked but the
+ *       child is not written. InnoDB has not entered the child into the foreign key's index at that
+ *       point, so the transaction that holds the parent can search that index without a deadlock.
+ *       An update therefore locks its parents first. An insert is optimistic (X16), and is undone
+ *       before it waits.
  */
 #include "sql/dml/foreign_key.h"
 
@@ -34,20 +37,22 @@
 #include "sql/dml/copy.h"
 
 #define DEPTH_MAX    15
-#define PIECE_WRITES 1000u /* FOREIGN-KEY-5 */
+#define PIECE_WRITES 1000u /* The most writes whose keys are looked up at a time (FOREIGN-KEY-5). */
 
 struct dml_relations {
     struct execution *execution;
     const struct table *table;
     const struct dml_relations *cause;
     uint32_t depth;
-    struct resolved_foreign_key *parents, *children; /* whose parent, or child, others are */
+    /* The table's own foreign keys, and the foreign keys that reference the table. */
+    struct resolved_foreign_key *parents, *children;
     uint32_t parent_count, child_count;
-    struct dml_batch **batches; /* by child: what the actions write; made when it is needed */
-    struct arena *arena;        /* of the keys that are being looked for */
+    /* For each entry of `children`, the batch that its action writes. Created on first use. */
+    struct dml_batch **batches;
+    struct arena *arena; /* Holds the keys that are being looked up. */
 };
 
-/* ---- which relations ---- */
+/* ---- collecting the foreign keys of a table ---- */
 
 static void open_parents(struct dml_relations *relations) {
     const struct table *table = relations->table;
@@ -59,7 +64,8 @@ static void open_parents(struct dml_relations *relations) {
         struct resolved_foreign_key *relation = &relations->parents[i];
         bool is_whole =
             foreign_key_resolve_tables(relations->execution->context->schema, table, i, relation);
-        if (!is_whole) relation->parent = NULL; /* it refuses every row */
+        /* The parent table or its index is missing, so no row can have a parent. */
+        if (!is_whole) relation->parent = NULL;
     }
 }
 
@@ -99,7 +105,7 @@ struct dml_relations *dml_relations_open(struct execution *execution, const stru
 
 /* ---- errors ---- */
 
-/* "`db`.`child`, CONSTRAINT .." */
+/* Formats the foreign key for an error message: "`db`.`child`, CONSTRAINT ..". */
 static const char *relation_text(struct execution *execution,
                                  const struct resolved_foreign_key *relation) {
     const struct table_definition *child = relation->child->definition;
@@ -108,6 +114,8 @@ static const char *relation_text(struct execution *execution,
                             relation->foreign_key, execution->eval->arena);
 }
 
+/* Reports a violated foreign key. The message omits the key's definition if the account may not see
+ * the other table. */
 static enum status tell_broken(struct execution *execution, enum mysql_error error,
                                const struct resolved_foreign_key *relation) {
     const struct exec_context *context = execution->context;
@@ -124,7 +132,7 @@ static enum status tell_broken(struct execution *execution, enum mysql_error err
 
 /* ---- keys ---- */
 
-/* The writes from `at` on that are asked about next (FOREIGN-KEY-5). */
+/* Returns the next piece of the batch, beginning at write `at` (FOREIGN-KEY-5). */
 static struct write_spec piece_at(const struct write_spec *spec, uint32_t at) {
     struct write_spec piece = *spec;
     piece.writes = spec->writes + at;
@@ -132,17 +140,18 @@ static struct write_spec piece_at(const struct write_spec *spec, uint32_t at) {
     return piece;
 }
 
-/* A key that is looked for, and who asks. */
+/* A key to look up in the other table, and the write that needs it. */
 struct wanted_key {
     struct slice key;
-    uint32_t write; /* the first that asks */
+    uint32_t write; /* The index of the write in its batch. */
 };
 struct wanted_keys {
     struct wanted_key *items;
     uint32_t count, capacity;
-    struct slice positions; /* each key once */
+    struct slice positions; /* The distinct keys, encoded as the positions of a scan. */
     uint32_t position_count;
-    uint32_t *firsts; /* by position: its first item; behind the last: their count */
+    /* For each position, the index of its first item. One extra entry at the end holds `count`. */
+    uint32_t *firsts;
 };
 
 static int wanted_order(const void *a, const void *b) {
@@ -151,8 +160,8 @@ static int wanted_order(const void *a, const void *b) {
     return order != 0 ? order : (left->write > right->write) - (left->write < right->write);
 }
 
-/* Sorted, equal ones asked for once. Ranges see what their statement has not written
- * (FOREIGN-KEY-2). */
+/* Sorts the keys and encodes each distinct key as one scan position, either a point or a prefix
+ * range. */
 static void keys_finish(struct wanted_keys *keys, enum position_kind kind, struct arena *arena) {
     struct buffer positions = buffer_of(arena);
     keys->firsts = arena_array(arena, uint32_t, keys->count + 1);
@@ -171,15 +180,16 @@ static void keys_finish(struct wanted_keys *keys, enum position_kind kind, struc
     keys->positions = buffer_slice(&positions);
 }
 
-/* Values of a row, as the first parts of an index of the other table. */
+/* Describes how columns of a row form a key prefix in an index of the other table. */
 struct key_source {
     const struct row_layout *layout;
     const uint16_t *columns;
     uint16_t count;
-    const struct key_layout *key; /* NULL: there is no such index */
+    const struct key_layout *key; /* NULL if there is no such index. */
 };
 
-/* NOT_FOUND: a NULL is among them. INVALID: the index can hold no such value. */
+/* Encodes the row's columns as a key of the other table's index. Returns NOT_FOUND if a column is
+ * NULL, and INVALID if the index is missing or cannot hold the values. */
 static enum status key_between(const struct key_source *source, struct slice row,
                                struct arena *arena, struct slice *key_out) {
     struct value values[INDEX_PART_COUNT_MAX];
@@ -200,8 +210,9 @@ static void key_add(struct wanted_keys *keys, struct slice key, uint32_t write,
     keys->items[keys->count++] = (struct wanted_key){key, write};
 }
 
-/* InnoDB compares bytes here, so a change from 'gb' to 'GB' reaches the children even though the
- * collation makes both the same key. */
+/* Returns whether an update leaves the bytes of the key's string columns unchanged. InnoDB compares
+ * bytes here, so a change from 'gb' to 'GB' cascades to the children even though the collation
+ * treats both as the same key. */
 static bool has_same_strings(const struct key_source *source, const struct row_write *write,
                              struct arena *arena) {
     for (uint16_t i = 0; i < source->count; i++) {
@@ -226,17 +237,18 @@ static bool is_same_key(const struct key_source *source, const struct row_write 
 
 /* ---- parents ---- */
 
-/* Parents' keys that a batch asks for, on their way. */
+/* A lookup of the parents that one foreign key requires for a batch of writes. */
 struct parent_question {
     const struct resolved_foreign_key *relation;
     struct wanted_keys keys;
-    struct scan *scan;   /* NULL: nothing is asked */
-    uint8_t *is_found;   /* by position */
-    uint8_t *is_refused; /* by write: it has no parent */
+    struct scan *scan;   /* NULL if there are no keys to look up. */
+    uint8_t *is_found;   /* For each scan position, whether the parent exists. */
+    uint8_t *is_refused; /* For each write, whether its parent is missing. */
     uint32_t refused_count;
 };
 
-/* Without a parent, the child's own index tells whether a row's key changes. */
+/* Returns the layout in which parent keys are encoded. If the parent table is missing, the child's
+ * own index serves, because we still need to know whether an update changes the key. */
 static const struct key_layout *parent_key_layout(const struct resolved_foreign_key *relation) {
     if (relation->parent != NULL) return relation->parent->index_keys[relation->parent_index];
     int32_t own = index_on_columns(relation->child->definition, relation->foreign_key->columns,
@@ -265,7 +277,8 @@ static void parent_keys(const struct write_spec *spec, struct parent_question *q
     keys_finish(&question->keys, POSITION_POINTS, arena);
 }
 
-/* The checks for a write that does not wait do not wait either (ON-DUPLICATE-1). */
+/* Inside a lock attempt a write must not wait, so its foreign key checks must not wait either
+ * (ON-DUPLICATE-1). */
 static enum wait_policy wait_policy_of(const struct txn *txn) {
     return txn_is_in_attempt(txn) ? WAIT_NOWAIT : WAIT_TIMEOUT;
 }
@@ -282,7 +295,8 @@ static enum status parent_open(struct txn *txn, struct parent_question *question
                                    .position_count = keys->position_count,
                                    .lock_mode = lock_mode,
                                    .wait_policy = wait_policy_of(txn),
-                                   /* READ COMMITTED then keeps no lock on a missing parent. */
+                                   /* With this, READ COMMITTED keeps no lock on a missing parent.
+                                    */
                                    .locks_ranges = txn_releases_rejected(txn),
                                    .flags = READ_KEYS_ONLY};
     return scan_open(txn, &spec, arena, &question->scan);
@@ -292,15 +306,16 @@ static enum status parent_ask(struct dml_relations *relations, struct txn *txn,
                               struct parent_question *question) {
     const struct resolved_foreign_key *relation = question->relation;
     bool has_values = question->keys.position_count + question->refused_count > 0;
-    if (has_values && relation->foreign_key->state == CONSTRAINT_UNUSED)
-        return STATUS_OLD_SCHEMA; /* FOREIGN-KEY-6 */
-    /* a table that is copied, and references itself: its rows are still, and cannot be locked */
+    /* The statement waits for the next schema version (FOREIGN-KEY-6). */
+    if (has_values && relation->foreign_key->state == CONSTRAINT_UNUSED) return STATUS_OLD_SCHEMA;
+    /* In an ALTER by copy of a self-referencing table, the parent is the frozen old table. Its rows
+     * cannot be locked, but they cannot change either. */
     bool is_frozen = relations->execution->context->copy != NULL && relation->parent != NULL &&
                      (relation->parent->definition->options & TABLE_FROZEN) != 0;
     return parent_open(txn, question, is_frozen ? LOCK_NONE : LOCK_SHARED, relations->arena);
 }
 
-/* All writes that ask for the key at this position. */
+/* Marks as refused all writes that need the key at this scan position. */
 static void blame(const struct wanted_keys *keys, uint32_t position, uint8_t *is_refused) {
     for (uint32_t i = keys->firsts[position]; i < keys->firsts[position + 1]; i++)
         is_refused[keys->items[i].write] = 1;
@@ -326,7 +341,8 @@ static void questions_close(struct parent_question *questions, uint32_t count) {
 
 enum asking { ASKING_OTHERS, ASKING_ITSELF };
 
-/* (FOREIGN-KEY-1) The questions to other tables, or those to the same. */
+/* Starts the parent lookups, either those in other tables or those in the table itself
+ * (FOREIGN-KEY-1). */
 static enum status parents_ask(struct dml_relations *relations, const struct dml_sending *sending,
                                const struct write_spec *spec, enum asking asking,
                                struct parent_question *questions) {
@@ -370,7 +386,7 @@ enum status dml_parents_find(struct txn *txn, const struct resolved_foreign_key 
 
 /* ---- children ---- */
 
-/* Is the table among those that this chain of actions has changed? (FOREIGN-KEY-4) */
+/* Returns whether the current cascade has already changed `table` (FOREIGN-KEY-4). */
 static bool is_changed_already(const struct dml_relations *relations, const struct table *table) {
     for (; relations != NULL; relations = relations->cause)
         if (relations->table == table) return true;
@@ -380,13 +396,13 @@ static bool is_changed_already(const struct dml_relations *relations, const stru
 static uint8_t action_of(const struct dml_relations *relations,
                          const struct resolved_foreign_key *relation, enum row_write_kind kind) {
     if (relation->foreign_key->state != CONSTRAINT_PUBLIC)
-        return FOREIGN_KEY_RESTRICT; /* FOREIGN-KEY-6 */
+        return FOREIGN_KEY_RESTRICT; /* The key may still be removed (FOREIGN-KEY-6). */
     if (kind == ROW_DELETE) return relation->foreign_key->on_delete;
     uint8_t action = relation->foreign_key->on_update;
     return is_changed_already(relations, relation->child) ? (uint8_t)FOREIGN_KEY_RESTRICT : action;
 }
 
-/* Keys that no parent has any more, for which `action` is due. */
+/* Collects the parent keys that the writes delete or change, encoded for the child's index. */
 static void keys_of_children(struct dml_relations *relations,
                              const struct resolved_foreign_key *relation,
                              const struct write_spec *spec, struct wanted_keys *keys) {
@@ -407,8 +423,9 @@ static enum status children_open(struct dml_relations *relations,
                                  const struct resolved_foreign_key *relation,
                                  const struct wanted_keys *keys, enum lock_mode lock_mode,
                                  struct scan **scan_out) {
-    if ((relation->child->definition->options & TABLE_HIDDEN) != 0)
-        return STATUS_OLD_SCHEMA; /* an ALTER TABLE is making the foreign key: until it is there */
+    /* An ALTER by copy is still filling the child table, so the statement waits until it is done.
+     */
+    if ((relation->child->definition->options & TABLE_HIDDEN) != 0) return STATUS_OLD_SCHEMA;
     const struct scan_spec spec = {.table = relation->child,
                                    .index = relation->child_index,
                                    .position_kind = POSITION_RANGES,
@@ -423,7 +440,8 @@ static enum status children_open(struct dml_relations *relations,
     return scan_open(relations->execution->context->txn, &spec, relations->arena, scan_out);
 }
 
-/* A child is an error: of RESTRICT, or of too many actions behind each other. */
+/* Fails with `error` if one of the keys has a child. This implements RESTRICT and the limit on the
+ * depth of a cascade. */
 static enum status children_refuse(struct dml_relations *relations,
                                    const struct resolved_foreign_key *relation,
                                    const struct wanted_keys *keys, enum mysql_error error) {
@@ -453,7 +471,8 @@ static struct dml_batch *child_batch(struct dml_relations *relations, uint32_t p
     return batch;
 }
 
-/* A child that gets its parent's new key, or NULL. */
+/* Makes `write` an update that sets the child's foreign key columns to the parent's new key, or to
+ * NULL if `parent` is NULL. */
 static enum status child_update(struct dml_relations *relations,
                                 const struct resolved_foreign_key *relation,
                                 const struct row_write *parent, struct arena *arena,
@@ -472,7 +491,7 @@ static enum status child_update(struct dml_relations *relations,
     return dml_encode(relations->execution, layout, values, arena, &write->row);
 }
 
-/* The child's row as the action leaves it, into the batch of its table. */
+/* Adds the action's delete or update of one child row to the batch of the child table. */
 static enum status child_add(struct dml_relations *relations, uint32_t place,
                              const struct row_write *parent, struct slice row) {
     const struct resolved_foreign_key *relation = &relations->children[place];
@@ -491,7 +510,7 @@ static enum status child_add(struct dml_relations *relations, uint32_t place,
     return dml_batch_is_full(batch) ? dml_batch_flush(batch, WRITE_PART) : STATUS_OK;
 }
 
-/* CASCADE and SET NULL. */
+/* Runs CASCADE or SET NULL on all children of the keys. */
 static enum status children_change(struct dml_relations *relations, uint32_t place,
                                    const struct write_spec *spec, const struct wanted_keys *keys) {
     const struct resolved_foreign_key *relation = &relations->children[place];
@@ -518,7 +537,8 @@ static enum status children_follow(struct dml_relations *relations, const struct
         const struct resolved_foreign_key *relation = &relations->children[i];
         keys_of_children(relations, relation, spec, &keys);
         if (keys.position_count == 0) continue;
-        /* writes of one batch are of one kind, but for those that insert */
+        /* Apart from inserts, all writes of a batch have the same kind, so the first one selects
+         * the action. */
         enum row_write_kind kind = spec->writes[keys.items[0].write].kind;
         uint8_t action = action_of(relations, relation, kind);
         bool is_free = action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL;
@@ -533,7 +553,7 @@ static enum status children_follow(struct dml_relations *relations, const struct
 
 /* ---- IGNORE ---- */
 
-/* Takes refused writes out, with a warning for each. */
+/* Removes the refused writes from `spec`, with a warning for each. */
 static void drop_refused(struct dml_relations *relations,
                          const struct resolved_foreign_key *relation, enum mysql_error error,
                          const uint8_t *is_refused, struct write_spec *spec) {
@@ -549,7 +569,8 @@ static void drop_refused(struct dml_relations *relations,
     spec->count = kept;
 }
 
-/* The row is not there yet, but is its own parent once it is. */
+/* Returns whether the row references itself. A lookup cannot find such a parent, because the row is
+ * not written yet. */
 static bool is_own_parent(const struct resolved_foreign_key *relation, struct slice row,
                           struct arena *arena) {
     const struct foreign_key_definition *foreign_key = relation->foreign_key;
@@ -639,7 +660,7 @@ bool dml_relations_follow_delete(const struct dml_relations *relations) {
     return false;
 }
 
-/* ---- before anything is written ---- */
+/* ---- detecting cycles ---- */
 
 static void children_meet(struct value_table *met, const struct table *table) {
     for (uint32_t i = 0; i < table->child_key_count; i++) {
@@ -649,7 +670,7 @@ static void children_meet(struct value_table *met, const struct table *table) {
     }
 }
 
-/* Each table that a chain of foreign keys leads to is looked at once, however many chains do. */
+/* A breadth-first search over the child tables, which visits each table once. */
 enum status dml_relations_return(struct dml_relations *relations, bool *returns_out) {
     static const uint16_t of_id = COLLATION_BINARY;
     *returns_out = false;
@@ -675,9 +696,10 @@ bool dml_relations_refer(const struct dml_relations *child, const struct table *
     return false;
 }
 
-/* ---- the whole ---- */
+/* ---- writing a batch ---- */
 
-/* `unwritten`: goes to the shards meanwhile; NULL: it has. */
+/* Checks and locks the parents of `piece`. Unless `unwritten` is NULL, those writes are sent while
+ * the lookups are in flight (FOREIGN-KEY-1). */
 static enum status parents_follow(struct dml_relations *relations,
                                   const struct dml_sending *sending, const struct write_spec *piece,
                                   const struct write_spec *unwritten) {
@@ -694,6 +716,7 @@ static enum status parents_follow(struct dml_relations *relations,
     return status;
 }
 
+/* Takes an exclusive lock on the primary key of the first write's row. */
 static enum status lock_key(const struct dml_sending *sending, const struct write_spec *spec) {
     struct buffer key = buffer_of(sending->arena), positions = key;
     key_of_row(spec->table->index_keys[0], spec->writes[0].row, &key);
@@ -713,9 +736,10 @@ static enum status lock_key(const struct dml_sending *sending, const struct writ
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-/* Writes the row. It waits for its keys and for a range of the primary key, but returns
- * LOCK_NOWAIT if it first meets a range of a secondary index. The reason is that InnoDB checks the
- * parent after it has entered the primary index, and before it enters the foreign key's index. */
+/* Writes one row. It waits for locks on its keys and for a range lock on the primary key, but
+ * returns LOCK_NOWAIT if it first meets a range lock on a secondary index. The reason is that
+ * InnoDB checks the parent after it has entered the primary index, and before it enters the foreign
+ * key's index. */
 static enum status write_outside_ranges(const struct dml_sending *sending,
                                         const struct write_spec *spec) {
     struct txn *txn = sending->txn;
@@ -730,8 +754,8 @@ static enum status write_outside_ranges(const struct dml_sending *sending,
                                                         : txn_write(txn, spec, sending->arena);
 }
 
-/* Writes the row, and checks its parents without waiting. Returns LOCK_NOWAIT if one is locked; the
- * write is undone then, but its key stays locked. */
+/* Writes one row, and checks its parents without waiting. Returns LOCK_NOWAIT if a parent is
+ * locked. The write is then undone, but its primary key stays locked. */
 static enum status try_row(const struct dml_sending *sending, const struct write_spec *spec) {
     struct txn *txn = sending->txn;
     const struct txn_outer outer = txn_enter_statement(txn);
@@ -752,7 +776,8 @@ static enum status try_row(const struct dml_sending *sending, const struct write
     return status;
 }
 
-/* `unwritten` goes to the shards beside the first questions; NULL: nothing does. */
+/* Checks and locks the parents of all writes, piece by piece. Unless `unwritten` is NULL, those
+ * writes are sent together with the first lookups. */
 static enum status parents_follow_all(const struct dml_sending *sending,
                                       const struct write_spec *spec,
                                       const struct write_spec *unwritten) {
@@ -765,7 +790,8 @@ static enum status parents_follow_all(const struct dml_sending *sending,
     return status;
 }
 
-/* FOREIGN-KEY-7 */
+/* Sends the writes and checks their parents, in an order that waits for locks as InnoDB does
+ * (FOREIGN-KEY-7). */
 static enum status send_children(const struct dml_sending *sending, const struct write_spec *spec) {
     struct txn *txn = sending->txn;
     if (sending->relations->parent_count == 0 || spec->count == 0 || txn_is_in_attempt(txn) ||

@@ -1,24 +1,26 @@
-/* dml/insert.c: INSERT and REPLACE: values become rows, rows go to the cluster in batches.
+/* insert.c: INSERT and REPLACE. It builds each row from its values and sends the rows in batches.
  *
  *   VALUES, SET, SELECT --> values of all columns --> row bytes --> dml_batch --> txn_write
  *                           defaults, AUTO_INCREMENT (dml/counter.c)
  *
  *   (DML-INSERT-1) LAST_INSERT_ID() is the first generated value of a row that was inserted. The OK
- *       packet has that value, or else the argument of LAST_INSERT_ID(expr), or else the last row's
- *       own value if any row was inserted or changed.
- *   (DML-INSERT-2) INSERT .. SELECT from its own target reads everything before it writes anything.
- *       The plan sees to that (plan/source_buffer.c).
- *   (DML-INSERT-3) Affected rows: each row inserted or replaced counts 1, each row deleted by
- *       REPLACE or changed by ON DUPLICATE KEY UPDATE 1 more; a row found and left as it is counts
- *       only with CLIENT_FOUND_ROWS.
- *   (DML-INSERT-5) ON DUPLICATE KEY UPDATE that names columns of the SELECT finds them in the
- *       slots. They are saved with each row (dml/source.c). If subqueries or variables are
- *       involved, each row is written before the next one is read instead.
- *   (DML-INSERT-6) Rows are made one after the other, and nothing of them stays behind the flush of
- *       their batch; results of subqueries, which lie beside them, do.
- *   (DML-INSERT-7) A batch computes all its rows before it writes the first. That must not show, so
- *       rows go one by one if a stored function may read the target, or if ON DUPLICATE KEY UPDATE
- *       shares user variables with the rows.
+ *       packet reports that value. If there is none, it reports the argument of
+ *       LAST_INSERT_ID(expr), or else the last row's explicit value, provided that a row was
+ *       inserted or changed.
+ *   (DML-INSERT-2) INSERT .. SELECT from its own target reads all rows before it writes any. The
+ *       planner arranges that (plan/source_buffer.c).
+ *   (DML-INSERT-3) Each row that is inserted or replaced counts as 1 affected row. Each row that
+ *       REPLACE deletes or ON DUPLICATE KEY UPDATE changes counts 1 more. A row that is found and
+ *       left unchanged counts only with CLIENT_FOUND_ROWS.
+ *   (DML-INSERT-5) ON DUPLICATE KEY UPDATE may read columns of the SELECT, so these are saved with
+ *       each row (dml/source.c). If subqueries or variables are involved, each row is written
+ *       before the next one is read instead.
+ *   (DML-INSERT-6) The memory of a row is freed when its batch is flushed, so a long INSERT needs
+ *       bounded memory. Results of subqueries share the evaluation arena, so that arena is kept if
+ *       the statement has any.
+ *   (DML-INSERT-7) A batch computes all its rows before it writes the first. That must not be
+ *       observable, so rows are written one by one if a stored function may read the target, or if
+ *       ON DUPLICATE KEY UPDATE shares user variables with the rows.
  */
 #include "sql/dml/insert.h"
 #include "row/text/collation.h"
@@ -27,15 +29,17 @@
 
 #define CLIENT_FOUND_ROWS 2
 
-/* ---- a row ---- */
+/* ---- building one row ---- */
 
-/* VALUES(c) and names in VALUES (..) read what the row has so far. */
+/* Copies a column of the new row into its slot, where VALUES(c) and later expressions of the VALUES
+ * list read it. */
 static void publish(struct insertion *insertion, uint32_t column) {
     if (insertion->plan->new_row_slot == UINT32_MAX) return;
     insertion->execution->slots[insertion->plan->new_row_slot + column] = insertion->values[column];
 }
 
-/* What is read of a column before it has got its value: `SET n = n + 1`, DEFAULT (later). */
+/* Initializes the slots of the new row with the columns' defaults. An expression sees these values
+ * if it reads a column that has not been assigned yet, as in `INSERT .. SET n = n + 1`. */
 static void begin_row(struct insertion *insertion) {
     struct execution *execution = insertion->execution;
     const struct table_definition *definition = insertion->table->definition;
@@ -53,7 +57,8 @@ static void begin_row(struct insertion *insertion) {
     }
 }
 
-/* Whoever inserts through a view may not know the column. */
+/* Reports a missing default with the view's name instead of the column's, because the user of a
+ * view may not be allowed to know the column. */
 static enum status tell_view_default(struct insertion *insertion) {
     const struct bound_view_check *view = &insertion->plan->view_check;
     return diagnostics_error(insertion->execution->eval->diagnostics, ER_NO_DEFAULT_FOR_VIEW_FIELD,
@@ -86,7 +91,7 @@ static bool may_get_value_later(const struct insertion *insertion, uint32_t colu
            insertion->table->definition->columns[column].default_kind == DEFAULT_NONE;
 }
 
-/* Columns that the statement does not name. */
+/* Gives the columns that the statement does not list their defaults. */
 static enum status fill_rest(struct insertion *insertion) {
     const struct table_definition *definition = insertion->table->definition;
     for (uint32_t i = 0; i < definition->column_count; i++) {
@@ -103,7 +108,7 @@ static enum status fill_rest(struct insertion *insertion) {
     return STATUS_OK;
 }
 
-/* NOT NULL columns that are NULL still, behind the BEFORE triggers. */
+/* Handles the NOT NULL columns that are still NULL after the BEFORE triggers have run. */
 static enum status settle_nulls(struct insertion *insertion) {
     const struct table_definition *definition = insertion->table->definition;
     const struct value null = value_null();
@@ -123,12 +128,14 @@ static enum status settle_nulls(struct insertion *insertion) {
     return status;
 }
 
-/* Column `place` of the statement's list gets `given`. */
+/* Converts `given` and stores it in the column at position `place` of the statement's column list.
+ */
 static enum status fill_given(struct insertion *insertion, uint32_t place,
                               const struct value *given) {
     uint32_t column = insertion->plan->columns[place];
     const struct column_definition *definition = &insertion->table->definition->columns[column];
-    if (definition->options & COLUMN_GENERATED) return STATUS_OK; /* BIND-CHANGE-4 */
+    /* The binder allows only DEFAULT for a generated column (BIND-CHANGE-4). */
+    if (definition->options & COLUMN_GENERATED) return STATUS_OK;
     if ((int32_t)column == insertion->counter_column) {
         insertion->counter_given = *given;
         if (value_is_null(given)) {
@@ -144,7 +151,7 @@ static enum status fill_given(struct insertion *insertion, uint32_t place,
     return status;
 }
 
-/* The same of what an expression of that type gave. */
+/* Like fill_given, for the result of an expression whose type is `type`. */
 static enum status fill_typed(struct insertion *insertion, uint32_t place,
                               const struct value *value, const struct column_type *type) {
     const struct column_definition *column =
@@ -163,7 +170,8 @@ static enum status fire(struct insertion *insertion, enum ast_trigger_time time)
     return dml_fire(insertion->execution, &row);
 }
 
-/* BEFORE triggers see 0 where a value will be generated; one that they set is an explicit one. */
+/* Runs the BEFORE INSERT triggers. They see 0 for an AUTO_INCREMENT value that is still to be
+ * generated. A value that a trigger sets counts as explicit. */
 static enum status fire_before(struct insertion *insertion, bool *is_given_io) {
     int32_t column = insertion->counter_column;
     if (!dml_has_triggers(insertion->execution)) return STATUS_OK;
@@ -180,7 +188,8 @@ static enum status fire_before(struct insertion *insertion, bool *is_given_io) {
     return STATUS_OK;
 }
 
-/* `counter` is what the row names for its AUTO_INCREMENT column, or NULL. */
+/* Evaluates WITH CHECK OPTION and the CHECK constraints. `counter` is the value supplied for the
+ * AUTO_INCREMENT column, or NULL. */
 static enum status check_row(struct insertion *insertion, const struct value *counter) {
     bool is_asked = insertion->counter_column >= 0 && (counter == NULL || value_is_null(counter));
     if (insertion->view.check->count > 0 && is_asked)
@@ -190,7 +199,8 @@ static enum status check_row(struct insertion *insertion, const struct value *co
     return dml_check_row(insertion->execution, &insertion->plan->checks, insertion->values);
 }
 
-/* A long row goes with the execution: a statement may be tried again. */
+/* Returns the arena for the encoded row. A long row gets an arena that is freed with the execution,
+ * so that copies do not pile up when the statement is retried. */
 static struct arena *row_arena(const struct insertion *insertion) {
     struct execution *execution = insertion->execution;
     if (insertion->batch.arena != execution->arena) return insertion->batch.arena;
@@ -209,7 +219,8 @@ enum status insertion_encode(struct insertion *insertion, struct slice *row_out)
     return status == STATUS_OK ? STATUS_OK : exec_report_failure(insertion->execution, status);
 }
 
-/* The row gets its value when it is settled (ON-DUPLICATE-6). */
+/* Adds the row to the batch of an upsert. Its AUTO_INCREMENT value is generated later, when the row
+ * is checked for conflicts (ON-DUPLICATE-6). */
 static enum status propose_row(struct insertion *insertion, const struct value *counter) {
     struct row_write write = {.kind = ROW_INSERT,
                               .needs_counter = insertion_needs_counter(insertion, counter)};
@@ -234,7 +245,7 @@ static enum status finish_row(struct insertion *insertion) {
                               &insertion->plan->generated, insertion->on_null, insertion->values);
     const struct value *counter = is_given ? &insertion->counter_given : NULL;
     if (status == STATUS_OK) status = check_row(insertion, counter);
-    if (status == STATUS_END) return STATUS_OK; /* left out */
+    if (status == STATUS_END) return STATUS_OK; /* IGNORE skipped the row. */
     if (status == STATUS_OK) status = insertion_fill_row_id(insertion);
     if (status != STATUS_OK) return status;
     if (insertion->settles) return propose_row(insertion, counter);
@@ -261,7 +272,7 @@ static enum status flush(struct insertion *insertion, enum write_extent extent) 
     return status;
 }
 
-/* The row alone, and AFTER INSERT if it became one. */
+/* Writes the single row in the batch, and runs the AFTER INSERT triggers if it was inserted. */
 static enum status send_row(struct insertion *insertion) {
     uint64_t before = insertion->batch.written;
     enum status status = send_batch(insertion, WRITE_PART);
@@ -281,12 +292,12 @@ static enum status after_row(struct insertion *insertion) {
         return STATUS_OK;
     if (status != STATUS_OK) return status;
     dml_batch_forget(&insertion->batch);
-    /* DML-INSERT-6 */
+    /* The evaluation arena also holds the results of subqueries (DML-INSERT-6). */
     if (insertion->plan->subquery_count == 0) exec_free_temporaries(insertion->execution);
     return STATUS_OK;
 }
 
-/* DEFAULT in a row. */
+/* Handles the keyword DEFAULT in a VALUES list. */
 static enum status fill_named_default(struct insertion *insertion, uint32_t column) {
     if (insertion->table->definition->columns[column].options & COLUMN_GENERATED) return STATUS_OK;
     if ((int32_t)column != insertion->counter_column) return fill_default(insertion, column);
@@ -357,6 +368,8 @@ static enum status insert_packed_run(struct insertion *insertion,
     return STATUS_OK;
 }
 
+/* Inserts the rows of a VALUES list in their written order. The parser stores runs of rows that
+ * hold only literals in a packed form, and the other rows as expressions. */
 static enum status insert_listed(struct insertion *insertion) {
     const struct bound_insert *plan = insertion->plan;
     uint32_t listed = 0, run = 0;
@@ -405,7 +418,8 @@ static enum status insert_selected(struct insertion *insertion) {
 
 /* ---- the statement ---- */
 
-/* DML-INSERT-5, DML-INSERT-7 */
+/* Returns whether each row must be written before the next is computed (DML-INSERT-5,
+ * DML-INSERT-7). */
 static bool is_row_by_row(const struct insertion *insertion) {
     const struct bound_insert *plan = insertion->plan;
     const bool assigns = insertion->execution->context->plan->bound->assigns_variables;
@@ -447,14 +461,17 @@ static void insertion_open(struct insertion *insertion, struct execution *execut
     if (insertion->counter_column >= 0) insertion->batch.redraw = insertion_redraw;
     bool has_batches = plan->query != NULL || plan->row_count > 1;
     if (has_batches) {
-        insertion->batch.arena = exec_arena_open(execution); /* DML-INSERT-6 */
+        /* Freed after each flush (DML-INSERT-6). */
+        insertion->batch.arena = exec_arena_open(execution);
         insertion->is_row_by_row = is_row_by_row(insertion);
     }
     if (execution->context->copy == NULL) return;
-    execution->eval->arena = exec_arena_open(execution); /* exec_free_temporaries empties it */
+    /* A table copy gets a separate arena, so that exec_free_temporaries can empty it. */
+    execution->eval->arena = exec_arena_open(execution);
 }
 
-/* (DML-INSERT-1), (DML-INSERT-3) */
+/* Computes the insert id (DML-INSERT-1), the affected rows (DML-INSERT-3) and the info string of
+ * the OK packet. */
 static void insertion_result(const struct insertion *insertion, struct exec_result *result) {
     struct execution *execution = insertion->execution;
     const struct bound_insert *plan = insertion->plan;
@@ -464,7 +481,8 @@ static void insertion_result(const struct insertion *insertion, struct exec_resu
     result->affected_rows = copied + insertion->deleted + changed;
     result->generated_id = insertion->batch.written > 0 ? insertion->counter.first_generated : 0;
     result->last_insert_id = result->generated_id;
-    /* MySQL's INSERT .. SELECT has reset its row buffer by then in these two cases. */
+    /* MySQL reports no explicit value for an INSERT .. SELECT with ON DUPLICATE KEY UPDATE or with
+     * triggers, because it has reset its row buffer by then. */
     bool tells_own =
         plan->query == NULL || (plan->on_duplicate_count == 0 && !dml_has_triggers(execution));
     if (result->generated_id == 0 && copied > 0 && tells_own)
@@ -483,7 +501,8 @@ static enum status insertion_subqueries(struct insertion *insertion) {
     struct execution *execution = insertion->execution;
     for (uint32_t i = 0; i < insertion->plan->subquery_count; i++) {
         const struct bound_subquery *subquery = insertion->plan->subqueries[i];
-        if (execution->context->plan->subquery_plans[i] == NULL) continue; /* of an assignment */
+        /* This subquery belongs to an assignment, and runs when the assignment is evaluated. */
+        if (execution->context->plan->subquery_plans[i] == NULL) continue;
         struct stage *root;
         enum status status =
             stage_open(execution, execution->context->plan->subquery_plans[i]->root, &root);

@@ -1,101 +1,117 @@
-/* sql/dml/insert.h: an INSERT under way, shared by dml/insert.c, dml/counter.c and
- * sql/dml/on_duplicate.c. */
+/* insert.h: the state of a running INSERT or REPLACE, shared by insert.c, counter.c, source.c and
+ * on_duplicate.c. */
 #ifndef SQL_DML_INSERT_H
 #define SQL_DML_INSERT_H
 
 #include "sql/dml/conflict.h"
 
-/* The values from `next` to `end` - 1 are drawn and not used yet. */
+/* Sequence values in [next, end) that the statement has drawn and not used yet. */
 struct drawn_range {
     uint64_t next, end;
 };
 
-/* The AUTO_INCREMENT state of a statement. Assigning an earlier copy takes rows back. */
+/* The AUTO_INCREMENT state of a statement. Restoring an earlier copy of it makes the values that
+ * were used since then available again. */
 struct counter_state {
     struct drawn_range drawn;
-    uint64_t draw_size;       /* rows to draw for, when their number is not known */
-    uint32_t draws_used;      /* the first ones of insertion.draws */
-    uint64_t raise_to;        /* the largest explicit value that the cluster has not heard of */
-    uint64_t explicit_max;    /* the largest value that a row named */
-    bool has_explicit;        /* a row names its value itself */
-    uint64_t first_generated; /* of a row that was inserted; 0: none */
-    uint64_t generated;       /* for the row at hand; 0: it names its value */
-    uint64_t last_value;      /* of the row that was handled last, generated or not */
+    uint64_t draw_size;  /* The size of the next draw of INSERT .. SELECT, in rows. */
+    uint32_t draws_used; /* How many ranges of insertion.draws have been used. */
+    /* The largest explicit value that the table's sequence has not been raised to yet, or 0. */
+    uint64_t raise_to;
+    uint64_t explicit_max;    /* The largest explicit value of any row so far. */
+    bool has_explicit;        /* At least one row has an explicit value. */
+    uint64_t first_generated; /* The first generated value of a row that was inserted, or 0. */
+    /* The value generated for the current row, or 0 if its value is explicit. */
+    uint64_t generated;
+    uint64_t last_value; /* The value of the last row processed, generated or explicit. */
 };
 
 struct insertion {
     struct execution *execution;
     const struct bound_insert *plan;
     const struct table *table;
-    struct value *values;                  /* of the row at hand, by column */
-    uint8_t *is_given;                     /* by column: the statement names it */
-    int32_t counter_column, row_id_column; /* -1: none */
+    struct value *values; /* The current row, indexed by column. */
+    uint8_t *is_given;    /* For each column, whether the statement lists it or it is generated. */
+    /* The AUTO_INCREMENT column and the hidden row id column. Each is -1 if the table has none. */
+    int32_t counter_column, row_id_column;
     enum dml_null on_null;
     uint64_t row_at;
     struct dml_batch batch;
-    bool is_row_by_row;   /* each row is written before the next one is computed */
-    struct dml_view view; /* that the rows are written through */
-    /* AUTO_INCREMENT and hidden row ids */
+    bool is_row_by_row;   /* Each row is written before the next one is computed. */
+    struct dml_view view; /* The view that the statement inserts through, if any. */
+    /* These fields serve AUTO_INCREMENT and hidden row ids. */
     struct value counter_given;
     struct counter_state counter;
-    struct drawn_range *draws; /* DML-COUNTER-3 */
+    struct drawn_range *draws; /* Ranges kept for rows that may be undone (DML-COUNTER-3). */
     uint32_t draw_count, draw_capacity;
-    uint32_t redraw_count; /* DML-COUNTER-2 */
+    uint32_t redraw_count; /* How often duplicates forced a new draw (DML-COUNTER-2). */
     struct drawn_range row_ids;
-    /* ON DUPLICATE KEY UPDATE, REPLACE and IGNORE */
-    bool settles; /* the statement has one of them, so the fields below are in use */
+    /* These fields serve ON DUPLICATE KEY UPDATE, REPLACE and IGNORE. */
+    bool settles; /* The statement is one of these three, so the fields below are in use. */
     struct conflict_search search;
-    struct counter_state counter_before; /* the row at hand */
-    struct dml_batch piece;              /* the writes of a piece (ON-DUPLICATE-1) */
-    uint32_t piece_rows;                 /* of the next piece; 0: not decided yet */
-    struct temporary_scope settling;     /* ON-DUPLICATE-5 */
-    struct source_values *source;        /* NULL: no values of the query are saved */
-    uint64_t deleted, updated, touched;  /* `touched` includes rows that stayed as they were */
+    struct counter_state counter_before; /* The state of `counter` before the current row. */
+    struct dml_batch piece; /* The writes of the current speculative piece (ON-DUPLICATE-1). */
+    uint32_t piece_rows;    /* The number of rows in the next piece, or 0 before the first batch. */
+    /* Temporary memory that is freed after each row (ON-DUPLICATE-5). */
+    struct temporary_scope settling;
+    struct source_values *source; /* The saved columns of the SELECT, or NULL if none are saved. */
+    /* Row counts. `touched` counts the rows that ON DUPLICATE KEY UPDATE found, changed or not. */
+    uint64_t deleted, updated, touched;
 };
 
-/* The row at hand as bytes, which last as long as its batch. */
+/* Encodes the current row. The bytes live as long as the batch's writes. */
 MUST_USE enum status insertion_encode(struct insertion *insertion, struct slice *row_out);
 
 /* ---- AUTO_INCREMENT and hidden row ids (dml/counter.c) ---- */
 
-/* Whether the row at hand gets a generated value. `given` is what the row names, or NULL. */
+/* Returns whether the current row needs a generated AUTO_INCREMENT value. `given` is the value that
+ * the statement supplies, or NULL if it supplies none. */
 bool insertion_needs_counter(const struct insertion *insertion, const struct value *given);
-/* Generates the value of the row at hand, or notes its explicit value. An explicit value raises the
- * counter (X11) at the next insertion_raise_counter. */
+/* Generates the AUTO_INCREMENT value of the current row, or records its explicit value. */
 MUST_USE enum status insertion_fill_counter(struct insertion *insertion, const struct value *given);
+/* Raises the table's sequence above the explicit values recorded since the last call (X11). */
 MUST_USE enum status insertion_raise_counter(struct insertion *insertion);
+/* Gives the current row a hidden row id, if the table has no primary key. */
 MUST_USE enum status insertion_fill_row_id(struct insertion *insertion);
-/* A batch's `redraw`. */
+/* Implements dml_batch.redraw: gives the writes from `at` on new AUTO_INCREMENT values after a
+ * duplicate in `index` (DML-COUNTER-2). Returns END if the duplicate is a real one. */
 MUST_USE enum status insertion_redraw(struct dml_batch *batch, uint32_t at, uint32_t index);
 
-/* Whether the generated value of the row at hand is one that no row is expected to have. */
+/* Returns whether the current row's generated value can be assumed to be unused. It cannot after
+ * SET insert_id, or at the column's maximum. */
 bool insertion_counter_is_fresh(const struct insertion *insertion);
-/* The row at hand was not inserted, so the counter is as it was in counter_before. */
+/* Returns the AUTO_INCREMENT value of a row that was not inserted, so that the next row gets it. */
 void insertion_give_back_counter(struct insertion *insertion);
-/* The generated value of the row at hand is taken (DML-COUNTER-2). Returns true if the row may get
- * another one, which will then be newly drawn. */
+/* Discards the drawn range, because the current row's generated value already exists
+ * (DML-COUNTER-2). Returns false, and discards nothing, if the statement has redrawn too often. */
 bool insertion_discard_counter(struct insertion *insertion);
-/* No copy of the counter's state from before this call will be assigned (DML-COUNTER-3). */
+/* Drops the ranges kept for undone rows, once all are used. The caller must not restore an earlier
+ * counter_state afterwards (DML-COUNTER-3). */
 void insertion_forget_draws(struct insertion *insertion);
-/* `values` are those of a row that was handled, and of a row that is about to be updated. */
+/* Records the AUTO_INCREMENT value in `values` as that of the last row processed. */
 void insertion_note_last_counter(struct insertion *insertion, const struct value *values);
+/* Records a value that ON DUPLICATE KEY UPDATE assigns to the AUTO_INCREMENT column, so that the
+ * sequence is raised above it. */
 void insertion_note_updated_counter(struct insertion *insertion, const struct value *values);
 
 /* ---- ON DUPLICATE KEY UPDATE, REPLACE and IGNORE (sql/dml/on_duplicate.c) ---- */
 
 void insertion_settle_open(struct insertion *insertion);
-/* Takes the place of dml_batch_send for the insertion's batch. */
+/* Inserts, updates, replaces or skips each row of the insertion's batch, and empties the batch. An
+ * upsert calls this instead of dml_batch_send. */
 MUST_USE enum status insertion_settle(struct insertion *insertion, enum write_extent extent);
 
 /* ---- columns of the query that ON DUPLICATE KEY UPDATE reads (dml/source.c) ---- */
 
-/* Leaves `source` NULL if there are none, or if each row must be settled before the next is read.
- * The other functions do nothing then. */
+/* Prepares to save the SELECT's columns with each row. Leaves `source` NULL if ON DUPLICATE KEY
+ * UPDATE reads none of them, or if each row must be written before the next is read. The other
+ * functions of this section then do nothing. */
 void insertion_source_open(struct insertion *insertion);
-/* Saves the values in the slots for the write that is added to the batch next. */
+/* Saves the SELECT's current values for the write that is added to the batch next. */
 void insertion_source_save(struct insertion *insertion);
-/* Puts the values of the batch's write `at` into the slots. The query needs its own values again
- * afterwards: mark them before the first load, and restore them after the last. */
+/* Loads the values that were saved for write `at` into the slots. This overwrites the SELECT's
+ * current row, so call insertion_source_mark before the first load and insertion_source_restore
+ * after the last. */
 void insertion_source_load(struct insertion *insertion, uint32_t at);
 void insertion_source_mark(struct insertion *insertion);
 void insertion_source_restore(struct insertion *insertion);

@@ -1,26 +1,31 @@
-/* dml/modify.c: UPDATE and DELETE: by the fragments themselves, or rows read, changed and written
- * back.
+/* For each table, the rows that the join has produced. NULL if the statement reads one table. */
+/* modify.c: UPDATE and DELETE, on one table or on a join.
  *
- *   pushed:  txn_change(positions, program)
- *   else:    source rows with their bytes --> assignments --> row bytes --> one dml_batch a target
+ * A simple change is pushed down to the shards as a program. Otherwise the SQL daemon reads the
+ * rows, computes the new ones and writes them back:
  *
- *   (DML-MODIFY-1) A pushed change is only for strict mode. When some value does not fit, the
- *       statement is run again the other way, which finds the row and the value that the error
- *       names.
- *   (DML-MODIFY-2) Rows are read before any is written when a changed row could be met again
- *       (plan_modify.moves_rows).
- *   (DML-MODIFY-5) So they are where foreign keys join the targets, or lead back to one: what their
- *       actions change is not to be met as it was. Children are written before their parents.
- *   (DML-MODIFY-3) A join may give a target row several times: it is changed once, by the first. A
- *       table that is there under two names has one batch: what the second one sets goes into the
- *       row that the first wrote.
- *   (DML-MODIFY-4) A row whose bytes stay the same is matched, not changed, and not written.
- *   (DML-MODIFY-6) Nothing of a row stays in memory behind its batch. Writes that wait for the end
- *       go to a file, but for those that the statement comes back to (KEEP_IN_MEMORY). When the
- *       keys of a join's only target fill the memory, rows with other keys wait in files, too
- *       (sql/exec/hash_spill.c).
- *   (DML-MODIFY-7) An assignment sees those before it to its own table, and of the other tables
- *       what was read: `SET a.x = b.x, b.x = a.x` exchanges them.
+ *     pushed down:  txn_change(positions, program)
+ *     otherwise:    source rows --> assignments --> encoded row --> one dml_batch per table
+ *
+ *   (DML-MODIFY-1) An UPDATE is pushed down only in strict mode. If a shard finds that a value does
+ *       not fit, the statement runs again in the SQL daemon, which can name the row and the value
+ *       in the error.
+ *   (DML-MODIFY-2) All rows are read before any is written if the scan could meet a changed row
+ *       again (plan_modify.moves_rows). This is the Halloween problem.
+ *   (DML-MODIFY-5) All rows are also read first if foreign keys connect the targets or lead back to
+ *       a target, because referential actions change rows that the scan may not have reached. Child
+ *       tables are written before their parents.
+ *   (DML-MODIFY-3) A join may produce a target row several times, and only the first match changes
+ *       it. A table that appears under two aliases has one batch, so the second alias updates the
+ *       row that the first one produced.
+ *   (DML-MODIFY-4) A row whose bytes stay the same counts as matched but not as changed, and is not
+ *       written.
+ *   (DML-MODIFY-6) The memory of a row is freed with its batch. Writes that must wait for the end
+ *       of the scan spill to a file, unless the statement may need them again (KEEP_IN_MEMORY). A
+ *       join with one target remembers the keys that it has changed. When these fill the memory,
+ *       source rows with other keys spill to files too (sql/exec/hash_spill.c).
+ *   (DML-MODIFY-7) An assignment sees the earlier assignments to its own table, and the original
+ *       values of other tables. So `SET a.x = b.x, b.x = a.x` swaps the two values.
  */
 #include "base/yielding_copy.h"
 #include "row/text/collation.h"
@@ -29,29 +34,35 @@
 
 #define CLIENT_FOUND_ROWS 2
 
-/* DML-MODIFY-3 */
-struct met_row {    /* the note of its primary key, as bytes */
-    uint64_t met;   /* bit t: target t had the row */
-    uint32_t place; /* of its write in the batch, from 1 */
+/* Records that the join has produced a target row (DML-MODIFY-3). It is stored in a hash table
+ * under the row's primary key. */
+struct met_row {
+    uint64_t met; /* Bit t is set if target t has processed the row. */
+    /* The position of the row's write in the batch, counted from 1. It is 0 if there is none. */
+    uint32_t place;
 };
 
-/* When are rows written? DML-MODIFY-2, DML-MODIFY-5, DML-MODIFY-6 */
+/* Decides when rows are written: whenever a batch is full (KEEP_BATCH), after the scan with
+ * spilling to a file (KEEP_ALL), or after the scan without spilling (KEEP_IN_MEMORY). See
+ * DML-MODIFY-2, DML-MODIFY-5 and DML-MODIFY-6. */
 enum keeping { KEEP_BATCH, KEEP_ALL, KEEP_IN_MEMORY };
 
 struct modification {
     struct execution *execution;
     const struct plan_modify *plan;
-    uint32_t
-        *homes; /* by target: the first target of the same table, whose batch and keys it uses */
-    struct dml_batch *batches; /* by home */
+    /* For each target, the first target of the same table. Aliases of one table share the entries
+     * of that target in the three arrays below. */
+    uint32_t *homes;
+    struct dml_batch *batches; /* The pending writes of each table. */
     struct value_table *met;   /* by home: of met_row; NULL with one table */
-    uint64_t *raises_to;  /* by home: the largest value that an AUTO_INCREMENT column was set to */
-    struct value *values; /* of the row at hand, by column */
+    /* For each table, the largest value that was assigned to its AUTO_INCREMENT column. */
+    uint64_t *raises_to;
+    struct value *values; /* The current row, indexed by column. */
     uint64_t matched, changed;
     enum dml_null on_null;
     enum keeping keeping;
-    struct slot_image source; /* of a join's row */
-    struct partitions parts;  /* DML-MODIFY-6 */
+    struct slot_image source; /* A copy of the join's current row, from before any assignment. */
+    struct partitions parts;  /* Source rows that were spilled to files (DML-MODIFY-6). */
 };
 
 /* ---- one row ---- */
@@ -62,7 +73,8 @@ static enum status assign(struct execution *execution, struct dml_update *update
         &update->table->base->definition->columns[assignment->column];
     struct value *own = &update->values[assignment->column];
     enum status status;
-    if (column->options & COLUMN_GENERATED) return STATUS_OK; /* DEFAULT: what it has */
+    /* Only DEFAULT can be assigned to a generated column, and that changes nothing. */
+    if (column->options & COLUMN_GENERATED) return STATUS_OK;
     if (assignment->value->kind == EXPR_DEFAULT) {
         status = dml_default(execution, column, NULL, own);
     } else {
@@ -84,7 +96,8 @@ static bool is_assigned(const struct dml_update *update, uint32_t column) {
     return false;
 }
 
-/* ON UPDATE CURRENT_TIMESTAMP, once something else has changed. */
+/* Applies ON UPDATE CURRENT_TIMESTAMP to the columns that the statement does not assign, and
+ * returns whether there were any. It is called only for a row that has changed. */
 static bool touch_times(struct execution *execution, struct dml_update *update) {
     const struct table_definition *table = update->table->base->definition;
     bool is_touched = false;
@@ -110,7 +123,8 @@ static enum status encode(struct execution *execution, struct dml_update *update
     return status == STATUS_OK ? STATUS_OK : exec_report_failure(execution, status);
 }
 
-/* NOT NULL columns that were set to NULL, and are that still behind the BEFORE triggers. */
+/* Handles the NOT NULL columns that were assigned NULL and are still NULL after the BEFORE
+ * triggers. */
 static enum status settle_nulls(struct execution *execution, struct dml_update *update) {
     const struct table_definition *definition = update->table->base->definition;
     const struct value null = value_null();
@@ -153,8 +167,7 @@ enum status dml_update_row(struct execution *execution, struct dml_update *updat
     enum status status = fire_before(execution, update);
     if (status == STATUS_OK) status = encode(execution, update);
     if (status != STATUS_OK) return status;
-    update->is_changed = /* DML-MODIFY-4 */
-        !yielding_equal(execution->context->waiter, update->row, update->old_row);
+    update->is_changed = !yielding_equal(execution->context->waiter, update->row, update->old_row);
     if (!update->is_changed) return STATUS_OK;
     if (touch_times(execution, update)) status = encode(execution, update);
     if (status == STATUS_OK) status = dml_check_view(execution, &update->view, update->values);
@@ -165,13 +178,15 @@ enum status dml_update_row(struct execution *execution, struct dml_update *updat
     return STATUS_OK;
 }
 
-/* DML-MODIFY-6 */
+/* Returns whether the hash table of produced rows may take another key. Only a join with one target
+ * can spill (DML-MODIFY-6). */
 static bool has_room(const struct modification *modification, const struct value_table *met) {
     return met->count == 0 || modification->plan->bound->target_count > 1 ||
            partitions_has_room(&modification->parts, modification->execution, met->arena);
 }
 
-/* END: the source's row has been put off. */
+/* Finds or creates the record of a target row in the hash table. Returns END if memory is full and
+ * the source row was spilled to a file instead. */
 static enum status met_row_of(struct modification *modification, uint32_t target, struct slice row,
                               struct met_row **out) {
     const struct table *table = modification->plan->bound->targets[target].table->base;
@@ -191,7 +206,8 @@ static enum status met_row_of(struct modification *modification, uint32_t target
     return STATUS_OK;
 }
 
-/* An AUTO_INCREMENT column that was set: its counter has to be above the value. */
+/* Records a value assigned to the AUTO_INCREMENT column, because the table's sequence must be
+ * raised above it. */
 static void note_counter(struct modification *modification, uint32_t target,
                          const struct dml_update *update) {
     int32_t column = table_auto_increment_column(update->table->base->definition);
@@ -203,7 +219,7 @@ static void note_counter(struct modification *modification, uint32_t target,
     if (is_positive) *raise_to = MAX(*raise_to, number);
 }
 
-/* `row` is what the assignments start from. END: they change nothing. */
+/* Applies the target's assignments to the encoded `row`. Returns END if the row does not change. */
 static enum status update_target(struct modification *modification, uint32_t target,
                                  struct slice row, struct slice *row_out) {
     struct execution *execution = modification->execution;
@@ -232,30 +248,34 @@ static enum status update_target(struct modification *modification, uint32_t tar
     return update.is_changed ? STATUS_OK : STATUS_END;
 }
 
-/* A long row that is written before the source goes on needs no copy. */
+/* Returns bytes of the old row that stay valid until the batch is sent. Under KEEP_BATCH a long row
+ * needs no copy, because it fills the batch and is sent before the source moves on. */
 static struct slice keep_old_row(const struct modification *modification, struct dml_batch *batch,
                                  struct slice row) {
     if (dml_row_is_long(row.size)) {
         if (modification->keeping == KEEP_BATCH) return row;
-        batch->execution->since_yield += EXEC_YIELD_ROWS; /* for the budget */
+        /* Forces the next exec_yield to check the memory budget. */
+        batch->execution->since_yield += EXEC_YIELD_ROWS;
     }
     return yielding_arena_copy(batch->execution->context->waiter, batch->arena, row);
 }
 
-/* `met` is NULL with one table. */
+/* Adds the update or delete of one target row to its batch. `met` is NULL unless the statement is a
+ * join. */
 static enum status write_target(struct modification *modification, uint32_t target,
                                 struct slice old_row, struct met_row *met) {
     struct dml_batch *batch = &modification->batches[modification->homes[target]];
     bool is_delete = modification->plan->bound->is_delete != 0;
     bool is_written = met != NULL && met->place > 0;
     if (is_delete && is_written) return STATUS_OK;
-    /* the batch keeps all its writes: a join's UPDATE reads everything first (DML-MODIFY-2) */
+    /* The earlier write is still in the batch, because an UPDATE of a table under two aliases keeps
+     * all its writes in memory until the scan ends (KEEP_IN_MEMORY). */
     struct row_write *earlier = is_written ? &batch->writes[met->place - 1] : NULL;
     struct row_write write = {.kind = is_delete ? ROW_DELETE : ROW_UPDATE, .old_row = old_row};
     if (!is_delete) {
         struct slice from = earlier != NULL ? earlier->row : write.old_row;
         enum status status = update_target(modification, target, from, &write.row);
-        if (status == STATUS_END) /* as it was */
+        if (status == STATUS_END) /* The row is unchanged, but its AFTER triggers still run. */
             return dml_fire_write(modification->execution, batch->table, AST_AFTER, &write);
         if (status != STATUS_OK) return status;
     } else {
@@ -277,7 +297,7 @@ static enum status write_target(struct modification *modification, uint32_t targ
 static enum status modify_target(struct modification *modification, uint32_t target) {
     struct execution *execution = modification->execution;
     const struct value *bytes = &execution->slots[modification->plan->row_slots[target]];
-    /* The inner side of an outer join found nothing. */
+    /* The target is on the inner side of an outer join, and no row matched. */
     if (value_is_null(bytes)) return STATUS_OK;
     struct slice old_row = value_slice(bytes);
     struct met_row *met = NULL;
@@ -294,7 +314,8 @@ static enum status modify_target(struct modification *modification, uint32_t tar
 
 /* ---- all rows ---- */
 
-/* The batch's writes, and AFTER triggers for them unless IGNORE left one out. */
+/* Sends the batch and runs the AFTER triggers of its writes. If IGNORE skipped a write, no trigger
+ * runs. */
 static enum status send_and_fire(struct modification *modification, struct dml_batch *batch) {
     const struct row_write *writes = batch->writes;
     uint32_t count = batch->count;
@@ -311,7 +332,8 @@ static enum status send_and_fire(struct modification *modification, struct dml_b
     return status;
 }
 
-/* So that it is known which ones are left out. */
+/* Sends the writes one at a time. With IGNORE and triggers we must know which rows were skipped,
+ * because their AFTER triggers must not run. */
 static enum status send_each(struct modification *modification, struct dml_batch *batch) {
     struct row_write *writes = batch->writes;
     uint32_t count = batch->count;
@@ -354,8 +376,9 @@ static enum status after_target(struct modification *modification, uint32_t targ
     UNREACHABLE();
 }
 
-/* Assignments write into the slots, where the next target reads the row as it was (DML-MODIFY-7)
- * and a join has its outer row for the next match. */
+/* Changes each target of the current source row. Assignments overwrite the slots, so we restore
+ * them after each target. The next target must read the original values (DML-MODIFY-7), and a join
+ * needs its outer row for the next match. */
 static enum status modify_row(struct modification *modification) {
     const struct plan_modify *plan = modification->plan;
     if (modification->met != NULL)
@@ -427,7 +450,7 @@ static enum status targets_open(struct modification *modification) {
     return status;
 }
 
-/* (DML-MODIFY-5) A target whose children are among those that still wait. */
+/* Returns whether a child table of the target still has pending writes (DML-MODIFY-5). */
 static bool is_awaited(const struct modification *modification, uint32_t target) {
     const struct dml_batch *batches = modification->batches;
     for (uint32_t i = 0; i < modification->plan->bound->target_count; i++)
@@ -437,7 +460,7 @@ static bool is_awaited(const struct modification *modification, uint32_t target)
     return false;
 }
 
-/* With the writes that were put off. */
+/* Sends all pending writes of the target, including those that were spilled to a file. */
 static enum status flush_kept(struct modification *modification, uint32_t target) {
     enum status status;
     do {
@@ -448,7 +471,8 @@ static enum status flush_kept(struct modification *modification, uint32_t target
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-/* In a circle of foreign keys somebody has to be first. */
+/* Sends the pending writes of all targets, children before parents. The last round ignores that
+ * order, because foreign keys may form a cycle. */
 static enum status flush_all(struct modification *modification) {
     uint32_t count = modification->plan->bound->target_count;
     enum status status = STATUS_OK;
@@ -459,7 +483,8 @@ static enum status flush_all(struct modification *modification) {
     return status;
 }
 
-/* The next row of the source, and then of those that were put off (DML-MODIFY-6). */
+/* Loads the next source row into the slots. When the source is exhausted, it continues with the
+ * rows that were spilled to files (DML-MODIFY-6). */
 static enum status source_step(struct modification *modification, struct stage *root) {
     struct execution *execution = modification->execution;
     struct partitions *parts = &modification->parts;
@@ -489,7 +514,7 @@ static enum status modify_rows(struct modification *modification) {
     return status == STATUS_END ? flush_all(modification) : status;
 }
 
-/* ---- the pushed change ---- */
+/* ---- changes that are pushed down to the shards ---- */
 
 static enum status change_spec_fill(struct execution *execution, const struct plan_change *plan,
                                     struct change_spec *spec) {
@@ -524,15 +549,17 @@ static enum status change_spec_fill(struct execution *execution, const struct pl
     return exec_parameters(execution, plan->parameters, plan->parameter_count, &spec->parameters);
 }
 
-/* Was it about some value, so that (DML-MODIFY-1) holds? */
+/* Returns whether the status means that a shard could not compute or store a value (DML-MODIFY-1).
+ */
 static bool is_about_value(enum status status) {
     return status == STATUS_OUT_OF_RANGE || status == STATUS_TOO_LARGE ||
            status == STATUS_INVALID || status == STATUS_TRUNCATED ||
            status == STATUS_DIVISION_BY_ZERO || status == STATUS_UNSUPPORTED;
 }
 
-/* (DML-MODIFY-1), unless the refusal has taken the transaction with it: then the column is all that
- * is known. */
+/* Handles a value that a shard refused. Normally it returns UNSUPPORTED, so that the statement runs
+ * again in the SQL daemon (DML-MODIFY-1). If the refusal has ended the transaction, it reports an
+ * error that can name only the column. */
 static enum status value_refused(struct modification *modification, enum status status) {
     struct execution *execution = modification->execution;
     struct txn *txn = execution->context->txn;
@@ -544,8 +571,8 @@ static enum status value_refused(struct modification *modification, enum status 
     return dml_refused_value(execution, &table->columns[column], status);
 }
 
-/* Shards know no sql_mode: they take zero dates, and round fractions. Would the session store the
- * same? */
+/* Returns whether a shard would store the same temporal value as this session. Shards do not know
+ * the sql_mode, so they accept zero dates and round fractional seconds. */
 static bool is_stored_alike(struct eval_context *eval, const struct expr *expr,
                             const struct column_type *type) {
     if ((expr->flags & EXPR_STATEMENT_CONSTANT) == 0)
@@ -568,7 +595,8 @@ static bool dates_are_stored_alike(struct eval_context *eval, const struct bound
     return true;
 }
 
-/* UNSUPPORTED: not this way. */
+/* Runs the change in the shards. Returns UNSUPPORTED if the caller must run it in the SQL daemon
+ * instead. */
 static enum status modify_pushed(struct modification *modification) {
     struct execution *execution = modification->execution;
     const struct plan_change *plan = modification->plan->change;
@@ -611,7 +639,7 @@ static void modification_result(const struct modification *modification,
         (unsigned)execution->eval->diagnostics->warning_count));
 }
 
-/* Does some target's whole table have to be read? */
+/* Returns whether the plan scans the whole table of a target. */
 static bool reads_all_of(const struct plan_node *node, const struct bound_modify *bound) {
     if (node == NULL) return false;
     if (node->kind == PLAN_SCAN && node->scan->path->kind == ACCESS_FULL) {
@@ -621,7 +649,7 @@ static bool reads_all_of(const struct plan_node *node, const struct bound_modify
     return reads_all_of(node->input, bound) || reads_all_of(node->inner, bound);
 }
 
-/* sql_safe_updates: a key or a LIMIT has to keep a slip from changing everything. */
+/* Enforces sql_safe_updates: a statement that scans a whole target table must have a LIMIT. */
 static enum status check_safe(const struct execution *execution) {
     const struct plan_modify *plan = execution->context->plan->modify;
     if (execution->context->safe_updates == 0 || plan->bound->limit != NULL) return STATUS_OK;
@@ -639,7 +667,7 @@ enum status dml_modify(struct execution *execution, struct exec_result *result) 
     if (execution->context->plan->modify->bound->is_ignore) execution->eval->mode |= EVAL_IGNORE;
     enum status status = modify_pushed(&modification);
     if (status == STATUS_UNSUPPORTED) {
-        exec_free_temporaries(execution); /* long parameters */
+        exec_free_temporaries(execution); /* Frees the evaluated parameters, which may be long. */
         status = modify_rows(&modification);
     }
     if (status == STATUS_OK) modification_result(&modification, result);

@@ -1,45 +1,52 @@
-/* sql/dml/on_duplicate.c: ON DUPLICATE KEY UPDATE, REPLACE and INSERT IGNORE.
+/* on_duplicate.c: the upserts ON DUPLICATE KEY UPDATE, REPLACE and INSERT IGNORE.
  *
- * The result is that of MySQL, which handles one row after the other. One function, row_settle,
- * decides about a row. It runs in two ways:
+ * The result is the same as in MySQL, which processes one row after the other. One function,
+ * row_settle, decides whether a row is inserted, updated, replaced or skipped. It runs either for a
+ * row alone, or for a piece, which is a run of rows that share their round trips:
  *
  *   alone    lock the row's keys, waiting if necessary --> decide --> write
  *   piece    lock the keys of many rows --> decide about each in memory --> write all
  *
- *   (ON-DUPLICATE-1) A piece is speculative and never waits for a row or a range. If it would have
- *       to, or if a write is refused, the piece is taken back with its locks, counts and warnings.
- *       Its first row then goes alone. So a statement waits only while it holds the locks of
- *       earlier rows, as in InnoDB, and sorted batches cannot deadlock. A statement whose rows have
- *       effects that cannot be taken back, such as triggers, handles every row alone.
- *   (ON-DUPLICATE-2) REPLACE deletes every row that holds one of the new row's keys.
- *   (ON-DUPLICATE-3) ON DUPLICATE KEY UPDATE changes the first such row. If the changed row
- *       conflicts with another, that is ER_DUP_ENTRY (1062).
- *   (ON-DUPLICATE-4) REPLACE deletes no row for a key that the statement did not name. A generated
- *       value that is taken, as the column's largest is in the end, is ER_DUP_ENTRY.
- *   (ON-DUPLICATE-5) Each row has temporaries of its own, because small rows may meet large ones.
- *   (ON-DUPLICATE-6) A row gets its AUTO_INCREMENT value here. If the row is not inserted, the next
- *       row gets the same value, as in MySQL.
- *   (ON-DUPLICATE-7) A new row that must wait for a range holds no lock on its keys meanwhile
- *       (X12), because the owner of the range may insert the same keys. */
+ *   (ON-DUPLICATE-1) A piece is speculative and never waits for a row lock or a range lock. If it
+ *       would have to wait, or if a write is refused, the piece is undone together with its locks,
+ *       counts and warnings. Its first row is then processed alone. So a statement waits only while
+ *       it holds the locks of earlier rows, as in InnoDB, and sorted batches cannot deadlock. A
+ *       statement with effects that cannot be undone, such as triggers, processes every row alone.
+ *   (ON-DUPLICATE-2) REPLACE deletes every row that has one of the new row's unique keys.
+ *   (ON-DUPLICATE-3) ON DUPLICATE KEY UPDATE changes the first conflicting row. If the changed row
+ *       conflicts with another, the statement fails with ER_DUP_ENTRY (1062).
+ *   (ON-DUPLICATE-4) REPLACE deletes no row because of a generated AUTO_INCREMENT value. If that
+ *       value exists, as happens at the column's maximum, the statement fails with ER_DUP_ENTRY.
+ *   (ON-DUPLICATE-5) Temporary memory is freed after each row, because a batch of small rows may
+ *       conflict with large stored rows.
+ *   (ON-DUPLICATE-6) A row gets its AUTO_INCREMENT value in this file. If the row is not inserted,
+ *       the next row gets the same value, as in MySQL.
+ *   (ON-DUPLICATE-7) A new row that must wait for a range lock holds no lock on its keys meanwhile
+ *       (X12), because the owner of the range may insert the same keys.
+ */
 #include "base/yielding_copy.h"
 #include "row/format/stub.h"
 #include "sql/dml/foreign_key.h"
 #include "sql/dml/insert.h"
 #include "sql/expr/function.h"
 
-#define PIECE_BYTES_MAX ((size_t)16 * MIB) /* of the rows that a piece writes */
-#define EAGER_TRIES     2                  /* inserts that do not wait (ON-DUPLICATE-7) */
-#define TRIES_MAX       10000              /* each means that another transaction was faster */
+#define PIECE_BYTES_MAX ((size_t)16 * MIB) /* The most bytes of rows that one piece may write. */
+/* How often an insert is tried without waiting for a lock (ON-DUPLICATE-7). */
+#define EAGER_TRIES 2
+/* Bounds the retries of one row. Each retry means that another transaction got in between. */
+#define TRIES_MAX 10000
 
-/* The row that is being settled. */
+/* The state of the one row that the upsert is processing. */
 struct settling {
     struct insertion *insertion;
     struct proposal proposal;
-    bool is_generated; /* the statement names no AUTO_INCREMENT value for it */
+    bool is_generated; /* The row's AUTO_INCREMENT value is generated, not explicit. */
     enum write_extent extent;
-    struct dml_batch *piece; /* collects the writes; NULL: the row is alone */
-    uint32_t place;          /* in the piece */
-    uint32_t index_from;     /* REPLACE has freed the keys of the indexes before this one */
+    /* Collects the writes of the piece. NULL if the row is processed alone. */
+    struct dml_batch *piece;
+    uint32_t place; /* The row's position in its piece. */
+    /* The first index to search. REPLACE has already removed the conflicts in earlier indexes. */
+    uint32_t index_from;
     uint32_t try_count;
 };
 
@@ -49,8 +56,8 @@ static struct txn *txn_of(const struct insertion *insertion) {
 
 /* ---- writes ---- */
 
-/* Changes a row that is locked. A row that is alone may return DUPLICATE, and END when IGNORE has
- * left the write out. */
+/* Adds a write to the current piece, or sends it at once if the row is processed alone. In that
+ * case it may return DUPLICATE, or END if IGNORE skipped the write. */
 static enum status row_change(struct settling *row, const struct row_write *write,
                               enum write_extent extent) {
     if (row->piece == NULL) {
@@ -62,12 +69,13 @@ static enum status row_change(struct settling *row, const struct row_write *writ
     return STATUS_OK;
 }
 
-/* Ends the attempt of a row that is alone. Returns LOCK_NOWAIT or DUPLICATE when the keys have to
- * be looked up again. */
+/* Inserts a row that is processed alone, and ends its lock attempt. Returns LOCK_NOWAIT or
+ * DUPLICATE if its keys must be looked up again. */
 static enum status insert_alone(struct settling *row, const struct row_write *write) {
     struct insertion *insertion = row->insertion;
     struct write_spec spec = {.writes = write, .count = 1, .extent = row->extent};
-    if (row->try_count >= EAGER_TRIES) txn_undo_attempt(txn_of(insertion)); /* ON-DUPLICATE-7 */
+    /* From now on the insert may wait, so its key locks are released first (ON-DUPLICATE-7). */
+    if (row->try_count >= EAGER_TRIES) txn_undo_attempt(txn_of(insertion));
     enum status status = insertion_raise_counter(insertion);
     if (status == STATUS_OK) status = dml_write(&insertion->batch, &spec);
     if (status == STATUS_LOCK_NOWAIT || status == STATUS_DUPLICATE)
@@ -101,7 +109,9 @@ static bool has_counter(const struct insertion *insertion, uint32_t index) {
 
 enum later_keys { LATER_KEYS_NONE, LATER_KEYS_SAME, LATER_KEYS_OTHER };
 
-/* How the keys in the unique indexes after the conflict's compare with those of the old row. */
+/* Compares the new row with the conflicting row in the unique indexes after the one that
+ * conflicted. The result says that there are no such indexes, that all keys are the same, or that
+ * one may differ. */
 static enum later_keys later_keys_of(const struct settling *row, const struct conflict *conflict) {
     const struct insertion *insertion = row->insertion;
     const struct table_definition *definition = insertion->table->definition;
@@ -116,7 +126,8 @@ static enum later_keys later_keys_of(const struct settling *row, const struct co
     return keys;
 }
 
-/* A row that is replaced in place keeps its hidden row id. */
+/* Copies the old row's hidden row id into the new row, because a row that is replaced in place
+ * keeps it. */
 static enum status keep_row_id(struct settling *row, struct slice old_row) {
     struct insertion *insertion = row->insertion;
     const struct row_layout *layout = insertion->table->layout;
@@ -128,8 +139,9 @@ static enum status keep_row_id(struct settling *row, struct slice old_row) {
     return insertion_encode(insertion, &row->proposal.row);
 }
 
-/* One write for a delete and an insert that no trigger or foreign key can tell apart. MySQL does
- * this in the last unique index only, and only there counts an identical row once. */
+/* Replaces a row with one update instead of a delete and an insert. The caller has checked that no
+ * trigger or foreign key can tell the difference. MySQL does this only for the last unique index,
+ * so only there does an identical row count as one affected row. */
 static enum status replace_in_place(struct settling *row, struct slice old_row,
                                     enum later_keys later_keys) {
     struct insertion *insertion = row->insertion;
@@ -146,11 +158,13 @@ static enum status replace_in_place(struct settling *row, struct slice old_row,
     return STATUS_OK;
 }
 
-/* Returns END when the old row is deleted and the new one is still to be inserted. */
+/* Replaces the conflicting row. Returns END if the old row was deleted and the new row still has to
+ * be inserted. */
 static enum status row_replace(struct settling *row, const struct conflict *conflict) {
     struct insertion *insertion = row->insertion;
     struct execution *execution = insertion->execution;
-    if (row->is_generated && has_counter(insertion, conflict->index)) { /* ON-DUPLICATE-4 */
+    /* A generated value must not replace a row (ON-DUPLICATE-4). */
+    if (row->is_generated && has_counter(insertion, conflict->index)) {
         const struct txn_error error = duplicate_of(row, conflict);
         return dml_duplicate_error(execution, &error, SLICE_EMPTY);
     }
@@ -161,11 +175,13 @@ static enum status row_replace(struct settling *row, const struct conflict *conf
     const struct row_write gone = {.kind = ROW_DELETE, .old_row = conflict->row};
     enum status status = dml_fire_write(execution, insertion->table, AST_BEFORE, &gone);
     if (status == STATUS_OK) status = row_change(row, &gone, WRITE_PART);
-    if (status == STATUS_END) return STATUS_OK; /* LOAD DATA LOCAL has left the row out. */
+    if (status == STATUS_END) return STATUS_OK; /* LOAD DATA LOCAL skipped the row. */
     if (status == STATUS_OK) status = dml_fire_write(execution, insertion->table, AST_AFTER, &gone);
     if (status != STATUS_OK) return status;
     insertion->deleted++;
-    row->index_from = conflict->index; /* ON-DUPLICATE-2 */
+    /* Other rows may still conflict in later indexes (ON-DUPLICATE-2). In a multi-valued index they
+     * may also conflict in this one. */
+    row->index_from = conflict->index;
     if (!index_is_multi_valued(&insertion->table->definition->indexes[conflict->index]))
         row->index_from++;
     return STATUS_END;
@@ -198,7 +214,7 @@ static enum status update_write(struct settling *row, const struct row_write *wr
     if (status == STATUS_OK) insertion->updated++;
     if (status != STATUS_DUPLICATE) return status;
     const struct txn_error *error = txn_error(txn_of(insertion));
-    if (!insertion->plan->is_ignore) /* ON-DUPLICATE-3 */
+    if (!insertion->plan->is_ignore) /* The updated row conflicts with another (ON-DUPLICATE-3). */
         return dml_duplicate_error(execution, error, SLICE_EMPTY);
     dml_duplicate_warn(execution, error);
     return STATUS_END;
@@ -233,7 +249,8 @@ static enum status row_update(struct settling *row, struct slice old_row) {
 
 /* ---- one row ---- */
 
-/* ON-DUPLICATE-6. Returns END when IGNORE leaves the row out, because no partition takes it. */
+/* Gives the row its AUTO_INCREMENT value (ON-DUPLICATE-6) and checks its partition. Returns END if
+ * the row fits no allowed partition and IGNORE skips it. */
 static enum status row_number(struct settling *row) {
     struct insertion *insertion = row->insertion;
     enum status status = STATUS_OK;
@@ -255,13 +272,15 @@ static enum status row_number(struct settling *row) {
     return dml_check_partition(insertion->execution, insertion->plan->table, row->proposal.row);
 }
 
-/* One batch cannot write a row twice if its long values or its children follow the batch. */
+/* Returns whether a piece may write a row that it has already written. It may not if the row has
+ * long values or the table has children, because both are processed once for the whole batch. */
 static bool may_write_again(const struct settling *row, const struct conflict *conflict) {
     return row->insertion->search.use == CONFLICTS_SKIPPED ||
            (conflict->row.size <= STUB_KEPT_BYTES && row->insertion->table->child_key_count == 0);
 }
 
-/* Returns NOT_FOUND if the row's keys are free. A row that is alone is then in a lock attempt. */
+/* Finds the row's next conflict. Returns NOT_FOUND if there is none. A row that is processed alone
+ * is then still inside its lock attempt. */
 static enum status row_find(struct settling *row, struct conflict *conflict_out) {
     struct insertion *insertion = row->insertion;
     if (row->piece == NULL) txn_begin_attempt(txn_of(insertion));
@@ -279,8 +298,8 @@ static enum status row_find(struct settling *row, struct conflict *conflict_out)
     return status == STATUS_OK ? STATUS_OK : exec_report_failure(insertion->execution, status);
 }
 
-/* The write of a row that is alone was refused. A generated value may have been inserted by a
- * statement that named it (DML-COUNTER-2). */
+/* Prepares another try for a row whose write was refused. If another statement has inserted the
+ * row's generated value explicitly, the row gets a new value (DML-COUNTER-2). */
 static enum status row_prepare_retry(struct settling *row, enum status refusal) {
     struct insertion *insertion = row->insertion;
     if (++row->try_count == TRIES_MAX)
@@ -293,7 +312,7 @@ static enum status row_prepare_retry(struct settling *row, enum status refusal) 
     return insertion_discard_counter(insertion) ? row_number(row) : STATUS_OK;
 }
 
-/* Returns END when the row is not done yet. */
+/* Looks for one conflict and acts on it. Returns END if the row needs another step. */
 static enum status row_step(struct settling *row) {
     struct insertion *insertion = row->insertion;
     struct conflict conflict;
@@ -325,7 +344,8 @@ static enum status row_decide(struct settling *row) {
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-/* Returns BUSY if the row cannot be a part of its piece. */
+/* Inserts, updates, replaces or skips the row at index `at` of the batch. Returns BUSY if the row
+ * cannot be processed as a part of its piece. */
 static enum status row_settle(struct settling *row, uint32_t at) {
     struct insertion *insertion = row->insertion;
     struct execution *execution = insertion->execution;
@@ -337,7 +357,7 @@ static enum status row_settle(struct settling *row, uint32_t at) {
     execution->eval->diagnostics->row_number = (uint32_t)insertion->row_at + 1;
     insertion->counter_before = insertion->counter;
     insertion_source_load(insertion, at);
-    exec_scope_clear(execution, &insertion->settling); /* ON-DUPLICATE-5 */
+    exec_scope_clear(execution, &insertion->settling);
     exec_scope_enter(execution, &insertion->settling);
     enum status status = row_decide(row);
     if (insertion->batch.written == written && insertion->search.use != CONFLICTS_UPDATED)
@@ -349,7 +369,7 @@ static enum status row_settle(struct settling *row, uint32_t at) {
 
 /* ---- pieces (ON-DUPLICATE-1) ---- */
 
-/* All that settling a row changes in the SQL daemon. */
+/* The state in the SQL daemon that must be restored when a piece is undone. */
 struct checkpoint {
     struct counter_state counter;
     uint64_t written, deleted, updated, touched;
@@ -414,7 +434,7 @@ static enum status piece_try(struct insertion *insertion, uint32_t at, uint32_t 
     return dml_write(&insertion->batch, &spec);
 }
 
-/* Returns END when the piece has been taken back. */
+/* Processes `count` rows as one speculative piece. Returns END if the piece was undone. */
 static enum status piece_settle(struct insertion *insertion, uint32_t at, uint32_t count,
                                 enum write_extent extent) {
     struct dml_batch *piece = &insertion->piece;
@@ -446,7 +466,8 @@ static bool has_side_effects(const struct expr *expr) {
     return false;
 }
 
-/* ON-DUPLICATE-1. Subqueries take locks of their own, and keep their results. */
+/* Returns whether a row can be undone and evaluated again without a visible effect
+ * (ON-DUPLICATE-1). Subqueries rule that out, because they take locks and cache their results. */
 static bool is_repeatable(const struct insertion *insertion) {
     const struct plan *plan = insertion->execution->context->plan;
     const struct bound_insert *insert = insertion->plan;
@@ -461,9 +482,11 @@ static bool is_repeatable(const struct insertion *insertion) {
     return true;
 }
 
-/* Decides, at the statement's first batch of several rows, whether they may go in pieces. */
+/* Decides whether the statement may use speculative pieces. It runs at the first batch with several
+ * rows. */
 static enum status pieces_open(struct insertion *insertion) {
-    bool has_cycle; /* Rows of a piece could be each other's parents. */
+    /* With a cycle of foreign keys, rows of one piece could be each other's parents. */
+    bool has_cycle;
     enum status status = dml_relations_return(insertion->batch.relations, &has_cycle);
     bool may_batch = !has_cycle && is_repeatable(insertion) && conflict_can_batch(insertion->table);
     insertion->piece_rows = may_batch ? dml_batch_rows_max(&insertion->batch) : 1;
@@ -483,8 +506,9 @@ void insertion_settle_open(struct insertion *insertion) {
     insertion_source_open(insertion);
 }
 
-/* Settles some rows from *at_io on. A piece that is taken back halves the next one, and a piece
- * that succeeds doubles it, so wasted work stays in proportion to useful work. */
+/* Processes one piece or one row from *at_io on, and advances *at_io. An undone piece halves the
+ * size of the next one and a successful piece doubles it, so wasted work stays in proportion to
+ * useful work. */
 static enum status settle_some(struct insertion *insertion, uint32_t *at_io,
                                enum write_extent extent) {
     uint32_t left = insertion->batch.count - *at_io, count = MIN(insertion->piece_rows, left);

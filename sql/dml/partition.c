@@ -1,7 +1,7 @@
-/* dml/partition.c: has a row that is about to be written a partition, and is it one that the
- * statement names?
+/* partition.c: checks that a row belongs to a partition which the statement may write.
  *
- * Asked of the row's bytes, as the cluster does when it writes them (row/table/partition.h).
+ * The check uses the encoded row, as cluster/ does when it routes the write
+ * (row/table/partition.h).
  */
 #include "row/text/collation.h"
 #include "sql/dml/private.h"
@@ -14,7 +14,8 @@ static enum status tell(struct execution *execution, enum mysql_error error, con
     return STATUS_END;
 }
 
-/* What chose no partition; MySQL does not say which columns did. */
+/* Formats the partitioning value for the error message. For COLUMNS partitioning, MySQL prints a
+ * fixed phrase instead of the values. */
 static const char *chooser_text(struct execution *execution, const struct partition_rule *rule,
                                 struct slice row) {
     uint8_t memory[VALUE_TEXT_BYTES_MAX];

@@ -1,6 +1,5 @@
-/* sql/dml/private.h: what changes share: values of columns, what guards a row, rows on their
- * way to the cluster.
- */
+/* private.h: helpers that INSERT, UPDATE and DELETE share: column values, constraint checks,
+ * triggers and write batches. */
 #ifndef SQL_DML_PRIVATE_H
 #define SQL_DML_PRIVATE_H
 
@@ -12,97 +11,112 @@ MUST_USE enum status dml_modify(struct execution *execution, struct exec_result 
 
 /* ---- values of columns (dml/row.c) ---- */
 
-/* What a NULL for a NOT NULL column is. */
+/* What happens when NULL is assigned to a NOT NULL column. */
 enum dml_null {
-    DML_NULL_ERROR, /* 1048 */
-    DML_NULL_ZERO,  /* the type's zero and a warning: IGNORE, several rows in lenient mode */
-    DML_NULL_LATER, /* it stays: a BEFORE trigger may give the column a value */
+    DML_NULL_ERROR, /* The statement fails with ER_BAD_NULL_ERROR (1048). */
+    DML_NULL_ZERO,  /* The column gets its type's zero value, with a warning. */
+    DML_NULL_LATER, /* The NULL stays, because a BEFORE trigger may still replace it. */
 };
+/* Returns DML_NULL_ZERO under IGNORE and for several rows in non-strict mode, and DML_NULL_ERROR
+ * otherwise. */
 enum dml_null dml_null_of(const struct execution *execution, uint64_t row_count);
 
-/* The value as the column stores it, in the eval arena; what does not fit is an error, or in
- * lenient mode a warning. */
+/* Converts a value to the column's type, in the evaluation arena. A value that does not fit is an
+ * error in strict mode and a warning otherwise. */
 MUST_USE enum status dml_convert(struct execution *execution,
                                  const struct column_definition *column, enum dml_null on_null,
                                  const struct value *given, struct value *out);
-/* The same of what the expression gives. */
+/* Evaluates `expr` and converts the result as dml_convert does. */
 MUST_USE enum status dml_compute(struct execution *execution,
                                  const struct column_definition *column, enum dml_null on_null,
                                  const struct expr *expr, struct value *out);
-/* DEFAULT of a column that got no value. `expression`: its bound default expression or NULL. */
+/* Computes the column's default value. `expression` is its bound default expression, or NULL if it
+ * has none. */
 MUST_USE enum status dml_default(struct execution *execution,
                                  const struct column_definition *column,
                                  const struct expr *expression, struct value *out);
-/* Computes the row's generated columns from its others. */
+/* Computes the generated columns in `values` from the row's other columns. */
 MUST_USE enum status dml_generate(struct execution *execution,
                                   const struct table_definition *definition,
                                   const struct bound_generated *generated, enum dml_null on_null,
                                   struct value *values);
-/* CURRENT_TIMESTAMP of the statement for a DATETIME or TIMESTAMP column. */
+/* Returns the statement's CURRENT_TIMESTAMP, truncated to the precision of a DATETIME or TIMESTAMP
+ * column. */
 struct value dml_now(const struct execution *execution, const struct column_definition *column);
-/* A status of converting about a value that is not at hand (txn_error.column). */
+/* Reports the error for a value that a shard could not store. Only the column and the status are
+ * known, so the message does not show the value. */
 MUST_USE enum status dml_refused_value(struct execution *execution,
                                        const struct column_definition *column, enum status status);
 
-/* WITH CHECK OPTION of the view that rows are written through. */
+/* The WITH CHECK OPTION of the view that a statement writes through. */
 struct dml_view {
     const struct bound_view_check *check;
-    struct plan_node **applies; /* by condition: its subqueries, or NULL */
+    struct plan_node **applies; /* For each condition, the plan of its subqueries, or NULL. */
     const struct bound_table *table;
 };
-/* 1369 for a row that the view would not show; END as dml_check_row. */
+/* Fails with ER_VIEW_CHECK_FAILED (1369) if the view would not show the row. Under IGNORE it warns
+ * and returns END instead. */
 MUST_USE enum status dml_check_view(struct execution *execution, const struct dml_view *view,
                                     const struct value *values);
 
-/* The row's bytes, in `arena`; others run while long values are copied. FULL: it has no room. */
+/* Encodes the row into `arena`, and yields to other fibers while it copies long values. Returns
+ * TOO_LARGE above ROW_BYTES_MAX, and FULL if the memory budget has no room for a long row. */
 MUST_USE enum status dml_encode(struct execution *execution, const struct row_layout *layout,
                                 const struct value *values, struct arena *arena,
                                 struct slice *row_out);
-/* A row of so many bytes fills a batch, which is written before the next row is looked at. */
+/* Returns whether a row of this size fills a batch by itself, so that it is written before the next
+ * row is read. */
 bool dml_row_is_long(size_t size);
 
-/* UPDATE of one row whose old columns are in the slots (dml/modify.c). */
+/* The input and output of dml_update_row. */
 struct dml_update {
     const struct bound_table *table;
     const struct bound_assignment *assignments;
     uint32_t assignment_count;
     const struct bound_generated *generated;
-    struct plan_node **applies; /* as plan_modify.applies of the target */
+    struct plan_node **applies; /* For each assignment, the plan of its subqueries, or NULL. */
     struct slice old_row;
-    struct value *values; /* of all columns; in: the old ones, out: the new ones */
+    /* All columns of the row: the old values on entry, the new values on return. */
+    struct value *values;
     enum dml_null on_null;
     const struct bound_checks *checks;
     struct dml_view view;
-    struct arena *arena; /* for `row` */
-    bool is_changed;     /* out */
-    struct slice row;    /* out */
+    struct arena *arena; /* The arena in which `row` is allocated. */
+    bool is_changed;     /* Output: the row differs from `old_row` and must be written. */
+    struct slice row;    /* Output: the encoded new row. */
 };
+/* Computes the updated version of one row, whose old columns must be in the slots. It runs the
+ * assignments, the BEFORE triggers and the checks, but writes nothing. */
 MUST_USE enum status dml_update_row(struct execution *execution, struct dml_update *update);
 
-/* 3819 for a row that breaks a condition of its table; END: it is left out, with a warning
- * (IGNORE). `values`: by column. (dml/check.c) */
+/* Fails with ER_CHECK_CONSTRAINT_VIOLATED (3819) if the row violates a CHECK constraint. Under
+ * IGNORE it warns and returns END instead. `values` is indexed by column. */
 MUST_USE enum status dml_check_row(struct execution *execution, const struct bound_checks *checks,
                                    const struct value *values);
 
-/* 1526 for a row that no partition takes, 1748 for one that belongs to another than the statement
- * names; END: it is left out, with a warning (IGNORE). (dml/partition.c) */
+/* Fails with ER_NO_PARTITION_FOR_GIVEN_VALUE (1526) if the row fits no partition, and with
+ * ER_ROW_DOES_NOT_MATCH_GIVEN_PARTITION_SET (1748) if its partition is not in the statement's
+ * PARTITION clause. Under IGNORE it warns and returns END instead. */
 MUST_USE enum status dml_check_partition(struct execution *execution,
                                          const struct bound_table *table, struct slice row);
 
 /* ---- multi-valued indexes (dml/array.c) ---- */
 
-/* Last before a row is encoded: its lists of keys get what their indexes' other parts hold now.
- * TOO_LARGE and INVALID as row_encode. */
+/* Adds the current values of the other key parts to the row's keys in composite multi-valued
+ * indexes. Call it just before the row is encoded. Returns TOO_LARGE or INVALID as row_encode does.
+ */
 MUST_USE enum status dml_arrays_complete(const struct table *table, struct value *values,
                                          struct arena *arena);
-/* The spec's positions become those of all rows that have a key in common with this one. */
+/* Sets the positions of `spec` so that the scan finds every row that shares a key with `row` in the
+ * multi-valued index spec->index. */
 void dml_array_positions(struct slice row, struct arena *arena, struct scan_spec *spec);
-/* The array of the row that was refused, for the message. */
+/* Returns the indexed JSON array of a row that was refused as a duplicate, for the error message.
+ */
 struct value dml_array_shown(struct execution *execution, const struct txn_error *error);
 
 /* ---- triggers (dml/trigger.c) ---- */
 
-/* Triggers run for this statement: rows are written one by one. */
+/* Returns whether the statement may fire triggers. Its rows are then written one by one. */
 static inline bool dml_has_triggers(const struct execution *execution) {
     return execution->context->fire != NULL;
 }
@@ -111,70 +125,80 @@ static inline bool dml_has_triggers(const struct execution *execution) {
 static inline bool dml_is_watched(const struct execution *execution) {
     return dml_has_triggers(execution) || execution->context->plan->bound->has_table_routine;
 }
+/* Runs the triggers for one row, if the statement has any. */
 MUST_USE enum status dml_fire(struct execution *execution, const struct trigger_row *row);
-/* The same about rows as bytes. */
+/* Like dml_fire, but decodes OLD and NEW from the encoded rows of `write`. */
 MUST_USE enum status dml_fire_write(struct execution *execution, const struct table *table,
                                     enum ast_trigger_time time, const struct row_write *write);
 
-/* ---- rows on their way to the cluster (dml/batch.c) ---- */
+/* ---- batches of writes (dml/batch.c) ---- */
 
 enum dml_duplicate { DUPLICATE_ERROR, DUPLICATE_IGNORE };
 
-struct dml_relations; /* sql/dml/foreign_key.h */
+struct dml_relations; /* Defined in sql/dml/foreign_key.c. */
 
+/* The writes to one table that a statement has not sent yet. */
 struct dml_batch {
     struct execution *execution;
     const struct table *table;
     struct dml_relations *relations;
     enum dml_duplicate on_duplicate;
-    /* Whatever duplicates are to the statement: the writes from `at` on may get other keys. END:
-     * they keep them. NULL: nobody does that. */
+    /* If not NULL, this is called after a duplicate in `index`. It may give the writes from `at` on
+     * new keys and return OK, so that they are retried. It returns END to leave them unchanged. */
     enum status (*redraw)(struct dml_batch *batch, uint32_t at, uint32_t index);
-    void *context;       /* redraw's */
-    struct arena *arena; /* of the writes' bytes */
+    void *context;       /* The state of `redraw`. */
+    struct arena *arena; /* Holds the encoded rows of the writes. */
     struct row_write *writes;
     uint32_t count, capacity;
     size_t bytes;
-    uint64_t first_row; /* number of writes[0] in the statement, from 1; for messages */
+    /* The row number of writes[0] in the statement, counted from 1, for error messages. */
+    uint64_t first_row;
     uint64_t written, ignored;
-    struct spill *later;        /* writes that were put off; NULL: none */
-    struct spill_reader reader; /* of those, once they are resumed */
-    bool is_one_change; /* its rows may refer to each other: all are written before any is judged */
+    struct spill *later;        /* The file of spilled writes, or NULL. */
+    struct spill_reader reader; /* Reads the spilled writes back in dml_batch_resume. */
+    /* The rows may reference each other, so all are written before their foreign keys are checked.
+     */
+    bool is_one_change;
 };
 void dml_batch_open(struct dml_batch *batch, struct execution *execution,
                     const struct table *table);
-/* The write's bytes are borrowed until the flush. */
+/* Appends a write. Its bytes are not copied, and must stay valid until the batch is sent. */
 void dml_batch_add(struct dml_batch *batch, const struct row_write *write);
 uint32_t dml_batch_rows_max(const struct dml_batch *batch);
-/* Enough for one request? */
+/* Returns whether the batch has reached its limit of rows or bytes, and should be sent. */
 bool dml_batch_is_full(const struct dml_batch *batch);
-/* Afterwards the batch is empty; the bytes of its writes stay until dml_batch_forget. */
+/* Sends all writes and empties the batch. Errors go to the diagnostics. The encoded rows stay valid
+ * until dml_batch_forget. */
 MUST_USE enum status dml_batch_send(struct dml_batch *batch, enum write_extent extent);
+/* Frees the encoded rows, if the batch has a separate arena. */
 void dml_batch_forget(struct dml_batch *batch);
-/* Both. */
+/* Calls dml_batch_send and then dml_batch_forget. */
 MUST_USE enum status dml_batch_flush(struct dml_batch *batch, enum write_extent extent);
-/* For who keeps all writes until the last is made, behind each: those that memory does not hold go
- * to a file, and the batch's arena, which must be its own, is emptied. */
+/* Spills the batch to a file once it exceeds the memory limit. A statement that sends nothing until
+ * its scan ends calls this after each write. The batch needs a separate arena, because spilling
+ * resets it. */
 MUST_USE enum status dml_batch_put_off(struct dml_batch *batch);
-/* An empty batch is filled with the next of them, in their order. END: none is left. */
+/* Refills an empty batch with the next spilled writes, in their original order. Returns END if none
+ * are left. */
 MUST_USE enum status dml_batch_resume(struct dml_batch *batch);
 static inline bool dml_batch_is_empty(const struct dml_batch *batch) {
     return batch->count == 0 && batch->later == NULL;
 }
-/* Of one that is not empty: could one of its writes, sent alone, change the row of another? */
+/* Returns whether the writes must be sent together, because deleting one row could cascade to
+ * another row of the batch. The batch must not be empty. */
 bool dml_batch_is_inseparable(const struct dml_batch *batch);
-/* Writes beside those of the batch, all or none. The spec's table is filled in. Returns DUPLICATE
- * and LOCK_NOWAIT as they are, and END if IGNORE would leave a write out, with a warning. Other
- * refusals are in the diagnostics. */
+/* Sends the writes of `spec` to the batch's table, all or none, and leaves the batch's own writes
+ * alone. Returns DUPLICATE and LOCK_NOWAIT without reporting them. Returns END, with a warning, if
+ * IGNORE would skip a write. Other errors go to the diagnostics. */
 MUST_USE enum status dml_write(struct dml_batch *batch, struct write_spec *spec);
-/* The warning that IGNORE makes of ER_DUP_ENTRY. */
+/* Adds ER_DUP_ENTRY (1062) as a warning, for a row that IGNORE skips. */
 void dml_duplicate_warn(struct execution *execution, const struct txn_error *error);
-/* 1062 for a transaction's last refusal; `shown` is the table's name in the message, empty: its
- * own. */
+/* Reports ER_DUP_ENTRY (1062) for a refused write. A nonempty `shown` replaces the table's name in
+ * the message. */
 MUST_USE enum status dml_duplicate_error(struct execution *execution, const struct txn_error *error,
                                          struct slice shown);
 
-/* For SHOW STATUS. */
+/* Adds written rows to the counters of SHOW STATUS. */
 void dml_count_rows(struct execution *execution, enum row_write_kind kind, uint64_t count);
 
 #endif

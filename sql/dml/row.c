@@ -1,13 +1,16 @@
-/* dml/row.c: how does a value become what a column stores?
+/* row.c: computes the values that columns store: conversions, defaults and generated columns.
  *
- * value_convert gives the stored value and a status; the status is an error in strict mode and a
- * warning otherwise, with MySQL's number for the kind of column:
+ * value_convert returns the stored value and a status. A bad status is an error in strict mode and
+ * a warning otherwise. This file picks the error that MySQL would report:
  *
- *   NULL into NOT NULL          1048        too long a text       1406, as a warning 1265
- *   number out of range         1264        rubbish behind it     1265
- *   no number at all            1366        no date or time       1292
+ *     NULL in a NOT NULL column       ER_BAD_NULL_ERROR (1048)
+ *     string too long                 ER_DATA_TOO_LONG (1406), as a warning 1265
+ *     number out of range             ER_WARN_DATA_OUT_OF_RANGE (1264)
+ *     garbage after a number          WARN_DATA_TRUNCATED (1265)
+ *     not a number                    ER_TRUNCATED_WRONG_VALUE_FOR_FIELD (1366)
+ *     not a date or time              ER_TRUNCATED_WRONG_VALUE (1292)
  *
- * TIMESTAMP columns take local times: the session's zone is applied on the way.
+ * A value for a TIMESTAMP column is a local time, and is converted from the session's time zone.
  */
 #include "row/json/json.h"
 #include "row/text/collation.h"
@@ -37,7 +40,7 @@ static const char *kind_word(const struct column_definition *column) {
     }
 }
 
-/* What is said of a value that does not fit: a number and a text. */
+/* The error number and message for a value that does not fit its column. */
 struct complaint {
     enum mysql_error number;
     const char *text;
@@ -62,7 +65,7 @@ static const char *column_text(struct execution *execution, const char *what,
                         (unsigned)MAX(execution->eval->diagnostics->row_number, 1u));
 }
 
-/* Where in the text is the first character that the column cannot hold? */
+/* Returns the byte offset of the first character that character set `to` cannot represent. */
 static size_t strange_place(uint8_t from, uint8_t to, struct slice text, struct arena *arena) {
     if (from == CHARSET_BINARY || from == to) return charset_check(to, text);
     size_t at = 0;
@@ -75,7 +78,8 @@ static size_t strange_place(uint8_t from, uint8_t to, struct slice text, struct 
     return at;
 }
 
-/* Incorrect string value: '\xFD\x83P', six bytes at most. */
+/* Formats a message such as "Incorrect string value: '\xFD\x83P'". It shows at most six bytes,
+ * beginning at the first invalid character. */
 static const char *strange_text(struct execution *execution, const struct column_definition *column,
                                 const struct value *given) {
     uint8_t memory[VALUE_TEXT_BYTES_MAX];
@@ -89,7 +93,8 @@ static const char *strange_text(struct execution *execution, const struct column
     return incorrect_text(execution, column, &part);
 }
 
-/* What is wrong with the text of a document. */
+/* Builds the error for a value that a JSON column refused. It parses the text again to find the
+ * reason and the position. */
 static struct complaint json_complaint(struct execution *execution,
                                        const struct column_definition *column,
                                        const struct value *given) {
@@ -198,7 +203,8 @@ static enum status convert_null(struct execution *execution, const struct column
     struct diagnostics *diagnostics = execution->eval->diagnostics;
     const char *name = arena_text(execution->eval->arena, column->name);
     if (on_null == DML_NULL_ERROR) return diagnostics_error(diagnostics, ER_BAD_NULL_ERROR, name);
-    if (column_type_is_spatial(&column->type)) /* there is no zero geometry to store instead */
+    /* A spatial type has no zero value to store instead. */
+    if (column_type_is_spatial(&column->type))
         return diagnostics_error(diagnostics, ER_BAD_NULL_ERROR_NOT_IGNORED, name);
     diagnostics_warn(diagnostics, CONDITION_WARNING, ER_BAD_NULL_ERROR, name);
     *out = column_type_zero(&column->type);
@@ -240,12 +246,14 @@ static enum status convert_timestamp(struct execution *execution,
         return status;
     }
     enum status zoned = timezone_to_timestamp(execution->eval->zone, &shown, out);
-    bool is_lost = zoned != STATUS_OK && zoned != STATUS_NOT_FOUND; /* the clock skipped it */
+    /* NOT_FOUND means a local time that the zone skips. It still converts to a timestamp. */
+    bool is_lost = zoned != STATUS_OK && zoned != STATUS_NOT_FOUND;
     if (is_lost) *out = value_of_temporal(VALUE_TIMESTAMP, 0, column->type.scale);
     return status != STATUS_OK ? status : zoned;
 }
 
-/* Digits behind the point, a time behind a date, spaces behind a text: what went without harm. */
+/* Returns whether the conversion dropped decimal places, the time of a DATE, or trailing spaces.
+ * MySQL reports these with a note, even in strict mode. */
 static bool is_shortened(struct execution *execution, const struct column_definition *column,
                          const struct value *given, const struct value *out) {
     const struct column_type *type = &column->type;
@@ -273,7 +281,8 @@ static bool takes_moments(const struct column_definition *column) {
     return kind == COLUMN_DATE || kind == COLUMN_DATETIME || kind == COLUMN_TIMESTAMP;
 }
 
-/* Numbers and dates are no documents; only ALTER TABLE makes them so. */
+/* Returns whether a JSON column refuses the value without a CAST. Only ALTER TABLE converts numbers
+ * and dates to JSON implicitly. */
 static bool needs_json_cast(const struct execution *execution,
                             const struct column_definition *column, const struct value *given) {
     if (column->type.kind != COLUMN_JSON || given->kind == VALUE_JSON ||
@@ -282,7 +291,8 @@ static bool needs_json_cast(const struct execution *execution,
     return execution->context == NULL || execution->context->copy == NULL;
 }
 
-/* To learn that it fits as it is takes a walk through it, which value_convert makes in pieces. */
+/* Returns whether the value is a long string in another character set. value_fits would scan all of
+ * it without yielding, so such a value goes to value_convert, which does yield. */
 static bool is_long_foreign_text(const struct value *given, const struct column_type *type) {
     return given->kind == VALUE_STRING && dml_row_is_long(given->size) &&
            column_kind_is_text(type->kind) &&
@@ -296,7 +306,8 @@ enum status dml_convert(struct execution *execution, const struct column_definit
         return convert_geometry(execution->eval, column, given, out);
     if (!is_long_foreign_text(given, &column->type) && value_fits(given, &column->type)) {
         *out = *given;
-        if (out->kind == VALUE_STRING) out->collation = column->type.collation; /* for CHECK, NEW */
+        /* CHECK constraints and triggers must see the value in the column's collation. */
+        if (out->kind == VALUE_STRING) out->collation = column->type.collation;
         return STATUS_OK;
     }
     if (needs_json_cast(execution, column, given))
@@ -352,7 +363,8 @@ struct value dml_now(const struct execution *execution, const struct column_defi
     return timezone_to_local(execution->eval->zone, &moment);
 }
 
-/* A column that ALTER TABLE adds to rows, whose type's zero is a date that sql_mode forbids. */
+/* Returns whether ALTER TABLE would fill a new column with a zero date that the sql_mode forbids.
+ */
 static bool is_zero_refused(const struct execution *execution,
                             const struct column_definition *column) {
     bool has_date = column->type.kind == COLUMN_DATE || column->type.kind == COLUMN_DATETIME;
@@ -360,7 +372,9 @@ static bool is_zero_refused(const struct execution *execution,
            (execution->eval->temporal_flags & TEMPORAL_NO_ZERO_DATE) != 0;
 }
 
-/* NOT NULL without DEFAULT: 1364, or the type's zero. */
+/* Computes the value of a column without a DEFAULT. A nullable column gets NULL. A NOT NULL column
+ * fails with ER_NO_DEFAULT_FOR_FIELD (1364) in strict mode, and otherwise gets its type's zero
+ * value. */
 static enum status default_missing(struct execution *execution,
                                    const struct column_definition *column, struct value *out) {
     *out = column_type_is_nullable(&column->type) ? value_null() : column_type_zero(&column->type);
@@ -370,7 +384,7 @@ static enum status default_missing(struct execution *execution,
     if (has_no_zero && !column_type_is_nullable(&column->type) && execution->context->copy != NULL)
         return diagnostics_error(execution->eval->diagnostics, ER_INVALID_USE_OF_NULL);
     bool is_free = column_type_is_nullable(&column->type) || column->type.kind == COLUMN_ENUM ||
-                   execution->context->copy != NULL; /* a column that ALTER TABLE adds */
+                   execution->context->copy != NULL; /* ALTER TABLE is adding the column. */
     if (is_free) return STATUS_OK;
     struct diagnostics *diagnostics = execution->eval->diagnostics;
     const char *name = arena_text(execution->eval->arena, column->name);
@@ -397,7 +411,8 @@ enum status dml_default(struct execution *execution, const struct column_definit
 enum status dml_generate(struct execution *execution, const struct table_definition *definition,
                          const struct bound_generated *generated, enum dml_null on_null,
                          struct value *values) {
-    bool is_all = dml_has_triggers(execution); /* BIND-GENERATED-2 */
+    /* A trigger may change any column, so all are recomputed (BIND-GENERATED-2). */
+    bool is_all = dml_has_triggers(execution);
     const struct bound_assignment *columns = is_all ? generated->all : generated->columns;
     uint32_t count = is_all ? generated->all_count : generated->count;
     if (count == 0) return STATUS_OK;

@@ -1,7 +1,8 @@
-/* dml/source.c: the columns of INSERT .. SELECT's tables that ON DUPLICATE KEY UPDATE reads.
+/* source.c: saves the columns of an INSERT .. SELECT that ON DUPLICATE KEY UPDATE reads.
  *
- * Expressions find these columns in the slots, which hold one row of the query. A batch is settled
- * after many rows were read, so each proposed row keeps a copy of the values (DML-INSERT-5).
+ * Expressions read these columns from the slots, which hold only the current row of the SELECT. A
+ * batch is processed after many rows were read, so each proposed row keeps a copy of the values
+ * (DML-INSERT-5).
  */
 #include "base/grow.h"
 #include "sql/dml/insert.h"
@@ -9,8 +10,8 @@
 struct source_values {
     uint32_t *slots;
     uint32_t slot_count, slot_capacity;
-    struct value *current;     /* by place in `slots`: what the query has there now */
-    struct packed_row **saved; /* by place in the batch */
+    struct value *current;     /* The SELECT's current value for each entry of `slots`. */
+    struct packed_row **saved; /* The saved values for each write of the batch. */
     uint32_t saved_capacity;
 };
 
@@ -37,8 +38,9 @@ void insertion_source_open(struct insertion *insertion) {
     struct execution *execution = insertion->execution;
     if (!plan->reads_source_columns || plan->subquery_count > 0 || dml_has_triggers(execution))
         return;
+    /* The SELECT may assign the variable for each row, so rows cannot be batched. */
     for (uint32_t i = 0; i < plan->on_duplicate_count; i++)
-        if (expr_has_variable(plan->on_duplicate[i].value)) return; /* The query may assign it. */
+        if (expr_has_variable(plan->on_duplicate[i].value)) return;
     insertion->source = arena_new(execution->arena, struct source_values);
     for (uint32_t i = 0; i < plan->on_duplicate_count; i++)
         slots_collect(insertion, plan->on_duplicate[i].value);

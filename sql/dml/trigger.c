@@ -1,13 +1,13 @@
-/* dml/trigger.c: where in the life of a row do the triggers of its table run?
+/* trigger.c: fires the row triggers of INSERT, UPDATE and DELETE.
  *
  *   INSERT   values and defaults --BEFORE--> checks, AUTO_INCREMENT --> written --AFTER-->
  *   UPDATE   assignments         --BEFORE--> checks                 --> written --AFTER-->
  *   DELETE                       --BEFORE-->                            deleted --AFTER-->
  *
- * REPLACE fires DELETE's for each row that gives way, ON DUPLICATE KEY UPDATE those of INSERT
- * (BEFORE) and of UPDATE. A statement whose tables have triggers writes each row before it looks at
- * the next one, and sends no change to the shards to be made there. What foreign keys do to other
- * rows fires nothing, as in InnoDB.
+ * REPLACE also fires the DELETE triggers for each row that it removes. ON DUPLICATE KEY UPDATE
+ * fires BEFORE INSERT and then the UPDATE triggers. A statement with triggers writes each row
+ * before it computes the next, and is never pushed down to the shards. Foreign key actions fire no
+ * triggers, as in InnoDB.
  */
 #include "sql/dml/private.h"
 
