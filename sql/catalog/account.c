@@ -28,7 +28,7 @@
 #define ACCOUNT_PREFIX SLICE_LITERAL(ACCOUNT_OBJECT_PREFIX)
 
 struct account_list {
-    struct arena arena; /* ACCOUNT-2 */
+    struct arena arena; /* It is reset whenever the list is rebuilt (ACCOUNT-2). */
     struct account **accounts;
     struct account **by_user; /* A chained hash table, keyed by user name. */
     uint64_t *walks;          /* For each account, the last traversal that visited it. */
@@ -468,7 +468,7 @@ static void list_link(struct account_list *list) {
 
 #define IMPLICIT_PRIVILEGES (PRIVILEGE(EXECUTE) | PRIVILEGE(ALTER_ROUTINE))
 
-/* An account that an earlier release wrote, while the list adds its grants. */
+/* The state of adding implicit grants to an account that an earlier release wrote. */
 struct old_account {
     struct account *account;
     struct account stored; /* A copy without the added grants, which need not be searched. */

@@ -20,7 +20,8 @@ enum status definer_check_exists(struct session *session, const struct account_n
 
 void definer_push_view(struct session *session, const struct bound_security *view,
                        struct principal *storage) {
-    bool may_switch = !principal_is_system(session_principal(session)); /* PRINCIPAL-3 */
+    /* The system principal never becomes a definer (PRINCIPAL-3). */
+    bool may_switch = !principal_is_system(session_principal(session));
     struct frame *frame = frame_push(session);
     *storage = (struct principal){
         .kind = PRINCIPAL_DEFINER, .account = {view->user, view->host}, .arena = frame->arena};
@@ -152,7 +153,9 @@ const char *definer_find_object(struct session *session, const struct account_na
     struct ast_name entry = {0};
     const char *found = NULL;
     frame_push(session);
-    frame_take_arena(session); /* A statement may name many accounts, and each costs a search. */
+    /* A private arena frees the memory of each search, because a statement may name many accounts.
+     */
+    frame_take_arena(session);
     while (found == NULL && schema_next_database(session->schema, &databases, &entry.schema)) {
         struct schema_cursor objects = {0};
         struct slice bytes;

@@ -164,8 +164,10 @@ static enum status raise_row(const struct event_runs *runs, struct txn *txn,
     }
     if (status != STATUS_OK) return status;
     *last_out = run_of(runs, old);
-    if (last_out->token == wanted->token) return STATUS_OK;   /* EVENT-RUN-3 */
-    if (last_out->due_s >= wanted->due_s) return STATUS_BUSY; /* EVENT-RUN-1 */
+    /* An earlier try of this claim has committed (EVENT-RUN-3). */
+    if (last_out->token == wanted->token) return STATUS_OK;
+    /* Another daemon has claimed this run or a later one (EVENT-RUN-1). */
+    if (last_out->due_s >= wanted->due_s) return STATUS_BUSY;
     const struct row_write update = {
         .kind = ROW_UPDATE, .row = row_of(runs, wanted), .old_row = old};
     return write_row(runs, txn, &update);

@@ -44,14 +44,14 @@ bool persisted_is_seen(const struct persisted_list *list, enum variable variable
     return list->stamp[variable] != 0;
 }
 
-bool persisted_is_loaded(const struct sql_server *server) { /* PERSISTED-3 */
+bool persisted_is_loaded(const struct sql_server *server) {
     return settings_global(server, VARIABLE_persisted_globals_load).i != 0;
 }
 
 static bool fits(enum variable variable, const struct value *value);
 
 bool persisted_is_legal(struct sql_server *server, enum variable variable,
-                        const struct value *value) { /* PERSISTED-2 */
+                        const struct value *value) {
     struct arena arena;
     struct diagnostics ignored;
     struct value accepted;
@@ -143,7 +143,8 @@ void persisted_renew_slow(struct sql_server *server, const struct schema *schema
     bool is_start = list->version == 0;
     list->version = schema_version(schema);
     while ((variable = next(schema, &cursor, &persisted)) != VARIABLE_COUNT) {
-        bool is_new = persisted.stamp != list->stamp[variable]; /* PERSISTED-1 */
+        /* Each stamp is applied once (PERSISTED-1). */
+        bool is_new = persisted.stamp != list->stamp[variable];
         list->stamp[variable] = persisted.stamp;
         bool is_due = is_new && (is_start ? persisted_is_loaded(server)
                                           : persisted.from == PERSISTED_FROM_NOW);

@@ -199,7 +199,8 @@ const struct account *role_client_account(const struct session *session) {
     const struct account *account =
         account_list_find(session->server->accounts, name->user, name->host);
     bool is_same = account != NULL && account_id(account) == session->client.account_id;
-    return is_same ? account : NULL; /* PRINCIPAL-4 */
+    /* A new account of the same name does not count (PRINCIPAL-4). */
+    return is_same ? account : NULL;
 }
 
 const struct account *role_own_account(struct session *session) {

@@ -1,4 +1,4 @@
-/* sql/catalog/storage_option.c: keeping and printing the storage options of a table. */
+/* storage_option.c: stores and prints the storage options of a table. */
 #include "sql/catalog/storage_option.h"
 
 static struct slice value_of(const struct table_definition *table, uint32_t option) {

@@ -55,7 +55,8 @@ void temporary_close_all(struct session *session) {
 bool temporary_hides(const struct session *session, const struct bound_statement *bound) {
     for (uint32_t i = 0; session->temp_tables != NULL && i < bound->access_count; i++) {
         const struct bound_access *access = &bound->accesses[i];
-        bool is_named = access->security == NULL; /* TEMPORARY-1 */
+        /* A temporary table does not hide a table inside a view (TEMPORARY-1). */
+        bool is_named = access->security == NULL;
         if (is_named && temporary_find(session, access->schema, access->table) != NULL) return true;
     }
     return false;

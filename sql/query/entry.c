@@ -303,7 +303,8 @@ static enum status check_bound(struct session *session, const struct query *quer
 
 static enum status entry_bind(struct session *session, const struct query *query,
                               struct catalog *catalog, struct plan_entry *entry) {
-    bool is_checked = !principal_is_system(session_principal(session)); /* PRINCIPAL-2 */
+    /* The server's own statements are not checked again (PRINCIPAL-2). */
+    bool is_checked = !principal_is_system(session_principal(session));
     if (is_checked) catalog_require_privileges(catalog);
     const struct bind_input input = query_bind_input(query, &entry->arena, catalog);
     enum status status = bind_statement(&input, entry->ast, &entry->bound);
@@ -409,7 +410,8 @@ static enum status entry_check(struct session *session, const struct query *quer
                                const struct plan_entry *entry) {
     const struct bound_statement *bound = entry->bound;
     enum status status = STATUS_OK;
-    if (principal_is_system(session_principal(session))) return STATUS_OK; /* PRINCIPAL-2 */
+    /* The server's own statements are not checked again (PRINCIPAL-2). */
+    if (principal_is_system(session_principal(session))) return STATUS_OK;
     status = check_privileges(session, bound, QUERY_TO_RUN);
     if (status == STATUS_OK && (query->is_explained | query->is_analyzed))
         status = privilege_check_explain(session, bound);

@@ -318,7 +318,7 @@ static bool may_repeat(const struct session *session, enum status status,
                        const struct retry_state *retry) {
     if (runs_once(session->frame) || session->must_close ||
         !transaction_may_repeat(session, status))
-        return false; /* (SQL-QUERY-2) */
+        return false; /* A retry would not be safe (SQL-QUERY-2). */
     if (status != STATUS_OLD_SCHEMA) return retry->attempts < ATTEMPTS_MAX;
     uint64_t limit_us = (uint64_t)session->settings->lock_wait_ms * 1000;
     if (has_locks(session)) limit_us = MIN(limit_us, (uint64_t)LOCKED_WAIT_US);

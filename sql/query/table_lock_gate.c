@@ -226,7 +226,7 @@ static enum status gate_pass(struct session *session, const struct bound_stateme
         uses->is_writing |= gate.writes;
         return STATUS_OK;
     }
-    uses->count = gate.kept_count; /* TABLE-LOCK-GATE-3 */
+    uses->count = gate.kept_count; /* A waiting statement records no uses (TABLE-LOCK-GATE-3). */
     *blocker_out = gate.blocker;
     return gate.is_outdated ? STATUS_OLD_SCHEMA : STATUS_BUSY;
 }

@@ -169,10 +169,13 @@ static enum status seal(struct acquisition *acquisition) {
         session->waiter->now_us + ((uint64_t)SEAL_US << MIN(doublings, SEAL_DOUBLINGS_MAX));
     acquisition->wait.sleep_us = table_wait_open(session).sleep_us;
     while (status == STATUS_OK) {
-        const struct table_lock *conflict = conflicting_lock(acquisition); /* TABLE-LOCK-TAKE-1 */
+        /* Of two conflicting seals, the one whose owner sorts later backs off (TABLE-LOCK-TAKE-1).
+         */
+        const struct table_lock *conflict = conflicting_lock(acquisition);
         if (conflict != NULL && owner_is_lower(conflict->owner, own)) return STATUS_LOCK_NOWAIT;
         status = conflict != NULL ? STATUS_LOCK_NOWAIT : poll_daemons(acquisition, UINT32_MAX);
-        /* TABLE-LOCK-TAKE-2 */
+        /* The shards are polled last, because XA PREPARE moves a transaction to them
+         * (TABLE-LOCK-TAKE-2). */
         if (status == STATUS_OK) status = poll_shards(acquisition, ANY_BRANCH);
         bool is_in_the_way = status == STATUS_BUSY || status == STATUS_LOCK_NOWAIT;
         if (!is_in_the_way || session->waiter->now_us >= until_us) return status;

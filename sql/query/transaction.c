@@ -106,7 +106,8 @@ static void transaction_open(struct session *session, enum txn_kind kind, enum a
     transaction->started_us = session->server->wall_us;
 }
 
-static enum status refuse_in_branch(struct session *session) { /* TRANSACTION-5 */
+/* Fails inside an XA branch, which only XA statements may end (TRANSACTION-5). */
+static enum status refuse_in_branch(struct session *session) {
     bool is_in = session->transaction->branch_phase != BRANCH_IS_NONE;
     return is_in ? transaction_refuse_phase(session) : STATUS_OK;
 }
@@ -139,7 +140,8 @@ static enum status transaction_commit(struct session *session) {
     status = txn_commit(transaction->txn, &transaction->floor);
     session->counts.transactions.commits++;
     transaction_forget(session);
-    if (status == STATUS_UNKNOWN_OUTCOME) session_doubt(session); /* (TRANSACTION-2) */
+    /* An error would claim that nothing was committed (TRANSACTION-2). */
+    if (status == STATUS_UNKNOWN_OUTCOME) session_doubt(session);
     if (status == STATUS_TOO_LARGE)
         return diagnostics_error(session->frame->diagnostics, ER_TRANS_CACHE_FULL);
     return status == STATUS_OK ? STATUS_OK
@@ -237,14 +239,14 @@ static enum status report_aborted(struct session *session) {
 static enum status end_failed(struct session *session, enum status status) {
     struct transaction *transaction = transaction_of(session);
     if (status == STATUS_UNKNOWN_OUTCOME || txn_may_have_committed(transaction->txn))
-        session_doubt(session); /* TRANSACTION-2 */
+        session_doubt(session); /* It may have committed (TRANSACTION-2). */
     if (transaction->is_autocommit || outcome_ends_it(status)) {
         transaction_roll_back(session);
         if (status == STATUS_DEADLOCK) transaction->branch_error = ER_XA_RBDEADLOCK;
         return status;
     }
     if (txn_fail_statement(transaction->txn) == STATUS_OK && !txn_is_over(transaction->txn))
-        return status; /* TRANSACTION-1 */
+        return status; /* Only the statement was undone (TRANSACTION-1). */
     transaction_roll_back(session);
     return report_aborted(session);
 }
@@ -290,8 +292,8 @@ enum status transaction_leave_statement(struct session *session, const struct tx
 bool transaction_may_repeat(const struct session *session, enum status status) {
     if (session->frame->answer->has_rows) return false;
     if (status == STATUS_OLD_SCHEMA) return true;
-    return status == STATUS_ABORTED &&
-           session->transaction->retry.is_possible; /* (TRANSACTION-3) */
+    /* Only a first statement is retried (TRANSACTION-3). */
+    return status == STATUS_ABORTED && session->transaction->retry.is_possible;
 }
 
 void transaction_repeat(struct session *session) {
@@ -317,7 +319,7 @@ enum status transaction_span_begin(struct session *session, struct transaction_s
     }
     span->has_savepoint = 1;
     span->savepoint = txn_savepoint(transaction->txn);
-    transaction->statement_count++; /* TRANSACTION-3 */
+    transaction->statement_count++; /* A retry would lose the savepoint (TRANSACTION-3). */
     return STATUS_OK;
 }
 
@@ -380,7 +382,7 @@ enum status begin_run(struct session *session, const struct ast_statement *state
     transaction_open(session, TXN_EXPLICIT, begin->access);
     transaction->is_explicit = transaction->is_begun = 1;
     if (!begin->with_snapshot) return STATUS_OK;
-    transaction->statement_count++; /* TRANSACTION-3 */
+    transaction->statement_count++; /* A retry would lose the snapshot (TRANSACTION-3). */
     status = txn_take_snapshot(transaction->txn);
     if (status == STATUS_OK) return STATUS_OK;
     transaction_roll_back(session);
@@ -424,7 +426,7 @@ enum status transaction_begin_branch(struct session *session, struct slice name)
     CHECK(transaction->branch_phase == BRANCH_IS_NONE && name.size <= BRANCH_NAME_MAX);
     transaction_open(session, TXN_EXPLICIT, AST_ACCESS_UNSET);
     transaction->is_explicit = transaction->is_begun = 1;
-    transaction->statement_count++; /* TRANSACTION-3 */
+    transaction->statement_count++; /* A retry would lose the branch (TRANSACTION-3). */
     enum status status = txn_enter_branch(transaction->txn, name);
     if (status == STATUS_OK) {
         transaction->branch_phase = BRANCH_IS_ACTIVE;
@@ -455,7 +457,7 @@ void transaction_set_branch_phase(struct session *session, enum branch_phase pha
 static enum status report_rolled_back(struct session *session, enum status status) {
     if (status == STATUS_OK) return STATUS_OK;
     if (status == STATUS_UNKNOWN_OUTCOME) {
-        session_doubt(session); /* TRANSACTION-2 */
+        session_doubt(session); /* It may have succeeded (TRANSACTION-2). */
         return diagnostics_status(session->frame->diagnostics, status);
     }
     diagnostics_clear(session->frame->diagnostics);
@@ -532,7 +534,7 @@ enum status savepoint_run(struct session *session, const struct ast_statement *s
         if (room != STATUS_OK) return room;
         if (transaction->txn == NULL) transaction_open(session, TXN_EXPLICIT, AST_ACCESS_UNSET);
         transaction->is_explicit = 1;
-        transaction->statement_count++; /* TRANSACTION-3 */
+        transaction->statement_count++; /* A retry would lose the savepoint (TRANSACTION-3). */
         savepoint_set(session, name);
         session->counts.transactions.savepoints++;
         return STATUS_OK;

@@ -34,7 +34,8 @@ static enum quota_verdict check_quota(const struct quota_holder *quota, uint64_t
     const struct quota_limits *limits = &quota->quotas->limits[QUOTA_MEMORY_BYTES];
     uint64_t of_account = quota->account->used[QUOTA_MEMORY_BYTES] + size;
     if (!quota->is_administrator && of_account > limits->share) return QUOTA_EXCEEDS_SHARE;
-    if (of_account <= limits->total / SMALL_ACCOUNT_DIVISOR) return QUOTA_FITS; /* MEMORY-4 */
+    /* The total never refuses a small account (MEMORY-4). */
+    if (of_account <= limits->total / SMALL_ACCOUNT_DIVISOR) return QUOTA_FITS;
     return quota_check(quota, QUOTA_MEMORY_BYTES, size);
 }
 
@@ -90,7 +91,8 @@ static bool has_room(struct meter_owner *owner, size_t size) {
 static void on_change(struct meter_owner *owner, enum meter_change change) {
     struct session *session = CONTAINER_OF(owner, struct session, memory.owner);
     struct meter *meter = session->memory.meter;
-    set_charge(&session->quota, QUOTA_MEMORY_BYTES, meter->reported_bytes); /* MEMORY-1 */
+    /* The meter is charged to the account's quota (MEMORY-1). */
+    set_charge(&session->quota, QUOTA_MEMORY_BYTES, meter->reported_bytes);
     /* Memory is short when the account could not double its use. Operators spill earlier then. */
     meter->source.is_short = !fits(session, session->quota.account->used[QUOTA_MEMORY_BYTES]);
     if (!meter->source.is_short || fits(session, 0)) {
@@ -101,7 +103,7 @@ static void on_change(struct meter_owner *owner, enum meter_change change) {
     if (change == METER_SHRANK) return;
     meter->is_exhausted = !request(session, 0);
     if (session->command->kind != COMMAND_SLEEPS)
-        waiter_cancel(session->waiter, CANCEL_QUERY); /* MEMORY-2 */
+        waiter_cancel(session->waiter, CANCEL_QUERY); /* This stops the statement (MEMORY-2). */
 }
 
 static bool temporary_has_room(struct meter_owner *owner, size_t size) {

@@ -27,7 +27,7 @@ struct sql_server;
 enum quota_resource {
     QUOTA_CONNECTIONS,
     QUOTA_MEMORY_BYTES,
-    QUOTA_TEMPORARY_BYTES, /* rows and definitions of temporary tables */
+    QUOTA_TEMPORARY_BYTES, /* The rows and definitions of temporary tables. */
     QUOTA_SPILL_BYTES,
     QUOTA_PREPARED_STATEMENTS,
     QUOTA_NAMED_LOCKS,

@@ -60,17 +60,18 @@ struct sql_server {
 
     /* The global variables that differ from their defaults (settings.c). */
     struct variable_store globals;
-    struct persisted_list *persisted; /* catalog/persisted.c */
+    struct persisted_list *persisted; /* The values of SET PERSIST (sql/catalog/persisted.c). */
     struct plan_cache *plans;
     struct account_list *accounts;
-    struct limit_list *limits;           /* catalog/limit.c */
-    struct table_lock_list *table_locks; /* query/table_lock.c */
+    struct limit_list *limits; /* The counters of accounts with limits (sql/catalog/limit.c). */
+    /* The cluster's table locks, decoded (sql/query/table_lock_object.c). */
+    struct table_lock_list *table_locks;
     struct info_schema *info;
     /* Calls a stored function from an expression (sql/routine/function.c). */
     enum status (*call_routine)(void *session, const struct routine_call *call, struct value *out);
     /* Fires the triggers of one row. It becomes exec_context.fire. */
     enum status (*fire)(void *session, const struct trigger_row *row);
-    struct routine_cache *routines; /* routine/compile.c */
+    struct routine_cache *routines; /* Compiled stored programs (sql/routine/compile.c). */
     /* The callbacks through which a stored program runs its statements. */
     const struct routine_host *routine_host;
     struct event_scheduler *events; /* sql/statement/event_scheduler.c */

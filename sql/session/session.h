@@ -85,11 +85,11 @@ struct session {
     /* The principal of the lowest frame (sql/statement/session_lifecycle.c). */
     struct principal client;
     const struct identity *identity; /* sql/statement/session_lifecycle.c */
-    const struct command *command;   /* statement/statement.c */
+    const struct command *command;   /* The running command (sql/statement/statement.c). */
     /* The diagnostics that SHOW WARNINGS shows (sql/statement/statement.c). */
     const struct diagnostics *previous;
-    const struct settings *settings;       /* settings.c */
-    const struct transaction *transaction; /* query/transaction.c */
+    const struct settings *settings;       /* The decoded system variables (settings.c). */
+    const struct transaction *transaction; /* The transaction state (sql/query/transaction.c). */
     /* The transaction, while its running statement may restart, or NULL (sql/query/transaction.c).
      */
     struct txn *restartable_txn;
@@ -101,21 +101,25 @@ struct session {
     /* The account's counters, or NULL if it has no resource limits (sql/catalog/limit.c). */
     struct account_use *use;
     struct quota_holder quota;
-    struct session_memory memory; /* memory.c */
+    struct session_memory memory; /* The meters and memory limits (memory.c). */
     uint8_t must_change_password;
-    struct named_lock_owner lock_owner; /* named_lock.c */
+    struct named_lock_owner lock_owner; /* The locks of GET_LOCK (named_lock.c). */
     struct user_variables *user_variables;
-    bool has_retired_variables; /* user_variable.c */
+    bool has_retired_variables; /* Replaced long values wait to be freed (user_variable.c). */
     /* The temporary tables, or NULL before the first one (sql/catalog/temporary.c). */
     struct temp_tables *temp_tables;
     uint32_t
         temp_tables_version; /* Changes whenever a temporary table's name or definition does. */
-    struct prepared_list *prepared;        /* statement/prepared.c */
-    struct open_tables *open_tables;       /* statement/handler.c */
-    struct charset_sink *charset_sink;     /* query/charset_sink.c */
-    struct table_lock_holder *table_locks; /* query/table_lock.c */
-    struct table_uses table_uses;          /* query/table_lock_gate.c */
-    struct tracking *tracking;             /* query/track.c */
+    struct prepared_list *prepared;  /* The prepared statements (sql/statement/prepared.c). */
+    struct open_tables *open_tables; /* The tables of HANDLER .. OPEN (sql/statement/handler.c). */
+    /* Converts results for the client (sql/query/charset_sink.c). */
+    struct charset_sink *charset_sink;
+    /* The session's own table locks (sql/query/table_lock.c). */
+    struct table_lock_holder *table_locks;
+    /* The tables that the open transaction has used (sql/query/table_lock_gate.c). */
+    struct table_uses table_uses;
+    /* The transaction state that the client last received (sql/query/track.c). */
+    struct tracking *tracking;
     /* The innermost running stored program, or NULL (sql/routine/run.c). */
     struct routine_run *run;
     /* The steps that stored programs have run since the session last yielded. */

@@ -12,7 +12,7 @@
 
 struct sql_server;
 
-/* The values are stored in the dictionary. */
+/* The modes of a table lock. The values are stored in the dictionary. */
 enum table_lock_mode { TABLE_LOCK_READ = 1, TABLE_LOCK_WRITE = 2, TABLE_LOCK_ALL_READ = 3 };
 
 /* A table that a statement wants to read, write or lock. An empty `table` stands for all tables of

@@ -22,8 +22,9 @@ static enum status flush_word(struct session *session, struct slice word) {
     static const char *const accepted[] = {
         "PRIVILEGES", "STATUS",      "HOSTS",  "LOGS",  "ERROR LOGS",     "GENERAL LOGS",
         "SLOW LOGS",  "ENGINE LOGS", "TABLES", "TABLE", "USER_RESOURCES", "OPTIMIZER_COSTS"};
+    /* There is nothing to flush (ADMIN-1). */
     for (size_t i = 0; i < ARRAY_COUNT(accepted); i++)
-        if (slice_equal_nocase(word, slice_of_text(accepted[i]))) return STATUS_OK; /* (ADMIN-1) */
+        if (slice_equal_nocase(word, slice_of_text(accepted[i]))) return STATUS_OK;
     return diagnostics_unsupported(
         session->frame->diagnostics,
         arena_printf(session->frame->arena, "FLUSH %s", arena_text(session->frame->arena, word)));

@@ -353,7 +353,7 @@ static enum status read_run(struct session *session, const struct ast_table_hand
     bool is_same = table != NULL && table->definition->id == open->table_id &&
                    table->definition->schema_version == open->schema_version;
     if (!is_same) {
-        close_table(session, open); /* HANDLER-2 */
+        close_table(session, open); /* The table has changed (HANDLER-2). */
         return diagnostics_error(session->frame->diagnostics, ER_UNKNOWN_TABLE,
                                  arena_text(session->frame->arena, ast->table.object), "HANDLER");
     }

@@ -244,7 +244,8 @@ static enum status load_next(const struct virtual_table *table, void *session,
                              struct value *values) {
     struct load *load = load_of(table);
     (void)session;
-    enum status status = load->is_requested ? STATUS_OK : request_file(load); /* LOAD-2 */
+    /* The file is requested only when the first row is needed (LOAD-2). */
+    enum status status = load->is_requested ? STATUS_OK : request_file(load);
     if (load->row_arena.used_bytes > 0) arena_reset(&load->row_arena);
     if (status == STATUS_OK && load->chunk_left == 0) return STATUS_END;
     if (status == STATUS_OK) status = load_reader_line(&load->reader);

@@ -222,7 +222,7 @@ enum status load_reader_field(struct load_reader *reader, struct arena *arena,
     field_out->text = buffer_slice(&field.text);
     bool may_be_bare = reader->format.enclosed.size > 0 && !field.is_enclosed;
     bool is_bare = may_be_bare && slice_equal(field_out->text, SLICE_LITERAL("NULL"));
-    /* LOAD-READER-2 */
+    /* Both \N and an unquoted NULL mean NULL (LOAD-READER-2). */
     field_out->is_null = (field.is_escaped_null && field.text.size == 1) || is_bare;
     return reader->status;
 }

@@ -280,7 +280,8 @@ static enum status prepared_run(struct session *session, struct prepared_stateme
                                 const struct value *given) {
     struct frame *frame = frame_push(session);
     enum status status;
-    frame->database = frame->selected = prepared->database; /* (PREPARED-3) */
+    /* Names use the database of the time of PREPARE (PREPARED-3). */
+    frame->database = frame->selected = prepared->database;
     frame->parameters = values_of(session, prepared, given);
     frame->parameter_count = prepared->query.literal_count + prepared->ast->parameter_count;
     frame->parameter_types = NULL;

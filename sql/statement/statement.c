@@ -139,7 +139,7 @@ static const struct statement_rule rules[AST_UNSUPPORTED + 1] = {
 
 enum status statement_authorize(struct session *session, const struct ast_statement *statement) {
     statement_authorizer *needs = rules[statement->kind].needs;
-    if (needs == NULL) /* AUTHORIZE-1 */
+    if (needs == NULL) /* Access is denied by default (AUTHORIZE-1). */
         return diagnostics_unsupported(session->frame->diagnostics, ast_statement_name(statement));
     return needs(session, statement);
 }
@@ -281,7 +281,8 @@ enum status statement_check_password(struct session *session, enum ast_kind kind
 enum status statement_admit(struct session *session) {
     if (session->lock_owner.has_lost) /* The session has lost its named locks (X14). */
         return diagnostics_status(session->frame->diagnostics, STATUS_CANCELLED);
-    if (session->memory.must_close) return memory_refuse(session); /* MEMORY-3 */
+    /* The connection has kept growing beyond a memory limit (MEMORY-3). */
+    if (session->memory.must_close) return memory_refuse(session);
     (void)role_holders(session); /* This reloads the account, whose limits may have changed. */
     return limit_count(session, LIMITED_QUERIES);
 }
@@ -386,7 +387,7 @@ enum status statement_dispatch(struct session *session, const struct ast_stateme
         status = table_lock_pass_ddl(session, statement);
     if (status != STATUS_OK) return status;
     if (rule->flags & RULE_QUERY) return query_run_tree(session, statement);
-    if (rule->run == NULL) /* (STATEMENT-1) */
+    if (rule->run == NULL) /* The kind is not supported (STATEMENT-1). */
         return diagnostics_unsupported(session->frame->diagnostics, ast_statement_name(statement));
     if (statement->kind != AST_CALL && statement->kind != AST_DO) session_note_side_effect(session);
     status = rule->run(session, statement);

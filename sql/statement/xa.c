@@ -111,7 +111,7 @@ static enum status end_prepared(struct session *session, const struct ast_xa *xa
                                 struct slice name) {
     struct prepared_branches list;
     if (session->transaction->branch_phase != BRANCH_IS_NONE || session->transaction->txn != NULL)
-        return transaction_refuse_phase(session); /* XA-1 */
+        return transaction_refuse_phase(session); /* A transaction is open (XA-1). */
     enum status status = table_lock_pass_decision(session);
     if (status == STATUS_OK) status = list_branches(session, name, &list);
     if (status != STATUS_OK) return status;
