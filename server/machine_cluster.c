@@ -1,4 +1,5 @@
-/* machine_cluster.c: the handle of the cluster gets its chance. */
+/* machine_cluster.c: runs a SQL daemon's cluster client (cluster/cluster.h) under the driver, with
+ * a random seed from the operating system. */
 #include "server/machines.h"
 
 static void step_cluster(void *machine, const struct event *event, struct effects *out) {

@@ -1,4 +1,5 @@
-/* machine_meta.c: the controller gets its store and its chance. */
+/* machine_meta.c: runs the controller under the driver, with its SQLite configuration store and a
+ * random seed from the operating system. */
 #include <stdio.h>
 
 #include "server/machines.h"

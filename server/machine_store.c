@@ -1,4 +1,5 @@
-/* machine_store.c: a store gets its directory, its memory and its chance. */
+/* machine_store.c: runs a storage node under the driver, with its directory, its row memory and a
+ * random seed from the operating system. */
 #include "server/machines.h"
 
 static void step_store(void *machine, const struct event *event, struct effects *out) {
@@ -20,8 +21,8 @@ struct store *machines_open_store(struct daemon *daemon, const char *directory,
                                                  });
     size_t memory_bytes =
         daemon->options.memory_bytes / MEMORY_ALIGNMENT_BYTES * MEMORY_ALIGNMENT_BYTES;
-    /* A DELETE of most rows takes memory before it gives some back; untouched, this costs
-     * nothing. */
+    /* A DELETE of most rows needs extra memory before it frees any. The reserve for that is only
+     * address space until it is used. */
     size_t spare_bytes =
         store_spare_bytes(memory_bytes) / MEMORY_ALIGNMENT_BYTES * MEMORY_ALIGNMENT_BYTES;
     const struct store_options store_options = {

@@ -1,4 +1,4 @@
-/* machines.c: what opening a machine in a process takes, whichever it is. */
+/* machines.c: helpers for opening any state machine in a daemon. */
 #include "server/machines.h"
 
 void machines_make_directory(const char *directory) {

@@ -1,4 +1,5 @@
-/* server/machines.h: the machines of a process: storage, meta, the cluster handle. */
+/* server/machines.h: opens the state machines that a daemon can run, which are the controller, a
+ * storage node and the cluster client. */
 #ifndef SERVER_MACHINES_H
 #define SERVER_MACHINES_H
 
@@ -12,8 +13,8 @@ struct meta_options {
     const char *node_name;
     uint16_t node;
 };
-/* Each opens its machine under the daemon's driver, with its files in `directory` (made when it is
- * not there), and ends the process with a message when that cannot be. */
+/* Each of these opens a state machine under the daemon's driver. Its files are in `directory`,
+ * which is created if it is missing. On failure, the process exits with a message. */
 struct controller *machines_open_meta(struct daemon *daemon, const char *directory,
                                       const struct meta_options *options);
 struct store *machines_open_store(struct daemon *daemon, const char *directory,
@@ -21,11 +22,11 @@ struct store *machines_open_store(struct daemon *daemon, const char *directory,
 struct cluster *machines_open_cluster(struct daemon *daemon, const char *node_name, uint16_t node,
                                       struct driven **driven_out);
 
-/* For the three above. */
+/* Helpers of the three functions above. They also exit the process on failure. */
 void machines_make_directory(const char *directory);
 struct driven *machines_add(struct daemon *daemon, const struct machine_options *options);
 
-/* A store's node is listed as in-sync in every shard of its group. */
+/* Returns whether the storage node is in sync in every shard of its node group. */
 bool machines_store_serves(const struct daemon *daemon, uint16_t node);
 
 #endif

@@ -1,4 +1,4 @@
-/* metad.c: tessera-metad, the controller over its configuration store. */
+/* metad.c: the main program of tessera-metad, the cluster controller. */
 #include "server/machines.h"
 
 static const char usage[] =

@@ -1,6 +1,7 @@
-/* sqld.c: tessera-sqld, the MySQL protocol, parser, planner and executor of one process.
+/* sqld.c: the main program of tessera-sqld, the SQL daemon.
  *
- * With --embedded the controller and one store run in the same thread; then nothing else is needed.
+ * It speaks the MySQL protocol, and parses, plans and executes statements. With --embedded, the
+ * controller and one storage node run in the same thread, so no other process is needed.
  */
 #include <stdio.h>
 #include <unistd.h>
@@ -26,7 +27,7 @@ struct sqld {
         durability, event_scheduler, statement_bytes;
     bool is_embedded, is_ready, skip_networking, is_safe_mode;
     struct daemon daemon;
-    struct shared_listener *shared_listener; /* NULL: clients are this daemon's alone */
+    struct shared_listener *shared_listener; /* NULL if this daemon shares no port with others. */
     struct front *front;
     char tls_path[4096], socket_path[4096], socket_address[SOCKET_ADDRESS_BYTES_MAX];
     char tcp_address[SOCKET_ADDRESS_BYTES_MAX], host_name[256];
@@ -104,7 +105,8 @@ static void sqld_settings(struct sqld *sqld, struct setting *rows_out) {
     memcpy(rows_out, rows, sizeof rows);
 }
 
-/* What all SQL daemons of a host are told alike. */
+/* Defines the options of the shared listener, which must be the same for all SQL daemons of a host.
+ */
 static void sqld_shared_settings(struct sqld *sqld, struct setting *rows_out) {
     const struct setting rows[SHARED_SETTING_COUNT] = {
         {.name = "shared-port",
@@ -134,7 +136,8 @@ static void sqld_on_ready(void *context) {
 
 static bool sqld_is_ready(void *context) { return ((struct sqld *)context)->is_ready; }
 
-/* Both sockets, before anything else is started; clients wait in them until they are served. */
+/* Opens the Unix and TCP sockets for clients. This happens early in the start, so that clients wait
+ * in the listen queue instead of being refused. */
 static void sqld_listen(struct sqld *sqld, int fds_out[2]) {
     const char *path = sqld->socket;
     if (path == NULL) {
@@ -157,7 +160,8 @@ static void sqld_listen(struct sqld *sqld, int fds_out[2]) {
     log_info("listening for clients on %s", sqld->tcp_address);
 }
 
-/* What clients are told to connect to is the shared address then. */
+/* Joins the shared listener, if one is configured. The variables @@port and @@socket then show the
+ * shared addresses. */
 static void sqld_open_shared_listener(struct sqld *sqld) {
     if (sqld->shared_socket == NULL) return;
     snprintf(sqld->socket_address, sizeof sqld->socket_address, "unix:%.100s", sqld->shared_socket);
@@ -250,7 +254,7 @@ static void sqld_check(struct sqld *sqld) {
 
 static int sqld_serve(struct sqld *sqld) {
     int fds[2];
-    tls_begin(); /* the front's worker may be making keys when we end */
+    tls_begin(); /* A worker thread may still be generating keys when the process exits. */
     daemon_open(&sqld->daemon, &sqld->options, ROLE_SQL);
     sqld_listen(sqld, fds);
     sqld_open_shared_listener(sqld);

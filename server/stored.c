@@ -1,4 +1,5 @@
-/* stored.c: tessera-stored, a storage daemon: the shards of one node. */
+/* stored.c: the main program of tessera-stored, the storage daemon, which holds replicas of shards.
+ */
 #include "server/machines.h"
 
 static const char usage[] =

@@ -1,4 +1,4 @@
-/* tessera.c: the one tool for people. */
+/* tessera.c: the main program of `tessera`, the command-line tool that manages a cluster. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,7 +1,8 @@
-/* config_store_jobs.c: a machine's store operation becomes a job with its own copy of keys and
- * values.
+/* config_store_jobs.c: turns a configuration store operation into a job for the store's thread.
  *
- * There are few of them, so each is allocated. */
+ * Each job has its own copy of the keys and values. Such operations are rare, so jobs are allocated
+ * with malloc and not pooled.
+ */
 #include "server/driver/config_store_jobs.h"
 
 #include <stdlib.h>
@@ -11,7 +12,7 @@
 struct config_store_jobs {
     struct config_store_jobs_options options;
     struct config_store *store;
-    struct list jobs; /* struct store_job that are under way */
+    struct list jobs; /* The jobs in progress (struct store_job). */
 };
 
 struct store_job {
@@ -20,7 +21,7 @@ struct store_job {
     struct config_store_jobs *ops;
     uint64_t tag;
     enum config_store_op_kind kind;
-    uint8_t *bytes; /* copies of keys and values */
+    uint8_t *bytes; /* The copies of the keys and values. */
 };
 
 static void store_job_free(struct store_job *job) {

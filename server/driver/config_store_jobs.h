@@ -1,4 +1,5 @@
-/* server/driver/config_store_jobs.h: wire/step.h's store operations on a real store. */
+/* server/driver/config_store_jobs.h: executes the controller's configuration store operations
+ * (wire/step.h) on the SQLite store of io/config_store.h. */
 #ifndef SERVER_DRIVER_CONFIG_STORE_JOBS_H
 #define SERVER_DRIVER_CONFIG_STORE_JOBS_H
 
@@ -9,17 +10,17 @@ struct config_store_jobs;
 
 struct config_store_jobs_options {
     struct loop *loop;
-    const char *path; /* of the SQLite database */
-    /* Called for each done event; its bytes are valid during the call. */
+    const char *path; /* The path of the SQLite database. */
+    /* Called when an operation has finished. The bytes of `done` are valid only during the call. */
     void (*done)(void *context, const struct config_store_done *done);
     void *context;
 };
 
-/* Statuses of config_store_open. */
+/* Opens the store. Returns the status of config_store_open. */
 MUST_USE enum status config_store_jobs_open(const struct config_store_jobs_options *options,
                                             struct config_store_jobs **ops_out);
 void config_store_jobs_close(struct config_store_jobs *ops);
-/* Copies what the operation names. */
+/* Starts an operation. Its keys and values are copied. */
 void config_store_jobs_submit(struct config_store_jobs *ops, const struct config_store_op *op);
 
 #endif

@@ -1,18 +1,19 @@
-/* disk_files.c: what a machine's numbered files are called on disk.
+/* disk_files.c: maps a storage node's numbered files to paths, and its disk operations to threads.
  *
  *     DISK_LOG         redo/0-<number>.redo     the number has 20 digits, so that names sort
- *     DISK_CHECKPOINT  checkpoint-0-<number>    written as <name>.new until PUBLISH
+ *     DISK_CHECKPOINT  checkpoint-0-<number>    written as <name>.new until DISK_PUBLISH
  *
- * An operation becomes one job of io/disk.h, which carries the tag back. A commit waits for the log
- * alone, and a peer that catches up for what is read: so each of these has a thread of its own.
+ * Each operation becomes one job of io/disk.h, on one of three threads, called lanes. Commits wait
+ * for the redo log, and a replica that catches up waits for reads. Neither should queue after a
+ * checkpoint of several gigabytes, so each has its own thread.
  *
- *     DISK_READ, DISK_LIST          LANE_READS
- *     what is written of the log    LANE_LOG
- *     all the rest                  LANE_REST     gigabytes, when a checkpoint is made; and taking
- *                                                 large files away lasts, too
+ *     LANE_READS   DISK_READ and DISK_LIST
+ *     LANE_LOG     writes and syncs of the redo log
+ *     LANE_REST    checkpoints, and the removal of files, which is slow for large ones
  *
- * What has to follow an operation waits for its done event (STEP-1), so no order is lost.
- * Small writes of the log that ask for no sync are mostly made at once, and reported in this turn.
+ * There is no order between the lanes. A state machine that needs one waits for the completion of
+ * the earlier operation (STEP-1). A small log write without a sync usually bypasses the thread, and
+ * is reported in the same turn of the event loop.
  */
 #include "server/driver/disk_files.h"
 
@@ -27,9 +28,11 @@ enum lane { LANE_READS, LANE_LOG, LANE_REST, LANE_COUNT };
 struct disk_files {
     struct disk_files_options options;
     struct disk *lanes[LANE_COUNT];
-    struct list idle;       /* struct file_job that are not under way */
-    struct list made;       /* at once, and not reported yet */
-    struct disk_file named; /* last, mostly the log's: printing costs a tenth of a small write */
+    struct list idle; /* The pool of unused jobs (struct file_job). */
+    struct list made; /* The writes that completed synchronously and have not been reported yet. */
+    /* The file whose path is cached in `name`. Formatting a path would add a tenth to the cost of a
+     * small log write. */
+    struct disk_file named;
     char name[DISK_NAME_BYTES_MAX];
 };
 

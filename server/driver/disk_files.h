@@ -1,4 +1,5 @@
-/* server/driver/disk_files.h: the disk operations of wire/step.h on a directory of real files. */
+/* server/driver/disk_files.h: executes a storage node's disk operations (wire/step.h) on the files
+ * of a directory. */
 #ifndef SERVER_DRIVER_DISK_FILES_H
 #define SERVER_DRIVER_DISK_FILES_H
 
@@ -9,24 +10,28 @@ struct disk_files;
 
 struct disk_files_options {
     struct loop *loop;
-    const char *directory;               /* exists */
-    struct liveness_page *liveness_page; /* of the process; may be NULL */
-    struct arena *arena; /* lists for the done event; reset by its owner between events */
-    /* Called for each operation that is done; the event's bytes are valid during the call. */
+    const char *directory;               /* The directory must exist. */
+    struct liveness_page *liveness_page; /* The process's liveness page, or NULL. */
+    /* Holds the file lists of completion events. The caller may reset it between events. */
+    struct arena *arena;
+    /* Called when an operation has finished. The bytes of `done` are valid only during the call. */
     void (*done)(void *context, const struct disk_done *done);
     void *context;
 };
 
 struct disk_files *disk_files_open(const struct disk_files_options *options);
-/* Finishes what was submitted; nothing is reported any more. */
+/* Waits for the submitted operations without reporting them, and frees `files`. */
 void disk_files_close(struct disk_files *files);
-/* op->bytes is borrowed until it is done (STEP-2). */
+/* Starts an operation. op->bytes must stay valid until its completion is reported (STEP-2). */
 void disk_files_submit(struct disk_files *files, const struct disk_op *op);
-/* An operation was done within its submit, where nobody could be told: done() waits for this. */
+/* Returns whether a write has completed inside disk_files_submit. The callback cannot run there,
+ * because the state machine is in the middle of a step. disk_files_report calls it for one such
+ * write. */
 bool disk_files_has_report(const struct disk_files *files);
 void disk_files_report(struct disk_files *files);
 
-/* The name of a file in the directory, and back. NOT_FOUND: the name is none of ours. */
+/* These convert between a file's kind and number and its path in the directory. disk_file_parse
+ * returns STATUS_NOT_FOUND for any other name. */
 void disk_file_name(const struct disk_file *file, char name_out[DISK_NAME_BYTES_MAX]);
 MUST_USE enum status disk_file_parse(const char *name, struct disk_file *file_out);
 

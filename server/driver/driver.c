@@ -1,28 +1,31 @@
-/* driver.c: how do pure machines meet the world?
+/* driver.c: the event loop that feeds events to state machines and executes their effects.
  *
- *   event (peer's frame, disk, store, deadline) -> step -> effects -> carried out at once:
- *       SEND to a machine here   -> queue of this turn, by pointer
- *       SEND to another process  -> bytes in that peer's buffer, sent at the end of the turn
- *       VOUCH, and it is pledged -> its answer, in the queue of this turn (wire/published_term.h)
- *       PLEDGE                   -> the process's life page
- *       DISK, STORE              -> their threads; the answer is a later event
- *       STOP                     -> the process ends
+ * A state machine does no I/O. Each step takes one event, such as a message, a disk completion or a
+ * deadline, and returns a list of effects. The driver executes them directly after the step:
  *
- *   (DRIVER-1) What steps produce in a turn dies at its end. Only when messages are left over for
- *       the next turn it lives on in last_arena, until that one's end: by then they are delivered.
- *       See NOTES: Effects and arenas.
- *   (DRIVER-2) Deadlines are stepped when no message is left, and at the latest when the turn's
- *       time is over: what a machine wants to do last in a turn (flush its log) it asks for with a
- *       deadline of now.
- *   (DRIVER-3) A turn ends after TURN_US even if machines go on: sockets and disks get their turn.
- *   (DRIVER-4) A step replaces its machine's deadline; effects added outside of a step only lower
- *       it.
- *   (DRIVER-5) Machines in one process see each other as peers that opened at the start.
- *   (DRIVER-6) CONFIGURATION is for a process as much as for its machines: it is read wherever it
- *       passes, for addresses, for lives to watch and for status. No machine has to help; but for
- *       VOUCH no other message is read.
- *   (DRIVER-7) Fibers that run again in one turn are long work that has given way. What is for
- *       peers does not wait for its end: they work meanwhile.
+ *     SEND to a local machine     queued by pointer for this turn
+ *     SEND to another process     encoded into the peer's buffer, sent at the end of the turn
+ *     SEND of CHECK_LEADER        answered locally if the backup's published term confirms it
+ *     PUBLISH_TERM                written to this process's liveness page
+ *     DISK, STORE                 passed to a thread, whose completion is a later event
+ *     LOG, STOP                   writes a log line, or ends the process
+ *
+ *   (DRIVER-1) Everything that steps allocate for their effects is freed at the end of the turn. If
+ *       local messages are still undelivered, their arena becomes last_arena and lives until the
+ *       end of the next turn, which delivers them first.
+ *   (DRIVER-2) Deadlines fire when no message is left, and at the latest when the turn's time is
+ *       over. So a machine that wants to do something last in a turn, such as flushing its redo
+ *       log, sets a deadline of now.
+ *   (DRIVER-3) A turn ends after TURN_US even if work is left, so that sockets and disks are not
+ *       starved.
+ *   (DRIVER-4) A step replaces its machine's deadline. Effects that are added outside of a step can
+ *       only make it earlier.
+ *   (DRIVER-5) Machines in one process see each other as peers that connected at the start.
+ *   (DRIVER-6) The driver reads every CONFIGURATION message that passes through it, to learn the
+ *       addresses of peers and the liveness pages to watch, and for status requests. CHECK_LEADER
+ *       is the only other message whose contents it reads.
+ *   (DRIVER-7) If fibers run more than once in a turn, a long statement has probably yielded. The
+ *       driver then sends the messages for peers at once, so that they can work in parallel.
  */
 #include "server/driver/driver.h"
 
@@ -64,12 +67,14 @@ struct driver {
     struct driven machines[MACHINES_MAX];
     uint32_t machine_count;
     struct driver_guest guest;
-    struct arena turn_arena, last_arena; /* DRIVER-1 */
+    /* The memory for the effects of this turn and of the previous one (DRIVER-1). */
+    struct arena turn_arena, last_arena;
     struct arena configuration_arena;
     struct cluster_configuration *configuration;
     struct local_message *local_messages, **local_messages_end;
     uint64_t now_us;
-    uint64_t published_count; /* VOUCHes that did not travel */
+    /* The number of leader checks that were answered from shared memory. */
+    uint64_t published_count;
     const char *stop_reason;
 };
 
@@ -86,7 +91,8 @@ static void driver_post(struct driver *driver, const struct message *message) {
     driver->local_messages_end = &local_message->next;
 }
 
-static void driver_learn(struct driver *driver, const struct message *message) { /* DRIVER-6 */
+/* Adopts a newer configuration if the message carries one (DRIVER-6). */
+static void driver_learn(struct driver *driver, const struct message *message) {
     struct arena arena;
     struct cluster_configuration *configuration = driver->configuration;
     if (message->header.kind != MESSAGE_CONFIGURATION) return;
@@ -114,11 +120,11 @@ static void driver_answer_from_published_terms(struct driver *driver,
 
 static void driver_send(struct driver *driver, const struct message *message) {
     driver_learn(driver, message);
-    if (driver_find(driver, message->header.to_node) != NULL)
-        driver_post(driver, message);
+    if (driver_find(driver, message->header.to_node) != NULL) driver_post(driver, message);
+    /* The backup has published this term (PUBLISHED-TERM-3). */
     else if (message->header.kind == MESSAGE_CHECK_LEADER &&
              liveness_answer_leader_check(driver->liveness_monitor, message))
-        driver_answer_from_published_terms(driver, message); /* PUBLISHED-TERM-3 */
+        driver_answer_from_published_terms(driver, message);
     else
         peers_send(driver->peers, message);
 }
@@ -138,7 +144,9 @@ void driven_carry_out(struct driven *driven) {
             CHECK(driven->ops != NULL);
             config_store_jobs_submit(driven->ops, &effect->config_store_op);
             continue;
-        case EFFECT_PUBLISH_TERM: /* PUBLISHED-TERM-1: messages wait in buffers */
+        /* The step's messages are still buffered, so the page changes before any peer sees them
+         * (PUBLISHED-TERM-1). */
+        case EFFECT_PUBLISH_TERM:
             liveness_post(driven->driver->options.liveness_page, effect->published_term.shard,
                           published_term_word(&effect->published_term));
             continue;
@@ -150,24 +158,26 @@ void driven_carry_out(struct driven *driven) {
         }
         UNREACHABLE();
     }
-    driven->deadline_us = MIN(driven->deadline_us, effects->deadline_us); /* DRIVER-4 */
+    /* Effects only bring the deadline forward (DRIVER-4). */
+    driven->deadline_us = MIN(driven->deadline_us, effects->deadline_us);
     effects_clear(effects);
 }
 
 static void driven_step(struct driven *driven, struct event *event) {
     if (driven->machine == NULL || driven->driver->stop_reason != NULL) return;
-    driven_carry_out(driven); /* what was added outside of a step comes first */
+    driven_carry_out(driven); /* Effects that were added outside of a step come first. */
     event->now_us = driven->driver->now_us;
     event->busy_percent = loop_busy_percent(driven->driver->options.loop);
     driven->options.step(driven->machine, event, &driven->effects);
-    driven->deadline_us = UINT64_MAX; /* DRIVER-4 */
+    driven->deadline_us = UINT64_MAX; /* The step sets a new deadline (DRIVER-4). */
     driven_carry_out(driven);
 }
 
 static void driver_deliver(void *context, const struct message *message, uint64_t now_us) {
     struct driver *driver = context;
     struct driven *driven = driver_find(driver, message->header.to_node);
-    if (driven == NULL) return; /* an old address book: the sender will learn */
+    /* The sender has an outdated configuration, and will get a newer one. */
+    if (driven == NULL) return;
     driver->now_us = now_us;
     driver_learn(driver, message);
     struct event event = {.kind = EVENT_MESSAGE, .message = message};
@@ -291,9 +301,11 @@ void driven_start(struct driven *driven, void *machine) {
     struct driver *driver = driven->driver;
     CHECK(driven->machine == NULL && machine != NULL);
     driven->machine = machine;
-    driver->now_us = clock_monotonic_us(); /* no earlier than what it was opened with */
+    /* The machine must not see a time before the one with which it was opened. */
+    driver->now_us = clock_monotonic_us();
     driven_carry_out(driven);
-    for (uint32_t i = 0; i < driver->machine_count; i++) { /* DRIVER-5 */
+    /* Connect the local machines to each other (DRIVER-5). */
+    for (uint32_t i = 0; i < driver->machine_count; i++) {
         struct driven *other = &driver->machines[i];
         if (other == driven || other->machine == NULL) continue;
         driven_tell_peer(other, &(struct peer){driven->options.node, 0, PEER_OPEN});
@@ -308,7 +320,8 @@ void driver_set_guest(struct driver *driver, const struct driver_guest *guest) {
 static bool driver_deliver_local_messages(struct driver *driver) {
     struct local_message *local_message = driver->local_messages;
     bool did_something = local_message != NULL;
-    /* those that are written meanwhile are for the next round: (DRIVER-3) */
+    /* Messages that these steps send go to a new list for the next round, so that the turn can end
+     * in time (DRIVER-3). */
     driver->local_messages = NULL;
     driver->local_messages_end = &driver->local_messages;
     for (; local_message != NULL; local_message = local_message->next) {
@@ -334,7 +347,8 @@ static bool driver_report_disks(struct driver *driver) {
     return did_something;
 }
 
-static bool driver_step_deadlines(struct driver *driver) { /* DRIVER-2 */
+/* Steps each machine whose deadline is due (DRIVER-2). */
+static bool driver_step_deadlines(struct driver *driver) {
     bool did_something = false;
     for (uint32_t i = 0; i < driver->machine_count; i++) {
         struct driven *driven = &driver->machines[i];
@@ -346,8 +360,8 @@ static bool driver_step_deadlines(struct driver *driver) { /* DRIVER-2 */
     return did_something;
 }
 
-/* Messages, then fibers, then deadlines, until nothing is left or the turn's time is
- * over (DRIVER-3). */
+/* Delivers local messages, runs fibers and fires deadlines, until no work is left or the turn's
+ * time is over (DRIVER-3). */
 static void driver_run(struct driver *driver) {
     uint64_t end_us = driver->now_us + TURN_US;
     uint32_t guest_rounds = 0;
@@ -355,14 +369,16 @@ static void driver_run(struct driver *driver) {
         bool goes_on = driver_report_disks(driver);
         goes_on |= driver_deliver_local_messages(driver);
         if (driver->guest.run != NULL && driver->guest.run(driver->guest.context, driver->now_us)) {
-            if (++guest_rounds > 1) peers_flush(driver->peers); /* DRIVER-7 */
+            /* Let peers work during a long statement (DRIVER-7). */
+            if (++guest_rounds > 1) peers_flush(driver->peers);
             goes_on = true;
         }
         if (!goes_on && driver->local_messages == NULL) goes_on = driver_step_deadlines(driver);
         if (driver->stop_reason != NULL || !goes_on) return;
         driver->now_us = clock_monotonic_us();
     }
-    driver_step_deadlines(driver); /* a long statement leaves no turn without work */
+    /* A long statement uses up every turn, and must not starve the deadlines. */
+    driver_step_deadlines(driver);
 }
 
 static uint64_t driver_wake_at_us(struct driver *driver) {
@@ -377,7 +393,7 @@ static uint64_t driver_wake_at_us(struct driver *driver) {
     return wake_at_us;
 }
 
-/* DRIVER-1 */
+/* Frees the memory of this turn's effects, unless undelivered messages still use it (DRIVER-1). */
 static void driver_forget_turn(struct driver *driver) {
     arena_reset(&driver->last_arena);
     if (driver->local_messages == NULL) {

@@ -1,8 +1,9 @@
-/* server/driver/driver.h: one thread that runs machines with real sockets, disks and clocks.
+/* server/driver/driver.h: runs deterministic state machines on real sockets, disks and clocks.
  *
- * Machines of one driver reach each other by pointer, in the same turn; others by peers. A turn:
- * wait, take what came (each event is one step), deliver messages and run fibers until nothing is
- * left, then step deadlines that are due, then one flush of every peer.
+ * A driver runs all state machines of a process in one thread. A turn is one iteration of its event
+ * loop. It waits for events and passes each to its machine as one step. It then delivers local
+ * messages and runs fibers until no work is left, fires the deadlines that are due, and sends once
+ * to each peer. Machines of the same driver exchange messages by pointer, normally within one turn.
  */
 #ifndef SERVER_DRIVER_DRIVER_H
 #define SERVER_DRIVER_DRIVER_H
@@ -14,21 +15,23 @@
 struct json_builder;
 
 struct driver;
+/* The driver's record of one state machine, with its pending effects and its deadline. */
 struct driven;
 
 struct driver_options {
     struct loop *loop;
     struct chunk_source *source;
-    uint16_t node; /* of the process, as peers know it */
+    uint16_t node; /* The node number by which peers know this process. */
     uint8_t role;
     struct slice secret;
-    struct liveness_page *liveness_page; /* of this process; may be NULL */
-    /* Proofs of death of storage nodes on this host are wanted: meta is here. */
+    struct liveness_page *liveness_page; /* This process's liveness page, or NULL. */
+    /* Report the deaths of this host's storage daemons to the machines. The controller's process
+     * sets this. */
     bool watches_liveness;
 };
 
 struct driver *driver_open(const struct driver_options *options);
-/* Machines are closed by who opened them, afterwards. */
+/* Frees the driver. The caller closes the state machines afterwards. */
 void driver_close(struct driver *driver);
 struct peers *driver_peers(struct driver *driver);
 
@@ -36,40 +39,44 @@ struct machine_options {
     uint16_t node;
     void (*step)(void *machine, const struct event *event, struct effects *out);
     void (*describe)(const void *machine, struct json_builder *json);
-    const char *name;           /* member of the state's JSON: "store", "cluster", "meta" */
-    const char *disk_directory; /* NULL: it has no disk; exists */
-    const char *store_path;     /* NULL: it has no configuration store */
+    const char *name; /* The machine's key in the status JSON: "store", "cluster" or "meta". */
+    /* An existing directory for the machine's files, or NULL if it has none. */
+    const char *disk_directory;
+    /* The path of the machine's configuration store, or NULL if it has none. */
+    const char *store_path;
 };
-/* A place for a machine. Open the machine with the effects of driven_effects, then start it.
- * Statuses of config_store_jobs_open. */
+/* Registers a state machine. The caller then opens the machine with the effects from
+ * driven_effects, and calls driven_start. Returns the status of config_store_jobs_open. */
 MUST_USE enum status driver_add(struct driver *driver, const struct machine_options *options,
                                 struct driven **driven_out);
 struct effects *driven_effects(struct driven *driven);
 void driven_start(struct driven *driven, void *machine);
-/* Carries out what was added to its effects outside of a step (cluster_bind). */
+/* Executes the effects that were added outside of a step, as fibers do after cluster_bind. */
 void driven_carry_out(struct driven *driven);
 
-/* Work besides machines: fibers, clients. Called in each turn with the time. */
+/* Callbacks for work other than state machines, which the driver does in each turn. The SQL
+ * daemon's clients and fibers (server/front/front.h) are such a guest. */
 struct driver_guest {
     void *context;
-    /* True when it did something: the turn goes around again. */
+    /* Does the work that is ready. Returns true if there was any, and the driver then calls it
+     * again. */
     bool (*run)(void *context, uint64_t now_us);
-    /* At the end of the turn. */
+    /* Called at the end of each turn, to send buffered output. */
     void (*flush)(void *context);
-    /* When it wants to run; UINT64_MAX: only after an event. */
+    /* Returns when `run` has to be called next, or UINT64_MAX if only an event can create work. */
     uint64_t (*deadline_us)(void *context);
     void (*describe)(void *context, struct json_builder *json);
 };
 void driver_set_guest(struct driver *driver, const struct driver_guest *guest);
 
-/* Waits at most until `until_us`, then one turn. */
+/* Runs one turn of the event loop. It waits for events until `until_us` at the latest. */
 void driver_turn(struct driver *driver, uint64_t until_us);
-/* NULL, or why this process must end (EFFECT_STOP). */
+/* Returns the reason why a state machine wants the process to exit (EFFECT_STOP), or NULL. */
 const char *driver_stop_reason(const struct driver *driver);
-/* The newest configuration that came for a machine here; NULL before the first. Borrowed until the
- * next turn. */
+/* Returns the newest cluster configuration that the driver has seen, or NULL if there is none yet.
+ * It is valid until the next turn. */
 const struct cluster_configuration *driver_configuration(const struct driver *driver);
-/* The state of all machines and the guest, as JSON object members. */
+/* Adds the status of all state machines and of the guest to a JSON object. */
 void driver_describe(struct driver *driver, struct json_builder *json);
 
 #endif

@@ -1,10 +1,11 @@
-/* liveness_monitor.c: which life pages (io/liveness.h) does a process look at?
+/* liveness_monitor.c: finds and maps the liveness pages (io/liveness.h) of local storage daemons.
  *
- * A storage node that listens on a unix socket is of this host, and has its page beside the socket.
- * Each life that a configuration names is looked for once. The page may be that of a later life
- * by then: its end is later still, and its pledges name another incarnation.
+ * A storage daemon that listens on a Unix socket is on this host, and its page is next to that
+ * socket. The monitor opens the page once for each incarnation in a configuration. By then the page
+ * may belong to a later incarnation. That is harmless, because the later one's death implies the
+ * earlier one's, and its published terms carry a different incarnation number.
  *
- * A pledge is the notice that has its shard's number.
+ * The published term of a shard is the word of the page whose index is the shard's number.
  */
 #include "server/driver/liveness_monitor.h"
 
@@ -16,10 +17,10 @@ enum { PATH_BYTES_MAX = SOCKET_ADDRESS_BYTES_MAX + sizeof LIVENESS_SUFFIX };
 
 struct liveness_monitor {
     struct liveness_monitor_options options;
-    struct liveness_watcher *watcher; /* NULL: nobody asked for it */
+    struct liveness_watcher *watcher; /* NULL if the options have no on_dead callback. */
     struct known_page {
         uint32_t incarnation;
-        const struct liveness_page *page; /* NULL: none was found */
+        const struct liveness_page *page; /* NULL if the page is not mapped. */
     } by_node[NODE_SQL_FIRST];
 };
 
@@ -45,7 +46,8 @@ void liveness_monitor_close(struct liveness_monitor *liveness_monitor) {
     free(liveness_monitor);
 }
 
-/* False: it is not of this host. */
+/* Computes the path of a node's liveness page. Returns false if the address is not a Unix socket,
+ * so that the node may be on another host. */
 static bool page_path(struct slice address, char path_out[PATH_BYTES_MAX]) {
     const struct slice prefix = SLICE_LITERAL("unix:");
     if (address.size <= prefix.size || address.size >= SOCKET_ADDRESS_BYTES_MAX) return false;

@@ -1,5 +1,9 @@
-/* server/driver/liveness_monitor.h: what a process learns of its host's storage nodes without a
- * message: that one is dead, and what one that lives has pledged (wire/published_term.h). */
+/* server/driver/liveness_monitor.h: observes the storage daemons of this host through shared
+ * memory.
+ *
+ * Without any message, a process can learn that such a daemon has died, and which term a live one
+ * has published for a shard (wire/published_term.h).
+ */
 #ifndef SERVER_DRIVER_LIVENESS_MONITOR_H
 #define SERVER_DRIVER_LIVENESS_MONITOR_H
 
@@ -7,25 +11,28 @@
 #include "wire/configuration.h"
 #include "wire/published_term.h"
 
-/* The life page of a node is at its socket's path with this behind it. */
+/* The path of a node's liveness page is that of its Unix socket plus this suffix. */
 #define LIVENESS_SUFFIX ".alive"
 
 struct liveness_monitor;
 
 struct liveness_monitor_options {
     struct loop *loop;
-    uint8_t role; /* of this process: only SQL daemons ask for witnesses */
+    uint8_t role; /* This process's role. Only SQL daemons read published terms. */
     void *context;
-    /* Called in the loop, once for each life that ends. NULL: nobody wants proofs of death. */
+    /* Called on the loop's thread, once for each incarnation that dies. If it is NULL, deaths are
+     * not watched. */
     void (*on_dead)(void *context, uint16_t node, uint32_t incarnation);
 };
 
 struct liveness_monitor *liveness_monitor_open(const struct liveness_monitor_options *options);
 void liveness_monitor_close(struct liveness_monitor *liveness_monitor);
-/* Of each newer configuration. */
+/* Starts to observe the local storage daemons of a new configuration. Call it for each
+ * configuration. */
 void liveness_monitor_learn(struct liveness_monitor *liveness_monitor,
                             const struct cluster_configuration *configuration);
-/* Whether the receiver of this VOUCH lives, and has pledged what it asks for. */
+/* Returns whether the receiver of this CHECK_LEADER message is alive and has published the term in
+ * question. The message then does not have to be sent. */
 bool liveness_answer_leader_check(const struct liveness_monitor *liveness_monitor,
                                   const struct message *check_leader);
 

@@ -10,7 +10,8 @@ static enum peer_auth_side peer_auth_peer_side(const struct peer_auth *handshake
     return handshake->side == PEER_AUTH_CONNECTOR ? PEER_AUTH_ACCEPTOR : PEER_AUTH_CONNECTOR;
 }
 
-/* All fields have fixed sizes, so different fields never give the same bytes. */
+/* Computes the HMAC for a HELLO message. All fields have fixed sizes, so different values never
+ * produce the same input. */
 static void peer_auth_prove(const struct peer_auth *handshake, enum peer_auth_side sender,
                             const struct message *message, uint8_t proof_out[DIGEST_SHA256_BYTES]) {
     uint8_t memory[128];

@@ -8,14 +8,14 @@
  *   verifies, or closes
  *
  * A proof is an HMAC-SHA-256 under the secret, as in the three-pass protocol of ISO/IEC 9798-4. The
- * secret itself never travels.
+ * secret itself is never sent.
  *
  *   (PEER-AUTH-1) A proof covers both nonces, so it cannot be replayed on another connection.
  *   (PEER-AUTH-2) A proof covers the sender's side, so it cannot be reflected to its sender.
  *   (PEER-AUTH-3) A proof covers the sender's identity and the receiver's node number. So a process
  *       that listens in the place of one node cannot pass the proof on to another node.
- *   (PEER-AUTH-4) The acceptor sends its proof only after it has verified the connector's. So a
- *       stranger who connects gets nothing to test guesses of the secret against.
+ *   (PEER-AUTH-4) The acceptor sends its proof only after it has verified the connector's. So an
+ *       attacker that connects gets nothing against which to test guesses of the secret.
  *
  * Later messages are neither encrypted nor authenticated. See SECURITY.md.
  */
@@ -31,7 +31,7 @@
 
 enum peer_auth_side { PEER_AUTH_CONNECTOR, PEER_AUTH_ACCEPTOR };
 
-/* The messages that a handshake returns borrow from it. */
+/* The state of one handshake. The messages that its functions return point into it. */
 struct peer_auth {
     enum peer_auth_side side;
     uint16_t node;                            /* The node number of this process. */
@@ -40,14 +40,15 @@ struct peer_auth {
     uint8_t proof[DIGEST_SHA256_BYTES];
 };
 
-/* Draws a fresh nonce. Each connection needs a handshake of its own. */
+/* Starts a handshake with a fresh random nonce. Each connection needs its own handshake. */
 void peer_auth_open(struct peer_auth *handshake, enum peer_auth_side side, uint16_t node,
                     struct slice secret);
 struct message peer_auth_challenge(const struct peer_auth *handshake);
-/* Returns false if the message is not a valid CHALLENGE. */
+/* Records the peer's nonce. Returns false if the message is not a valid CHALLENGE. */
 bool peer_auth_take_challenge(struct peer_auth *handshake, const struct message *message);
 
-/* The two functions below need the peer's challenge. */
+/* Returns this side's HELLO with its proof. Like peer_auth_verify, it may be called only after
+ * peer_auth_take_challenge. */
 struct message peer_auth_hello(struct peer_auth *handshake, uint8_t role, uint32_t incarnation,
                                uint16_t to_node);
 /* Returns true if the message is a HELLO for this node whose sender knows the secret. */

@@ -1,7 +1,6 @@
-/* peers.c: how does a message reach another process?
+/* peers.c: connects, authenticates, frames and buffers the messages between daemons.
  *
- * A link is one connection. A neighbour is a node that we know; it has a link while it is
- * connected.
+ * A link is one connection. A neighbour is a known node, which has a link while it is connected.
  *
  *   connects:  CONNECTING --writable--> CHALLENGING --CHALLENGE--> GREETING --HELLO--> OPEN
  *   accepts:                            CHALLENGING --CHALLENGE--> GREETING --HELLO--> OPEN
@@ -10,16 +9,21 @@
  *   (PEERS-1) Until it is OPEN, a link accepts only the two short messages of the handshake, and it
  *       is closed after GREETING_US. At most PEERS_STRANGERS_MAX accepted links are not OPEN. One
  *       more closes the oldest, so that idle connections cannot keep a real peer out.
- *   (PEERS-2) A second connection of a node replaces the first: machines see CLOSED, then OPEN.
- *   (PEERS-3) Machines are told of a link once it is OPEN and exactly once when it closes after
- *       that.
- *   (PEERS-4) Unsent bytes are bounded by UNSENT_BYTES_MAX: a peer that does not read is closed.
- *   (PEERS-5) The incarnation of a link is the newest that its frames named, that of this process
- *       the newest that it sent: a node has none before meta gave it one.
- *   (PEERS-6) On one host, links that a storage node accepts go through shared memory from its
- *       HELLO on (io/channel.h): all rows take these. The others have little to say.
- *   (PEERS-7) A link's frames get SLICE_US of a turn. The rest is its backlog, and nothing more is
- *       received meanwhile: so answers leave, and other links are heard, behind a hundred scans.
+ *   (PEERS-2) A second connection from a node replaces the first. The state machines see
+ *       PEER_CLOSED and then PEER_OPEN.
+ *   (PEERS-3) The state machines hear of a link when it becomes OPEN, and exactly once when it
+ *       closes after that.
+ *   (PEERS-4) A link is closed when it has more than UNSENT_BYTES_MAX unsent bytes, so a peer that
+ *       does not read cannot exhaust the memory.
+ *   (PEERS-5) A node has no incarnation until the controller assigns one, which may be after the
+ *       handshake. So a link takes the peer's incarnation from the last message that it received,
+ *       and this process takes its own from the last message that it sent.
+ *   (PEERS-6) A link that a storage daemon accepts on a Unix socket switches to shared memory after
+ *       the handshake (io/channel.h). These links carry all rows. The others have little traffic
+ *       and stay sockets.
+ *   (PEERS-7) Each link's messages get SLICE_US of a turn. The rest stays in its backlog, and the
+ *       link receives nothing more until that is processed. So a burst of scans on one link does
+ *       not hold up the replies or the other links.
  */
 #include "server/driver/peers.h"
 
@@ -50,7 +54,7 @@ static const struct machine_state link_states[] = {
     [CLOSED] = {"closed", 0},
 };
 
-/* Bytes [start, end) of malloc'ed memory. */
+/* A buffer from malloc whose valid bytes are [start, end). */
 struct stream_bytes {
     uint8_t *data;
     size_t start, end, capacity;
@@ -59,38 +63,39 @@ struct stream_bytes {
 struct link {
     struct machine machine;
     struct peers *peers;
-    struct neighbour *peer; /* NULL: accepted and not greeted yet, or a tool */
+    struct neighbour *peer; /* NULL for a tool, and for an accepted link before its HELLO. */
     struct channel channel;
     struct list_link all, dirty, backlog, stranger;
     struct peer_auth handshake;
     struct stream_bytes in, out;
     uint64_t greet_until_us;
-    uint32_t incarnation; /* PEERS-5 */
+    uint32_t incarnation; /* The peer's latest incarnation (PEERS-5). */
     uint8_t role;
 };
 
 struct neighbour {
-    struct list_link known; /* in peers.neighbours */
+    struct list_link known; /* The link in peers.neighbours. */
     uint16_t node;
     uint32_t listed_incarnation;
-    bool is_local; /* a machine of this process */
+    bool is_local; /* The node is a state machine of this process. */
     bool is_connected_by_us;
     char address[SOCKET_ADDRESS_BYTES_MAX];
     struct link *link;
     uint64_t retry_at_us, retry_us;
-    uint64_t rejection_count; /* Handshakes in a row that the neighbour has broken off. */
+    /* The number of consecutive handshakes that the neighbour has broken off. */
+    uint64_t rejection_count;
 };
 
 struct peers {
     struct peers_options options;
-    uint32_t incarnation; /* of this process, for HELLO (PEERS-5) */
+    uint32_t incarnation; /* This process's incarnation, which is sent in HELLO (PEERS-5). */
     struct list listeners, links, dirty, backlogs;
     struct list strangers; /* The accepted links that are not OPEN, oldest first (PEERS-1). */
     uint32_t stranger_count;
-    struct list neighbours; /* all that by_node has: few, of numbers far apart */
+    struct list neighbours; /* The entries of by_node as a list, because that array is sparse. */
     struct neighbour *by_node[NODE_NUMBERS_MAX];
     uint8_t *secret;
-    uint64_t deadline_us; /* no greeting ends and no retry is due before */
+    uint64_t deadline_us; /* No handshake times out and no reconnect is due before this time. */
 };
 
 struct listener {
@@ -118,7 +123,7 @@ static struct slice bytes_held(const struct stream_bytes *bytes) {
     return slice_of(bytes_after(bytes->data, bytes->start), bytes->end - bytes->start);
 }
 
-/* A large buffer that is empty goes back. */
+/* Frees the buffer's memory if it is large and empty. */
 static void bytes_shrink(struct stream_bytes *bytes) {
     if (bytes->start != bytes->end || bytes->capacity <= KEPT_BYTES_MAX) return;
     free(bytes->data);
@@ -150,7 +155,8 @@ static void link_greet(struct link *link, uint16_t to_node) {
     link_encode(link, &hello);
 }
 
-/* PEERS-6 */
+/* Answers the connector's HELLO. A storage daemon sends shared-memory rings along with the answer
+ * if it can (PEERS-6). */
 static void link_greet_back(struct link *link, uint16_t to_node) {
     bool has_rows = link->peers->options.role == ROLE_STORAGE && link->role != ROLE_TOOL;
     link_greet(link, to_node);
@@ -196,7 +202,8 @@ static void link_leave_strangers(struct link *link) {
     link->peers->stranger_count--;
 }
 
-/* Tells the machines last: their effects may send to other links. */
+/* Closes and frees a link. The state machines are notified last, because their effects may send on
+ * other links. */
 static void link_close(struct link *link) {
     struct peers *peers = link->peers;
     struct neighbour *peer = link->peer;
@@ -214,7 +221,7 @@ static void link_close(struct link *link) {
     if (peer->is_connected_by_us) peer_retry_later(peers, peer);
     if (was_open)
         peers->options.changed(peers->options.context, peer->node, incarnation,
-                               PEER_CLOSED); /* PEERS-3 */
+                               PEER_CLOSED); /* Only a link that was OPEN is reported (PEERS-3). */
 }
 
 static struct neighbour *peer_of(struct peers *peers, uint16_t node) {
@@ -228,18 +235,19 @@ static struct neighbour *peer_of(struct peers *peers, uint16_t node) {
     return peer;
 }
 
-/* Returns false if the link must be closed. */
+/* Handles the peer's CHALLENGE. Returns false if the link must be closed. */
 static bool link_accept_challenge(struct link *link, const struct message *message) {
     if (!peer_auth_take_challenge(&link->handshake, message)) return false;
     machine_move(&link->machine, GREETING);
     if (link->handshake.side == PEER_AUTH_CONNECTOR)
         link_greet(link, link->peer->node);
     else
-        link_challenge(link); /* PEER-AUTH-4 */
+        link_challenge(link); /* The acceptor sends no proof yet (PEER-AUTH-4). */
     return true;
 }
 
-/* False: the link is not what it says, close it. */
+/* Verifies the peer's HELLO and opens the link. Returns false if the proof or the node number is
+ * wrong, and the link must be closed. */
 static bool link_accept_hello(struct link *link, const struct message *message) {
     struct peers *peers = link->peers;
     const struct hello *hello = &message->hello;
@@ -253,7 +261,8 @@ static bool link_accept_hello(struct link *link, const struct message *message) 
     bool is_accepted = link->peer == NULL;
     if (is_accepted && hello->role != ROLE_TOOL) {
         struct neighbour *peer = peer_of(peers, hello->node);
-        if (peer->link != NULL) link_close(peer->link); /* PEERS-2 */
+        /* The new connection replaces the old one (PEERS-2). */
+        if (peer->link != NULL) link_close(peer->link);
         peer->link = link;
         link->peer = peer;
     }
@@ -263,8 +272,7 @@ static bool link_accept_hello(struct link *link, const struct message *message) 
     if (link->peer == NULL) return true;
     link->peer->retry_us = RETRY_US_MIN;
     link->peer->rejection_count = 0;
-    peers->options.changed(peers->options.context, hello->node, hello->incarnation,
-                           PEER_OPEN); /* PEERS-3 */
+    peers->options.changed(peers->options.context, hello->node, hello->incarnation, PEER_OPEN);
     return true;
 }
 
@@ -285,7 +293,7 @@ static void link_answer_tool(struct link *link, const struct message *request) {
     arena_close(&arena);
 }
 
-/* One whole frame; false closes the link. */
+/* Decodes and handles one complete frame. Returns false if the link must be closed. */
 static bool link_take_frame(struct link *link, struct slice frame, uint64_t now_us) {
     struct message message;
     if (message_decode(frame, &message) != STATUS_OK) return false;
@@ -295,7 +303,8 @@ static bool link_take_frame(struct link *link, struct slice frame, uint64_t now_
         link_answer_tool(link, &message);
         return true;
     }
-    /* A tool only asks, PEER never travels, and nobody greets twice. */
+    /* A tool may only request the status. PEER messages are local to a process, and the handshake
+     * happens only once. */
     if (link->peer == NULL || message.header.kind == MESSAGE_PEER ||
         message.header.kind == MESSAGE_CHALLENGE || message.header.kind == MESSAGE_HELLO)
         return false;
@@ -304,20 +313,21 @@ static bool link_take_frame(struct link *link, struct slice frame, uint64_t now_
     return true;
 }
 
-/* The whole frames that are there, as long as its slice lasts; false closes the link. */
+/* Handles the complete frames in the link's buffer, for at most SLICE_US. Returns false if the link
+ * must be closed. */
 static bool link_take_frames(struct link *link) {
     for (uint64_t end_us = UINT64_MAX;;) {
         size_t size;
         struct slice held = bytes_held(&link->in);
         if (message_frame(held, &size) != STATUS_OK) return false;
-        /* PEERS-1 */
+        /* An unauthenticated peer must not make this process allocate a large buffer (PEERS-1). */
         if (link->machine.state != OPEN && size > PEER_AUTH_FRAME_BYTES_MAX) return false;
         if (size == 0 || size > held.size) {
             if (size > held.size) bytes_room(&link->in, size - held.size);
             return true;
         }
         uint64_t now_us = clock_monotonic_us();
-        if (now_us >= end_us) { /* PEERS-7 */
+        if (now_us >= end_us) { /* Leave the rest for the next turn (PEERS-7). */
             list_push_last(&link->peers->backlogs, &link->backlog);
             return true;
         }
@@ -334,8 +344,9 @@ static void link_work(struct link *link) {
         link_close(link);
 }
 
-/* A single rejection is not logged, because a daemon that ends looks the same. The accepting side
- * logs nothing, because a stranger could fill its log. */
+/* Logs an error after a neighbour has broken off several handshakes in a row. A single failure is
+ * not logged, because a daemon that exits looks the same. The accepting side logs nothing, because
+ * an attacker could fill its log. */
 static void link_count_rejection(const struct link *link) {
     struct neighbour *peer = link->peer;
     if (link->machine.state == OPEN || peer == NULL) return;
@@ -348,7 +359,7 @@ static void link_count_rejection(const struct link *link) {
 }
 
 static void link_on_readable(struct link *link) {
-    if (list_holds(&link->backlog)) return; /* PEERS-7 */
+    if (list_holds(&link->backlog)) return; /* The backlog is processed first (PEERS-7). */
     size_t got = 0;
     bool is_brief = link->machine.state != OPEN && !channel_has_rings(&link->channel);
     uint8_t *room = bytes_room(&link->in, is_brief ? PEER_AUTH_FRAME_BYTES_MAX : RECEIVE_BYTES);
@@ -369,7 +380,7 @@ static void link_flush(struct link *link) {
     struct slice unsent = bytes_held(&link->out);
     if (link->machine.state == CONNECTING || unsent.size == 0) return;
     if (channel_send(&link->channel, unsent, &sent) == STATUS_END ||
-        unsent.size - sent > UNSENT_BYTES_MAX) { /* PEERS-4 */
+        unsent.size - sent > UNSENT_BYTES_MAX) { /* The peer has gone or does not read (PEERS-4). */
         link_close(link);
         return;
     }
@@ -415,7 +426,8 @@ static void listener_on_ready(struct loop_watch *watch, enum loop_interest what)
     int fd;
     if (socket_accept(watch->fd, &fd, &from) != STATUS_OK) return;
     struct peers *peers = listener->peers;
-    if (peers->stranger_count == PEERS_STRANGERS_MAX) /* PEERS-1 */
+    /* Close the oldest unauthenticated link (PEERS-1). */
+    if (peers->stranger_count == PEERS_STRANGERS_MAX)
         link_close(CONTAINER_OF(list_first(&peers->strangers), struct link, stranger));
     list_push_last(&peers->strangers, &link_open(peers, fd, CHALLENGING)->stranger);
     peers->stranger_count++;
@@ -438,7 +450,7 @@ struct peers *peers_open(const struct peers_options *options) {
     return peers;
 }
 
-/* Nobody is told: the machines are gone. */
+/* The state machines are not notified, because they are being closed too. */
 void peers_close(struct peers *peers) {
     LIST_EACH(link, &peers->listeners) {
         struct listener *listener = CONTAINER_OF(link, struct listener, link);
@@ -490,7 +502,7 @@ void peers_learn(struct peers *peers, const struct cluster_configuration *config
         bool is_restarted = peer->listed_incarnation != node->incarnation;
         peer->listed_incarnation = node->incarnation;
         if (!is_restarted || peer->link != NULL || !peer->is_connected_by_us) continue;
-        peer->retry_us = RETRY_US_MIN; /* it is there again: no need to be patient */
+        peer->retry_us = RETRY_US_MIN; /* The node has restarted, so reset the backoff. */
         peer_connect(peers, peer);
     }
 }
@@ -498,8 +510,9 @@ void peers_learn(struct peers *peers, const struct cluster_configuration *config
 void peers_send(struct peers *peers, const struct message *message) {
     const struct message_header *header = &message->header;
     uint16_t node = header->to_node;
+    /* Learn this process's own incarnation (PEERS-5). */
     if (header->from_node == peers->options.node && header->from_incarnation != 0)
-        peers->incarnation = header->from_incarnation; /* PEERS-5 */
+        peers->incarnation = header->from_incarnation;
     if (node >= NODE_NUMBERS_MAX || peers->by_node[node] == NULL) return;
     struct link *link = peers->by_node[node]->link;
     if (link == NULL || link->machine.state != OPEN) return;
@@ -546,7 +559,7 @@ void peers_on_deadline(struct peers *peers, uint64_t now_us) {
     LIST_EACH(place, &peers->links) {
         struct link *link = CONTAINER_OF(place, struct link, all);
         if (link->machine.state != OPEN && link->greet_until_us <= now_us)
-            link_close(link); /* PEERS-1 */
+            link_close(link); /* The handshake has timed out (PEERS-1). */
     }
     LIST_EACH(place, &peers->neighbours) {
         struct neighbour *peer = CONTAINER_OF(place, struct neighbour, known);

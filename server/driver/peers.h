@@ -1,6 +1,6 @@
-/* server/driver/peers.h: connections between the nodes of a cluster: frames in, frames out.
+/* server/driver/peers.h: the connections between the daemons of a cluster.
  *
- * Of two nodes the one with the larger number connects. Both prove that they know the cluster's
+ * Of two nodes, the one with the larger number connects. Both prove that they know the cluster's
  * secret (peer_auth.h) before any other message is accepted.
  */
 #ifndef SERVER_DRIVER_PEERS_H
@@ -20,39 +20,43 @@ struct peers;
 struct peers_options {
     struct loop *loop;
     struct chunk_source *source;
-    uint16_t node; /* of this process */
+    uint16_t node; /* This process's node number. */
     uint8_t role;  /* enum node_role */
     struct slice secret;
     void *context;
-    /* A message came; it is valid during the call. */
+    /* Called for each received message, which is valid only during the call. */
     void (*deliver)(void *context, const struct message *message, uint64_t now_us);
-    /* A connection to a node opened or closed. */
+    /* Called when the connection to a node has opened or closed. */
     void (*changed)(void *context, uint16_t node, uint32_t incarnation, enum peer_state state);
-    /* A tool asks for the state of this process: JSON object members. */
+    /* Called for a status request. It adds the status of this process to the JSON object. */
     void (*describe)(void *context, struct json_builder *json);
 };
 
 struct peers *peers_open(const struct peers_options *options);
 void peers_close(struct peers *peers);
-/* Accepts connections on a listening socket, which is theirs from now on. */
+/* Accepts connections on a listening socket, and takes ownership of the descriptor. */
 void peers_accept_on(struct peers *peers, int listening_fd);
-/* Keeps connected to this node at this address from now on. */
+/* Connects to the node at this address, and reconnects whenever the connection closes. */
 void peers_add(struct peers *peers, uint16_t node, struct slice address);
-/* A machine of this process has this number: nobody connects to it, and nobody else may have it. */
+/* Declares that a state machine of this process has this node number. No connection is made to that
+ * node, and a peer that claims its number is refused. */
 void peers_add_local(struct peers *peers, uint16_t node);
-/* The same for every node of the configuration that this one connects to. */
+/* Calls peers_add for every node of the configuration to which this process has to connect. */
 void peers_learn(struct peers *peers, const struct cluster_configuration *configuration);
-/* Encodes it for header.to_node; without a connection it is lost, as on any network. */
+/* Encodes the message into the buffer for header.to_node. The message is dropped if there is no
+ * open connection, because the protocols tolerate lost messages. */
 void peers_send(struct peers *peers, const struct message *message);
-/* One send for each connection that has something to send. */
+/* Sends the buffered messages, with one send for each connection. */
 void peers_flush(struct peers *peers);
-/* Delivers some of what has come and had no room in its turn. */
+/* Delivers received messages that earlier turns had no time for, up to a time limit for each
+ * connection. */
 void peers_work_off(struct peers *peers);
-/* One of these two has something to do. */
+/* Returns whether peers_flush or peers_work_off has anything to do. */
 bool peers_has_work(const struct peers *peers);
-/* When peers_on_deadline wants to be called; UINT64_MAX: not. */
+/* Returns when peers_on_deadline has to be called, or UINT64_MAX for never. */
 uint64_t peers_deadline_us(const struct peers *peers);
 void peers_on_deadline(struct peers *peers, uint64_t now_us);
+/* The number of open connections to nodes, and how many of them use shared memory. */
 struct peers_count {
     uint32_t all, by_rings;
 };

@@ -49,7 +49,8 @@ static bool entry_exists(const char *directory, const char *name) {
     return file_exists(path);
 }
 
-/* The shape is fixed by scandir(3). */
+/* Returns whether a directory entry is a redo log file of an older version. The shape is fixed by
+ * scandir(3). */
 static int is_old_log(const struct dirent *entry) {
     if (strncmp(entry->d_name, OLD_PREFIX, strlen(OLD_PREFIX)) != 0) return false;
     const char *number = entry->d_name + strlen(OLD_PREFIX);
@@ -76,7 +77,8 @@ static void move_log(const char *directory, const char *name) {
     if (rename(from, to) != 0) die_errno("cannot rename %s to %s", from, to);
 }
 
-/* Checks all names first, so that a refused directory stays as it was. */
+/* Exits if moving any old log file would overwrite a file. All names are checked before the first
+ * move, so that a refused directory stays as it was. */
 static void check_no_log_is_moved(const char *directory, struct dirent **logs, int log_count) {
     for (int i = 0; i < log_count; i++) {
         char moved[DISK_NAME_BYTES_MAX];
@@ -90,7 +92,8 @@ static void create_redo(const char *directory, struct dirent **logs, int log_cou
     path_of(directory, STAGING, staging);
     path_of(directory, GUARD, guard);
     path_of(directory, REDO_DIRECTORY, redo);
-    if (log_count == 0 && file_exists(guard) && !file_exists(staging)) { /* REDO-DIRECTORY-3 */
+    /* The log was deleted (REDO-DIRECTORY-3). */
+    if (log_count == 0 && file_exists(guard) && !file_exists(staging)) {
         die("the redo log %s is missing. Put it back. If it is lost and another replica has the "
             "data, empty %s, and this node copies the data from that replica.",
             redo, directory);
