@@ -1,9 +1,10 @@
-/* admission.c: the queues of connections that have not logged in yet. See admission.h. */
+/* admission.c: the per-host queues of connections that have not logged in yet. admission.h
+ * describes the policy. */
 #include "base/hash.h"
 #include "server/front/connection.h"
 #include "server/front/shared_listener.h"
 
-/* This many logins can be under way even when all connections are taken. */
+/* This many logins can be in progress even when max_connections is reached. */
 #define LOGINS_MIN 256
 /* This fraction of the descriptors is left for files and for the other daemons. */
 #define SPARE_DIVISOR 16
@@ -75,7 +76,7 @@ void admission_on_end(struct connection *connection) {
 
 uint64_t admission_on_login(struct connection *connection) {
     struct front *front = connection->front;
-    admission_on_end(connection); /* after COM_CHANGE_USER it has been counted before */
+    admission_on_end(connection); /* With COM_CHANGE_USER, the connection is already counted. */
     connection->is_logged_in = true;
     set_logged_in_count(front, front->admission.logged_in_count + 1);
     if (front->shared_listener == NULL) return front->admission.logged_in_count;

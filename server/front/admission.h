@@ -1,13 +1,13 @@
-/* server/front/admission.h: the connections that have not logged in yet.
+/* server/front/admission.h: admission control for connections that have not logged in yet.
  *
  * The server cannot tell an administrator from any other client before the login, so it accepts
  * every connection and applies max_connections afterwards (session_admit). Connections that never
  * finish their login do not count towards that limit. When sockets run short, one of them is closed
  * for each new client.
  *
- * The one that is closed is the oldest of the host with the most, so a host that floods the server
- * displaces only its own connections. Hosts are told apart by a seeded hash, as in stochastic
- * fairness queueing (McKenney, INFOCOM 1990). The Unix socket has a queue of its own.
+ * The victim is the oldest pending login of the host that has the most. A host that floods the
+ * server therefore displaces only its own connections. Hosts are told apart by a seeded hash, as in
+ * McKenney, "Stochastic Fairness Queueing", INFOCOM 1990. The Unix socket has a queue of its own.
  */
 #ifndef SERVER_FRONT_ADMISSION_H
 #define SERVER_FRONT_ADMISSION_H
@@ -20,9 +20,10 @@ struct connection;
 struct front;
 
 struct admission_queue {
-    struct list connections; /* oldest first */
+    struct list connections; /* The connections that have not logged in, oldest first. */
     uint32_t count;
-    /* Password checks that wait for their turn, and those that the worker has (CREDENTIAL-5). */
+    /* The password checks that wait for the worker thread, and the number already submitted to it
+     * (CREDENTIAL-5). */
     struct list jobs;
     uint32_t submitted_count;
 };
@@ -30,8 +31,8 @@ struct admission_queue {
 struct admission {
     struct admission_queue queues[ADMISSION_QUEUE_COUNT];
     uint64_t seed;
-    uint64_t socket_count_max; /* that the process's limit of descriptors leaves for clients */
-    uint32_t waiting_count;    /* of all queues */
+    uint64_t socket_count_max; /* The number of file descriptors that clients may use. */
+    uint32_t waiting_count;    /* The number of connections in all queues. */
     uint32_t logged_in_count;
 };
 
@@ -41,12 +42,12 @@ uint64_t admission_connections_max(const struct admission *admission);
 
 /* Returns the queue of the connection's host. */
 struct admission_queue *admission_queue_of(struct connection *connection);
-/* The connection is new. This may close another one that has not logged in. */
+/* Adds a new connection to its queue. This may close another connection that has not logged in. */
 void admission_on_connect(struct connection *connection);
-/* The client has proved its password. Returns how many clients are logged in now, at all daemons
- * that share the listener. */
+/* Counts a client that has authenticated. Returns how many clients are logged in now, at all
+ * daemons that share the listener. */
 uint64_t admission_on_login(struct connection *connection);
-/* The connection no longer counts. It may be called more than once. */
+/* Removes a connection from the counts. Repeated calls are harmless. */
 void admission_on_end(struct connection *connection);
 
 #endif

@@ -1,7 +1,8 @@
-/* command.c: one command of a client, on its fiber: from the packet to calls of sql/ and back.
+/* command.c: dispatches a client's MySQL commands to its session, on the connection's fiber.
  *
- * A prepared statement has a record here besides its session's: what the client bound (types are
- * sent once) and long data that came in pieces. It dies with the statement.
+ * A prepared statement has a record here in addition to the one in its session. The record holds
+ * protocol state: the parameter types, which a client sends only once, and the values that arrive
+ * in pieces with COM_STMT_SEND_LONG_DATA (long data).
  */
 #include <stdio.h>
 
@@ -9,20 +10,22 @@
 #include "server/front/connection.h"
 
 struct long_data {
-    uint8_t *bytes; /* a chunk of the connection's meter */
+    uint8_t *bytes; /* Charged to the connection's memory meter. */
     size_t size, capacity;
 };
 
-/* Long data has no reply, so the next EXECUTE reports that some of it was not kept. */
+/* COM_STMT_SEND_LONG_DATA has no reply, so its errors are saved for the next COM_STMT_EXECUTE. */
 enum long_data_fault { LONG_DATA_WHOLE, LONG_DATA_TOO_LONG, LONG_DATA_NO_MEMORY };
 
-/* One chunk: | statement | long_data .. | binding.types .. | long_flags .. | */
+/* The protocol state of a prepared statement. It is allocated in one block, followed by the arrays
+ * long_data, binding.types and long_flags. */
 struct statement {
     struct chunk_source *source;
     struct parameter_binding binding;
-    struct long_data *long_data; /* of each parameter */
-    uint8_t *long_flags;         /* binding.long_data */
-    size_t long_bytes;           /* of all long data */
+    struct long_data *long_data; /* One entry for each parameter. */
+    /* For each parameter, whether it has long data. binding.long_data points here. */
+    uint8_t *long_flags;
+    size_t long_bytes; /* The total size of the long data of all parameters. */
     enum long_data_fault fault;
     struct column_type *cursor_types;
     size_t cursor_types_size;
@@ -138,7 +141,8 @@ static void reply_unknown_statement(struct connection *connection, uint32_t id, 
         mysql_error_print(ER_UNKNOWN_STMT_HANDLER, message, sizeof message, size, number, who));
 }
 
-/* Values of a command, long data among them; NULL: an error was sent. */
+/* Decodes the parameter values of COM_STMT_EXECUTE, including long data. Returns NULL after it has
+ * sent an error. */
 static struct value *execute_values(struct connection *connection, struct statement *statement,
                                     const struct client_command *command, struct arena *arena) {
     struct parameter_list list;
@@ -205,7 +209,7 @@ static void on_execute(struct connection *connection, struct task *task,
     result_begin(result, RESULT_BINARY, &task->arena);
     session_execute(connection->session, prepared, values, has_cursor ? CURSOR_READ : CURSOR_NONE,
                     &result->sink);
-    /* The statement may be gone: DEALLOCATE, or a reset of the session. */
+    /* The execution may have freed the statement, by DEALLOCATE or a reset of the session. */
     statement = map_find(&connection->statements, id);
     if (statement == NULL) return;
     if (has_cursor) cursor_keep_types(statement, result);
@@ -227,9 +231,11 @@ static void on_fetch(struct connection *connection, struct task *task,
     session_fetch(connection->session, prepared, command->fetch.row_count, &result->sink);
 }
 
-#define LONG_VALUES_MAX 8 /* of the longest that one statement may have */
+/* A statement's long data may total this many times max_allowed_packet. */
+#define LONG_VALUES_MAX 8
 
-/* Returns false if the connection's limits leave no room for `size` bytes. */
+/* Grows a long data buffer to `size` bytes. Returns false if the connection's memory limit does not
+ * allow that. */
 static bool long_data_reserve(struct statement *statement, struct long_data *data, size_t size) {
     struct chunk_source *source = statement->source;
     if (size <= data->capacity) return true;
@@ -251,7 +257,8 @@ static void on_long_data(struct connection *connection, const struct client_comm
     struct statement *statement =
         map_find(&connection->statements, command->long_data.statement_id);
     uint16_t index = command->long_data.parameter_index;
-    if (statement == NULL || index >= statement->binding.count) return; /* no reply, ever */
+    /* This command never gets a reply, not even an error. */
+    if (statement == NULL || index >= statement->binding.count) return;
     struct long_data *data = &statement->long_data[index];
     struct slice piece = command->long_data.bytes;
     uint64_t bytes_max = session_packet_bytes_max(connection->session);
@@ -271,6 +278,7 @@ static void on_long_data(struct connection *connection, const struct client_comm
     statement->long_flags[index] = 1;
 }
 
+/* Handles a command whose packet was discarded because the connection had no memory for it. */
 static void on_dropped(struct connection *connection, const struct client_command *command) {
     if (!command->dropped.is_long_data) {
         session_refuse_for_memory(connection->session, &connection->result.sink);
@@ -298,7 +306,7 @@ static void on_statement_close(struct connection *connection, uint32_t id) {
         session_statement_close(connection->session, id);
 }
 
-/* ---- the others ---- */
+/* ---- other commands ---- */
 
 static void on_init_db(struct connection *connection, struct slice database) {
     struct result *result = &connection->result;
@@ -351,7 +359,7 @@ static void on_reset(struct connection *connection) {
     reply_plain_ok(connection);
 }
 
-/* What mysqladmin asks for: one bit each. */
+/* Executes COM_REFRESH, which mysqladmin sends. Each bit stands for one FLUSH statement. */
 static void on_refresh(struct connection *connection, uint8_t bits) {
     static const struct {
         uint8_t bit;
@@ -362,13 +370,14 @@ static void on_refresh(struct connection *connection, uint8_t bits) {
                       {8, "FLUSH HOSTS"},
                       {16, "FLUSH STATUS"}};
     struct result *result = &connection->result;
-    uint8_t unknown = bits & (uint8_t)~32; /* there is no cache of threads */
+    /* Bit 32 flushes MySQL's thread cache, which Tessera does not have. */
+    uint8_t unknown = bits & (uint8_t)~32;
     for (size_t i = 0; i < ARRAY_COUNT(statements); i++) unknown &= (uint8_t)~statements[i].bit;
     if (unknown != 0) {
         reply_unsupported(connection, "COM_REFRESH with this option");
         return;
     }
-    result->form = RESULT_KEPT; /* one reply for all of them */
+    result->form = RESULT_KEPT; /* The client expects one reply for all statements. */
     for (size_t i = 0; i < ARRAY_COUNT(statements) && result->error_number == 0; i++)
         if (bits & statements[i].bit)
             session_query(connection->session, slice_of_text(statements[i].text), &result->sink);
@@ -409,13 +418,14 @@ static void command_dispatch(struct connection *connection, struct task *task,
     case COMMAND_SHUTDOWN: reply_unsupported(connection, "COM_SHUTDOWN"); return;
     case COMMAND_DEBUG: reply_unsupported(connection, "COM_DEBUG"); return;
     case COMMAND_QUIT:
-    case COMMAND_CHANGE_USER: break; /* protocol/ keeps them to itself */
+    case COMMAND_CHANGE_USER: break; /* The protocol machine handles these itself. */
     }
     UNREACHABLE();
 }
 
-/* A client may send commands without reading their replies, which then fill its memory. Returns
- * false if the client does not read them in time. */
+/* Waits until the client has read its pending replies. A client may send commands without reading,
+ * and the replies then fill the connection's memory. Returns false if the client does not read in
+ * time. */
 static bool command_await_reader(struct connection *connection) {
     if (connection->waiter.cancel == CANCEL_QUERY) waiter_clear_cancel(&connection->waiter);
     return connection_drain(connection) == STATUS_OK;

@@ -1,23 +1,27 @@
-/* connection.c: how does a client's socket become commands, and replies bytes again?
+/* connection.c: moves bytes between a client's socket and its protocol machine, and runs its
+ * commands on a fiber.
  *
- *          effect due                task ends
- *   CALM -------------> WORKING ------------------> CALM
- *     |                    |
- *     | client gone,       | client gone, time-out, killed: the waiter is cancelled
- *     | time-out, killed   v
- *     +---------------> LEAVING --the session is closed--> freed
+ *            login step or command        task ends
+ *     CALM ----------------------> WORKING ----------> CALM
+ *       |                             |
+ *       | client gone,                | client gone, timeout or KILL: the task is cancelled
+ *       | timeout or KILL             v
+ *       +------------------------> LEAVING --the session is closed--> freed
  *
- * CALM has no fiber and no stack. Bytes go into the protocol machine as they come; when it names an
- * effect, a task carries out that one and all that follow until it has nothing left.
+ * An idle connection (CALM) has no fiber and no stack. Received bytes go to the protocol machine at
+ * once. When that machine has a login step or a command ready, the connection starts a task (a
+ * pooled fiber), which runs until no such work is left.
  *
- *   (FRONT-CONNECTION-1) One recv a readiness, one send at the end of a turn, or above 64 KB while
- *       rows are made. Interest in writing only after a send that took less than it was given.
- *   (FRONT-CONNECTION-2) Everything that may wait runs on the task; nothing that runs on it frees
- *       the connection. The socket's callbacks only cancel.
- *   (FRONT-CONNECTION-3) The idle deadline is armed once and looked at when it comes: a busy
- *       client costs nothing.
- *   (FRONT-CONNECTION-4) A task that leaves closes the session before it ends, with the
- *       cancellation cleared, so that a rollback may still wait for its answers.
+ *   (FRONT-CONNECTION-1) A connection does one recv for each readiness event, and one send at the
+ *       end of a turn. It also sends when a result set has buffered more than 64 KB. It polls for
+ *       writability only after a partial send.
+ *   (FRONT-CONNECTION-2) Everything that may wait runs on the task, and the task never frees the
+ *       connection. The socket's callbacks only wake or cancel the task.
+ *   (FRONT-CONNECTION-3) The idle timer is not moved for each command. When it fires, the
+ *       connection checks the time of its last activity and rearms it. A busy client thus costs no
+ *       timer updates.
+ *   (FRONT-CONNECTION-4) The last task of a connection clears its cancellation before it closes the
+ *       session, so that the rollback can wait for the shards' replies.
  */
 #include "server/front/connection.h"
 
@@ -25,9 +29,10 @@
 
 #include "server/front/shared_listener.h"
 
-#define WRITE_TIMEOUT_US 60000000 /* net_write_timeout */
-#define FAREWELL_US      1000000  /* for the last bytes to a client that is being closed */
-#define TLS_PIECE_BYTES  ((size_t)128 * 1024)
+#define WRITE_TIMEOUT_US 60000000 /* MySQL's default net_write_timeout. */
+/* How long a closing connection may take to send its last bytes. */
+#define FAREWELL_US     1000000
+#define TLS_PIECE_BYTES ((size_t)128 * 1024)
 
 enum { CALM, WORKING, LEAVING };
 
@@ -59,10 +64,11 @@ static void connection_watch(struct connection *connection, unsigned write_inter
     loop_watch_want(&connection->watch, read_interest | write_interest);
 }
 
-/* ---- bytes out ---- */
+/* ---- sending ---- */
 
-/* Returns the socket's next bytes. With TLS a piece of the unsent bytes is encrypted first. The
- * piece is small because the meter does not see the buffers of TLS. */
+/* Returns the next bytes to send on the socket. With TLS, it first encrypts a piece of the pending
+ * output. The piece is small because the connection's memory limit does not cover the buffers of
+ * TLS. */
 static struct slice connection_unsent(struct connection *connection) {
     struct slice unsent = protocol_unsent(connection->protocol);
     if (connection->tls == NULL) return unsent;
@@ -97,7 +103,8 @@ static void connection_leave(struct connection *connection, enum cancel_cause ca
 void connection_flush(struct connection *connection) {
     switch ((int)connection_send(connection)) {
     case STATUS_OK: connection_watch(connection, LOOP_NOTHING); return;
-    case STATUS_BUSY: connection_watch(connection, LOOP_WRITE); return; /* FRONT-CONNECTION-1 */
+    /* The send was partial (FRONT-CONNECTION-1). */
+    case STATUS_BUSY: connection_watch(connection, LOOP_WRITE); return;
     }
     connection_leave(connection, CANCEL_CONNECTION);
 }
@@ -107,7 +114,8 @@ static size_t connection_unsent_size(struct connection *connection) {
     return connection->tls == NULL ? size : size + tls_unsent(connection->tls).size;
 }
 
-/* (fiber) Until at most `size_max` bytes are unsent, for at most `timeout_us`. */
+/* Suspends the fiber until at most `size_max` bytes are unsent. Returns STATUS_CANCELLED after
+ * `timeout_us`, on a cancellation, or if the client has gone. */
 static enum status connection_push(struct connection *connection, size_t size_max,
                                    uint64_t timeout_us) {
     struct waiter *waiter = &connection->waiter;
@@ -157,7 +165,8 @@ static void connection_carry_out(struct connection *connection, struct task *tas
     case PROTOCOL_NEED_VERIFICATION: credential_verify(connection, &effect->verification); return;
     case PROTOCOL_LOGIN: credential_log_in(connection, &effect->login); return;
     case PROTOCOL_COMMAND: command_execute(connection, task, &effect->command); return;
-    case PROTOCOL_INFILE_DATA: return; /* the file of a command that failed: nobody wants it */
+    /* The LOAD DATA LOCAL has failed, so the rest of its file is discarded. */
+    case PROTOCOL_INFILE_DATA: return;
     case PROTOCOL_NOTHING:
     case PROTOCOL_CLOSE: return;
     }
@@ -169,7 +178,7 @@ static bool connection_goes_on(const struct connection *connection) {
            connection->effect.kind != PROTOCOL_CLOSE;
 }
 
-/* The session ends (FRONT-CONNECTION-4), then the last bytes get a moment to leave. */
+/* Closes the session (FRONT-CONNECTION-4), and then waits briefly for the last bytes to be sent. */
 static void connection_say_goodbye(struct connection *connection) {
     waiter_clear_cancel(&connection->waiter);
     credential_note_end(connection);
@@ -181,7 +190,8 @@ static void connection_say_goodbye(struct connection *connection) {
     if (connection_push(connection, 0, FAREWELL_US) != STATUS_OK) return;
 }
 
-/* FRONT-CONNECTION-2 */
+/* The body of a connection's task. It handles login steps and commands until none is ready
+ * (FRONT-CONNECTION-2). */
 static void connection_work(struct task *task, void *argument) {
     struct connection *connection = argument;
     while (connection_goes_on(connection)) {
@@ -222,8 +232,8 @@ static uint64_t connection_timeout_us(const struct connection *connection) {
     return seconds * 1000000;
 }
 
-/* (FRONT-CONNECTION-3) A command has ended; it may have made the idle time shorter than what is
- * armed. */
+/* Starts the idle period after a command. The timer is moved only if the command has shortened the
+ * timeout (FRONT-CONNECTION-3). */
 static void connection_begin_idle(struct connection *connection) {
     if (connection->session == NULL) return;
     connection->active_us = connection->front->now_us;
@@ -247,11 +257,12 @@ static void connection_on_finished(void *argument) {
 
 static void connection_start(struct connection *connection) {
     const struct task_entry entry = {connection_work, connection_on_finished, connection};
-    waiter_clear_cancel(&connection->waiter); /* a KILL QUERY that met nothing */
+    /* Ignore a KILL QUERY that arrived while the connection was idle. */
+    waiter_clear_cancel(&connection->waiter);
     task_start(&connection->front->tasks, &connection->waiter, &entry);
 }
 
-/* The next effect, if there is one, gets a task. */
+/* Starts a task if the protocol machine has a login step or a command ready. */
 static void connection_proceed(struct connection *connection) {
     protocol_next(connection->protocol, &connection->effect);
     if (connection->effect.kind == PROTOCOL_NOTHING) {
@@ -262,10 +273,12 @@ static void connection_proceed(struct connection *connection) {
     connection_start(connection);
 }
 
-/* In whatever state: it ends as soon as nothing is in the way. */
+/* Starts to close the connection, in any state. A running task is cancelled, and the connection is
+ * freed when its session is closed. */
 static void connection_leave(struct connection *connection, enum cancel_cause cause) {
     if (connection->machine.state == LEAVING) {
-        /* its session ends in peace (FRONT-CONNECTION-4) */
+        /* The session is already closing, and its rollback must not be cancelled
+         * (FRONT-CONNECTION-4). */
         loop_watch_want(&connection->watch, LOOP_NOTHING);
         if (connection->waiter.reason == WAIT_CLIENT) waiter_wake(&connection->waiter);
         return;
@@ -279,7 +292,7 @@ static void connection_leave(struct connection *connection, enum cancel_cause ca
         connection_start(connection);
 }
 
-/* ---- bytes in ---- */
+/* ---- receiving ---- */
 
 static enum status connection_receive_tls(struct connection *connection, struct slice received) {
     uint8_t *scratch = connection->front->scratch;
@@ -335,10 +348,10 @@ static void connection_on_ready(struct loop_watch *watch, enum loop_interest wha
         connection_on_writable(connection_of(watch));
 }
 
-/* ---- beginning and end ---- */
+/* ---- opening, timeouts and closing ---- */
 
 void connection_on_deadline(struct connection *connection, uint64_t now_us) {
-    /* FRONT-CONNECTION-3 */
+    /* The client may have been active since the timer was armed (FRONT-CONNECTION-3). */
     uint64_t until_us = connection->active_us + connection_timeout_us(connection);
     bool is_busy = connection->machine.state == WORKING && connection->session != NULL;
     if (is_busy) until_us = now_us + connection_timeout_us(connection);

@@ -1,4 +1,4 @@
-/* server/front/connection.h: one client: its socket, its protocol machine, its session. */
+/* server/front/connection.h: one client connection, with its socket, protocol state and session. */
 #ifndef SERVER_FRONT_CONNECTION_H
 #define SERVER_FRONT_CONNECTION_H
 
@@ -10,75 +10,89 @@
 struct worker_request;
 
 struct connection {
-    struct machine machine; /* enum of connection.c */
+    struct machine machine; /* The states are defined in connection.c. */
     struct front *front;
     struct list_link link, dirty;
-    struct admission_queue *admission_queue; /* until the login; then NULL */
+    struct admission_queue *admission_queue; /* NULL once the client has logged in. */
     struct list_link admission_link;
-    bool is_logged_in; /* it counts towards max_connections */
+    bool is_logged_in; /* The connection counts towards max_connections. */
     struct loop_watch watch;
-    struct meter meter; /* All memory of the connection and its session is drawn through it. */
+    struct meter meter; /* Accounts for all memory of the connection and its session. */
     struct protocol *protocol;
-    struct tls *tls; /* NULL: in clear */
+    struct tls *tls; /* NULL if the connection is not encrypted. */
     struct waiter waiter;
     struct deadline deadline;
-    uint64_t active_us;              /* when bytes came last */
-    uint64_t shared_listener_second; /* the door's: shared_listener.h */
+    /* When bytes last arrived or the last command ended. The idle timeout counts from here. */
+    uint64_t active_us;
+    /* The last second in which the shared listener counted this client as active. */
+    uint64_t shared_listener_second;
     uint64_t id;
-    struct session *session; /* NULL before the login */
+    struct session *session; /* NULL before the login. */
     struct protocol_effect effect;
     struct result result;
-    struct map statements; /* struct statement by id, see command.c */
+    /* Maps the id of a prepared statement to its struct statement (command.c). */
+    struct map statements;
     struct socket_peer peer;
     uint16_t collation_id;
-    /* Of the login, in memory of its own. */
+    /* Owns the strings of `account`. */
     uint8_t *login_bytes;
-    struct worker_request *worker_request; /* that the login waits for, or NULL */
+    /* The password check or RSA decryption that the login waits for, or NULL. */
+    struct worker_request *worker_request;
     struct sql_account account;
 };
 
-/* Takes the socket; the greeting goes out with this turn. */
+/* Creates a connection that owns `fd`. The server's greeting is sent at the end of this turn. */
 void connection_open(struct front *front, int fd, const struct socket_peer *peer);
-/* Forgets it as a crash would; the session is closed without waiting. */
+/* Frees the connection at once, abandoning any running command. The session is closed without
+ * waiting for its rollback. */
 void connection_close(struct connection *connection);
 /* Closes a connection that has not logged in, because a newer one needs the socket. */
 void connection_displace(struct connection *connection);
-/* Sends what it can; closes the connection when the client is gone. */
+/* Sends as many buffered bytes as the socket takes. Closes the connection if the client has gone.
+ */
 void connection_flush(struct connection *connection);
-/* (fiber) Until little is unsent: CANCELLED when the client is gone or too slow. */
+/* Suspends the fiber until at most PROTOCOL_FLUSH_BYTES are unsent. Returns STATUS_CANCELLED if the
+ * client has gone or reads too slowly, or if the statement is killed. */
 MUST_USE enum status connection_drain(struct connection *connection);
-/* (fiber) Until more bytes came: CANCELLED when the client is gone. */
+/* Suspends the fiber until more bytes have arrived. Returns STATUS_CANCELLED if the client has gone
+ * or the statement is killed. */
 MUST_USE enum status connection_await(struct connection *connection);
-/* Its deadline came. */
+/* Closes the connection if its login or idle timeout has expired, and otherwise rearms the timer.
+ */
 void connection_on_deadline(struct connection *connection, uint64_t now_us);
-/* Its waiter was woken while no task ran: somebody killed it. */
+/* Called when the waiter of a connection without a running task is woken. This is how KILL closes
+ * an idle connection. */
 void connection_on_parked_wake(struct waiter *waiter);
-/* Text of where the client is: what accounts are looked up by. */
+/* Returns the client's host as a string, for the lookup of its account. */
 struct slice connection_host(const struct connection *connection);
 
-/* credential.c (fiber): one effect of the login each. */
+/* Each of these five functions handles one request of the protocol machine during a login. They run
+ * on the connection's fiber (credential.c). */
 void credential_give(struct connection *connection, const struct login *login);
 void credential_give_public_key(struct connection *connection);
 void credential_decrypt(struct connection *connection, struct slice encrypted);
 void credential_verify(struct connection *connection, const struct verification *verification);
 void credential_log_in(struct connection *connection, const struct login *login);
-/* Gives up the password check that the login is waiting for, if there is one. */
+/* Abandons the password check that the login is waiting for, if there is one. */
 void credential_abandon(struct connection *connection);
-/* The connection ends: maybe because a password was wrong. */
+/* Called when the connection ends. Counts a failed login for the account if the password was wrong.
+ */
 void credential_note_end(struct connection *connection);
+/* Returns STATUS_OK if `password` matches the stored hash of this authentication plugin. */
 MUST_USE enum status credential_check_password(void *context, struct slice plugin,
                                                struct slice password, struct slice stored);
-/* What is stored for a new password: sql_server_options.password_make. */
+/* Computes the hash that is stored for a new password, in the arena. This is the callback
+ * sql_server_options.password_make. */
 MUST_USE enum status credential_make_password(void *context, struct slice plugin,
                                               struct slice password, struct arena *arena,
                                               struct slice *stored_out);
-/* A digest of the cache is forgotten with front_close. */
+/* Wipes and frees the cache of password digests. */
 void credential_forget_all(struct front *front);
 
-/* command.c (fiber): replies, then the command is done. */
+/* Executes one command and writes its reply. It runs on the connection's fiber (command.c). */
 void command_execute(struct connection *connection, struct task *task,
                      const struct client_command *command);
-/* Statements of a session that ends. */
+/* Frees the protocol state of all prepared statements, when the session ends or is reset. */
 void command_forget_statements(struct connection *connection);
 
 #endif

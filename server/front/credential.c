@@ -1,19 +1,22 @@
-/* credential.c: who is this client, and may he in?
+/* credential.c: authenticates a client and opens its session.
  *
- * The protocol machine asks one question after the other; each is answered here, on the
- * connection's fiber. What takes long (a salted hash, RSA) is done by the worker.
+ * The protocol machine requests one thing after the other, such as the account's credential or a
+ * password check. This file answers each request on the connection's fiber. Slow work, namely
+ * salted hashes and RSA, runs on a worker thread.
  *
- *   (CREDENTIAL-1) A request to the worker owns copies of all it needs. A connection that dies
- *       meanwhile lets go of it, and it frees itself when it comes back.
- *   (CREDENTIAL-2) An account that does not exist is given a credential as well, with found = 0:
- *       the exchange is the same, the refusal comes at its end.
- *   (CREDENTIAL-3) The fast-path cache maps "user NUL host pattern" to the digest that a full
- *       exchange gave and the stored hash it was checked against; another stored hash makes it
- *       void.
- *   (CREDENTIAL-4) Over TCP from this host an account at "localhost" counts, as if the address had
- *       been resolved; a host without wildcards counts before one with them.
- *   (CREDENTIAL-5) Client hosts take turns at the worker. Checking a password takes milliseconds
- *       and needs no account, so in one queue a stranger could delay every login without end.
+ *   (CREDENTIAL-1) A request to the worker owns copies of all its inputs. A connection that closes
+ *       meanwhile abandons the request, which then frees itself on completion.
+ *   (CREDENTIAL-2) An unknown account also gets a credential, with `found` false. The exchange then
+ *       looks the same and fails only at its end, so it does not reveal which accounts exist.
+ *   (CREDENTIAL-3) The cache for the fast path of caching_sha2_password maps an account to the
+ *       digest from its last full authentication. An entry also has the stored hash against which
+ *       it was checked, and is ignored once that hash changes.
+ *   (CREDENTIAL-4) A TCP client on this host also matches accounts at "localhost", as if its
+ *       address had been resolved. A host pattern without wildcards takes precedence over one with
+ *       wildcards.
+ *   (CREDENTIAL-5) Each client host has its own queue for the worker. A password check takes
+ *       milliseconds and needs no valid account, so with a single queue an attacker could delay all
+ *       logins indefinitely.
  */
 #include <openssl/crypto.h>
 #include <stdlib.h>
@@ -22,20 +25,22 @@
 
 enum { CACHE_DIGEST_BYTES = 32, CACHE_COUNT_MAX = 10000, SECRET_BYTES_MAX = 512 };
 
-/* ---- the worker ---- */
+/* ---- requests to the worker thread ---- */
 
-/* CREDENTIAL-5. With more than one, the worker need not wait for the loop between two jobs. */
+/* The most jobs that one client host may have at the worker (CREDENTIAL-5). With two, the worker
+ * does not have to wait for the event loop between jobs. */
 enum { HOST_JOBS_MAX = 2 };
 
 struct worker_request {
     struct worker_job job;
-    struct waiter *waiter; /* NULL: nobody waits any more (CREDENTIAL-1) */
+    struct waiter *waiter; /* NULL if the connection has abandoned the request (CREDENTIAL-1). */
     struct worker *worker;
     struct admission_queue *host;
-    struct list_link link; /* in the host's `jobs` until it is submitted */
+    struct list_link link; /* Links the request into its host's `jobs` until it is submitted. */
     const struct rsa_pair *rsa;
     uint8_t secret[SECRET_BYTES_MAX], stored[2][SCRAMBLE_STORED_BYTES_MAX];
-    size_t secret_size, stored_sizes[2]; /* the second: of another password, or empty */
+    /* stored[1] is the hash of the account's secondary password, or empty. */
+    size_t secret_size, stored_sizes[2];
     enum status status;
     bool is_done;
 };
@@ -94,7 +99,7 @@ static struct worker_request *request_open(struct connection *connection, struct
     return request;
 }
 
-void credential_abandon(struct connection *connection) { /* CREDENTIAL-1 */
+void credential_abandon(struct connection *connection) {
     struct worker_request *request = connection->worker_request;
     if (request == NULL) return;
     connection->worker_request = NULL;
@@ -104,7 +109,8 @@ void credential_abandon(struct connection *connection) { /* CREDENTIAL-1 */
     if (!is_submitted || request->is_done) request_free(request);
 }
 
-/* OK: it is done. CANCELLED: the request is not ours any more. */
+/* Submits the request and suspends the fiber until it is done. After STATUS_CANCELLED, the request
+ * is abandoned and the caller must not use it. */
 static enum status request_await(struct connection *connection, struct worker_request *request) {
     connection->worker_request = request;
     list_push_last(&request->host->jobs, &request->link);
@@ -159,10 +165,11 @@ struct cached_password {
     uint8_t digest[CACHE_DIGEST_BYTES];
     size_t stored_size, key_size;
     uint8_t stored[2 * SCRAMBLE_STORED_BYTES_MAX];
-    uint8_t key[]; /* user NUL host pattern */
+    uint8_t key[]; /* The user name, a zero byte, and the host pattern. */
 };
 
-/* Of both passwords: who loses one of them must prove the other anew. */
+/* Concatenates the hashes of the account's primary and secondary password. A change of either thus
+ * invalidates the cache entry, and forces a full authentication. */
 static struct slice stored_of(const struct connection *connection, uint8_t *memory, size_t size) {
     const struct sql_account *account = &connection->account;
     if (account->stored.size + account->second.size > size) return SLICE_EMPTY;
@@ -239,7 +246,7 @@ static enum status account_find(struct connection *connection, struct slice user
     bool is_known_here = connection->peer.is_local && connection->peer.port != 0;
     if (is_best || !is_known_here || (status != STATUS_OK && status != STATUS_NOT_FOUND))
         return status;
-    struct sql_account here; /* CREDENTIAL-4 */
+    struct sql_account here; /* Also try the account at "localhost" (CREDENTIAL-4). */
     enum status found =
         sql_account_find(server, &connection->waiter, user, SLICE_LITERAL("localhost"), &here);
     if (found != STATUS_OK) return found == STATUS_NOT_FOUND ? status : found;
@@ -254,7 +261,8 @@ static struct slice bytes_keep(uint8_t **at, struct slice bytes) {
     return kept;
 }
 
-/* The account outlives the step that found it: the session and the cache refer to it. */
+/* Copies the account into the connection, because the session and the cache use it after the
+ * lookup's memory is gone. */
 static void account_keep(struct connection *connection, const struct sql_account *account) {
     size_t size = account->user.size + account->host_pattern.size + account->plugin.size +
                   account->stored.size + account->second.size;
@@ -270,7 +278,7 @@ static void account_keep(struct connection *connection, const struct sql_account
     connection->login_bytes = bytes;
 }
 
-/* As error messages name them. */
+/* The user and host of a login as C strings, for error messages. */
 struct login_names {
     char user[IDENTIFIER_BYTES_MAX + 1];
     struct sql_login login;
@@ -295,7 +303,8 @@ void credential_give(struct connection *connection, const struct login *login) {
         return;
     }
     account_keep(connection, &account);
-    credential.found = status == STATUS_OK; /* CREDENTIAL-2 */
+    /* An unknown account fails only at the end (CREDENTIAL-2). */
+    credential.found = status == STATUS_OK;
     credential.plugin = connection->account.plugin;
     credential.stored = connection->account.stored;
     if (credential.found) credential.cache_digest = cache_find(connection);
@@ -312,7 +321,7 @@ void credential_give(struct connection *connection, const struct login *login) {
     protocol_give_credential(connection->protocol, &credential);
 }
 
-/* ---- the session begins ---- */
+/* ---- opening the session ---- */
 
 static void login_refuse(struct connection *connection, const struct login *login,
                          enum mysql_error error) {
@@ -358,7 +367,8 @@ static void login_open_session(struct connection *connection, const struct login
         (uint32_t)MIN(session_packet_bytes_max(connection->session), PACKET_BYTES_MAX));
 }
 
-/* The database of the login, or the refusal that USE would give. */
+/* Selects the database that the login names. If that fails, it refuses the login with the error
+ * that USE would give, and returns false. */
 static bool login_use(struct connection *connection, struct slice database) {
     struct result *result = &connection->result;
     struct arena arena;
@@ -388,7 +398,7 @@ static bool login_is_admitted(struct connection *connection) {
     return false;
 }
 
-/* Limits of the account. */
+/* Refuses the login and returns true if the account has reached one of its resource limits. */
 static bool login_is_limited(struct connection *connection, const struct login *login) {
     struct login_names names;
     struct sql_refusal refusal;

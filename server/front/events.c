@@ -1,30 +1,33 @@
-/* events.c: who runs an event that is due, when there is no client?
+/* events.c: runs scheduled events, which have no client connection.
  *
- *   one task takes runs --> a place with a waiter of its own --> a task for the run
+ * One scheduler task waits for the next event that is due. It gives each run a free slot (struct
+ * event_place), which has its own waiter, and starts a task for it.
  *
- *   (FRONT-EVENTS-1) With all places taken no run is taken: another SQL daemon may have it, or it
- *       is late.
- *   (FRONT-EVENTS-2) A daemon that is told to stop first kills its runs and lets them record their
- *       end. Otherwise a clean restart would count as a death against them (EVENT-GUARD-2).
+ *   (FRONT-EVENTS-1) While all slots are in use, the scheduler claims no event. Another SQL daemon
+ *       may then run the event, or it runs late.
+ *   (FRONT-EVENTS-2) A daemon that shuts down first kills its running events and lets them record
+ *       their end. Otherwise a clean restart would count as a crash that those events caused
+ *       (EVENT-GUARD-2).
  */
 #include "server/front/events.h"
 
 #include <stdlib.h>
 
-/* One place more than there are runs keeps the scheduler awake, so that it can kill runs. */
+/* There is one slot more than the limit of running events. The scheduler therefore never blocks on
+ * a slot, and stays able to kill runs. */
 enum { EVENTS_AT_ONCE_MAX = SQL_EVENT_RUNS_MAX + 1 };
 
 struct event_place {
     struct front_events *events;
     struct waiter waiter;
-    struct sql_event *event; /* NULL: free */
+    struct sql_event *event; /* NULL if the slot is free. */
     uint64_t connection_id;
-    bool is_stopping; /* FRONT-EVENTS-2 */
+    bool is_stopping; /* The run has been killed for a shutdown (FRONT-EVENTS-2). */
 };
 
 struct front_events {
     struct front *front;
-    struct waiter waiter; /* of the task that takes runs */
+    struct waiter waiter; /* The waiter of the scheduler task. */
     bool waits_for_place;
     struct event_place places[EVENTS_AT_ONCE_MAX];
 };
@@ -44,7 +47,7 @@ static void place_on_finished(void *argument) {
     if (events->waits_for_place) waiter_wake(&events->waiter);
 }
 
-/* FRONT-EVENTS-1; NULL: cancelled. */
+/* Waits for a free slot (FRONT-EVENTS-1). Returns NULL if the scheduler is cancelled. */
 static struct event_place *free_place(struct front_events *events) {
     enum wait_result result = WAIT_WOKEN;
     while (result == WAIT_WOKEN) {

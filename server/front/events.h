@@ -1,15 +1,16 @@
-/* server/front/events.h: fibers for events that are due (sql/statement/event_scheduler.c says
- * which). */
+/* server/front/events.h: runs scheduled events (CREATE EVENT) on fibers. sql/statement/event_plan.c
+ * decides which are due. */
 #ifndef SERVER_FRONT_EVENTS_H
 #define SERVER_FRONT_EVENTS_H
 
 #include "server/front/private.h"
 
-/* Begins at once. */
+/* Starts the scheduler's task. */
 struct front_events *front_events_open(struct front *front);
-/* Runs are forgotten in their middle, as connections are. */
-/* Kills the runs and takes no more. Returns true once all have ended; call it after each turn. */
+/* Kills the running events and starts no more. Returns true once all have ended, so call it after
+ * each turn until then. */
 bool front_events_stop(struct front_events *events);
+/* Frees the scheduler. Events that are still running are abandoned. */
 void front_events_close(struct front_events *events);
 
 #endif

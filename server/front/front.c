@@ -1,14 +1,15 @@
-/* front.c: what the SQL side does in a turn of the driver.
+/* front.c: accepts clients, and runs their fibers in each turn of the driver's event loop.
  *
- *   sockets' callbacks -> ready fibers -> cluster handle's messages -> ... -> one send a client
+ *     socket callbacks -> ready fibers -> messages to shards -> ... -> one send for each client
  *
- *   (FRONT-1) Clients are accepted once a first task found the cluster ready and the accounts in
- *       place; until then they wait in the listening socket's queue.
- *   (FRONT-2) While no account has a password, only clients of this host are served.
- *   (FRONT-3) At a door that is shared (shared_listener.c) a client who may be for somebody else is
- *       left there for a moment, and taken if nobody else has.
- *   (FRONT-4) Ids of connections are unique in the cluster; one that a long connection still has is
- *       passed over when numbers begin anew. */
+ *   (FRONT-1) Clients are accepted only after a startup task has found the cluster ready and the
+ *       accounts created. Until then they wait in the listen queue.
+ *   (FRONT-2) While no account has a password, only clients on this host are served.
+ *   (FRONT-3) At a shared listener (shared_listener.c), a daemon leaves a new client to a less busy
+ *       daemon. If the client is still waiting a moment later, the daemon accepts it after all.
+ *   (FRONT-4) Connection ids are unique in the cluster, because their upper bits identify the
+ *       daemon. When the serial number wraps around, ids that are still in use are skipped.
+ */
 #include "server/front/front.h"
 
 #include <stdio.h>
@@ -31,12 +32,13 @@ struct listener {
     struct front *front;
     struct loop_watch watch;
     struct list_link link;
-    bool is_shared; /* with other daemons */
+    bool is_shared; /* The socket belongs to the shared listener. */
 };
 
-/* ---- getting ready ---- */
+/* ---- startup ---- */
 
-/* Only the owner of the data directory can place the file, and that user is trusted. */
+/* Applies the new root password if `tessera reset-root` has left one in the data directory. Only
+ * the owner of that directory can create the file, and that user is trusted. */
 static enum status front_reset_root_if_asked(struct front *front, struct waiter *waiter) {
     const char *directory = front->options.data_directory;
     char path[4096];
@@ -48,7 +50,8 @@ static enum status front_reset_root_if_asked(struct front *front, struct waiter 
     secret_free(password);
     if (status == STATUS_TOO_LARGE) die("the password in %s is too long. Remove the file.", path);
     if (status != STATUS_OK) return status;
-    /* A file that came back after a crash would undo later changes of the password. */
+    /* Sync the removal, because a file that reappeared after a crash would undo later changes of
+     * the password. */
     if (unlink(path) != 0 && file_exists(path)) die_errno("cannot remove %s", path);
     directory_sync(directory);
     log_info("root@localhost was reset, and has the password that `tessera reset-root` printed");
@@ -79,7 +82,8 @@ static void front_answer_sql_peers(struct task *task, void *argument) {
 
 static void front_on_sql_peers_over(void *argument) { (void)argument; }
 
-static void front_on_ready(void *argument) { /* FRONT-1 */
+/* Starts to accept clients when the startup task has finished (FRONT-1). */
+static void front_on_ready(void *argument) {
     struct front *front = argument;
     front->is_ready = true;
     LIST_EACH(link, &front->listeners) listener_arm(CONTAINER_OF(link, struct listener, link));
@@ -90,7 +94,7 @@ static void front_on_ready(void *argument) { /* FRONT-1 */
     if (front->options.on_ready != NULL) front->options.on_ready(front->options.context);
 }
 
-/* ---- the RSA pair ---- */
+/* ---- the RSA key pair ---- */
 
 struct rsa_request {
     struct worker_job job;
@@ -111,7 +115,8 @@ static void rsa_request_done(struct worker_job *job) {
     struct rsa_request *request = CONTAINER_OF(job, struct rsa_request, job);
     struct front *front = request->front;
     front->rsa = request->pair;
-    LIST_EACH(link, &front->connections) { /* who waits for it finds it; others wait on */
+    /* Wake the logins that wait for the key. Other tasks tolerate the spurious wakeup. */
+    LIST_EACH(link, &front->connections) {
         struct connection *connection = CONTAINER_OF(link, struct connection, link);
         if (!tasks_waiter_is_parked(&front->tasks, &connection->waiter))
             waiter_wake(&connection->waiter);
@@ -130,7 +135,7 @@ static void front_make_rsa(struct front *front) {
     worker_submit(front->worker, &request->job);
 }
 
-/* ---- clients come ---- */
+/* ---- accepting clients ---- */
 
 static void client_refuse(int fd, enum mysql_error error, const char *message) {
     uint8_t memory[512];
@@ -142,7 +147,8 @@ static void client_refuse(int fd, enum mysql_error error, const char *message) {
 
 static void front_accept(struct front *front, int fd, const struct socket_peer *peer) {
     char message[MYSQL_ERROR_TEXT_MAX];
-    if (!peer->is_local && sql_server_is_open_to_all(front->server)) { /* FRONT-2 */
+    /* No account has a password yet (FRONT-2). */
+    if (!peer->is_local && sql_server_is_open_to_all(front->server)) {
         front->counters->aborted_connects++;
         mysql_error_print(ER_HOST_NOT_PRIVILEGED, message, sizeof message, peer->host);
         client_refuse(fd, ER_HOST_NOT_PRIVILEGED, message);
@@ -151,7 +157,7 @@ static void front_accept(struct front *front, int fd, const struct socket_peer *
     }
 }
 
-/* False: nobody waits any more. */
+/* Accepts one client. Returns false if none was waiting or the accept failed. */
 static bool listener_take(struct listener *listener) {
     struct socket_peer peer;
     int fd;
@@ -167,16 +173,20 @@ static void listener_on_ready(struct loop_watch *watch, enum loop_interest what)
     (void)what;
     struct listener *listener = CONTAINER_OF(watch, struct listener, watch);
     struct front *front = listener->front;
-    uint64_t now_us = clock_monotonic_us(); /* an idle front's own time is that of its last turn */
+    /* front->now_us is stale if the daemon has been idle. */
+    uint64_t now_us = clock_monotonic_us();
     if (!listener->is_shared || shared_listener_is_ours(front->shared_listener, now_us)) {
         listener_take(listener);
         return;
     }
-    loop_watch_want(watch, LOOP_NOTHING); /* FRONT-3 */
+    /* Leave the client to a less busy daemon for a moment (FRONT-3). */
+    loop_watch_want(watch, LOOP_NOTHING);
     front->look_again_us = MIN(front->look_again_us, now_us + SHARED_LISTENER_PATIENCE_US);
 }
 
-static void front_look_again(struct front *front) { /* FRONT-3 */
+/* Accepts a client that the less busy daemons have not taken in time, and watches the shared
+ * sockets again (FRONT-3). */
+static void front_look_again(struct front *front) {
     front->look_again_us = UINT64_MAX;
     LIST_EACH(link, &front->listeners) {
         struct listener *listener = CONTAINER_OF(link, struct listener, link);
@@ -206,7 +216,7 @@ void front_share(struct front *front, struct shared_listener *shared_listener) {
         listener_open(front, shared_listener_socket(shared_listener, i))->is_shared = true;
 }
 
-uint64_t front_next_connection_id(struct front *front) { /* FRONT-4 */
+uint64_t front_next_connection_id(struct front *front) {
     uint64_t first = (uint64_t)(front->options.node - NODE_SQL_FIRST) << CONNECTION_SERIAL_BITS;
     do {
         front->connection_serial++;
@@ -215,7 +225,7 @@ uint64_t front_next_connection_id(struct front *front) { /* FRONT-4 */
     return first | front->connection_serial;
 }
 
-/* ---- the driver's guest ---- */
+/* ---- the driver's callbacks ---- */
 
 static void front_take_deadlines(struct front *front) {
     for (struct deadline *deadline;
@@ -259,7 +269,7 @@ static void front_describe(void *context, struct json_builder *json) {
     json_add_text(json, "state", front->is_ready ? "serving" : "starting");
 }
 
-/* ---- beginning and end ---- */
+/* ---- opening and closing ---- */
 
 static void front_log(const char *line) { log_warning("%s", line); }
 
@@ -312,7 +322,7 @@ struct front *front_open(const struct front_options *options) {
     if (front == NULL || scratch == NULL) die_no_memory("the SQL server");
     front->options = *options;
     front->scratch = scratch;
-    front->connection_serial = 7; /* as MySQL, whose own threads come first */
+    front->connection_serial = 7; /* As in MySQL, whose internal threads use the first ids. */
     front->look_again_us = UINT64_MAX;
     front->now_us = clock_monotonic_us();
     tasks_open(&front->tasks, options->source, connection_on_parked_wake);

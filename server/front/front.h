@@ -1,6 +1,8 @@
-/* server/front/front.h: the SQL side of a process: its clients, their sessions, their fibers.
+/* server/front/front.h: the client-facing part of a SQL daemon, with its connections, sessions and
+ * fibers.
  *
- * It is the guest of a driver (server/driver/driver.h), beside the cluster handle's machine.
+ * It runs as the guest of a driver (server/driver/driver.h), in the same thread as the cluster
+ * client's state machine.
  */
 #ifndef SERVER_FRONT_FRONT_H
 #define SERVER_FRONT_FRONT_H
@@ -18,30 +20,32 @@ struct front_variable {
 struct front_options {
     struct loop *loop;
     struct driver *driver;
-    struct driven *driven; /* the cluster handle's place */
+    struct driven *driven; /* The driver's record of `cluster`. */
     struct cluster *cluster;
     struct chunk_source *source;
-    uint64_t memory_bytes; /* beyond which the source is short; 0: unknown */
+    uint64_t memory_bytes; /* The memory limit for all connections, or 0 if it is unknown. */
     uint16_t node;
-    const char *certificate_directory;      /* exists */
-    const char *data_directory;             /* for temporary files; NULL: there are none */
-    const struct front_variable *variables; /* what the SQL side shows as @@port and the like */
+    const char *certificate_directory; /* An existing directory for the TLS and RSA keys. */
+    const char *data_directory;        /* The directory for spill files, or NULL to disable them. */
+    /* The values of system variables that come from options, such as @@port. */
+    const struct front_variable *variables;
     uint32_t variable_count;
-    /* Called once when clients are served. */
+    /* Called once, when the daemon starts to accept clients. */
     void (*on_ready)(void *context);
     void *context;
 };
 
-/* Statements run as soon as the cluster is ready; the RSA pair is made meanwhile. */
+/* Creates the SQL server. It accepts clients as soon as the cluster is ready, and loads or
+ * generates the RSA key pair in the background. */
 struct front *front_open(const struct front_options *options);
-/* Call it before the process exits. It runs the driver until the runs of events have ended, or for
- * a few seconds. */
+/* Kills the running scheduled events, and runs the driver until they have ended or a few seconds
+ * have passed. Call it before the process exits. */
 void front_stop(struct front *front);
 void front_close(struct front *front);
-/* Accepts clients on a listening socket, which is its own from now on, once it is ready. */
+/* Takes ownership of a listening socket, and accepts clients on it once the daemon is ready. */
 void front_listen(struct front *front, int listening_fd);
-/* Accepts those of the host's clients who come to this daemon; the door's sockets are the front's
- * from now on. */
+/* Takes ownership of the shared listener's sockets, and accepts this daemon's share of their
+ * clients. */
 void front_share(struct front *front, struct shared_listener *shared_listener);
 
 #endif

@@ -1,4 +1,5 @@
-/* server/front/private.h: what the files of the SQL side share. */
+/* The cache of password digests for fast authentication (credential.c). */
+/* server/front/private.h: the state that the files of server/front/ share. */
 #ifndef SERVER_FRONT_PRIVATE_H
 #define SERVER_FRONT_PRIVATE_H
 
@@ -20,30 +21,33 @@ struct front {
     struct front_options options;
     struct tasks tasks;
     struct sql_server *server;
-    struct spill_files *spill_files; /* or NULL */
+    struct spill_files *spill_files; /* NULL if there is no data directory. */
     struct sql_counters *counters;
     struct tls_context *tls;
     struct worker *worker;
-    struct rsa_pair *rsa;       /* NULL until it is made */
+    struct rsa_pair *rsa;       /* NULL until the worker has loaded or generated it. */
     struct slice_map passwords; /* the fast-path cache, see credential.c */
     struct compressor *compressor;
     struct list listeners, connections, dirty;
-    struct deadline_heap deadlines; /* of idle and silent connections */
-    struct waiter starter;          /* of the task that gets us ready */
-    struct front_events *events;    /* NULL until it is ready */
-    struct waiter sql_peers;        /* of the task that answers other SQL daemons */
-    /* NULL: this daemon has its clients for itself */
+    struct deadline_heap deadlines; /* The login and idle timeouts of the connections. */
+    struct waiter starter;          /* The waiter of the startup task. */
+    struct front_events *events;    /* The event scheduler. NULL until the daemon is ready. */
+    /* The waiter of the task that answers the queries of other SQL daemons. */
+    struct waiter sql_peers;
+    /* NULL if this daemon shares no port with others. */
     struct shared_listener *shared_listener;
-    uint64_t look_again_us;     /* at clients who may be somebody else's; UINT64_MAX: none */
-    uint32_t connection_serial; /* of the last one: front_next_connection_id */
+    /* When to check for clients that were left to a less busy daemon, or UINT64_MAX. */
+    uint64_t look_again_us;
+    uint32_t connection_serial; /* The low bits of the last connection id. */
     uint64_t now_us;
     uint32_t connection_count;
     struct admission admission;
     bool is_ready;
-    uint8_t *scratch; /* FRONT_SCRATCH_BYTES */
+    uint8_t *scratch; /* A receive buffer of FRONT_SCRATCH_BYTES, shared by all connections. */
 };
 
-/* For a new connection or a run of an event: no other of the cluster has it now. */
+/* Returns an id for a new connection or event run. No other connection in the cluster has it
+ * (FRONT-4). */
 uint64_t front_next_connection_id(struct front *front);
 
 #endif

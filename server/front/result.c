@@ -1,13 +1,13 @@
-/* result.c: how do rows of sql/ become packets of protocol/?
+/* result.c: encodes the columns, rows and errors of a statement as MySQL packets.
  *
- *   columns -> definitions | row -> row packet, and a flush above 64 KB | end -> end of the set
- *
- *   (RESULT-1) The end of the definitions waits for the first row or the end: only then is it known
- *       whether a cursor was opened, whose rows are not sent.
- *   (RESULT-2) A row that the client does not take suspends the fiber (connection_drain).
- *   (RESULT-3) Of a row that is longer than a packet parts leave before it is whole. Then nothing
- *       else can follow: a KILL QUERY waits for its end, and what cannot be sent ends the
- *       connection.
+ *   (RESULT-1) The packet that ends the column definitions is delayed until the first row or the
+ *       end of the result. Only then is it known whether a cursor was opened, which that packet has
+ *       to report.
+ *   (RESULT-2) When more than 64 KB are buffered, the fiber sends them, and is suspended until the
+ *       client reads (connection_drain). This is the backpressure on a statement.
+ *   (RESULT-3) A row that is longer than one packet is sent in parts, and no other packet may come
+ *       between them. So KILL QUERY takes effect only after the row, and a failure to send closes
+ *       the connection.
  */
 #include "server/front/result.h"
 
@@ -59,7 +59,8 @@ static void result_on_columns(struct result_sink *sink, const struct result_colu
                               uint32_t count) {
     struct result *result = result_of(sink);
     struct protocol *protocol = result->connection->protocol;
-    /* A procedure may send result sets without end, so they use the same array where it fits. */
+    /* A procedure may send any number of result sets, so the array is reused if it is large enough.
+     */
     if (count > result->type_capacity) {
         result->type_capacity = MAX(count, 2 * result->type_capacity);
         result->types = arena_array(result->arena, struct column_type, result->type_capacity);
@@ -85,7 +86,8 @@ static uint16_t result_flags(const struct result *result) {
     return session == NULL ? SERVER_AUTOCOMMIT : session_status_flags(session);
 }
 
-static void result_end_columns(struct result *result) { /* RESULT-1 */
+/* Ends the column definitions, if that was delayed (RESULT-1). */
+static void result_end_columns(struct result *result) {
     if (!result->has_open_columns) return;
     reply_columns_end(result->connection->protocol, result_flags(result), 0);
     result->has_open_columns = false;
@@ -95,7 +97,8 @@ static bool is_killed(const struct waiter *waiter) {
     return waiter->cancel == CANCEL_QUERY || waiter->cancel == CANCEL_TIMEOUT;
 }
 
-/* RESULT-3 */
+/* Sends the buffered part of a long row. A KILL QUERY or statement timeout is postponed meanwhile,
+ * because an error packet cannot be sent in the middle of a row (RESULT-3). */
 static enum status send_part(struct connection *connection) {
     struct waiter *waiter = &connection->waiter;
     enum cancel_cause killed = CANCEL_NOT;
@@ -124,7 +127,7 @@ static enum status result_on_row(struct result_sink *sink, const struct value *v
         if (status != STATUS_OK) return status;
     }
     if (protocol_unsent_size(protocol) <= PROTOCOL_FLUSH_BYTES) return STATUS_OK;
-    return connection_drain(result->connection); /* RESULT-2 */
+    return connection_drain(result->connection); /* Wait for a slow client (RESULT-2). */
 }
 
 static const struct session_change *
@@ -206,7 +209,8 @@ static enum status result_infile_read(struct result_sink *sink, struct slice *pi
             return STATUS_OK;
         }
         if (effect.kind != PROTOCOL_NOTHING) {
-            connection->effect = effect; /* CLOSE: the command's end finds it */
+            /* The connection is closing, which is handled after the command. */
+            connection->effect = effect;
             return STATUS_CANCELLED;
         }
         if (connection_await(connection) != STATUS_OK) return STATUS_CANCELLED;

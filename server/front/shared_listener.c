@@ -1,25 +1,26 @@
-/* shared_listener.c: which of a host's SQL daemons takes the client that has just come?
+/* shared_listener.c: balances new clients among the SQL daemons of a host.
  *
- *     client --> one queue of waiting clients <-- all daemons look at it
- *                                                 who has least to do takes, the others wait 1 ms
+ * All daemons poll the same listening sockets. The least busy one accepts a new client, and the
+ * others wait for 1 ms. PATH is the path of the Unix socket:
  *
- *   PATH        the unix socket                PATH.load  the page: a word for each daemon
- *   PATH.NNN    daemon NNN gives both sockets to whoever connects
- *   PATH.lock   held while somebody takes or makes the sockets
+ *     PATH.load   the shared page, with one load word for each daemon
+ *     PATH.NNN    a socket on which daemon NNN passes both descriptors to a starting daemon
+ *     PATH.lock   locked while a daemon fetches or creates the sockets
  *
- *   (SHARED-LISTENER-1) The queue belongs to no daemon: it lives as long as any of them does, so
- *       the end of one costs no client that still waits. Who starts takes the sockets from one that
- *       runs.
- *   (SHARED-LISTENER-2) Words are hints. A daemon that is dead, stopped or deep in work keeps its
- *       word, and costs clients the others' patience; after VAIN_WAITS of them it is passed over
- *       until its word changes.
- *       For max_connections the dead do not count: a daemon holds a lock on its byte of PATH.load.
- *   (SHARED-LISTENER-3) Clients that did something in this second or the last count first, then
- *       all: many who sleep weigh nothing against one who works.
+ *   (SHARED-LISTENER-1) The listen queue exists as long as any daemon holds the sockets, so no
+ *       waiting client is lost when one daemon exits. A starting daemon fetches the sockets from a
+ *       running one.
+ *   (SHARED-LISTENER-2) Load words are only hints. A dead, paused or stalled daemon keeps its word,
+ *       and so delays clients by 1 ms. After VAIN_WAITS such delays, the others ignore it until its
+ *       word changes. Each live daemon also locks its own byte of PATH.load, so that the clients of
+ *       a dead one do not count towards max_connections.
+ *   (SHARED-LISTENER-3) Load is compared first by the number of clients that were active in this
+ *       second or the previous one, and then by the number of all clients. So one active client
+ *       outweighs any number of idle ones.
  *
- * Taken instead of a listening socket for each daemon on one port (SO_REUSEPORT): there the kernel
- * spreads clients by hash, so 8 of them may meet on 3 daemons, and whoever waits at one that ends
- * is lost. */
+ * SO_REUSEPORT would be simpler, but the kernel then assigns clients by hash. Eight clients may
+ * thus land on three daemons, and the queue of a daemon that exits is lost.
+ */
 #include "server/front/shared_listener.h"
 
 #include <fcntl.h>
@@ -33,20 +34,25 @@
 #define SECOND_US       1000000
 #define VAIN_WAITS      8
 #define TAKE_TIMEOUT_MS 200
-#define LATE_TIMEOUT_MS 10000 /* it may have begun a moment ago, and make keys */
+/* For a second attempt, because the other daemon may still be starting. */
+#define LATE_TIMEOUT_MS 10000
 #define LOCK_TIMEOUT_MS 30000
 
-/* | when the daemon began, 24 bits, never 0 | busy clients, 20 bits | clients, 20 bits | */
+/* The layout of a load word:
+ *
+ *     | start time of the daemon, 24 bits, never 0 | active clients, 20 bits | clients, 20 bits |
+ */
 enum { COUNT_BITS = 20 };
 #define COUNT_MAX (((uint64_t)1 << COUNT_BITS) - 1)
 #define LOAD_MASK (((uint64_t)1 << (2 * COUNT_BITS)) - 1)
 
 struct shared_listener_page {
-    _Atomic uint64_t words[SQL_NODES_MAX]; /* 0: nobody was ever there */
+    _Atomic uint64_t words[SQL_NODES_MAX]; /* Each daemon's load word, or 0 if it has never run. */
     _Atomic uint32_t logged_in_counts[SQL_NODES_MAX];
 };
 
-/* (SHARED-LISTENER-2) How often a daemon with this word did not come. */
+/* Counts how often a daemon with this load word has failed to accept a client (SHARED-LISTENER-2).
+ */
 struct vain {
     uint64_t word;
     uint32_t waits;
@@ -57,10 +63,12 @@ struct shared_listener {
     int fds[SHARED_LISTENER_SOCKETS];
     struct loop_watch giving;
     struct shared_listener_page *page;
-    int page_fd; /* SHARED-LISTENER-2 */
+    int page_fd; /* Holds the byte lock that shows that this daemon is alive (SHARED-LISTENER-2). */
     uint64_t born;
-    uint64_t second;                       /* of busy_now; never 0 */
-    uint64_t busy_now, busy_before, count; /* clients */
+    uint64_t second; /* The second that busy_now refers to. It is never 0. */
+    /* The clients last active in this second, those last active in the previous one, and all
+     * clients. */
+    uint64_t busy_now, busy_before, count;
     struct vain vain[SQL_NODES_MAX];
 };
 
@@ -76,7 +84,7 @@ static void shared_listener_gift_address(const struct shared_listener *shared_li
              place);
 }
 
-/* ---- what this daemon has to do ---- */
+/* ---- this daemon's load ---- */
 
 static void shared_listener_tell(struct shared_listener *shared_listener) {
     uint64_t busy = MIN(shared_listener->busy_now + shared_listener->busy_before, COUNT_MAX);
@@ -85,7 +93,8 @@ static void shared_listener_tell(struct shared_listener *shared_listener) {
                           shared_listener->born << (2 * COUNT_BITS) | load, memory_order_relaxed);
 }
 
-/* (SHARED-LISTENER-3) A turn's time may be older than what was seen already. */
+/* Rolls the counts of active clients over when a new second has begun (SHARED-LISTENER-3). `now_us`
+ * may be older than an earlier call's, because callers pass the start of their turn. */
 static void shared_listener_keep_time(struct shared_listener *shared_listener, uint64_t now_us) {
     uint64_t second = now_us / SECOND_US + 1;
     if (second <= shared_listener->second) return;
@@ -120,7 +129,7 @@ void shared_listener_on_work(struct shared_listener *shared_listener, uint64_t n
     shared_listener_tell(shared_listener);
 }
 
-/* ---- who takes ---- */
+/* ---- choosing the daemon ---- */
 
 static uint64_t shared_listener_word(const struct shared_listener *shared_listener,
                                      uint32_t place) {
@@ -144,7 +153,6 @@ bool shared_listener_is_ours(struct shared_listener *shared_listener, uint64_t n
     return true;
 }
 
-/* SHARED-LISTENER-2 */
 void shared_listener_wait_was_vain(struct shared_listener *shared_listener) {
     uint64_t own = shared_listener_load(shared_listener, shared_listener->options.place);
     for (uint32_t i = 0; i < SQL_NODES_MAX; i++) {
@@ -187,7 +195,8 @@ uint64_t shared_listener_logged_in_count(const struct shared_listener *shared_li
 
 /* ---- the sockets ---- */
 
-/* SHARED-LISTENER-1 */
+/* Fetches the listening sockets from any running daemon (SHARED-LISTENER-1). Returns false if none
+ * provides them. */
 static bool shared_listener_take(struct shared_listener *shared_listener, uint32_t timeout_ms) {
     char address[SOCKET_ADDRESS_BYTES_MAX];
     for (uint32_t i = 0; i < SQL_NODES_MAX; i++) {
@@ -247,7 +256,7 @@ static void shared_listener_begin_giving(struct shared_listener *shared_listener
     loop_watch_want(&shared_listener->giving, LOOP_READ);
 }
 
-/* ---- beginning: a door ends with its process ---- */
+/* ---- opening ---- */
 
 struct shared_listener *shared_listener_open(const struct shared_listener_options *options) {
     char path[PATH_MAX];

@@ -1,11 +1,12 @@
-/* side.c: where does a statement's work go on that cannot give way?
+/* side.c: runs a statement's long computation on a background thread while its fiber waits.
  *
- *   fiber --a copy of the bytes--> queued --> run on the thread --> done --> copied back
- *                                     '-- nobody waits: passed over     '-- nobody waits: dropped
+ * Some work cannot yield to other clients, and would block the event loop. The fiber copies the
+ * input into a request, the thread runs it, and the fiber copies the result back. An abandoned
+ * request is skipped if it has not started, and its result is dropped otherwise. Logins have a
+ * different thread, so that they never wait for statements.
  *
- * It is not the thread of logins, which must not wait for statements.
- *
- *   (SIDE-1) A request owns all that the thread touches, so KILL need not wait for it.
+ *   (SIDE-1) A request owns all memory that the thread touches, so KILL does not have to wait for
+ *       it.
  */
 #include "server/front/side.h"
 
@@ -15,13 +16,13 @@
 struct side {
     struct side_thread thread;
     struct worker *worker;
-    struct list awaited; /* requests */
+    struct list awaited; /* The requests for which a fiber is waiting. */
 };
 
 struct side_request {
     struct worker_job job;
     struct list_link link;
-    struct side_work work; /* of `bytes` */
+    struct side_work work; /* Its `bytes` point to this request's own copy. */
     struct waiter *waiter;
     atomic_bool is_abandoned;
     bool has_run, is_done;
@@ -54,7 +55,7 @@ static void request_abandon(struct side_request *request) {
     if (request->is_done) request_drop(request);
 }
 
-/* SIDE-1 */
+/* Creates a request with its own copy of the work's bytes (SIDE-1). */
 static struct side_request *request_open(struct waiter *waiter, const struct side_work *work) {
     struct side_request *request = calloc(1, sizeof *request + work->size);
     if (request == NULL) die_no_memory("background work");

@@ -1,4 +1,5 @@
-/* server/front/side.h: the thread that does the side work of statements (base/wait.h). */
+/* server/front/side.h: a background thread for long computations of statements that cannot yield
+ * (base/wait.h). */
 #ifndef SERVER_FRONT_SIDE_H
 #define SERVER_FRONT_SIDE_H
 
@@ -6,7 +7,8 @@
 #include "io/io.h"
 
 struct side_thread *side_open(struct loop *loop);
-/* After the fibers are gone. Waits for the work that has begun, and drops the rest. */
+/* Stops the thread, after all fibers have ended. It waits for a computation that has started, and
+ * drops the queued ones. */
 void side_close(struct side_thread *thread);
 
 #endif

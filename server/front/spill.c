@@ -1,17 +1,18 @@
-/* spill.c: where do statements put rows that do not fit into their memory?
+/* spill.c: temporary files for the rows that do not fit into a statement's memory.
  *
- * Into files without a name in the daemon's data directory: they are gone when they are closed, and
- * when the process ends whatever way. Nothing is synced. Reads and writes are at most 1 MiB and go
- * through the page cache, so they are made on the loop's thread: a piece costs some 100 us, and the
- * executor pauses between pieces.
+ * The files are created with O_TMPFILE in the daemon's data directory, so they disappear when they
+ * are closed or the process dies. They are never synced. Reads and writes are at most 1 MiB and go
+ * through the page cache, so they run on the event loop's thread. One takes about 100 us, and the
+ * executor yields between them.
  *
  * The redo logs and checkpoints of storage daemons are usually on the same file system, and a
- * storage daemon exits when it cannot write them.
+ * storage daemon exits when it cannot write them. So spill files are limited:
+ *
  *   (FRONT-SPILL-1) Spill files take at most half of the space that would be free without them, and
  *       they leave a reserve. Sessions keep to this capacity (sql/session/spill_quota.c).
  *   (FRONT-SPILL-2) When other writers have used half of the reserve, the largest spill files are
- *       emptied, and their statements fail. A client that does not read its result cannot hold on
- *       to the space.
+ *       truncated, and their statements fail. So a client that does not read its result cannot hold
+ *       on to the space.
  *   (FRONT-SPILL-3) Spill files take at most a quarter of the process's file descriptors.
  */
 #include "server/front/spill.h"
@@ -27,14 +28,16 @@
 #include "base/check.h"
 #include "server/process/process.h"
 
-#define RESERVE_BYTES (512 * MIB) /* eight redo segments, or a quarter of a small disk */
-#define WATCH_NS      50000000    /* FRONT-SPILL-2 */
+/* The space of eight redo segments. A small disk reserves a quarter of its size instead. */
+#define RESERVE_BYTES (512 * MIB)
+#define WATCH_NS      50000000 /* The interval between checks of the free space (FRONT-SPILL-2). */
 
 struct spill_file {
     struct list_link link;
     int fd;
     uint64_t size;
-    bool is_emptied; /* FRONT-SPILL-2 */
+    /* The file was truncated to free space, so reads and writes fail (FRONT-SPILL-2). */
+    bool is_emptied;
 };
 
 struct directory_files {
@@ -42,8 +45,9 @@ struct directory_files {
     const char *directory;
     struct list open_files;
     uint64_t file_count, file_count_max;
-    uint64_t bytes;          /* of all open files */
-    struct loop_watch timer; /* It ticks while a file is open. */
+    uint64_t bytes; /* The total size of the open spill files. */
+    /* Triggers the check of free space. It runs only while a spill file is open. */
+    struct loop_watch timer;
 };
 
 static struct directory_files *own_of(struct spill_files *files) {
@@ -56,7 +60,7 @@ struct space {
     uint64_t free_bytes, reserve_bytes;
 };
 
-/* A file system that cannot be asked counts as full. */
+/* Returns the free space and the reserve. If statvfs fails, the file system counts as full. */
 static struct space space_of(const struct directory_files *own) {
     struct statvfs disk;
     if (statvfs(own->directory, &disk) != 0) return (struct space){0, RESERVE_BYTES};
@@ -64,14 +68,14 @@ static struct space space_of(const struct directory_files *own) {
                           MIN((uint64_t)disk.f_blocks * disk.f_frsize / 4, RESERVE_BYTES)};
 }
 
-/* FRONT-SPILL-1 */
+/* Returns how many bytes all spill files together may take (FRONT-SPILL-1). */
 static uint64_t temporary_capacity(struct spill_files *files) {
     const struct space space = space_of(own_of(files));
     uint64_t without_files = space.free_bytes + own_of(files)->bytes;
     return MIN(without_files / 2, without_files - MIN(without_files, space.reserve_bytes));
 }
 
-/* Returns the number of bytes that it has freed. */
+/* Truncates the largest spill file, and returns the number of bytes freed. */
 static uint64_t empty_largest(struct directory_files *own) {
     struct spill_file *largest = NULL;
     LIST_EACH(link, &own->open_files) {
@@ -86,7 +90,8 @@ static uint64_t empty_largest(struct directory_files *own) {
     return size;
 }
 
-/* FRONT-SPILL-2 */
+/* Truncates spill files if the disk's free space has fallen below half of the reserve
+ * (FRONT-SPILL-2). */
 static void on_tick(struct loop_watch *watch, enum loop_interest what) {
     struct directory_files *own = CONTAINER_OF(watch, struct directory_files, timer);
     uint64_t ticks, freed = 0;
@@ -117,7 +122,8 @@ static void timer_set(struct directory_files *own, long interval_ns) {
 
 static enum status temporary_open(struct spill_files *files, struct spill_file **file_out) {
     struct directory_files *own = own_of(files);
-    if (own->file_count >= own->file_count_max) return STATUS_FULL; /* FRONT-SPILL-3 */
+    /* Too many descriptors are in use (FRONT-SPILL-3). */
+    if (own->file_count >= own->file_count_max) return STATUS_FULL;
     int fd = open(own->directory, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
     if (fd < 0) return STATUS_FULL;
     struct spill_file *file = calloc(1, sizeof *file);

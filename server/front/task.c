@@ -1,12 +1,13 @@
-/* task.c: how does a statement get a stack, and who wakes it?
+/* task.c: gives each running command a fiber from a pool, and resumes fibers when they are woken.
  *
  *   parked --task_start--> ready --tasks_run--> running --waits--> suspended
  *                            ^                    |                    |
  *                            |                    +--returns--> finished() --> parked
  *                            +--------------- wake, deadline ----------+
  *
- *   (TASK-1) A task that is done keeps its stack for the next one; TASKS_IDLE_MAX of them are kept.
- *   (TASK-2) Every fiber that a waiter of ours names is a task's, or `parked`.
+ *   (TASK-1) A finished task keeps its stack for reuse. The pool holds at most TASKS_IDLE_MAX of
+ *       them.
+ *   (TASK-2) The fiber of each waiter in this scheduler either belongs to a task or is `parked`.
  */
 #include "server/front/task.h"
 
@@ -79,7 +80,7 @@ void task_start(struct tasks *tasks, struct waiter *waiter, const struct task_en
     waiter_wake(waiter);
 }
 
-/* Back to the pool: its waiter is parked again. */
+/* Returns a task to the pool and parks its waiter. */
 static void task_give(struct tasks *tasks, struct task *task) {
     struct waiter *waiter = task->waiter;
     deadline_disarm(&tasks->deadlines, &task->deadline);
@@ -87,7 +88,7 @@ static void task_give(struct tasks *tasks, struct task *task) {
     waiter->fiber = &tasks->parked;
     arena_reset(&task->arena);
     tasks->running_count--;
-    if (tasks->idle_count < TASKS_IDLE_MAX) { /* TASK-1 */
+    if (tasks->idle_count < TASKS_IDLE_MAX) { /* Keep the stack for reuse (TASK-1). */
         list_push_first(&tasks->idle, &task->link);
         tasks->idle_count++;
     } else {
@@ -109,7 +110,8 @@ void task_abandon(struct tasks *tasks, struct waiter *waiter) {
     task_give(tasks, task);
 }
 
-/* Sorts parked waiters out; the tasks of the others go to `ready`. */
+/* Reports the woken waiters that are parked, and lists the tasks of the other woken waiters in
+ * `ready`. */
 static void tasks_gather(struct tasks *tasks, struct list *ready) {
     LIST_EACH(link, &tasks->queue.ready) {
         struct waiter *waiter = CONTAINER_OF(link, struct waiter, link);
@@ -120,7 +122,8 @@ static void tasks_gather(struct tasks *tasks, struct list *ready) {
     }
     LIST_EACH(link, &tasks->queue.ready) {
         struct waiter *waiter = CONTAINER_OF(link, struct waiter, link);
-        struct task *task = CONTAINER_OF(waiter->fiber, struct task, fiber); /* TASK-2 */
+        /* No parked waiter is left (TASK-2). */
+        struct task *task = CONTAINER_OF(waiter->fiber, struct task, fiber);
         list_push_last(ready, &task->link);
     }
 }

@@ -1,7 +1,8 @@
-/* server/front/task.h: fibers of one thread: taken from a pool, run when ready, given back.
+/* server/front/task.h: a single-threaded scheduler for pooled fibers.
  *
- * A waiter belongs to whoever starts tasks with it, one at a time. Between two tasks it is parked:
- * it has no fiber, and a wake of it is reported.
+ * A task is one run of a function on a fiber from the pool. The caller owns a waiter (base/wait.h),
+ * with which it runs one task at a time. Between two tasks the waiter is parked, which means that
+ * it has no fiber. Waking a parked waiter calls on_parked_wake.
  */
 #ifndef SERVER_FRONT_TASK_H
 #define SERVER_FRONT_TASK_H
@@ -16,10 +17,10 @@ struct tasks {
     struct wait_queue queue;
     struct stack_pool stacks;
     struct deadline_heap deadlines;
-    struct list idle;    /* tasks that keep their stack */
-    struct fiber parked; /* stands for "no task"; never runs */
+    struct list idle;    /* The pool of unused tasks, which keep their stacks. */
+    struct fiber parked; /* A placeholder fiber that marks a waiter as parked. It never runs. */
     uint32_t idle_count, running_count;
-    /* A parked waiter was woken (cancelled, as a rule). */
+    /* Called when a parked waiter is woken, usually by a cancellation. */
     void (*on_parked_wake)(struct waiter *waiter);
 };
 
@@ -29,7 +30,7 @@ struct task {
     struct list_link link;
     struct waiter *waiter;
     struct deadline deadline;
-    struct arena arena; /* dies with the task's run */
+    struct arena arena; /* Reset when the task ends. */
     void *stack;
     void (*run)(struct task *task, void *argument);
     void (*finished)(void *argument);
@@ -37,24 +38,26 @@ struct task {
 };
 
 struct task_entry {
-    void (*run)(struct task *task, void *argument); /* on the fiber */
-    void (*finished)(void *argument);               /* afterwards, on the thread's own stack */
+    void (*run)(struct task *task, void *argument); /* Runs on the fiber. */
+    /* Runs after `run` has returned, on the thread's own stack. */
+    void (*finished)(void *argument);
     void *argument;
 };
 
 void tasks_open(struct tasks *tasks, struct chunk_source *source,
                 void (*on_parked_wake)(struct waiter *waiter));
-/* Tasks that are still running are forgotten. */
+/* Frees the pool. Tasks that are still running are not freed. */
 void tasks_close(struct tasks *tasks);
-/* A parked waiter. */
+/* Initializes a waiter in the parked state. */
 void tasks_waiter_open(struct tasks *tasks, struct waiter *waiter);
 bool tasks_waiter_is_parked(const struct tasks *tasks, const struct waiter *waiter);
-/* Runs with the next tasks_run. The waiter is parked. */
+/* Starts a task, which first runs in the next call of tasks_run. The waiter must be parked. */
 void task_start(struct tasks *tasks, struct waiter *waiter, const struct task_entry *entry);
-/* Forgets the waiter's task, if it has one, in its middle; `finished` is not called. */
+/* Discards the waiter's unfinished task, if it has one, without calling `finished`. */
 void task_abandon(struct tasks *tasks, struct waiter *waiter);
-/* Everyone who is ready, once; false: nobody was. */
+/* Runs each ready task once. Returns false if none was ready. */
 bool tasks_run(struct tasks *tasks, uint64_t now_us);
+/* Returns when tasks_run has work next, which is 0 if a task is ready. */
 uint64_t tasks_deadline_us(const struct tasks *tasks);
 
 #endif

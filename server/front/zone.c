@@ -1,4 +1,5 @@
-/* zone.c: a name that a client gave becomes a file below /usr/share/zoneinfo, and no other. */
+/* zone.c: loads a time zone file by name. The name comes from a client, so it must not lead out of
+ * /usr/share/zoneinfo. */
 #include "server/front/zone.h"
 
 #include <stdio.h>
@@ -8,7 +9,8 @@
 
 enum { ZONE_NAME_BYTES_MAX = 64, ZONE_FILE_BYTES_MAX = 1 << 20 };
 
-/* Letters, digits and a few signs; no dot, so that no way leads up. */
+/* Returns whether a time zone name is safe to use in a path. Dots are refused, which rules out
+ * "..". */
 static bool zone_name_is_legal(struct slice name) {
     if (name.size == 0 || name.size > ZONE_NAME_BYTES_MAX || name.data[0] == '/') return false;
     for (size_t i = 0; i < name.size; i++) {

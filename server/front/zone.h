@@ -1,12 +1,13 @@
-/* server/front/zone.h: the system's time zones, as files of the TZif format. */
+/* server/front/zone.h: reads the operating system's time zone files, which have the TZif format. */
 #ifndef SERVER_FRONT_ZONE_H
 #define SERVER_FRONT_ZONE_H
 
 #include "base/arena.h"
 #include "base/status.h"
 
-/* The bytes of a zone by name ("Europe/Berlin"; "SYSTEM": of this machine) in the arena. NOT_FOUND.
- * The shape is that of sql_server_options; `context` is not used. */
+/* Copies the file of a time zone such as "Europe/Berlin" into the arena. "SYSTEM" is the zone of
+ * this machine. Returns STATUS_NOT_FOUND if there is no such zone. This is a callback of
+ * sql_server_options, and `context` is unused. */
 MUST_USE enum status zone_read(void *context, struct slice name, struct arena *arena,
                                struct slice *bytes_out);
 
