@@ -1,15 +1,16 @@
-/* daemon.c: the life of every daemon.
+/* daemon.c: the startup, main loop and exit of every daemon.
  *
- *   lock data/pid -> listen to peers -> machines -> "ready" -> turns -> SIGTERM or STOP -> exit
+ *     lock the pid file -> listen for peers -> open state machines -> ready -> loop -> exit
  *
- *   (DAEMON-1) data/pid is locked as long as the process lives; it has the process's number, and
- *       DAEMON_SERVES from when clients or peers are served. So who runs, and how well, is known
- *       without asking.
- *   (DAEMON-2) A daemon ends as it would in a crash: what was acknowledged is on disk, the rest was
- *       not promised. So there is one way to start, and it is always exercised.
- *   (DAEMON-3) Only the loop is bound to processors. Threads take over what their maker may use, so
- *       it is bound when they are all there, and before it touches much memory. They are its
- *       own, so it may spin there; a loop that is not bound never does.
+ *   (DAEMON-1) A daemon locks its pid file for as long as it runs. The file has the process id, and
+ *       DAEMON_SERVES once the daemon is ready. So tools can see whether a daemon is running and
+ *       ready without connecting to it.
+ *   (DAEMON-2) A daemon exits without flushing anything, because all acknowledged commits are
+ *       already in the redo log. Every start is thus a crash recovery, which keeps that path well
+ *       tested (Candea and Fox, "Crash-Only Software", HotOS 2003).
+ *   (DAEMON-3) Only the event loop's thread is pinned to processors. Threads inherit the affinity
+ *       of their creator, so the loop is pinned after the other threads exist, and before it
+ *       touches much memory. Only a pinned loop may spin, because it has a core to itself.
  */
 #include "server/process/daemon.h"
 
@@ -92,7 +93,7 @@ void daemon_path(const struct daemon *daemon, const char *name, char path_out[40
         die("the path %s is too long. Choose a shorter --data.", daemon->options.data);
 }
 
-/* Creates the secret if its file is missing. */
+/* Reads the cluster's secret, and first creates its file if that is missing. */
 static struct slice daemon_secret(const struct daemon *daemon) {
     char path[4096];
     if (daemon->options.secret_file != NULL)
@@ -104,7 +105,8 @@ static struct slice daemon_secret(const struct daemon *daemon) {
     return secret_read(path);
 }
 
-/* After this function the process runs as the owner of its directory. */
+/* Creates and checks the data directory. Afterwards the process runs as the owner of that
+ * directory. */
 static void daemon_claim_directory(const struct daemon *daemon) {
     const char *directory = daemon->options.data;
     if (!ownership_adopt(directory)) _exit(EXIT_FAILED);
@@ -114,7 +116,8 @@ static void daemon_claim_directory(const struct daemon *daemon) {
     if (!ownership_check_entries(directory)) _exit(EXIT_FAILED);
 }
 
-static void daemon_lock(struct daemon *daemon) { /* DAEMON-1 */
+/* Locks the pid file, or exits if another process holds it (DAEMON-1). */
+static void daemon_lock(struct daemon *daemon) {
     char path[4096];
     int pid = 0;
     daemon_path(daemon, "pid", path);
@@ -130,7 +133,7 @@ static void daemon_listen(struct daemon *daemon) {
     peers_accept_on(driver_peers(daemon->driver), fd);
 }
 
-/* Where peers connect, as an address. */
+/* Sets listen_address from --listen, or to the default socket in the data directory. */
 static void daemon_choose_address(struct daemon *daemon) {
     char path[4096];
     if (daemon->options.listen != NULL) {
@@ -145,7 +148,8 @@ static void daemon_choose_address(struct daemon *daemon) {
     snprintf(daemon->listen_address, sizeof daemon->listen_address, "unix:%.100s", path);
 }
 
-/* A storage daemon can be proved dead by meta on the same host. */
+/* Creates the liveness page of a storage daemon that listens on a Unix socket. A controller on the
+ * same host then learns of its death at once. Returns NULL for other daemons. */
 static struct liveness_page *daemon_hold_liveness_page(const struct daemon *daemon, uint8_t role) {
     char path[SOCKET_ADDRESS_BYTES_MAX + sizeof LIVENESS_SUFFIX];
     if (role != ROLE_STORAGE || strncmp(daemon->listen_address, "unix:", 5) != 0) return NULL;
@@ -160,7 +164,8 @@ void daemon_open(struct daemon *daemon, const struct daemon_options *options, ui
              options->data, (int)getpid());
     if (daemon_host(daemon).size > HOST_CHARS_MAX)
         die("--host is too long. Choose a name of at most %d characters.", HOST_CHARS_MAX);
-    descriptors_raise(CONNECTIONS_MAX + SPARE_DESCRIPTORS); /* Root can raise the hard limit. */
+    /* Root can raise the hard limit, so do this before changing the user. */
+    descriptors_raise(CONNECTIONS_MAX + SPARE_DESCRIPTORS);
     daemon_claim_directory(daemon);
     daemon_lock(daemon);
     daemon->loop = loop_open();
@@ -188,13 +193,15 @@ struct slice daemon_host(const struct daemon *daemon) {
     return daemon->options.host == NULL ? SLICE_EMPTY : slice_of_text(daemon->options.host);
 }
 
-static void daemon_tell_ready(struct daemon *daemon) { /* DAEMON-1 */
+/* Records in the pid file that the daemon serves (DAEMON-1). */
+static void daemon_tell_ready(struct daemon *daemon) {
     daemon->is_ready = true;
     file_lock_say(daemon->lock_fd, DAEMON_SERVES);
     log_info("ready to serve");
 }
 
-static void daemon_bind(const struct daemon *daemon) { /* DAEMON-3 */
+/* Pins the event loop's thread if --processors is given (DAEMON-3). */
+static void daemon_bind(const struct daemon *daemon) {
     const struct daemon_options *options = &daemon->options;
     if (options->processors == NULL) return;
     enum status status = processors_bind(options->processors);
@@ -219,5 +226,5 @@ int daemon_run(struct daemon *daemon, bool (*is_ready)(void *context), void *con
         return EXIT_STOPPED;
     }
     log_info("exiting, as requested by a signal");
-    return 0; /* DAEMON-2 */
+    return 0; /* Nothing has to be flushed (DAEMON-2). */
 }

@@ -1,4 +1,4 @@
-/* server/process/daemon.h: what daemons have in common: options, directory, loop, driver. */
+/* server/process/daemon.h: the options, directory, event loop and driver that every daemon has. */
 #ifndef SERVER_PROCESS_DAEMON_H
 #define SERVER_PROCESS_DAEMON_H
 
@@ -7,7 +7,7 @@
 #include "server/driver/peers.h"
 #include "server/process/setting.h"
 
-/* What data/pid says of a daemon that serves. */
+/* The text that a daemon writes to its pid file once it is ready to serve. */
 #define DAEMON_SERVES "serves"
 
 #define DAEMON_DURABILITY_HELP                                                                     \
@@ -16,16 +16,16 @@
     "be lost, some of them only in part."
 
 struct daemon_options {
-    char *data;        /* directory of this node alone */
-    char *name;        /* "sql1" */
-    char *host;        /* name of its machine; NULL: all nodes without one are on one */
-    char *listen;      /* where peers and tools connect; NULL: data/peer.sock */
-    char *meta;        /* where meta is; NULL: it is in this process */
-    char *secret_file; /* NULL: data/secret, made when it is not there */
-    char *processors;  /* for this node's loop; NULL: any */
+    char *data;        /* This node's own directory. */
+    char *name;        /* The node's name, such as "sql1". */
+    char *host;        /* The name of the node's host. All nodes with NULL count as one host. */
+    char *listen;      /* The address for peers and tools. NULL means peer.sock in `data`. */
+    char *meta;        /* The controller's address, or NULL if it runs in this process. */
+    char *secret_file; /* NULL means the file `secret` in `data`. A missing file is created. */
+    char *processors;  /* The processors to which the event loop is pinned, or NULL for any. */
     uint64_t node;
     uint64_t memory_bytes;
-    uint64_t batch_rows; /* for tests; 0 keeps the usual sizes of batches and steps */
+    uint64_t batch_rows; /* Tests set this to shrink batches and steps. 0 keeps the usual sizes. */
 };
 
 struct daemon {
@@ -39,19 +39,21 @@ struct daemon {
 };
 
 #define DAEMON_SETTING_COUNT 10
-/* The rows of the options' table that all daemons have. */
+/* Writes the DAEMON_SETTING_COUNT option definitions that all daemons have to `rows_out`. */
 void daemon_settings(struct daemon_options *options, struct setting *rows_out);
 
-/* Ends the process with a message when the directory is in use, or an address is. */
+/* Locks the data directory, creates the event loop and the driver, and listens for peers. The
+ * process exits with a message if the directory or the address is in use. */
 void daemon_open(struct daemon *daemon, const struct daemon_options *options, uint8_t role);
-/* Serves until SIGTERM or until a machine stops it. Returns the exit status: 0 when it was asked to
- * end. `is_ready` (may be NULL: at once) is asked each turn until it says true. */
+/* Runs the event loop until a signal or a state machine stops it. Returns the exit status, which is
+ * 0 after a signal. `is_ready` is polled after each turn until it returns true, and the daemon then
+ * reports that it serves. If `is_ready` is NULL, it does so after the first turn. */
 int daemon_run(struct daemon *daemon, bool (*is_ready)(void *context), void *context);
-/* Address of the peers' socket, as others connect to it. */
+/* Returns the address at which peers connect to this daemon. */
 struct slice daemon_address(const struct daemon *daemon);
-/* The host's name; empty: it has none. */
+/* Returns the name of the daemon's host, which may be empty. */
 struct slice daemon_host(const struct daemon *daemon);
-/* data/name in `path_out`; ends the process when it is too long. */
+/* Builds the path of a file in the data directory. The process exits if the path is too long. */
 void daemon_path(const struct daemon *daemon, const char *name, char path_out[4096]);
 
 #endif

@@ -1,10 +1,11 @@
-/* deployment.c: the layout of a cluster on one machine.
+/* deployment.c: reads and writes cluster.conf, and defines the directory layout of a cluster.
  *
- *     DIR/cluster.conf  secret  tls/            once
- *     DIR/mysql.sock*                           of all SQL nodes, when there are several
- *     DIR/meta1/        pid  supervisor  tessera.log  peer.sock, meta.sqlite
- *     DIR/store1/       the same four, redo/ checkpoint-*
- *     DIR/sql1/         the same four, mysql.sock           (embedded: meta.sqlite, store/ as well)
+ *     DIR/cluster.conf, secret, tls/   shared by all nodes
+ *     DIR/mysql.sock*                  the shared listener, if there are several SQL daemons
+ *     DIR/NODE/                        pid, supervisor, tessera.log, peer.sock, and also:
+ *     DIR/meta1/                       meta.sqlite
+ *     DIR/store1/                      redo/, checkpoint-*
+ *     DIR/sql1/                        mysql.sock (if embedded, also meta.sqlite and store/)
  */
 #include "server/process/deployment.h"
 
@@ -80,7 +81,8 @@ void deployment_path(const struct deployment *deployment, const struct deploymen
         die("the path %s is too long. Choose a shorter --data.", deployment->directory);
 }
 
-/* Any user can predict the name and create it first, as a directory or as a link. */
+/* Creates the directory for sockets in /tmp, or exits if it is not safe. Any user can predict its
+ * name and create it first, as a directory or as a link. */
 static void socket_directory_make(const char *directory) {
     struct stat facts;
     if (directory_make(directory) == STATUS_OK && lstat(directory, &facts) == 0 &&
@@ -244,7 +246,7 @@ enum status deployment_read(const char *directory, struct deployment *deployment
                     deployment_out->storage > 0 && ports != NULL &&
                     ports_parse(deployment_out, ports);
     setting_close(&program);
-    /* an earlier version's */
+    /* Earlier releases did not store the number of shards. */
     if (deployment_out->shards == 0) deployment_out->shards = deployment_out->replicas;
     if (!is_right) return STATUS_INVALID;
     return deployment_check_node_directories(deployment_out) ? STATUS_OK : STATUS_DENIED;

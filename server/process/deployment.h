@@ -1,7 +1,9 @@
-/* server/process/deployment.h: which nodes a cluster on this machine has, and where their files
- * are.
+/* server/process/deployment.h: the nodes of a cluster on this machine, and the paths of their
+ * files.
  *
- * It is DIR/cluster.conf, written by the first `tessera up` and read by every later command. */
+ * The deployment is stored in DIR/cluster.conf. The first `tessera up` creates that file, and every
+ * later command reads it.
+ */
 #ifndef SERVER_PROCESS_DEPLOYMENT_H
 #define SERVER_PROCESS_DEPLOYMENT_H
 
@@ -14,37 +16,39 @@
 #define DEPLOYMENT_NODES_MAX      (NODES_MAX + DEPLOYMENT_SQL_MAX + META_NODES_MAX)
 
 struct deployment {
-    char directory[DEPLOYMENT_PATH_BYTES_MAX]; /* absolute */
+    char directory[DEPLOYMENT_PATH_BYTES_MAX]; /* The absolute path of the cluster's directory. */
     uint64_t storage, replicas, meta, sql, durability, memory_bytes;
-    uint64_t shards; /* of each node group */
+    uint64_t shards; /* The number of shards in each node group. */
     bool is_embedded;
-    bool is_bound;       /* each daemon to a core, where there are enough (layout.h) */
-    bool is_safe_mode;   /* for the SQL daemons that start now; not in cluster.conf */
-    uint64_t hosts;      /* that this machine pretends to be, for tests; 0, 1: one */
-    uint64_t batch_rows; /* for tests; 0 keeps the usual sizes of batches and steps */
-    uint64_t port;       /* for the clients of all SQL nodes; 0: there is one node */
-    uint64_t ports[DEPLOYMENT_SQL_MAX]; /* of single SQL nodes */
+    bool is_bound;     /* Each daemon is pinned to a core, if there are enough cores (layout.h). */
+    bool is_safe_mode; /* Start SQL daemons in safe mode. This is not stored in cluster.conf. */
+    /* The number of hosts that this machine simulates for tests. 0 also means one. */
+    uint64_t hosts;
+    uint64_t batch_rows; /* Tests set this to shrink batches and steps. 0 keeps the usual sizes. */
+    uint64_t port; /* The port that all SQL daemons share, or 0 if there is only one daemon. */
+    uint64_t ports[DEPLOYMENT_SQL_MAX]; /* Each SQL daemon's own port. */
 };
 
 struct deployment_node {
-    char name[16]; /* meta1, store1, sql1 */
+    char name[16]; /* A name such as meta1, store1 or sql1. */
     uint16_t node;
     uint8_t role;  /* enum node_role */
-    char host[16]; /* host1, host2 ..; empty: there is one */
-    uint64_t port; /* SQL nodes */
+    char host[16]; /* A name such as host1, or empty if there is only one host. */
+    uint64_t port; /* A SQL daemon's own port. */
 };
 
-/* All nodes, in the order in which they start; how many. */
+/* Lists all nodes in the order in which they start, and returns their number. */
 uint32_t deployment_nodes(const struct deployment *deployment,
                           struct deployment_node nodes_out[DEPLOYMENT_NODES_MAX]);
-/* False: there is no such node. */
+/* Looks up a node by name. Returns false if there is none. */
 bool deployment_find(const struct deployment *deployment, const char *name,
                      struct deployment_node *node_out);
 
 /* Stores the absolute path of the directory. Returns NOT_FOUND or TOO_LARGE if it cannot. */
 MUST_USE enum status deployment_set_directory(struct deployment *deployment, const char *directory);
-/* NOT_FOUND: there is no cluster in the directory. INVALID: its file is damaged. DENIED: the file
- * or a node's directory is not safe (io/ownership.h), and a message was printed. */
+/* Reads cluster.conf. Returns STATUS_NOT_FOUND if the directory has no cluster, and STATUS_INVALID
+ * if the file is damaged. Returns STATUS_DENIED after printing a message if the file or a node's
+ * directory has unsafe permissions (io/ownership.h). */
 MUST_USE enum status deployment_read(const char *directory, struct deployment *deployment_out);
 MUST_USE enum status deployment_write(const struct deployment *deployment);
 
@@ -52,19 +56,20 @@ MUST_USE enum status deployment_write(const struct deployment *deployment);
  * unsafe, it prints a message and returns false or ends the process. */
 bool deployment_check_for_start(const struct deployment *deployment);
 
-/* DIR/<name of node>/<file>, or DIR/<file> when node is NULL. */
+/* Builds the path DIR/<name of node>/<file>, or DIR/<file> if `node` is NULL. */
 void deployment_path(const struct deployment *deployment, const struct deployment_node *node,
                      const char *file, char path_out[DEPLOYMENT_PATH_BYTES_MAX]);
-/* The same for a unix socket: in a short directory of the user when DIR is too long for one. Some
- * bytes may be put behind its name. Ends the process if that short directory is not safe. */
+/* Builds the path of a Unix socket like deployment_path, and leaves space for a short suffix. If
+ * DIR is too long for a socket path, it uses a private directory in /tmp. The process exits if that
+ * directory is not safe. */
 void deployment_socket(const struct deployment *deployment, const struct deployment_node *node,
                        const char *file, char path_out[DEPLOYMENT_PATH_BYTES_MAX]);
-/* The process that runs it, 0: none. */
+/* Returns the process id of a node's daemon, or 0 if it is not running. */
 int deployment_node_pid(const struct deployment *deployment, const struct deployment_node *node);
-/* It runs and has told that it serves. */
+/* Returns whether a node's daemon is running and has reported that it is ready. */
 bool deployment_node_serves(const struct deployment *deployment,
                             const struct deployment_node *node);
-/* "meta", "storage", "sql", "embedded". */
+/* Returns "meta", "storage", "sql" or "embedded". */
 const char *deployment_role_name(const struct deployment *deployment,
                                  const struct deployment_node *node);
 

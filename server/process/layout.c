@@ -1,29 +1,29 @@
-/* layout.c: how many daemons of each kind does a machine want, and where do they run?
+/* layout.c: the rules that choose the number of daemons, their memory and their cores.
  *
- * A SQL or storage daemon is one loop that can keep one core busy, and threads for its disk that
- * want little. Under load a SQL daemon takes two thirds of what a point select costs, and a third
- * of what an update does. So half the loops are for SQL and half own data.
+ * A SQL or storage daemon has one event loop, which can keep one core busy, and helper threads that
+ * need little CPU. The SQL daemon uses about two thirds of the CPU time of a point select, and
+ * about a third of that of an update. So half of the loops are SQL daemons and half are storage
+ * daemons.
  *
- *   cores -> less what is left to disks, network and meta -> loops -> storage | SQL -> a core each
- *
- *   (LAYOUT-1) There are at most as many loops as cores, and as the quota has time for. Below
- *       SMALL_LOOPS there is the smallest cluster in which a storage daemon may end (its replica
- *       goes on), and the daemons take turns.
- *   (LAYOUT-2) What else there is to do runs on the second threads of cores. Where there are none,
- *       or no time for them, one core in CORES_A_FREE_ONE has no loop.
- *   (LAYOUT-3) With more cores and the same memory there are never fewer daemons.
- *   (LAYOUT-4) Neither kind has more than PARTNERS_MAX times as many daemons as the other.
- *   (LAYOUT-5) Loops are bound from BOUND_CORES on, when each has a core. On few cores, under a
- *       quota, or beside other clusters the system does better, since it knows who else runs.
- *   (LAYOUT-6) Each daemon gets the core that has the fewest neighbours, in its memory node first
- *       and then at its cache. Storage daemons choose first: so replicas are apart, and all memory
- *       nodes hold equally many rows. A loop's memory is that of its core's node as long as there
- *       is some, because it touches it first.
+ *   (LAYOUT-1) There are no more loops than cores, or than the CPU quota allows. Below SMALL_LOOPS,
+ *       the machine gets the smallest cluster that survives the loss of a storage daemon, and the
+ *       daemons share cores.
+ *   (LAYOUT-2) Disk I/O, the network and the controller run on the cores' second hardware threads.
+ *       Without such threads, or under a CPU quota, one core in CORES_A_FREE_ONE is left for them.
+ *   (LAYOUT-3) A machine with more cores and the same memory never gets fewer daemons.
+ *   (LAYOUT-4) Neither kind of daemon outnumbers the other by more than the factor PARTNERS_MAX.
+ *   (LAYOUT-5) Loops are pinned if there are at least BOUND_CORES cores and each loop gets one.
+ *       With few cores, under a quota, or beside other clusters, the kernel's scheduler does better
+ *       because it sees all processes.
+ *   (LAYOUT-6) Each daemon gets a core in the NUMA node, and then in the cache group, that has the
+ *       fewest daemons so far. Storage daemons choose first, so that replicas are apart and all
+ *       NUMA nodes hold equally many rows. The kernel's first-touch policy then puts a loop's
+ *       memory on its own NUMA node.
  *   (LAYOUT-7) Rows and statements together take at most four fifths of the machine's memory,
- *       unless more was asked for.
- *   (LAYOUT-8) Each storage daemon leads a shard, so that all of them work for clients. Below
- *       SMALL_LOOPS they could only take turns at that, and a node group has one shard: a range is
- *       then one request and a commit one record, and fewer daemons are woken for either.
+ *       unless the user asks for more.
+ *   (LAYOUT-8) Each storage daemon is the primary of one shard, so that all of them serve clients.
+ *       Below SMALL_LOOPS the primaries would only compete for cores, so a node group has one
+ *       shard. A range scan then needs one request and a commit needs one log record.
  */
 #include "server/process/layout.h"
 
@@ -32,7 +32,7 @@ enum {
     CORES_A_FREE_ONE = 8,
     BOUND_CORES = 8,
     PARTNERS_MAX = 2,
-    STORAGE_MAX = 64, /* of one machine: more daemons than this share cores and gain nothing */
+    STORAGE_MAX = 64, /* The most storage daemons that are chosen for one machine. */
 };
 #define ROW_BYTES_WANTED       (512 * MIB)
 #define ROW_BYTES_MIN          (64 * MIB)
@@ -56,7 +56,8 @@ static bool has_quota(const struct topology *topology) {
     return topology->quota_milli / 1000 < topology->processor_count;
 }
 
-/* LAYOUT-1, LAYOUT-2 */
+/* Splits the usable cores into those for event loops and those for other work (LAYOUT-1, LAYOUT-2).
+ */
 static void layout_count_loops(const struct topology *topology, struct layout *layout) {
     uint32_t cores = MIN(topology->core_count, MAX(topology->quota_milli / 1000, 1));
     bool has_threads = topology->processor_count >= 2 * topology->core_count;
@@ -72,7 +73,7 @@ static uint64_t replicas_of(const struct layout_wish *wish) {
 
 static struct bound storage_of(const struct layout_wish *wish, const struct layout *layout) {
     uint64_t replicas = layout->replicas, least = MAX(replicas, 2);
-    uint64_t by_sql = wish->sql == 0 ? STORAGE_MAX : wish->sql * PARTNERS_MAX; /* LAYOUT-4 */
+    uint64_t by_sql = wish->sql == 0 ? STORAGE_MAX : wish->sql * PARTNERS_MAX;
     const struct bound bounds[] = {
         {(layout->loops + replicas / 2) / 2, LAYOUT_CORES},
         {layout->memory_bytes / 10 * 7 / ROW_BYTES_WANTED, LAYOUT_MEMORY},
@@ -91,7 +92,7 @@ static struct bound sql_of(const struct topology *topology, const struct layout_
     const struct bound bounds[] = {
         {layout->loops - MIN(layout->loops, layout->storage), LAYOUT_CORES},
         {topology->memory_bytes / 4 / STATEMENT_BYTES_WANTED, LAYOUT_MEMORY},
-        {layout->storage * PARTNERS_MAX, LAYOUT_PARTNER}, /* LAYOUT-4 */
+        {layout->storage * PARTNERS_MAX, LAYOUT_PARTNER},
         {DEPLOYMENT_SQL_MAX, LAYOUT_LIMIT},
     };
     if (wish->sql != 0) return (struct bound){wish->sql, LAYOUT_WISH};
@@ -101,16 +102,16 @@ static struct bound sql_of(const struct topology *topology, const struct layout_
     return chosen;
 }
 
-/* LAYOUT-8 */
+/* Chooses the number of shards in each node group (LAYOUT-8). */
 static struct bound shards_of(const struct layout_wish *wish, const struct layout *layout) {
     if (wish->shards != 0) return (struct bound){wish->shards, LAYOUT_WISH};
     if (layout->loops < SMALL_LOOPS) return (struct bound){1, LAYOUT_SMALL};
     return (struct bound){layout->replicas, LAYOUT_CORES};
 }
 
-/* LAYOUT-7. Connections get three tenths of the memory. A SQL daemon gets STATEMENT_BYTES_WANTED
- * even in a smaller cluster, because a statement on a value of the default max_allowed_packet
- * needs that much. */
+/* Divides the cluster's memory into 70% for rows and 30% for connections (LAYOUT-7). A SQL daemon
+ * gets STATEMENT_BYTES_WANTED even in a smaller cluster, because a statement on a value of the
+ * default max_allowed_packet needs that much. */
 static void layout_share_memory(const struct topology *topology, struct layout *layout) {
     uint64_t statements = layout->memory_bytes / 10 * 3;
     statements = MAX(statements, layout->sql * STATEMENT_BYTES_WANTED);
@@ -119,7 +120,7 @@ static void layout_share_memory(const struct topology *topology, struct layout *
     layout->statement_bytes = MAX(statements / layout->sql, STATEMENT_BYTES_MIN);
 }
 
-/* ---- cores (LAYOUT-6) ---- */
+/* ---- assigning cores (LAYOUT-6) ---- */
 
 struct taken {
     uint16_t of_memory_node[TOPOLOGY_CORES_MAX], of_cache[TOPOLOGY_CORES_MAX];
@@ -145,7 +146,7 @@ static uint16_t core_take(const struct topology *topology, struct taken *taken) 
     return chosen;
 }
 
-/* LAYOUT-5 */
+/* Decides whether the event loops are pinned, and gives the reason if they are not (LAYOUT-5). */
 static enum layout_placement placement_of(const struct topology *topology,
                                           const struct layout_wish *wish,
                                           const struct layout *layout) {

@@ -1,55 +1,58 @@
-/* server/process/layout.h: how a machine is divided among the daemons of a cluster: how many there
- * are, what memory each has, and on which core it runs. */
+/* server/process/layout.h: sizes a cluster for a machine. It chooses the number of daemons, their
+ * memory and their cores. */
 #ifndef SERVER_PROCESS_LAYOUT_H
 #define SERVER_PROCESS_LAYOUT_H
 
 #include "server/process/deployment.h"
 
 enum layout_binding {
-    LAYOUT_BIND_WHOLE, /* if no number of daemons is asked for: the machine is this cluster's */
+    /* Pin the daemons unless their number was given. The cluster is then assumed to have the
+     * machine to itself. */
+    LAYOUT_BIND_WHOLE,
     LAYOUT_BIND,
     LAYOUT_BIND_NOT,
 };
 
-/* What was asked for; 0: what suits the machine. */
+/* The user's options. A value of 0 lets layout_make choose. */
 struct layout_wish {
     uint64_t storage, replicas, sql, memory_bytes;
     enum layout_binding binding;
-    uint64_t shards; /* of each node group */
+    uint64_t shards; /* The number of shards in each node group. */
 };
 
-/* Why there are so many daemons of a kind, or shards, and not one more. */
+/* The limit that has determined a number of daemons or shards. `tessera plan` prints it. */
 enum layout_reason {
-    LAYOUT_WISH,    /* they were asked for */
-    LAYOUT_SMALL,   /* few cores: the smallest cluster, whose daemons take turns */
-    LAYOUT_CORES,   /* each loop has a core */
-    LAYOUT_MEMORY,  /* another one would leave too little for each */
-    LAYOUT_PARTNER, /* there are too few of the other kind to keep more of them busy */
-    LAYOUT_LIMIT,   /* as many as this program runs on one machine */
+    LAYOUT_WISH,    /* The user gave the number. */
+    LAYOUT_SMALL,   /* The machine has few cores, so it gets the smallest cluster. */
+    LAYOUT_CORES,   /* There is one event loop for each core. */
+    LAYOUT_MEMORY,  /* More daemons would each get too little memory. */
+    LAYOUT_PARTNER, /* There are too few daemons of the other kind to keep more busy. */
+    LAYOUT_LIMIT,   /* This is the maximum for one machine. */
 };
 
 enum layout_placement {
-    LAYOUT_BOUND,          /* each loop to a core of its own */
-    LAYOUT_FREE_WISH,      /* the system places them: they may have neighbours */
-    LAYOUT_FREE_FEW_CORES, /* the same: there is no core for each, or few cores */
-    LAYOUT_FREE_QUOTA,     /* the same: time is what is short, not cores */
+    LAYOUT_BOUND,          /* Each event loop is pinned to its own core. */
+    LAYOUT_FREE_WISH,      /* Not pinned, because the cluster may share the machine. */
+    LAYOUT_FREE_FEW_CORES, /* Not pinned, because there are too few cores. */
+    LAYOUT_FREE_QUOTA,     /* Not pinned, because a CPU quota is the limit. */
 };
 
 struct layout {
     uint64_t storage, replicas, sql;
-    uint64_t shards; /* of each node group */
+    uint64_t shards; /* The number of shards in each node group. */
     enum layout_reason storage_reason, sql_reason, shards_reason;
-    uint64_t memory_bytes;      /* of the cluster */
-    uint64_t row_bytes;         /* of each storage daemon, indexes included */
-    uint64_t statement_bytes;   /* of each SQL daemon */
-    uint32_t loops, free_cores; /* that may be kept busy; that are left to everything else */
+    uint64_t memory_bytes;    /* The memory of the whole cluster. */
+    uint64_t row_bytes;       /* Each storage daemon's memory for rows and indexes. */
+    uint64_t statement_bytes; /* Each SQL daemon's memory for connections and statements. */
+    /* The number of cores for event loops, and the number left for other work. */
+    uint32_t loops, free_cores;
     enum layout_placement placement;
-    /* LAYOUT_BOUND: places in topology.cores */
+    /* With LAYOUT_BOUND, each daemon's index in topology.cores. */
     uint16_t storage_cores[NODES_MAX], sql_cores[DEPLOYMENT_SQL_MAX];
 };
 
-/* The same answer for the same machine and wish, always. `topology` may know nothing but its
- * memory; then nobody is bound. */
+/* Computes the layout. The result depends only on the arguments, so every process that starts a
+ * daemon gets the same one. If `topology` has only the memory size, no daemon is pinned. */
 void layout_make(const struct topology *topology, const struct layout_wish *wish,
                  struct layout *layout_out);
 

@@ -1,6 +1,7 @@
-/* process.c: daemons and their keepers as processes.
+/* process.c: builds the command lines of daemons and supervisors, and spawns them.
  *
- *   fork -> own session, log file, no descriptors of ours -> exec
+ * Each child gets its own session and its node's log file. It inherits no other file descriptors
+ * except the listening sockets that are meant for it.
  */
 #include "server/process/process.h"
 
@@ -40,7 +41,7 @@ static void PRINTF_LIKE(2, 3) argument_add(struct arguments *arguments, const ch
     arguments->list[arguments->count] = NULL;
 }
 
-/* A program that lies beside this one. */
+/* Builds the path of a program in the same directory as this executable. */
 static void program_path(const char *name, char path_out[PATH_MAX]) {
     char self[PATH_MAX] = "";
     if (readlink("/proc/self/exe", self, sizeof self - 1) < 0)
@@ -49,7 +50,8 @@ static void program_path(const char *name, char path_out[PATH_MAX]) {
         die("the path of %s is too long. Install Tessera in a shorter path.", name);
 }
 
-/* The node's part of this machine, which may not be the one on which the cluster was made. */
+/* Adds the options for the node's memory and processors. They are computed at each start, because
+ * the cluster may have moved to another machine. */
 static void arguments_of_layout(const struct deployment *deployment,
                                 const struct deployment_node *node, struct arguments *arguments) {
     struct topology topology = {.memory_bytes = topology_memory_bytes()};
@@ -133,7 +135,8 @@ static void arguments_of(const struct deployment *deployment, const struct deplo
     argument_add(arguments, "--meta=unix:%s", path);
 }
 
-/* In the child. What it is to inherit loses its close-on-exec flag. */
+/* Runs in the forked child. It redirects the output, keeps only the inherited sockets open, and
+ * executes the program. */
 static _Noreturn void child_run(const struct arguments *arguments, const char *log_path,
                                 const struct inherited *inherited) {
     sigset_t none;
@@ -159,7 +162,7 @@ static int child_start(const struct deployment *deployment, const struct deploym
                        const struct arguments *arguments, const struct inherited *inherited) {
     char log_path[DEPLOYMENT_PATH_BYTES_MAX], directory[DEPLOYMENT_PATH_BYTES_MAX];
     deployment_path(deployment, node, PROCESS_LOG_FILE, log_path);
-    fflush(stdout); /* or the child has it, too */
+    fflush(stdout); /* Otherwise the child would inherit the buffered output. */
     int pid = fork();
     if (pid != 0) return pid;
     /* A core dump contains rows and the secret, so it belongs in the node's private directory. */
@@ -232,8 +235,8 @@ int process_start_supervisor(const struct deployment *deployment,
 bool process_end(int pid, int signal_number, uint32_t timeout_ms) {
     int pid_fd = (int)syscall(SYS_pidfd_open, pid, 0);
     if (pid_fd < 0) return true;
-    /* A paused one must hear of it. Behind the signal, SIGCONT would disturb the leak check with
-     * which programs under a sanitizer end. */
+    /* A paused process must continue in order to handle the signal. SIGCONT comes first, because
+     * sending it later would disturb the leak check that a sanitizer runs at exit. */
     if (signal_number != SIGKILL) (void)syscall(SYS_pidfd_send_signal, pid_fd, SIGCONT, NULL, 0);
     if (syscall(SYS_pidfd_send_signal, pid_fd, signal_number, NULL, 0) != 0 && errno == EPERM) {
         log_error("cannot stop process %d, because it runs as another user. Use `kill` as that "
@@ -244,7 +247,8 @@ bool process_end(int pid, int signal_number, uint32_t timeout_ms) {
     struct pollfd poll_fd = {.fd = pid_fd, .events = POLLIN};
     bool is_gone = poll(&poll_fd, 1, (int)timeout_ms) > 0;
     close(pid_fd);
-    if (is_gone) (void)waitpid(pid, NULL, WNOHANG); /* if it is a child of ours */
+    /* Reap the process if it is a child of this one. */
+    if (is_gone) (void)waitpid(pid, NULL, WNOHANG);
     return is_gone;
 }
 
@@ -277,7 +281,7 @@ bool process_is_in_safe_mode(int pid) {
 
 bool process_is_ending(int pid) {
     char path[64];
-    unsigned long pages = 0; /* its memory is the first thing that it loses */
+    unsigned long pages = 0; /* An exiting process loses its address space first. */
     snprintf(path, sizeof path, "/proc/%d/statm", pid);
     FILE *file = fopen(path, "re");
     if (file == NULL) return true;
@@ -292,7 +296,8 @@ void process_show_log(const struct deployment *deployment, const struct deployme
     int fd = ownership_open(path, O_RDONLY);
     FILE *file = fd < 0 ? NULL : fdopen(fd, "r");
     if (file != NULL) {
-        (void)fseek(file, -LOG_TAIL_BYTES, SEEK_END); /* a shorter one is read from its start */
+        /* If the file is shorter, this fails and the whole file is read. */
+        (void)fseek(file, -LOG_TAIL_BYTES, SEEK_END);
         size_t size = fread(text, 1, sizeof text, file);
         fclose(file);
         if (size > 0) fprintf(stderr, "The end of %s:\n%.*s", path, (int)size, text);

@@ -1,4 +1,4 @@
-/* server/process/process.h: starting and ending the daemons of a plan. */
+/* server/process/process.h: starts, stops and inspects the processes of a deployment. */
 #ifndef SERVER_PROCESS_PROCESS_H
 #define SERVER_PROCESS_PROCESS_H
 
@@ -7,33 +7,37 @@
 /* The text log in each node's directory. */
 #define PROCESS_LOG_FILE "tessera.log"
 
-/* Where stdout goes: to the node's log, as stderr does; to ours; nowhere. */
+/* The destination of a child's stdout: the node's log, the parent's stdout, or /dev/null. Its
+ * stderr always goes to the node's log. */
 enum process_output { PROCESS_LOGS, PROCESS_SPEAKS, PROCESS_SILENT };
-/* Listening sockets for clients, or -1. */
+/* The listening TCP sockets that a SQL daemon inherits. -1 means none. */
 struct inherited_ports {
-    int own;    /* the node's */
-    int shared; /* of all SQL nodes */
+    int own;    /* The daemon's own port. */
+    int shared; /* The port that all SQL daemons share. */
 };
 struct inherited {
     struct inherited_ports ports;
     enum process_output output;
 };
 
-/* Starts the node's program, whose log is in the node's directory; its process number. */
+/* Starts a node's daemon, with its output in the node's log, and returns its pid. */
 int process_start(const struct deployment *deployment, const struct deployment_node *node,
                   const struct inherited_ports *ports);
 /* Starts `tessera supervise NODE` and returns its pid. On failure it logs why and returns -1. */
 int process_start_supervisor(const struct deployment *deployment,
                              const struct deployment_node *node, const struct inherited *inherited);
-/* Sends the signal and waits until the process is gone; false: it is still there. */
+/* Sends the signal and waits for the process to exit. Returns false if it is still running after
+ * the timeout. */
 bool process_end(int pid, int signal_number, uint32_t timeout_ms);
-/* Stopped by SIGSTOP. */
+/* Returns whether the process is stopped, as by SIGSTOP. */
 bool process_is_paused(int pid);
-/* Returns true for a SQL daemon or a keeper that was started with --safe-mode. */
+/* Returns whether a SQL daemon or supervisor was started with --safe-mode. */
 bool process_is_in_safe_mode(int pid);
-/* Killed, and still being taken apart: that takes a while with much memory. */
+/* Returns whether the process has exited or is exiting. The kernel needs some time to free a large
+ * process, which holds its file locks meanwhile. */
 bool process_is_ending(int pid);
-/* The last lines of the node's log, to stderr; and that the disk is full, which no log can say. */
+/* Prints the end of a node's log to stderr. It also reports a full disk, because the daemon could
+ * not log that. */
 void process_show_log(const struct deployment *deployment, const struct deployment_node *node);
 
 #endif

@@ -1,8 +1,7 @@
-/* setting.c: one table of options serves the command line, the file and --help.
+/* setting.c: the option parser. One table defines the command line, the options file and --help.
  *
- *   (SETTING-1) Every name is looked up in the table; what is not there ends the program with a
- *       message, wherever it stood.
- *   (SETTING-2) The file is read first, so that the command line wins.
+ *   (SETTING-1) An option that is not in the table is an error, in the file as on the command line.
+ *   (SETTING-2) The file is read first, so that the command line overrides it.
  */
 #include "server/process/setting.h"
 
@@ -35,7 +34,7 @@ enum status setting_parse_size(const char *text, uint64_t *size_out) {
     return __builtin_mul_overflow(number, unit, size_out) ? STATUS_OUT_OF_RANGE : STATUS_OK;
 }
 
-/* "-" and "_" are the same. */
+/* Compares an option's name with a given one, in which "_" may stand for "-". */
 static bool name_is(const char *name, const char *given, size_t given_size) {
     if (strlen(name) != given_size) return false;
     for (size_t i = 0; i < given_size; i++)
@@ -144,7 +143,7 @@ static void help_print(const struct program_options *program) {
         const struct setting *setting = &program->settings[i];
         char left[64];
         const char *what = setting->choices != NULL ? setting->choices : setting->what;
-        if (setting->help == NULL) continue; /* between our own programs */
+        if (setting->help == NULL) continue; /* The option is internal to Tessera's programs. */
         snprintf(left, sizeof left, "--%s%s%s", setting->name, what == NULL ? "" : " ",
                  what == NULL ? "" : what);
         help_print_option(left, setting->help);
@@ -169,7 +168,7 @@ static enum setting_outcome line_read(const struct program_options *program, con
     if (equals != NULL) *equals = '\0';
     char *name = trimmed(line);
     const struct setting *setting = setting_find(program, name, strlen(name));
-    if (setting == NULL) return refuse(program, where, "unknown option ", name); /* SETTING-1 */
+    if (setting == NULL) return refuse(program, where, "unknown option ", name);
     value = trimmed(value);
     return setting_set(setting, value) ? SETTING_RUN : refuse_value(setting, value);
 }
@@ -205,7 +204,7 @@ void setting_close(struct program_options *program) {
     program->file_text = NULL;
 }
 
-/* One option; *used_out: it took the next argument as well. */
+/* Parses one option of the command line. *used_out is set if `next` was consumed as its value. */
 static enum setting_outcome argument_read(const struct program_options *program, char *argument,
                                           char *next, bool *used_out) {
     char *name = argument + 2;
@@ -228,7 +227,8 @@ enum setting_outcome setting_read(struct program_options *program, int argument_
     enum setting_outcome outcome = SETTING_RUN;
     int at = 1;
     if (argument_count > 1 && strncmp(arguments[1], defaults, sizeof defaults - 1) == 0) {
-        outcome = setting_read_file(program, arguments[1] + sizeof defaults - 1); /* SETTING-2 */
+        /* The command line will override the file (SETTING-2). */
+        outcome = setting_read_file(program, arguments[1] + sizeof defaults - 1);
         at = 2;
     }
     for (; at < argument_count && outcome == SETTING_RUN; at++) {

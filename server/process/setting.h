@@ -1,8 +1,10 @@
-/* server/process/setting.h: options of a program: on the command line, and in a my.cnf-like file.
+/* server/process/setting.h: parses a program's options from the command line and from a file like
+ * my.cnf.
  *
  *     --port=3306  --port 3306  --embedded          port = 3306    (under [tessera] or [sqld])
  *
- * In a file, names may have '_' for '-'. The command line wins. An unknown option is refused.
+ * Names may have '_' in place of '-'. The command line overrides the file. An unknown option is an
+ * error.
  */
 #ifndef SERVER_PROCESS_SETTING_H
 #define SERVER_PROCESS_SETTING_H
@@ -10,44 +12,48 @@
 #include "io/io.h"
 
 enum setting_kind {
-    SETTING_TEXT,   /* char ** */
-    SETTING_NUMBER, /* uint64_t * */
-    SETTING_SIZE,   /* uint64_t *, bytes; "512M", "2G" */
-    SETTING_FLAG,   /* bool * */
-    SETTING_CHOICE, /* uint64_t *: place in `choices` */
+    SETTING_TEXT,   /* `value` is a char **. */
+    SETTING_NUMBER, /* `value` is a uint64_t *. */
+    SETTING_SIZE,   /* `value` is a uint64_t * for a size in bytes, given as in "512M". */
+    SETTING_FLAG,   /* `value` is a bool *. */
+    SETTING_CHOICE, /* `value` is a uint64_t * for the index in `choices`. */
 };
 
 struct setting {
-    const char *name; /* "max-connections" */
+    const char *name; /* The name without dashes in front, such as "max-connections". */
     enum setting_kind kind;
-    void *value; /* holds the default before */
+    void *value; /* The variable to set, which the caller initializes with the default. */
     uint64_t least, greatest;
-    const char *choices; /* "sync|replicated" */
-    const char *what;    /* for --help: "NUMBER", or NULL */
+    const char *choices; /* The allowed words, such as "sync|replicated". */
+    const char *what;    /* The placeholder for the value in --help, such as "NUMBER", or NULL. */
     const char *help;
-    bool *was_given; /* may be NULL */
+    bool *was_given; /* Set to true if the option occurs. It may be NULL. */
 };
 
 struct program_options {
-    const char *name;  /* "tessera-sqld" */
-    const char *group; /* "sqld": of the file, beside "tessera" */
-    const char *usage; /* the lines before the options */
+    const char *name; /* The program's name, such as "tessera-sqld". */
+    /* The section of the file that is read in addition to [tessera], such as "sqld". */
+    const char *group;
+    const char *usage; /* The text that --help prints before the options. */
     const struct setting *settings;
     uint32_t setting_count;
-    /* Words that are no options go here, at most word_count_max. */
+    /* Receives the positional arguments, of which at most word_count_max are allowed. */
     const char **words;
     uint32_t word_count_max, word_count;
-    char *file_text; /* what SETTING_TEXT values of a file point into; setting_close frees it */
+    /* The contents of the options file, into which SETTING_TEXT values point. setting_close frees
+     * it. */
+    char *file_text;
 };
 
 enum setting_outcome { SETTING_RUN, SETTING_SHOWN, SETTING_REFUSED };
 
-/* Reads --defaults-file=FILE if it is the first argument, then the others. Prints --help, --version
- * and what is wrong. Texts point into the arguments and into file_text. */
+/* Reads the file of --defaults-file=FILE if that is the first argument, and then the other
+ * arguments. Returns SETTING_SHOWN after --help or --version, and SETTING_REFUSED after printing an
+ * error. String values point into the arguments or into file_text. */
 enum setting_outcome setting_read(struct program_options *program, int argument_count,
                                   char **arguments);
 
-/* The options of one file, under [tessera] and [group]. */
+/* Reads the options in a file's section [tessera] and in that of the program's group. */
 enum setting_outcome setting_read_file(struct program_options *program, const char *path);
 
 void setting_close(struct program_options *program);
@@ -57,7 +63,8 @@ bool setting_is_help(const char *argument);
 /* Prints the answer to --version, such as "tessera-sqld 1.2.3". */
 void setting_print_version(const char *program_name);
 
-/* "512M" to bytes; INVALID, OUT_OF_RANGE. */
+/* Parses a size such as "512M" into bytes. Returns STATUS_INVALID or STATUS_OUT_OF_RANGE on
+ * failure. */
 MUST_USE enum status setting_parse_size(const char *text, uint64_t *size_out);
 
 #endif

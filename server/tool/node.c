@@ -1,5 +1,5 @@
-/* tool/node.c: what commands about a cluster read first; `tessera down`; and one node at a time:
- * stop, kill, pause, resume, pid. */
+/* tool/node.c: the commands down, stop, kill, pause, resume and pid, and the option parsing that
+ * the commands for an existing cluster share. */
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
-/* tool/plan_machine.c: `tessera plan`: which daemons would `tessera up` start on a machine, and why
- * those? The rules are in server/process/layout.c. */
+/* tool/plan_machine.c: `tessera plan`, which prints the daemons that `tessera up` would start, with
+ * the reasons. The rules are in server/process/layout.c. */
 #include <stdio.h>
 
 #include "server/tool/tool.h"
@@ -25,7 +25,7 @@ bool tool_make_layout(const struct topology *topology, const struct layout_wish 
     return false;
 }
 
-/* ---- printing: what, how much, why ---- */
+/* ---- printing ---- */
 
 static const char *bytes_text(uint64_t bytes, char text_out[TEXT_BYTES_MAX]) {
     if (bytes < GIB)

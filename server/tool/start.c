@@ -1,13 +1,13 @@
-/* start.c: from a keeper each to nodes that serve.
+/* start.c: spawns a supervisor for each node, and waits until the daemons serve.
  *
- *   (START-1) Whoever has a node started, all wait for the same thing: that its daemon tells that
- *       it serves (DAEMON-1). So it does no harm when two people start a cluster, or when a keeper
- *       was faster.
- *   (START-2) A node that ends before it serves is a failure only for who started it: its keeper
- *       has words then (SUPERVISOR-1).
+ *   (START-1) A command waits until the daemon's pid file says that it serves (DAEMON-1), whichever
+ *       process has started it. So two concurrent starts, or a race with a supervisor's restart, do
+ *       no harm.
+ *   (START-2) A daemon that exits before it serves is a failure for the command that spawned its
+ *       supervisor. The command sees the exit in the supervisor's lock file (SUPERVISOR-1).
  *   (START-3) With --safe-mode, a SQL daemon that runs normally is restarted, because it may be the
- *       one that the administrator cannot log in to. The mode is only an argument of the keeper and
- *       the daemon, so it ends with them.
+ *       one that the administrator cannot log in to. The mode is only an argument of the supervisor
+ *       and the daemon, so it ends with them.
  */
 #include "server/tool/start.h"
 
@@ -22,7 +22,8 @@
 
 #define TIMEOUT_US 60000000
 #define LOOK_NS    10000000
-#define QUIET_US   2000000 /* then people want to know what goes on */
+/* The interval at which a waiting command prints the reasons for the wait. */
+#define QUIET_US 2000000
 
 /* ---- safe mode (START-3) ---- */
 
@@ -71,7 +72,8 @@ enum start_need start_need(const struct deployment *deployment,
     supervisor_look(deployment, node, &supervisor);
     if (deployment_node_pid(deployment, node) != 0)
         return supervisor.pid == 0 ? START_SUPERVISOR : START_NOTHING;
-    if (supervisor.pid != 0 && supervisor.words[0] == '\0') return START_NOTHING; /* START-1 */
+    /* A supervisor is just starting the daemon (START-1). */
+    if (supervisor.pid != 0 && supervisor.words[0] == '\0') return START_NOTHING;
     if (supervisor.pid != 0) supervisor_end(deployment, node, SUPERVISOR_END_NODE);
     return START_NODE;
 }
@@ -97,16 +99,18 @@ void starts_hold_signals(void) {
     sigprocmask(SIG_BLOCK, &set, NULL);
 }
 
-/* START_LATE: nothing is known yet. */
+/* Checks the progress of one node's start. START_LATE means that it is still in progress. */
 static enum start_outcome start_look(const struct deployment *deployment, struct start *start) {
     struct supervisor_view supervisor;
     start->serves = start->serves || deployment_node_serves(deployment, &start->node);
     if (start->serves) return START_SERVES;
     bool is_ours = start->supervisor_pid != 0 && waitpid(start->supervisor_pid, NULL, WNOHANG) == 0;
-    if (!is_ours) start->supervisor_pid = 0; /* START-1 */
+    /* Another supervisor may have taken the node (START-1). */
+    if (!is_ours) start->supervisor_pid = 0;
     supervisor_look(deployment, &start->node, &supervisor);
     bool has_ended = supervisor.words[0] != '\0' && supervisor.pid == start->supervisor_pid;
-    if (is_ours) return has_ended && !start->was_running ? START_ENDED : START_LATE; /* START-2 */
+    /* The daemon has exited under this command's supervisor (START-2). */
+    if (is_ours) return has_ended && !start->was_running ? START_ENDED : START_LATE;
     bool is_there = supervisor.pid != 0 || deployment_node_pid(deployment, &start->node) != 0;
     return is_there ? START_LATE : START_ENDED;
 }

@@ -1,4 +1,5 @@
-/* server/tool/start.h: nodes on their way from nothing to serving, for `tessera up` and `start`. */
+/* server/tool/start.h: starts nodes and waits until they serve, for `tessera up` and `tessera
+ * start`. */
 #ifndef SERVER_TOOL_START_H
 #define SERVER_TOOL_START_H
 
@@ -7,30 +8,36 @@
 
 struct start {
     struct deployment_node node;
-    int supervisor_pid; /* a child of ours; 0: somebody else has it started */
-    bool was_running;   /* it lacked a keeper, nothing else */
+    /* The supervisor that this command has spawned, or 0 if another process started the node. */
+    int supervisor_pid;
+    bool was_running; /* The daemon was already running and only lacked a supervisor. */
     bool serves;
 };
 
-/* Whether it runs, or will in a moment. A node that pauses because it ended gives its pause up. */
+/* What has to be started for a node: nothing, a supervisor for its running daemon, or both. */
 enum start_need { START_NOTHING, START_SUPERVISOR, START_NODE };
+/* Returns what has to be started for a node. A supervisor that is waiting to restart its daemon is
+ * stopped, so that the new start happens without that delay. */
 enum start_need start_need(const struct deployment *deployment, const struct deployment_node *node);
-/* Starts what start_need said. False: it cannot be; a message was printed. */
+/* Spawns a supervisor, unless `need` is START_NOTHING. Returns false after printing a message if
+ * that fails. */
 bool start_begin(const struct deployment *deployment, struct start *start, enum start_need need,
                  const struct inherited *inherited);
 
-/* Ctrl-C and SIGTERM are seen by starts_await alone from now on. */
+/* Blocks SIGINT and SIGTERM, so that only starts_await receives them. */
 void starts_hold_signals(void);
 enum start_outcome {
-    START_SERVES,      /* all of them */
-    START_ENDED,       /* failed_out has, before it served */
-    START_LATE,        /* failed_out runs and does not serve yet */
-    START_INTERRUPTED, /* by Ctrl-C or SIGTERM */
+    START_SERVES,      /* All nodes serve. */
+    START_ENDED,       /* The node *failed_out exited before it was ready. */
+    START_LATE,        /* The node *failed_out is running but was not ready in time. */
+    START_INTERRUPTED, /* SIGINT or SIGTERM has arrived. */
 };
-/* Says meanwhile for whom they wait. */
+/* Waits until all nodes serve, one fails, or a minute has passed. Meanwhile it prints what the
+ * nodes are waiting for. */
 enum start_outcome starts_await(const struct deployment *deployment, struct start *starts,
                                 uint32_t count, const struct start **failed_out);
-/* Ends those that start_begin started. */
+/* Kills the nodes that start_begin has started. Daemons that were already running are left alone.
+ */
 void starts_undo(const struct deployment *deployment, const struct start *starts, uint32_t count);
 
 #endif

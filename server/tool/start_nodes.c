@@ -1,6 +1,9 @@
-/* tool/start_nodes.c: `tessera start`: what is down comes back, each node for itself. One that ends
- * again at once stays down and keeps nobody else from serving. `tessera reset-root` is here too,
- * because it is a start of all nodes with a request for the first SQL daemon. */
+/* tool/start_nodes.c: the commands `tessera start` and `tessera reset-root`.
+ *
+ * `tessera start` starts each node independently. A node that exits at once stays down, and the
+ * others still start. `tessera reset-root` leaves a new password for the first SQL daemon, stops
+ * that daemon, and then starts all nodes.
+ */
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -10,7 +13,7 @@
 #include "server/tool/supervisor.h"
 #include "server/tool/tool.h"
 
-/* Nodes that are to serve; those that failed are taken out. */
+/* The nodes that the command is waiting for. A node that fails is removed. */
 struct tool_start {
     struct deployment deployment;
     struct start starts[DEPLOYMENT_NODES_MAX];
@@ -45,7 +48,7 @@ static void start_report_failure(const struct tool_start *all, const struct star
     starts_undo(&all->deployment, failed, 1);
 }
 
-/* The exit status. */
+/* Waits for all nodes and reports the result of each. Returns the command's exit status. */
 static int starts_finish(struct tool_start *all) {
     for (;;) {
         const struct start *failed = NULL;
@@ -101,7 +104,8 @@ int tool_start(int argument_count, char **arguments) {
     return start_nodes(&call.deployment, call.has_node ? &call.node : NULL);
 }
 
-/* Prints the password only if the daemon has removed the file, which it does after the change. */
+/* Resets root's password through a file that the restarted daemon reads. The password is printed
+ * only if the daemon has removed the file, which it does after the change. */
 static int reset_root(const struct deployment *deployment, const struct deployment_node *node) {
     char path[DEPLOYMENT_PATH_BYTES_MAX], socket_path[DEPLOYMENT_PATH_BYTES_MAX];
     deployment_path(deployment, node, SECRET_ROOT_PASSWORD_FILE, path);

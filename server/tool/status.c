@@ -1,8 +1,8 @@
-/* tool/status.c: `tessera status`: every process, where it is and how it is, and what keeps it.
+/* tool/status.c: `tessera status`, which shows the state of each daemon and why it is waiting.
  *
- * Whether a process runs is known from its lock, whether it is paused from the kernel; the rest it
- * tells itself. Shards and their in-sync replicas are taken from the newest configuration that any
- * of them told.
+ * The lock on a pid file shows whether a daemon is running, and /proc shows whether it is paused.
+ * Everything else comes from the daemons' status replies. The shards and their in-sync replicas are
+ * taken from the newest configuration in any reply.
  */
 #include <stdarg.h>
 #include <stdio.h>
@@ -25,7 +25,7 @@ struct node_state {
     const char *mismatch;     /* Why the daemon and this tool cannot talk, or NULL. */
     struct supervisor_view supervisor;
     char address[DEPLOYMENT_PATH_BYTES_MAX];
-    char note[NOTE_BYTES_MAX]; /* what a person should know; empty: nothing */
+    char note[NOTE_BYTES_MAX]; /* A hint for the operator about this node, or empty. */
 };
 
 struct status_report {
@@ -37,7 +37,8 @@ struct status_report {
     struct arena arena; /* Holds the replies and the output. */
 };
 
-/* Number of the node that holds rows: inside an embedded process it is a node of its own. */
+/* Returns the node number under which a daemon stores rows. In an embedded process, the storage
+ * node has a different number than the SQL daemon. */
 static uint16_t storing_node(const struct status_report *report,
                              const struct deployment_node *node) {
     return report->deployment.is_embedded ? NODE_STORAGE_FIRST : node->node;
@@ -49,7 +50,7 @@ static bool list_has(const struct json *list, uint64_t number) {
     return false;
 }
 
-/* In how many shards the node is in sync. */
+/* Returns the number of shards in which the node is in sync. */
 static uint32_t shards_in_sync(const struct status_report *report, uint16_t node) {
     uint32_t count = 0;
     for (uint32_t i = 0; i < json_array_length(report->shards); i++)
@@ -107,11 +108,11 @@ static struct node_state *report_find(struct status_report *report, uint64_t num
     return NULL;
 }
 
-/* Why a storage node does not serve yet. */
+/* The reasons why a storage node does not serve yet. */
 struct storage_wait {
-    /* down, with the newest rows of a shard that nobody leads */
+    /* The nodes that are down and are in-sync replicas of a shard without a running primary. */
     bool is_awaited[DEPLOYMENT_NODES_MAX];
-    const struct node_state *leader; /* of a shard that somebody leads; NULL: there is none */
+    const struct node_state *leader; /* The running primary of one of the node's shards, or NULL. */
 };
 
 static void shard_look(struct status_report *report, const struct node_state *node,
@@ -154,7 +155,7 @@ static void note_of_storage(struct status_report *report, struct node_state *nod
         node_note(node, "is waiting for the controller to choose a primary");
 }
 
-/* Of one that runs and does not serve. */
+/* Sets the note that explains why a running daemon does not serve yet. */
 static void note_of_waiting(struct status_report *report, struct node_state *node) {
     const struct node_state *meta = &report->nodes[0];
     if (meta->node.role == ROLE_META && meta != node && meta->pid == 0)

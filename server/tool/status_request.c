@@ -1,5 +1,5 @@
-/* status_request.c: the tool's status request to one daemon: the handshake, STATUS_REQUEST and
- * STATUS_REPLY. */
+/* status_request.c: a blocking client that authenticates with a daemon and sends it a
+ * STATUS_REQUEST. */
 #include "server/tool/status_request.h"
 
 #include <poll.h>
@@ -18,7 +18,8 @@ struct request {
     uint64_t until_us;
     uint8_t *bytes;
     size_t size, capacity;
-    size_t decoded_size; /* The bytes at the start that belong to earlier frames. */
+    /* The number of bytes at the start of the buffer that are already decoded. */
+    size_t decoded_size;
 };
 
 static enum status request_wait(const struct request *request, short what) {
@@ -55,7 +56,7 @@ static enum status request_receive_more(struct request *request) {
     return status == STATUS_END ? STATUS_UNAVAILABLE : status;
 }
 
-/* The message borrows from `request` until the next call. */
+/* Receives the next message, which points into `request` and is valid until the next call. */
 static enum status request_receive(struct request *request, size_t size_max,
                                    struct message *message_out) {
     for (;;) {
@@ -72,8 +73,9 @@ static enum status request_receive(struct request *request, size_t size_max,
     }
 }
 
-/* A daemon closes the connection at the first message that it does not accept, so the step at which
- * it does so tells the reason. */
+/* Performs the handshake. A daemon closes the connection at the first message that it rejects. A
+ * close after CHALLENGE thus means another release, and a close after HELLO means another secret.
+ */
 static enum status request_authenticate(struct request *request, uint16_t node,
                                         struct slice secret) {
     struct peer_auth handshake;

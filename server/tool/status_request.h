@@ -1,4 +1,5 @@
-/* server/tool/status_request.h: a tool asks a running daemon for its state. */
+/* server/tool/status_request.h: fetches the status of a running daemon for the command-line tool.
+ */
 #ifndef SERVER_TOOL_STATUS_REQUEST_H
 #define SERVER_TOOL_STATUS_REQUEST_H
 

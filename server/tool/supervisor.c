@@ -1,18 +1,19 @@
-/* supervisor.c: who starts a daemon again that has ended?
+/* supervisor.c: `tessera supervise`, the process that restarts a daemon whenever it exits.
  *
- * Each node has a supervisor process, `tessera supervise NODE`, which starts the daemon and then
- * only waits.
+ * Each node has its own supervisor. On SIGTERM or SIGINT, it stops the daemon and exits. SIGQUIT
+ * makes it use SIGKILL for that.
  *
- *   start -> runs -> ended -> pause -> start ...    SIGTERM, SIGINT, SIGQUIT: end it, then yourself
- *
- *   (SUPERVISOR-1) NODE/supervisor is locked while the supervisor runs, so there is only one. It
- *       says how the daemon ended last; nothing as long as it never has.
- *   (SUPERVISOR-2) Who wants a node to end tells its keeper, which knows the daemon from its first
- *       moment on: what was told to end does not come back.
- *   (SUPERVISOR-3) A keeper that finds its daemon running waits for it as for its own: an earlier
- *       keeper was killed.
- *   (SUPERVISOR-4) A daemon that ends soon, again and again, is started after pauses that double.
- *   (SUPERVISOR-5) After a failed sync nobody but a person starts it again (D3). */
+ *   (SUPERVISOR-1) A supervisor locks the file NODE/supervisor while it runs, so a node has only
+ *       one. The file describes the daemon's last exit, if there was one.
+ *   (SUPERVISOR-2) A command stops a node by signalling its supervisor. The supervisor knows the
+ *       daemon's pid from the fork on, so no restart can race with the stop.
+ *   (SUPERVISOR-3) A supervisor adopts a daemon that is already running. That happens when an
+ *       earlier supervisor was killed.
+ *   (SUPERVISOR-4) A daemon that keeps exiting soon after its start is restarted with exponential
+ *       backoff.
+ *   (SUPERVISOR-5) A daemon that exits after a failed fsync is not restarted, because an operator
+ *       must check the disk first (D3).
+ */
 #include "server/tool/supervisor.h"
 
 #include <poll.h>
@@ -35,34 +36,37 @@
 
 #define PAUSE_MS_MIN 100
 #define PAUSE_MS_MAX 30000
-#define SOON_US      60000000 /* a life that is longer begins the pauses anew */
+#define SOON_US      60000000 /* A daemon that has run this long resets the backoff. */
 
 enum { END_TIMEOUT_MS = 10000, SUPERVISOR_TIMEOUT_MS = 3 * END_TIMEOUT_MS, HOW_BYTES_MAX = 80 };
 
-/* ---- the keeper ---- */
+/* ---- the supervisor process ---- */
 
 struct supervisor {
     struct deployment deployment;
     struct deployment_node node;
     int lock_fd, signal_fd;
-    uint32_t pause_ms, end_count; /* of lives that ended soon */
+    /* The delay before the next restart, and the number of consecutive early exits. */
+    uint32_t pause_ms, end_count;
 };
 
-/* Until the process has ended (pid_fd may be -1: none is waited for), the time is over, or a signal
- * came: its number, else 0. */
+/* Waits until the process of `pid_fd` exits, the timeout passes, or a signal arrives. `pid_fd` may
+ * be -1. Returns the signal's number, or 0 if none arrived. */
 static int supervisor_wait(const struct supervisor *supervisor, int pid_fd, int timeout_ms) {
     struct pollfd fds[] = {{.fd = supervisor->signal_fd, .events = POLLIN},
                            {.fd = pid_fd, .events = POLLIN}};
     struct signalfd_siginfo info;
-    while (poll(fds, ARRAY_COUNT(fds), timeout_ms) < 0) continue; /* interrupted */
+    while (poll(fds, ARRAY_COUNT(fds), timeout_ms) < 0) continue; /* Retry after EINTR. */
     if (fds[0].revents == 0) return 0;
     return read(supervisor->signal_fd, &info, sizeof info) == sizeof info ? (int)info.ssi_signo : 0;
 }
 
-/* False: nobody but a person may start it again (SUPERVISOR-5). */
+/* Reaps the daemon and describes its exit in `how_out`. Returns false if it must not be restarted,
+ * because an fsync has failed (SUPERVISOR-5). */
 static bool supervisor_learn_end(int pid, char how_out[HOW_BYTES_MAX]) {
     int status;
-    if (waitpid(pid, &status, 0) != pid) { /* SUPERVISOR-3: not a child of ours */
+    /* An adopted daemon is not a child, so its status is unknown (SUPERVISOR-3). */
+    if (waitpid(pid, &status, 0) != pid) {
         snprintf(how_out, HOW_BYTES_MAX, "exited");
         return true;
     }
@@ -75,8 +79,7 @@ static bool supervisor_learn_end(int pid, char how_out[HOW_BYTES_MAX]) {
     return WEXITSTATUS(status) != EXIT_UNSYNCED;
 }
 
-/* In the node's log (stderr), for who looks at the keeper (SUPERVISOR-1), and for who started it.
- */
+/* Reports a daemon's exit in the lock file (SUPERVISOR-1), in the node's log, and on stdout. */
 static void supervisor_tell(const struct supervisor *supervisor, enum log_level level,
                             const char *text) {
     file_lock_say(supervisor->lock_fd, text);
@@ -85,7 +88,7 @@ static void supervisor_tell(const struct supervisor *supervisor, enum log_level 
     fflush(stdout);
 }
 
-/* SUPERVISOR-4 */
+/* Updates the backoff after an exit of the daemon (SUPERVISOR-4). */
 static void supervisor_count_end(struct supervisor *supervisor, uint64_t began_us) {
     bool is_soon = clock_monotonic_us() < began_us + SOON_US;
     supervisor->end_count = is_soon ? supervisor->end_count + 1 : 1;
@@ -114,11 +117,13 @@ static enum supervisor_next supervisor_on_end(struct supervisor *supervisor, int
     return is_told ? SUPERVISOR_IS_TOLD_TO_END : SUPERVISOR_GOES_ON;
 }
 
-/* One life of the daemon, and the pause behind it. */
+/* Starts or adopts the daemon and waits until it exits. It then also waits out the restart delay.
+ */
 static enum supervisor_next supervisor_live(struct supervisor *supervisor,
                                             const struct inherited_ports *ports) {
     uint64_t began_us = clock_monotonic_us();
-    int pid = deployment_node_pid(&supervisor->deployment, &supervisor->node); /* SUPERVISOR-3 */
+    /* Adopt a running daemon (SUPERVISOR-3). */
+    int pid = deployment_node_pid(&supervisor->deployment, &supervisor->node);
     if (pid == 0) pid = process_start(&supervisor->deployment, &supervisor->node, ports);
     if (ports->own >= 0) close(ports->own);
     if (ports->shared >= 0) close(ports->shared);
@@ -126,23 +131,26 @@ static enum supervisor_next supervisor_live(struct supervisor *supervisor,
     int signal_number = pid_fd < 0 ? 0 : supervisor_wait(supervisor, pid_fd, -1);
     if (pid_fd >= 0) close(pid_fd);
     if (signal_number == 0) return supervisor_on_end(supervisor, pid, began_us);
-    if (signal_number == SIGQUIT || !process_end(pid, SIGTERM, END_TIMEOUT_MS)) /* SUPERVISOR-2 */
+    /* Stop the daemon before exiting (SUPERVISOR-2). */
+    if (signal_number == SIGQUIT || !process_end(pid, SIGTERM, END_TIMEOUT_MS))
         process_end(pid, SIGKILL, END_TIMEOUT_MS);
     return SUPERVISOR_IS_TOLD_TO_END;
 }
 
-/* The exit status. */
+/* Restarts the daemon until a signal or a failed fsync ends the supervision. Returns the
+ * supervisor's exit status. */
 static int supervisor_run(struct supervisor *supervisor, struct inherited_ports ports) {
     enum supervisor_next next;
     while ((next = supervisor_live(supervisor, &ports)) == SUPERVISOR_GOES_ON) {
         struct deployment deployment;
-        ports = (struct inherited_ports){-1, -1}; /* the first life had them */
+        ports = (struct inherited_ports){-1, -1}; /* Only the first start inherits the sockets. */
         if (deployment_read(supervisor->deployment.directory, &deployment) != STATUS_OK) continue;
-        /* it lasts as long as this keeper */
+        /* Safe mode is not in cluster.conf, and lasts as long as this supervisor. */
         deployment.is_safe_mode = supervisor->deployment.is_safe_mode;
-        supervisor->deployment = deployment; /* `tessera up --memory` may have changed it */
+        supervisor->deployment = deployment; /* `tessera up --memory` may have changed it. */
     }
-    if (next == SUPERVISOR_GIVES_UP) return 1; /* what it said stays */
+    /* The reason stays in the lock file for `tessera status`. */
+    if (next == SUPERVISOR_GIVES_UP) return 1;
     file_lock_say(supervisor->lock_fd, "");
     return 0;
 }
@@ -212,7 +220,7 @@ int tool_supervise(int argument_count, char **arguments) {
                                                                 shared == 0 ? -1 : (int)shared});
 }
 
-/* ---- the tool's side ---- */
+/* ---- functions for other commands ---- */
 
 void supervisor_look(const struct deployment *deployment, const struct deployment_node *node,
                      struct supervisor_view *view_out) {
@@ -231,7 +239,7 @@ bool supervisor_end(const struct deployment *deployment, const struct deployment
     bool is_kill = way == SUPERVISOR_KILL_NODE;
     if (view.pid != 0 && !process_end(view.pid, is_kill ? SIGQUIT : SIGTERM, SUPERVISOR_TIMEOUT_MS))
         process_end(view.pid, SIGKILL, END_TIMEOUT_MS);
-    int pid = deployment_node_pid(deployment, node); /* of a node without keeper */
+    int pid = deployment_node_pid(deployment, node); /* The daemon may have had no supervisor. */
     if (pid == 0) return true;
     return (!is_kill && process_end(pid, SIGTERM, END_TIMEOUT_MS)) ||
            process_end(pid, SIGKILL, END_TIMEOUT_MS);

@@ -1,18 +1,22 @@
-/* server/tool/supervisor.h: a node's keeper (supervisor.c), as tools see it. */
+/* server/tool/supervisor.h: inspects and stops a node's supervisor, the process that restarts its
+ * daemon. */
 #ifndef SERVER_TOOL_SUPERVISOR_H
 #define SERVER_TOOL_SUPERVISOR_H
 
 #include "server/process/deployment.h"
 
 struct supervisor_view {
-    int pid;                         /* 0: there is none */
-    char words[FILE_SAID_BYTES_MAX]; /* how the node ended last under it; empty: it never has */
+    int pid; /* The supervisor's process id, or 0 if none is running. */
+    /* Describes the daemon's last exit under this supervisor. Empty if it has not exited. */
+    char words[FILE_SAID_BYTES_MAX];
 };
 void supervisor_look(const struct deployment *deployment, const struct deployment_node *node,
                      struct supervisor_view *view_out);
 
-/* Ends the node, by its keeper if it has one, so that it stays down. False: it does not end. */
-enum supervisor_end { SUPERVISOR_END_NODE, SUPERVISOR_KILL_NODE /* as a crash would */ };
+/* Whether a daemon is stopped with SIGTERM or with SIGKILL. */
+enum supervisor_end { SUPERVISOR_END_NODE, SUPERVISOR_KILL_NODE };
+/* Stops a node's daemon and its supervisor, so that the node stays down. Returns false if the
+ * daemon does not exit. */
 bool supervisor_end(const struct deployment *deployment, const struct deployment_node *node,
                     enum supervisor_end way);
 

@@ -1,18 +1,20 @@
-/* tool/up.c: `tessera up`: from an empty directory, or from what is there, to a running cluster.
+/* tool/up.c: `tessera up`, which creates a cluster or restarts an existing one.
  *
- *   options -> plan -> every port bound -> cluster.conf -> a keeper for each node -> all serve
+ *     options -> layout -> bind ports -> cluster.conf -> a supervisor for each node -> all serve
  *
- *   (TOOL-UP-1) Ports are bound here and handed to the programs: nothing is started when one is
- *       taken, and nobody can take one in between.
- *   (TOOL-UP-2) All or nothing: when a node ends before it serves, what was started is ended. What
- *       a failed first `up` made is taken away again, so a first `up` takes no directory in which
- *       any of it is already.
- *   (TOOL-UP-3) A directory keeps the plan of its first `up`. Options that say otherwise are
- *       refused.
- *   (TOOL-UP-4) DIR/up.lock is held until the nodes serve: one `up` at a time.
+ *   (TOOL-UP-1) This command binds the ports and passes the sockets to the daemons. So nothing is
+ *       started if a port is in use, and no other process can take a port in between.
+ *   (TOOL-UP-2) If a node exits before it serves, the command stops all nodes that it has started.
+ *       A failed first `up` also removes the files that it created. It therefore refuses a
+ *       directory in which any of those names already exists.
+ *   (TOOL-UP-3) A cluster keeps the nodes, shards and durability mode of its first `up`.
+ *       Conflicting options are refused.
+ *   (TOOL-UP-4) The command holds DIR/up.lock until the nodes serve, so only one `up` runs at a
+ *       time.
  *
- * Keepers (supervisor.c) start again what ends; so without --background nothing is left to do here
- * but to wait for Ctrl-C. */
+ * The supervisors (supervisor.c) restart daemons that exit. Without --background, this command
+ * therefore only waits for Ctrl-C once the cluster serves.
+ */
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
@@ -50,7 +52,7 @@ struct up {
     int port_fds[DEPLOYMENT_SQL_MAX], shared_port_fd;
     struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
     enum start_need needs[DEPLOYMENT_NODES_MAX];
-    struct start starts[DEPLOYMENT_NODES_MAX]; /* one a node */
+    struct start starts[DEPLOYMENT_NODES_MAX]; /* One entry for each node. */
     uint32_t node_count;
     int lock_fd;
 };
@@ -187,7 +189,7 @@ static enum layout_binding up_binding(const struct up *up) {
     return up->deployment.is_bound ? LAYOUT_BIND : LAYOUT_BIND_NOT;
 }
 
-/* What was not asked for is as the machine wants it. */
+/* Fills in the options that the user did not give with values that suit this machine. */
 static bool up_choose_layout(struct up *up) {
     struct deployment *deployment = &up->deployment;
     struct topology topology;
@@ -222,8 +224,8 @@ static int up_check(struct up *up) {
     return up_choose_layout(up) ? 0 : 1;
 }
 
-/* What this `up` asks for is refused when it is more than there is; what the first one asked for
- * may have been another machine's. */
+/* Checks the cluster's memory against this machine's. Too large a --memory is an error. Too large a
+ * stored value only causes a note, because it may come from another machine. */
 static int up_check_memory(const struct up *up) {
     double asked = (double)up->deployment.memory_bytes / GIB,
            there = (double)topology_memory_bytes() / GIB;
@@ -238,7 +240,8 @@ static int up_check_memory(const struct up *up) {
     return up->gave_memory ? 1 : 0;
 }
 
-/* TOOL-UP-3 */
+/* Returns 1 after printing a message if an option conflicts with the stored deployment (TOOL-UP-3),
+ * and otherwise 0. */
 static int up_compare(const struct up *up, const struct deployment *kept) {
     const struct deployment *deployment = &up->deployment;
     if ((up->gave_storage && deployment->storage != kept->storage) ||
@@ -274,14 +277,15 @@ static int port_bind(uint64_t *port) {
     return fd;
 }
 
-/* Those that run hold the shared port, and have their own. */
+/* Returns whether no SQL daemon is running yet. A running one already holds the shared port. */
 static bool up_starts_all_sql(const struct up *up) {
     for (uint32_t i = up->node_count - (uint32_t)up->deployment.sql; i < up->node_count; i++)
         if (up->needs[i] != START_NODE) return false;
     return true;
 }
 
-/* One SQL node has the port for itself; several share it, and have one more each behind it. */
+/* Assigns the ports. A single SQL daemon gets --port itself. Several daemons share it, and each
+ * also gets one of the following ports. */
 static void up_choose_ports(struct up *up) {
     struct deployment *deployment = &up->deployment;
     uint32_t first_sql = up->node_count - (uint32_t)deployment->sql;
@@ -303,27 +307,30 @@ static bool up_bind_ports(struct up *up) {
         if (up->shared_port_fd < 0) return false;
     }
     for (uint64_t i = 0; i < up->deployment.sql; i++) {
-        if (up->needs[first_sql + i] != START_NODE) continue; /* it has its port */
+        /* The running daemon holds its port. */
+        if (up->needs[first_sql + i] != START_NODE) continue;
         up->port_fds[i] = port_bind(&up->deployment.ports[i]);
         if (up->port_fds[i] < 0) return false;
     }
-    /* with the ports that were picked */
+    /* List the nodes again, because the kernel may have picked their ports. */
     up->node_count = deployment_nodes(&up->deployment, up->nodes);
     return true;
 }
 
-/* ---- what is in the directory ---- */
+/* ---- files in the directory ---- */
 
 static const char *const up_files[] = {"cluster.conf", "secret", "tls", UP_LOCK};
 
-/* The files of all nodes, then the nodes' directories. */
+/* Builds the path of the i-th entry that a first `up` creates. The entries are up_files, followed
+ * by the nodes' directories. */
 static void up_path(const struct up *up, size_t i, char path_out[DEPLOYMENT_PATH_BYTES_MAX]) {
     size_t count = ARRAY_COUNT(up_files);
     deployment_path(&up->deployment, NULL, i < count ? up_files[i] : up->nodes[i - count].name,
                     path_out);
 }
 
-/* TOOL-UP-2 */
+/* Returns whether the directory has none of the entries that a failed first `up` would remove
+ * (TOOL-UP-2). */
 static bool up_finds_nothing(const struct up *up) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
     for (size_t i = 0; i < ARRAY_COUNT(up_files) + up->node_count; i++) {
@@ -337,7 +344,8 @@ static bool up_finds_nothing(const struct up *up) {
     return true;
 }
 
-static bool up_lock(struct up *up) { /* TOOL-UP-4 */
+/* Takes the lock that excludes a second `tessera up` (TOOL-UP-4). */
+static bool up_lock(struct up *up) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
     int pid = 0;
     deployment_path(&up->deployment, NULL, UP_LOCK, path);
@@ -377,7 +385,9 @@ static bool up_start_all(struct up *up) {
     return true;
 }
 
-static void up_undo(struct up *up) { /* TOOL-UP-2 */
+/* Stops the nodes that this command has started, and removes the files of a new cluster
+ * (TOOL-UP-2). */
+static void up_undo(struct up *up) {
     starts_undo(&up->deployment, up->starts, up->node_count);
     if (!up->is_new) return;
     for (size_t i = 0; i < ARRAY_COUNT(up_files) + up->node_count; i++) {
@@ -413,7 +423,8 @@ static void up_print(const struct up *up) {
     fflush(stdout);
 }
 
-/* Until Ctrl-C, or until somebody has taken the cluster down. */
+/* Stays in the foreground until all supervisors have exited, or stops the cluster on Ctrl-C.
+ * Returns the exit status. */
 static int up_stay(const struct up *up) {
     sigset_t set;
     sigemptyset(&set);
@@ -492,7 +503,8 @@ static bool up_all_run(struct up *up) {
     return all_run;
 }
 
-/* A new secret would keep each daemon that restarts from joining those that run. */
+/* Returns false if the secret's file is missing while a daemon still runs. With a new secret, the
+ * restarted daemons could not join the running ones. */
 static bool up_check_secret(const struct up *up) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
     deployment_path(&up->deployment, NULL, "secret", path);
