@@ -7,7 +7,7 @@
  *     ^ |
  *     | | some remain after a short time
  *     | v
- *   step back, and wait for the transactions that were there
+ *   back off, and wait for the transactions that were there
  *
  * A sealed lock stops every transaction that has not used the tables yet. Such a transaction may
  * hold a row that one of the awaited transactions needs, and no deadlock detector sees that cycle.
@@ -16,7 +16,7 @@
  *
  *   (TABLE-LOCK-TAKE-1) The dictionary orders all seals, so of two sessions with conflicting seals
  *       at least the later one sees the other. Neither is granted while it sees the other. The one
- *       with the higher name steps back at once.
+ *       whose owner sorts later backs off at once.
  *   (TABLE-LOCK-TAKE-2) The SQL daemons are asked before the shards, because XA PREPARE hands a
  *       transaction over from its session to the shards.
  */

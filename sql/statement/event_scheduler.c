@@ -18,10 +18,11 @@
  *       itself.
  *   (EVENT-SCHEDULER-3) An expired event is dropped by the daemon that ran it last, after that run.
  *       If that daemon dies first, any other one drops it.
- *   - EVENT-PLAN-SHARE: A daemon claims no run beyond the definer's quota of running events. The
- *     run stays due, so another daemon may claim it, or else it is late.
- *   - EVENT-PLAN-DEFINER: A run is killed when its definer is dropped. As in MySQL, a run outlasts
- *     DROP EVENT, because events drop themselves and a deployment replaces them while they run. */
+ *   (EVENT-SCHEDULER-4) A daemon claims no run beyond the definer's quota of running events. The
+ *       run stays due, so another daemon may claim it, or else it is late.
+ *   (EVENT-SCHEDULER-5) A run is killed when its definer is dropped. As in MySQL, a run outlasts
+ *       DROP EVENT, because events drop themselves and a deployment replaces them while they run.
+ */
 #include "base/deadline.h"
 #include "row/text/collation.h"
 #include "sql/catalog/account.h"
@@ -204,7 +205,7 @@ static void plan_renew_on(struct event_scheduler *scheduler, const struct schema
     scheduler->version = schema_version(schema);
 }
 
-/* Kills the running events whose definer has been dropped (EVENT-PLAN-DEFINER). */
+/* Kills the running events whose definer has been dropped (EVENT-SCHEDULER-5). */
 static void kill_runs_without_definer(struct event_scheduler *scheduler,
                                       const struct schema *schema) {
     struct account_list *accounts = scheduler->server->accounts;
@@ -305,7 +306,7 @@ static struct sql_event *claim_run(struct event_scheduler *scheduler, struct wai
     return event;
 }
 
-/* Claims the due run if it fits in the definer's quota (EVENT-PLAN-SHARE). No session exists yet,
+/* Claims the due run if it fits in the definer's quota (EVENT-SCHEDULER-4). No session exists yet,
  * so only the definer's own privileges exempt it from the quota, and not those of its roles. */
 static struct sql_event *claim_within_quota(struct event_scheduler *scheduler,
                                             struct waiter *waiter, struct planned *planned) {
