@@ -295,7 +295,7 @@ static struct sql_event *claim_run(struct event_scheduler *scheduler, struct wai
     }
     struct sql_event *event = status == STATUS_OK ? event_make(scheduler, planned) : NULL;
     int64_t passed_s = MAX(now_s(scheduler), status == STATUS_OK ? planned->due_s : last.due_s);
-    plan_at(scheduler, planned, passed_s + 1); /* EVENT-SCHEDULER-2 */
+    plan_at(scheduler, planned, passed_s + 1); /* Skip missed times (EVENT-SCHEDULER-2). */
     planned->owner = status == STATUS_OK ? wanted.incarnation : last.incarnation;
     if (event != NULL) event->runs = 1;
     bool is_last = planned->due_s == EVENT_NEVER && !planned->schedule.is_preserved;
