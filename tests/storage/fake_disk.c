@@ -1,4 +1,4 @@
-/* fake_disk.c: what may a disk do to us, by seed? See fake_disk.h. */
+/* fake_disk.c: a simulated disk that reorders, tears and loses writes according to a seed. */
 #include "tests/storage/fake_disk.h"
 
 #include <stdlib.h>
@@ -193,7 +193,7 @@ bool fake_disk_next(struct fake_disk *disk, struct arena *arena, struct event *e
 
 /* ---- faults ---- */
 
-/* Operations under way happen in part, sector by sector. */
+/* Applies a random subset of the sectors of each unfinished write. */
 static void ops_tear(struct fake_disk *disk) {
     for (uint32_t i = 0; i < disk->op_count; i++) {
         const struct fake_op *op = &disk->ops[i];
@@ -224,14 +224,15 @@ static void ops_finish(struct fake_disk *disk) {
 static void files_unpublished_go(struct fake_disk *disk) {
     for (uint32_t i = 0; i < FAKE_FILES_MAX; i++) {
         struct fake_file *file = &disk->files[i];
-        /* Its bytes may stay under the temporary name; a later writer of that number finds them. */
+        /* An unpublished file may survive under its temporary name, where a later writer of that
+         * file finds it. */
         if (file->is_there && !file->is_visible && random_chance(&disk->random, 0.5)) {
             file_forget(file);
         }
     }
 }
 
-/* Each sector that was not synced is as it is, as it was, or rubbish. */
+/* Randomly keeps, reverts or corrupts each unsynced sector. */
 static void file_crash(struct fake_disk *disk, struct fake_file *file) {
     double keep = random_unit(&disk->random);
     uint64_t sectors = file->capacity / FAKE_SECTOR_BYTES;

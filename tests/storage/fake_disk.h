@@ -1,13 +1,13 @@
-/* tests/storage/fake_disk.h: a disk that keeps the promises of wire/step.h, and none that is not
- * made there.
+/* tests/storage/fake_disk.h: a simulated disk with fault injection. It gives the guarantees of
+ * wire/step.h and no others.
  *
- *   - Operations are done in any order, whenever the seed says so.
- *   - A crash forgets operations that are not done, save that any sector of theirs may have been
- *     written; of the sectors that were not synced each is kept, is as it was at the last sync, or,
- *     one a write, garbage.
- *   - A published file is visible and whole, or (publishing was under way) perhaps. A removed one
- *     is gone or, until the crash is over, still there.
- *   - Rot: a synced sector changes, or cannot be read any more.
+ *   - Queued operations complete in a random order, which a seed determines.
+ *   - A crash drops the unfinished operations, although any of their sectors may have been written.
+ *     Each unsynced sector keeps its new contents, reverts to its synced contents, or becomes
+ *     garbage.
+ *   - A published file is visible and complete. If a crash interrupts the publishing or the removal
+ *     of a file, either result is possible.
+ *   - A test can corrupt a synced sector or make it unreadable.
  */
 #ifndef TESTS_STORAGE_FAKE_DISK_H
 #define TESTS_STORAGE_FAKE_DISK_H
@@ -21,18 +21,20 @@
 
 struct fake_file {
     struct disk_file file;
-    bool is_there;    /* in memory of the operating system */
-    bool is_visible;  /* to LIST: logs at once, others when published */
-    uint8_t *now;     /* what a read returns */
-    uint8_t *durable; /* what was there at the last sync */
-    uint8_t *synced;  /* a byte a sector: now is durable */
-    uint8_t *rotten;  /* a byte a sector: reads fail */
+    bool is_there; /* whether the file exists in the simulated page cache */
+    /* whether LIST shows it; a log is visible at once, other files when published */
+    bool is_visible;
+    uint8_t *now;     /* the contents that a read returns */
+    uint8_t *durable; /* the contents at the last sync */
+    uint8_t *synced;  /* one flag for each sector, set if `now` is durable */
+    uint8_t *rotten;  /* one flag for each sector, set if reads fail */
     uint64_t now_bytes, durable_bytes, capacity;
 };
 
 struct fake_op {
     struct disk_op op;
-    uint8_t *bytes; /* to see whether the machine leaves them alone (STEP-2) */
+    /* a copy of the buffer, to check that the caller leaves it unchanged (STEP-2) */
+    uint8_t *bytes;
 };
 
 struct fake_disk {
@@ -42,26 +44,28 @@ struct fake_disk {
     uint32_t op_count;
     struct disk_listed listed[FAKE_FILES_MAX];
     uint64_t write_count, sync_count, lost_count, kept_count, torn_count;
-    bool in_order; /* operations are done in the order in which they were asked for */
+    bool in_order; /* makes operations complete in the order of submission */
 };
 
 struct fake_disk *fake_disk_open(uint64_t seed);
 void fake_disk_close(struct fake_disk *disk);
 /* Queues the disk effects of a step. */
 void fake_disk_take(struct fake_disk *disk, const struct effects *effects);
-/* Carries out one queued operation and fills in its event (now_us aside), which is valid until the
- * next call; false: none is queued. Bytes read live in `arena`. */
+/* Performs one queued operation and fills in its completion event, except for now_us. The event is
+ * valid until the next call, and data that was read lives in `arena`. Returns false if nothing is
+ * queued. */
 bool fake_disk_next(struct fake_disk *disk, struct arena *arena, struct event *event_out);
-/* Power is lost. */
+/* Simulates a power loss. */
 void fake_disk_crash(struct fake_disk *disk);
-/* The process is killed: what the operating system has stays, sector for sector; operations under
- * way happen or do not. */
+/* Simulates a killed process. The page cache survives, and each operation in progress may or may
+ * not take effect. */
 void fake_disk_kill(struct fake_disk *disk);
 
-/* The file, NULL when it is not visible. */
+/* Returns the file, or NULL if it is not visible. */
 struct fake_file *fake_disk_file(struct fake_disk *disk, enum disk_file_kind kind, uint64_t number);
 uint32_t fake_disk_count(const struct fake_disk *disk, enum disk_file_kind kind);
-/* Changes a byte of the sector at `offset`, durably; unreadable: reads of it fail from now on. */
+/* fake_disk_rot durably corrupts a byte of the sector at `offset`. fake_disk_make_unreadable makes
+ * all later reads of that sector fail. */
 void fake_disk_rot(struct fake_file *file, uint64_t offset);
 void fake_disk_make_unreadable(struct fake_file *file, uint64_t offset);
 

@@ -1,5 +1,4 @@
-/* log_history.c: which rows follow from the records of a shard? The model beside the log; see
- * log_world.h. */
+/* log_history.c: the model of a shard's log, against which log_world.c checks recovery. */
 #include "tests/storage/log_history.h"
 
 #include <stdlib.h>
@@ -32,7 +31,7 @@ uint32_t history_term(const struct world_history *history, uint64_t position) {
 
 void history_apply(struct world_row *rows, const struct world_record *record, uint64_t position) {
     struct world_row *row = &rows[record->key];
-    if (row->position >= position) return; /* D4: position decides */
+    if (row->position >= position) return; /* the later position wins (D4) */
     *row = (struct world_row){position, record->value, record->size};
     if (record->deletes) *row = (struct world_row){0};
 }

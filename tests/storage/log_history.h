@@ -1,5 +1,5 @@
-/* tests/storage/log_history.h: the records that a shard's log was given, and the rows as of any of
- * them. */
+/* tests/storage/log_history.h: a model of one shard's log, which can compute the rows at any
+ * position. */
 #ifndef TESTS_STORAGE_LOG_HISTORY_H
 #define TESTS_STORAGE_LOG_HISTORY_H
 
@@ -8,8 +8,8 @@
 #define WORLD_KEYS 24
 
 struct world_row {
-    uint64_t position, value; /* position 0: there is none */
-    uint32_t size;            /* of the row's bytes, the value repeated */
+    uint64_t position, value; /* position 0 means that the row is absent */
+    uint32_t size;            /* the row's size; its bytes are generated from `value` */
 };
 struct world_record {
     uint32_t term;
@@ -18,7 +18,8 @@ struct world_record {
     uint64_t value;
     uint32_t size;
 };
-/* Rows as of base_position, then records[0] at base_position + 1, ... */
+/* The rows at base_position, and the records after it. records[0] has position base_position + 1.
+ */
 struct world_history {
     uint64_t base_position;
     uint32_t base_term;

@@ -1,4 +1,4 @@
-/* log_world.c: what must a log still hold after whatever happened? See log_world.h. */
+/* log_world.c: the harness that checks the redo log and recovery against a model. */
 #include "tests/storage/log_world.h"
 
 #include <inttypes.h>
@@ -11,7 +11,7 @@ static void world_fail(struct world *world, const char *what, uint64_t a, uint64
     snprintf(world->failure, sizeof(world->failure), "%s (%" PRIu64 ", %" PRIu64 ")", what, a, b);
 }
 
-/* ---- the sink ---- */
+/* ---- the recovery sink ---- */
 
 static struct world_sunk *sunk_of(struct world *world, uint16_t shard) {
     CHECK(shard >= WORLD_SHARD(0) && shard < WORLD_SHARD(WORLD_SHARDS));
@@ -53,7 +53,8 @@ static enum status sink_item(void *context, uint16_t shard, const struct item *i
     return STATUS_OK;
 }
 
-/* Applies the tail up to `position`; applied records stay in the tail, to be compared. */
+/* Applies the tail up to `position`. Applied records stay in the tail for the comparison with the
+ * model. */
 static void sunk_confirm(struct world_sunk *sunk, uint64_t position) {
     for (uint64_t at = sunk->confirmed + 1; at <= position; at++) {
         if (at <= sunk->tail_base) continue;
@@ -216,21 +217,22 @@ static bool prefix_matches(const struct world_sunk *sunk, const struct world_his
     return memcmp(rows, sunk->rows, sizeof(rows)) == 0;
 }
 
-/* The model goes on from what was recovered, a prefix of its history. What it was before a cut
- * stays possible until something is synced: a kill may be followed by a loss of power. */
+/* Cuts the model back to the recovered prefix. Histories from before a truncation stay valid until
+ * the next sync, because a power loss may follow a kill. */
 static void shard_go_on(struct world *world, struct world_shard *shard,
                         const struct world_sunk *sunk, uint64_t appended) {
     shard->history.count = appended - shard->history.base_position;
     shard->applied = sunk->confirmed;
     shard->synced = 0;
     memcpy(shard->rows, sunk->rows, sizeof(shard->rows));
-    shard->term = history_term(&shard->history, appended) + 1; /* another primary, perhaps */
+    /* as if a new primary had taken over */
+    shard->term = history_term(&shard->history, appended) + 1;
     shard->is_whole = sunk->is_whole;
     shard->whole_after = 0;
     CHECK(world->redo != NULL);
 }
 
-/* An empty shard: nothing was ever durable, or a full copy got lost. */
+/* Resets the model to an empty shard, because nothing was durable or a full copy was lost. */
 static void shard_begin_again(struct world_shard *shard, uint64_t position, uint32_t term) {
     shard->history.count = 0;
     shard->history.base_position = position;
@@ -248,7 +250,7 @@ static void verify_shard(struct world *world, uint32_t index) {
     struct world_shard *shard = &world->shards[index];
     struct world_sunk *sunk = &world->sunk[index];
     uint64_t appended = redo_appended_position(world->redo, WORLD_SHARD(index));
-    if (!sunk->is_known) sunk->is_whole = true; /* never seen: empty */
+    if (!sunk->is_known) sunk->is_whole = true; /* a shard that recovery never saw is empty */
     uint64_t confirmed = redo_applied_position(world->redo, WORLD_SHARD(index));
     if (confirmed != sunk->confirmed)
         world_fail(world, "not confirmed", confirmed, sunk->confirmed);
@@ -281,7 +283,7 @@ uint64_t world_appended(const struct world *world, uint32_t shard) {
     return history_end(&world->shards[shard].history);
 }
 
-/* What the log reports is what a crash must not take. */
+/* Records the positions that the log reports as synced, which must survive any crash. */
 static void note_synced(struct world *world) {
     uint64_t synced_lsn = redo_synced_lsn(world->redo);
     world->revision_synced = MAX(world->revision_synced, redo_synced_position(world->redo, 0));
@@ -319,7 +321,8 @@ bool world_verify(struct world *world) {
         enum status status = redo_shard_add(world->redo, WORLD_SHARD(i));
         CHECK(status == STATUS_OK);
     }
-    if (world->failure[0] == 0) note_synced(world); /* nothing yet, if the log is honest */
+    /* the log must not report more than it recovered */
+    if (world->failure[0] == 0) note_synced(world);
     return world->failure[0] == 0;
 }
 
@@ -356,8 +359,8 @@ static void shard_apply(struct world *world, uint32_t index, uint64_t position) 
 
 static void shard_keep_old(struct world *world, struct world_shard *shard) {
     CHECK(shard->old_count < WORLD_OLD_MAX);
-    uint64_t floor_lsn =
-        redo_appended_lsn(world->redo); /* the note comes behind it, and behind OPENED */
+    /* the CUT or RESET record comes after this LSN, and after OPENED */
+    uint64_t floor_lsn = redo_appended_lsn(world->redo);
     if (world->redo->writer.state == REDO_SETTLING) floor_lsn += BATCH_SECTOR_BYTES;
     shard->old[shard->old_count++] = (struct world_old){.history = history_copy(&shard->history),
                                                         .synced = shard->synced,
@@ -383,7 +386,7 @@ static void shard_cut(struct world *world, uint32_t index) {
     if (world->reader_shard == index) world->may_reader_be_lost = true;
 }
 
-/* A full copy, all at once: rows of which the log says nothing. */
+/* Simulates receiving a full copy, which replaces the rows without any log records. */
 static void shard_reset(struct world *world, uint32_t index) {
     struct world_shard *shard = &world->shards[index];
     if (shard->old_count == WORLD_OLD_MAX) return;
@@ -442,7 +445,7 @@ static enum status scan_next(void *context, struct buffer *items, size_t bytes) 
     }
     const struct world_shard *shard = &world->shards[world->scan_shard];
     uint16_t id = WORLD_SHARD(world->scan_shard);
-    if (!shard->is_whole && shard->whole_after == 0) { /* its copy has not begun */
+    if (!shard->is_whole && shard->whole_after == 0) { /* the shard has no copy to save yet */
         world->scan_shard++;
         return STATUS_OK;
     }
@@ -618,7 +621,7 @@ static void shard_turn(struct world *world, uint32_t index) {
     }
 }
 
-/* A record of the store itself. */
+/* Appends a REVISION record, which belongs to the store and not to a shard. */
 static void revision_append(struct world *world) {
     if (!redo_has_room(world->redo)) return;
     struct record record = {

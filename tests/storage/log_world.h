@@ -1,10 +1,10 @@
-/* tests/storage/log_world.h: a log, its checkpoints and recoveries on a fake disk, beside a model
- * that knows what must be there.
+/* tests/storage/log_world.h: a test harness that runs the redo log, checkpoints and recovery on a
+ * fake disk, and compares them with a model.
  *
- * Shards have a few keys; a record puts or deletes one. The model keeps the history of each shard;
- * after a crash what was recovered must be a prefix of it (or of what it was before a cut whose
- * note got lost) that holds every record that was reported synced, and the rows must be those of
- * the prefix.
+ * Each shard has a few keys, and each record writes or deletes one. After a crash, the recovered
+ * log must be a prefix of the model's history that includes every record reported as synced, and
+ * the rows must match that prefix. If the crash lost a truncation, the history before that
+ * truncation is also valid.
  */
 #ifndef TESTS_STORAGE_LOG_WORLD_H
 #define TESTS_STORAGE_LOG_WORLD_H
@@ -19,7 +19,7 @@
 #define WORLD_ROW_MAX   6000
 #define WORLD_SHARD(at) ((uint16_t)(10 + (at)))
 
-/* What a shard was before a cut or reset that is not durable yet. */
+/* A shard's history before a truncation or reset that is not durable yet. */
 struct world_old {
     struct world_history history;
     uint64_t synced, floor_lsn;
@@ -27,22 +27,22 @@ struct world_old {
 };
 struct world_shard {
     struct world_history history;
-    struct world_row rows[WORLD_KEYS]; /* at `applied` */
+    struct world_row rows[WORLD_KEYS]; /* the rows at position `applied` */
     uint64_t applied, synced;
     uint32_t term;
-    bool is_whole;        /* a checkpoint holds what a reset replaced */
-    uint64_t whole_after; /* number of the checkpoint begun after the reset; 0: none */
+    bool is_whole;        /* false from a reset until a checkpoint has saved the new rows */
+    uint64_t whole_after; /* the number of the first checkpoint begun after the reset, or 0 */
     struct world_old old[WORLD_OLD_MAX];
     uint32_t old_count;
 };
-/* What the sink got. */
+/* The state of one shard that recovery has delivered to its sink. */
 struct world_sunk {
     bool is_known, is_whole;
     uint64_t confirmed;
     struct world_row rows[WORLD_KEYS];
-    struct world_record *tail; /* behind tail_base */
+    struct world_record *tail; /* the records after tail_base */
     uint64_t tail_base, tail_count, tail_capacity;
-    uint32_t tail_term; /* of the record at tail_base */
+    uint32_t tail_term; /* the term of the record at tail_base */
 };
 
 struct world {
@@ -58,51 +58,51 @@ struct world {
     struct world_sunk sunk[WORLD_SHARDS];
     uint64_t now_us, value_next;
     uint32_t segment_bytes;
-    uint32_t block_bytes; /* of a checkpoint; alike */
+    uint32_t block_bytes; /* the size of a checkpoint's blocks */
     bool skip_sync;
-    /* the scan of a checkpoint */
+    /* The cursor of the running checkpoint. */
     uint32_t scan_shard, scan_key;
     bool is_scan_in_shard;
     uint64_t scan_number, scans_begun;
-    /* the store itself: shard 0 */
+    /* The store's own records, which belong to shard 0. */
     uint64_t revision, revision_position, revision_synced, sunk_revision;
     bool is_revision_scanned;
-    /* a reader */
+    /* The log reader, if one is open. */
     bool is_reading, is_read_asked;
     uint32_t reader, reader_shard;
     uint64_t reader_from;
     bool may_reader_be_lost;
-    /* counts, so that a run in which nothing happened does not pass */
+    /* Event counts, with which a test checks that its run exercised something. */
     uint64_t append_count, checkpoint_count, cut_count, reset_count, read_count, crash_count;
     uint64_t old_recovered_count;
-    char failure[256]; /* "": none */
+    char failure[256]; /* the first failure, or an empty string */
 };
 
 struct world *world_open(uint64_t seed, uint32_t segment_bytes);
 void world_close(struct world *world);
-/* Opens log, checkpoint and recovery on the disk as it is, and runs the recovery to its end. */
+/* Opens the log and the checkpoints on the current disk, and runs recovery to its end. */
 enum recovery_outcome world_recover(struct world *world);
-/* Compares what was recovered with the model; then the model goes on from there. False: failure
- * says why. */
+/* Compares the recovered state with the model, and makes the model continue from it. On a mismatch
+ * it returns false and sets world->failure. */
 bool world_verify(struct world *world);
-/* One turn: appends, cuts, checkpoints, disk events, as chance says. */
+/* Runs one turn of random appends, truncations, checkpoints and disk completions. */
 void world_turn(struct world *world);
-/* Lets the disk finish, without appends, until nothing is wanted any more. */
+/* Completes disk operations, without new appends, until the log is idle. */
 void world_settle(struct world *world);
-/* Forgets the machines: a crash of power or of the process. */
+/* These two discard all state in memory, as a power loss or a killed process would. */
 void world_crash(struct world *world);
 void world_kill(struct world *world);
-/* A checkpoint from begin to end. */
+/* Writes a whole checkpoint. */
 void world_checkpoint(struct world *world);
-/* The same in steps, while one is running. */
+/* These two start a checkpoint and advance it by one step. */
 void world_checkpoint_begin(struct world *world);
 void world_checkpoint_step(struct world *world);
-/* Appends one record to the shard; false: the log is full. */
+/* Appends one record to the shard. Returns false if the redo buffer is full. */
 bool world_append(struct world *world, uint32_t shard, uint32_t row_bytes);
 uint64_t world_appended(const struct world *world, uint32_t shard);
-/* Steps the machines with what the disk has done; false: nothing was under way. */
+/* Delivers one disk completion. Returns false if no operation was queued. */
 bool world_disk_step(struct world *world);
-/* Steps a deadline, due or not. */
+/* Delivers a deadline event, whether or not one is due. */
 void world_poke(struct world *world);
 void world_flush(struct world *world);
 

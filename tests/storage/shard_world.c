@@ -1,4 +1,4 @@
-/* shard_world.c: see shard_world.h. The meta here decides at once and never fails. */
+/* shard_world.c: the test cluster for storage/. Its controller decides at once and never fails. */
 #include "tests/storage/shard_world.h"
 
 #include <stdio.h>
@@ -12,7 +12,7 @@
 
 static void world_deliver(struct world *world, const struct message *message);
 
-/* The table of test_table.h, complete enough to be encoded. */
+/* Returns the table of test_table.h, with the fields that its encoding requires. */
 static struct table_definition *world_definition(struct world *world) {
     struct table_definition *definition = test_definition(&world->arena, 2, INDEX_PUBLIC);
     definition->database = SLICE_LITERAL("test");
@@ -188,7 +188,7 @@ static bool world_run_message(struct world *world) {
         return true;
     }
     struct world_node *node = world_node(world, item->message->header.to_node);
-    if (node != NULL && node->is_paused) { /* the kernel keeps them */
+    if (node != NULL && node->is_paused) { /* as the kernel would buffer them */
         *node->held_last = item;
         node->held_last = &item->next;
         return true;
@@ -245,7 +245,7 @@ static uint64_t world_next_deadline(const struct world *world) {
     return next;
 }
 
-/* One step; false: nothing happens before `end_us`. */
+/* Runs one event. Returns false if nothing happens before `end_us`. */
 static bool world_advance(struct world *world, uint64_t end_us) {
     if (world_run_message(world) || world_run_nodes(world)) return true;
     uint64_t next = world_next_deadline(world);
@@ -283,7 +283,7 @@ int world_primary(struct world *world, uint16_t shard_id) {
     return -1;
 }
 
-/* ---- meta ---- */
+/* ---- the controller ---- */
 
 static struct slice world_configuration(struct world *world, struct arena *arena) {
     struct configuration_node nodes[WORLD_NODES_MAX + 2] = {
@@ -371,8 +371,8 @@ static bool world_lists(const struct world *world, const struct configuration_sh
     return replica != NULL && replica->incarnation == world->nodes[index].incarnation;
 }
 
-/* Shards whose primary is gone get another listed one; with none left, the last one in its new
- * life. */
+/* Replaces each dead primary with an in-sync replica. If none is alive, a restarted member of the
+ * in-sync set takes over. */
 static void world_repair(struct world *world) {
     for (uint32_t s = 0; s < world->shard_count; s++) {
         struct configuration_shard *shard = &world->shards[s];
@@ -380,7 +380,7 @@ static void world_repair(struct world *world) {
         if (primary != NULL && primary->store != NULL &&
             primary->incarnation == shard->primary_incarnation)
             continue;
-        bool is_lost = true; /* every listed one has begun a new life: R5, in sync */
+        bool is_lost = true; /* whether all in-sync replicas have restarted (R5) */
         for (uint32_t i = 0; i < world->node_count; i++)
             is_lost = is_lost && world->nodes[i].is_registered && !world_lists(world, shard, i);
         if (is_lost && shard->replica_count > 1) {
@@ -434,7 +434,8 @@ static void world_on_propose(struct world *world, const struct message *message)
     case PROPOSAL_ADD_IN_SYNC:
         for (; kept < shard->replica_count && shard->replicas[kept].node < propose->node;) kept++;
         if (kept < shard->replica_count && shard->replicas[kept].node == propose->node) {
-            shard->replicas[kept].incarnation = propose->node_incarnation; /* a new life */
+            /* the node has restarted */
+            shard->replicas[kept].incarnation = propose->node_incarnation;
             break;
         }
         CHECK(shard->replica_count < REPLICAS_MAX);
@@ -487,7 +488,7 @@ void world_depose(struct world *world, uint16_t shard_id) {
     }
 }
 
-/* All others that run hear it of the node. */
+/* Reports the node's connection state to all other running nodes. */
 static void world_tell_peer(struct world *world, uint32_t node_index, enum peer_state state) {
     for (uint32_t i = 0; i < world->node_count; i++) {
         if (i == node_index || world->nodes[i].store == NULL) continue;
@@ -524,7 +525,7 @@ void world_power_off(struct world *world, uint32_t node_index) {
     world_gone(world, node_index);
 }
 
-/* ---- the daemon ---- */
+/* ---- the SQL daemon ---- */
 
 struct message *world_request(struct world *world, enum message_kind kind, uint16_t shard) {
     struct message *message = arena_new(&world->arena, struct message);

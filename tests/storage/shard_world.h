@@ -1,9 +1,8 @@
-/* tests/storage/shard_world.h: storage nodes, a small meta and one SQL daemon, driven by events,
- * for the tests of the shard's parts.
+/* tests/storage/shard_world.h: a small deterministic cluster for unit tests of storage/. It has
+ * real stores on fake disks and a minimal controller, and the test plays one SQL daemon.
  *
- * Messages are delivered in the order in which they were sent, unless the world is told to lose or
- * hold some; disks are those of fake_disk.h. Time stands still until nothing else can happen, then
- * goes to the next deadline.
+ * Messages are delivered in the order of sending, unless the test drops them or pauses a node.
+ * Simulated time advances to the next deadline only when nothing else can happen.
  */
 #ifndef TESTS_STORAGE_SHARD_WORLD_H
 #define TESTS_STORAGE_SHARD_WORLD_H
@@ -25,15 +24,15 @@
 #define WORLD_NOTE_MAX    20000
 
 struct world_node {
-    struct store *store; /* NULL: down */
+    struct store *store; /* NULL while the node is down */
     struct fake_disk *disk;
     void *memory;
     uint32_t incarnation;
     uint64_t deadline_us;
-    uint64_t touched_max; /* cells of rows and indexes in one step */
+    uint64_t touched_max; /* the most allocations and frees of row memory in one step */
     const char *stopped;
     bool is_paused, is_registered;
-    struct world_message *held, **held_last; /* for a paused one */
+    struct world_message *held, **held_last; /* the messages that wait while the node is paused */
 };
 
 struct world_message {
@@ -44,71 +43,75 @@ struct world_message {
 
 struct world {
     struct chunk_source chunks;
-    struct arena arena; /* as long as the test */
+    struct arena arena; /* lives as long as the test */
     struct random random;
     uint64_t now_us;
     uint32_t node_count, shard_count;
     struct world_node nodes[WORLD_NODES_MAX];
     struct world_message *first, **last;
-    struct world_message *answers; /* to the daemon, newest first */
+    struct world_message *answers; /* the replies that the SQL daemon has received, newest first */
     uint64_t request_id;
     uint64_t delivered_count;
-    /* meta */
+    /* The state of the minimal controller. */
     uint64_t revision;
     uint32_t next_incarnation;
     struct configuration_shard shards[WORLD_SHARDS_MAX];
     enum durability durability;
     bool is_formed, daemon_is_ended, is_loud;
-    bool (*drops)(struct world *world, const struct message *message); /* loses what it says */
+    /* returns true to drop a message */
+    bool (*drops)(struct world *world, const struct message *message);
     void *drops_argument;
     enum planted_fault fault;
     uint32_t log_segment_bytes;
-    size_t memory_bytes, memory_spare_bytes; /* of each node from its next start on */
-    uint32_t table_count, transaction_count; /* as well */
+    size_t memory_bytes, memory_spare_bytes; /* take effect at a node's next start */
+    uint32_t table_count, transaction_count; /* take effect at a node's next start */
     struct row_layout *row;
     struct key_layout *primary;
     uint64_t nonce;
-    uint64_t fresh_txn_count; /* of transactions that world_fresh_txn has numbered */
+    uint64_t fresh_txn_count; /* transaction numbers that world_fresh_txn has returned */
 };
 
-struct world *world_open(uint32_t node_count, uint32_t shard_count); /* in sync */
+struct world *world_open(uint32_t node_count, uint32_t shard_count); /* with sync durability */
 struct world *world_open_durable(uint32_t node_count, uint32_t shard_count,
                                  enum durability durability);
-/* One node, and a log of segments of that size: a checkpoint is not due before one is full. */
+/* Opens a cluster of one node with the given redo segment size. No checkpoint is due before a
+ * segment is full. */
 struct world *world_open_logged(uint32_t shard_count, uint32_t log_segment_bytes);
 void world_close(struct world *world);
-/* Until nothing is left to do now, or for that much longer. */
+/* world_run runs until nothing is left to do at the current time. world_run_for also advances the
+ * time by `us`. */
 void world_run(struct world *world);
 void world_run_for(struct world *world, uint64_t us);
-/* Until that many messages were delivered, or nothing happens for a second. */
+/* Runs until `count` messages are delivered, or nothing happens for a second. */
 void world_run_messages(struct world *world, uint64_t count);
 
 struct shard *world_shard(struct world *world, uint32_t node_index, uint16_t shard);
-/* Index of the node that serves as primary; -1. */
+/* Returns the index of the node that serves as the shard's primary, or -1. */
 int world_primary(struct world *world, uint16_t shard);
-/* The process is gone; its disk stays. Meta hears of it. */
+/* Kills the node's process and tells the controller. The node's disk survives. */
 void world_kill(struct world *world, uint32_t node_index);
 void world_power_off(struct world *world, uint32_t node_index);
-/* The others' connections to it were lost and open again. */
+/* Tells the other nodes that their connections to this node have reopened. */
 void world_connect(struct world *world, uint32_t node_index);
-/* Nothing is stepped; messages wait. */
+/* Suspends the node. Messages to it wait until world_resume. */
 void world_pause(struct world *world, uint32_t node_index);
 void world_resume(struct world *world, uint32_t node_index);
 void world_start(struct world *world, uint32_t node_index);
 
-/* Meta makes another listed replica primary, though the old one lives, perhaps paused. */
+/* Makes another in-sync replica the primary, although the old one is still alive. */
 void world_depose(struct world *world, uint16_t shard);
 
-/* A message of the daemon to the primary of a shard; kind, term and addresses are filled in. */
+/* Creates a request from the SQL daemon to a shard's primary, with its header filled in. */
 struct message *world_request(struct world *world, enum message_kind kind, uint16_t shard);
-/* Sends it, runs; the answer, NULL when there is none yet. */
+/* Sends the request and runs the cluster. Returns the reply, or NULL if the request is still
+ * waiting. */
 const struct message *world_ask(struct world *world, struct message *request);
 void world_send(struct world *world, struct message *request);
-/* The answer to that request, if it has come. */
+/* Returns the reply to the request, or NULL if none has arrived. */
 const struct message *world_answer(struct world *world, const struct message *request);
 
 void world_create_table(struct world *world);
-/* One table more, or one less, in shard 1: as world_create_table's but for the id. */
+/* Creates or drops a table in shard 1, with the definition that world_create_table uses. */
 MUST_USE enum status world_change_schema(struct world *world, enum schema_change change,
                                          uint32_t table_id, uint32_t version);
 struct slice world_key(struct world *world, uint32_t id);
@@ -123,7 +126,7 @@ struct world_write {
     enum write_kind kind;
     uint32_t id;
     int32_t k;
-    uint32_t note_bytes; /* of random bytes beside it; WORLD_NOTE_MAX at most */
+    uint32_t note_bytes; /* the size of the random `note` column; at most WORLD_NOTE_MAX */
     enum commit_mode mode;
     uint32_t weight;
 };
@@ -131,7 +134,7 @@ struct world_write {
 uint64_t world_fresh_txn(struct world *world);
 struct message *world_write_message(struct world *world, const struct world_write *write);
 MUST_USE enum status world_write(struct world *world, const struct world_write *write);
-/* k of the row; WORLD_ABSENT, or WORLD_NO_ANSWER. */
+/* world_read returns the row's column k, or one of these values. */
 #define WORLD_ABSENT    INT32_MIN
 #define WORLD_NO_ANSWER (INT32_MIN + 1)
 #define WORLD_REFUSED   (INT32_MIN + 2)

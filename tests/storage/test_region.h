@@ -1,5 +1,5 @@
-/* tests/storage/test_region.h: memory for the tests of the in-memory engine.
- */
+/* tests/storage/test_region.h: a row memory region and a malloc-based chunk source for storage
+ * tests. */
 #ifndef TESTS_STORAGE_TEST_REGION_H
 #define TESTS_STORAGE_TEST_REGION_H
 

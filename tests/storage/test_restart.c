@@ -1,13 +1,13 @@
-/* test_restart.c: a store starts again whatever was stored in it, in the memory that it ran in.
+/* test_restart.c: tests that a store can always restart within the memory in which it ran.
  *
- * Everything here is scaled down: 8 MiB of memory, rows of 20 KB.
+ * The sizes are scaled down to 8 MiB of memory and rows of several kilobytes.
  */
 #include "storage/system/private.h"
 #include "tests/storage/shard_world.h"
 
 #include <criterion/criterion.h>
 
-#define ROW_BYTES 8000 /* four in a page */
+#define ROW_BYTES 8000 /* four rows fit in a page */
 
 static void put_row_in(struct world *world, uint16_t shard, uint32_t id, int32_t k,
                        uint32_t note_bytes) {
@@ -32,7 +32,8 @@ static void restart(struct world *world) {
     cr_assert_eq(world_primary(world, 1), 0);
 }
 
-/* All items of the shard, `bytes` a call; the largest part. */
+/* Scans the shard's checkpoint items, requesting `bytes` in each call. Returns the size of the
+ * largest result. */
 static size_t largest_part(struct world *world, size_t bytes) {
     struct arena arena;
     arena_open(&arena, &world->chunks, 0);
@@ -96,7 +97,7 @@ Test(restart, a_part_of_items_holds_one_large_prepared_record) {
     world_close(world);
 }
 
-/* SHARD-ITEMS-2: it is decided while the checkpoint goes over the shard. */
+/* A prepared transaction is decided while the scan of the shard is in progress (SHARD-ITEMS-2). */
 Test(restart, what_is_decided_while_a_copy_is_taken_is_whole_in_it) {
     struct world *world = world_open(1, 2);
     world_create_table(world);
@@ -143,8 +144,8 @@ Test(restart, rows_and_their_updates_start_in_the_memory_that_they_ran_in) {
     world_close(world);
 }
 
-/* Replay keeps old versions while half of the memory is free. Those of one shard are in the way of
- * another one then, which has none (the simulator's wide world, seed 2069). */
+/* Replay keeps old versions while half of the memory is free. One shard's old versions must then be
+ * freed for the rows of another shard. */
 Test(restart, old_versions_of_one_shard_make_room_for_the_rows_of_another) {
     struct world *world = world_open_logged(2, 32 * MIB);
     world_create_table(world);
@@ -189,7 +190,8 @@ Test(restart, a_memory_that_is_too_small_is_told_from_damage) {
     world_close(world);
 }
 
-/* Rows in a transaction until there is no memory for more; their number. */
+/* Writes rows in one transaction until memory is full. Returns the number of requests that it made.
+ */
 static uint32_t fill(struct world *world, uint16_t shard) {
     struct world_write write = {.shard = shard,
                                 .txn = shard,
@@ -206,8 +208,8 @@ static uint32_t fill(struct world *world, uint16_t shard) {
     return write.request;
 }
 
-/* ROWS-MEMORY-6, and the simulator's wide world, seed 4952: what two primaries had under way filled
- * the reserve of both, and no row could be deleted any more. */
+/* Two primaries accept rows at the same time, and each must also store the other's. That must leave
+ * enough reserve to delete rows (ROWS-MEMORY-6). */
 Test(restart, what_two_primaries_take_at_once_fits_into_each_and_can_be_deleted) {
     struct world *world = world_open(2, 2);
     world->memory_spare_bytes = WORLD_MEMORY / 3;
@@ -221,7 +223,7 @@ Test(restart, what_two_primaries_take_at_once_fits_into_each_and_can_be_deleted)
     world_run(world);
     cr_assert(world_primary(world, 1) == 0 && world_primary(world, 2) == 1);
     world_create_table(world);
-    for (uint32_t id = 0; id < 260; id++) put_row(world, id, 1, ROW_BYTES); /* 40% */
+    for (uint32_t id = 0; id < 260; id++) put_row(world, id, 1, ROW_BYTES); /* 40% of the memory */
     uint32_t counts[] = {fill(world, 1), fill(world, 2)};
     cr_assert(counts[0] > 200 && counts[1] > 200);
     for (uint16_t shard = 1; shard <= 2; shard++)
@@ -236,7 +238,8 @@ Test(restart, what_two_primaries_take_at_once_fits_into_each_and_can_be_deleted)
     world_close(world);
 }
 
-/* The simulator's wide world, seed 5287: a replica got one row of each size, and ended. */
+/* Each allocation size class takes a whole page, so a replica needs a reserve to apply one row of
+ * each size. */
 Test(restart, a_small_memory_has_room_for_one_cell_of_each_size_beside_its_rows) {
     struct world *world = world_open(1, 1);
     world->memory_bytes = MIB;

@@ -1,5 +1,5 @@
-/* test_shard.c: roles, take-overs, and a cluster under random faults whose acknowledged writes must
- * all be there. */
+/* test_shard.c: tests of roles and failovers, and a random fault test that checks that no
+ * acknowledged write is lost. */
 #include "tests/storage/shard_world.h"
 
 #include "storage/inspect.h"
@@ -29,7 +29,7 @@ static bool loses_a_configuration(struct world *world, const struct message *mes
     return true;
 }
 
-/* AGENT-5 */
+/* A node keeps registering until it has received a configuration (AGENT-5). */
 Test(shard, a_node_without_a_configuration_asks_again) {
     struct world *world = world_open(1, 1);
     uint32_t left = 2;
@@ -85,12 +85,12 @@ Test(shard, counters_and_sequences_never_go_back) {
 
 #define SOAK_IDS 40
 
-/* What may be in a row: the last acknowledged value, or one of those tried after it. */
+/* The values that a row may have: the last acknowledged one, or any that was sent after it. */
 struct soak_row {
-    int32_t acknowledged; /* 0: none */
-    int32_t tried_from;   /* values from here to tried_to were sent since */
+    int32_t acknowledged; /* 0 if no write was acknowledged */
+    int32_t tried_from;   /* the values from here to tried_to were sent but not acknowledged */
     int32_t tried_to;
-    struct message *open; /* the last one sent and not answered */
+    struct message *open; /* the last write, while it is unanswered */
 };
 
 struct soak {
@@ -126,7 +126,7 @@ static void soak_write(struct soak *soak) {
     uint32_t id = (uint32_t)random_below(&world->random, SOAK_IDS);
     struct soak_row *row = &soak->rows[id];
     soak_look(soak, id);
-    if (row->open != NULL) return; /* two of unknown order would leave too much open */
+    if (row->open != NULL) return; /* two concurrent writes would have an unknown order */
     row->tried_to = ++soak->next_value;
     if (row->tried_from == 0 || row->acknowledged == 0) row->tried_from = MAX(row->tried_from, 1);
     struct world_write write = {.shard = (uint16_t)(1 + id % world->shard_count),
@@ -138,8 +138,8 @@ static void soak_write(struct soak *soak) {
     world_send(world, row->open);
 }
 
-/* A newest read of a row of which everything is known: the primary that the daemon believes in may
- * be an old one. */
+/* Reads the newest version of a row whose value is certain, and checks it. The read may go to a
+ * deposed primary. */
 static void soak_read(struct soak *soak) {
     struct world *world = soak->world;
     uint32_t id = (uint32_t)random_below(&world->random, SOAK_IDS);
@@ -149,7 +149,8 @@ static void soak_read(struct soak *soak) {
     uint16_t shard = (uint16_t)(1 + id % world->shard_count);
     struct message *read = world_read_message(world, shard, id, 0);
     uint32_t index = (uint32_t)random_below(&world->random, world->node_count);
-    if (random_chance(&world->random, 0.3)) { /* whoever believes to be primary may be asked */
+    /* ask any node, which may wrongly believe that it is the primary */
+    if (random_chance(&world->random, 0.3)) {
         read->header.to_node = (uint16_t)(WORLD_NODE_FIRST + index);
         read->header.to_incarnation = world->nodes[index].incarnation;
         read->header.term = 0;
@@ -252,7 +253,7 @@ static void soak_seed(uint64_t seed, enum durability durability) {
     world_close(world);
 }
 
-/* SOAK_FIRST and SOAK_LAST choose other seeds. */
+/* Runs seeds 1 to 15, or those that the environment variables SOAK_FIRST and SOAK_LAST select. */
 static void soak_seeds(enum durability durability) {
     const char *first = getenv("SOAK_FIRST"), *last = getenv("SOAK_LAST");
     uint64_t from = first == NULL ? 1 : strtoull(first, NULL, 10);

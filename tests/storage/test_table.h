@@ -1,8 +1,8 @@
-/* tests/storage/test_table.h: a small table, and fragments in a small memory, for the tests of the
+/* tests/storage/test_table.h: a small table in a small memory region, for tests of the in-memory
  * engine.
  *
- *   t (id INT UNSIGNED PRIMARY KEY, k INT NULL, note VARBINARY(20000), KEY k (k), KEY note
- *   (note(40)))
+ *     t (id INT UNSIGNED PRIMARY KEY, k INT NULL, note VARBINARY(20000),
+ *        KEY k (k), KEY note (note(40)))
  */
 #ifndef TESTS_STORAGE_TEST_TABLE_H
 #define TESTS_STORAGE_TEST_TABLE_H
@@ -17,8 +17,8 @@ enum { TEST_INDEX_K = 1, TEST_INDEX_NOTE = 2, TEST_NO_K = INT32_MIN };
 struct test_table {
     struct region region;
     struct chunk_source chunks;
-    struct arena arena;   /* as long as the test */
-    struct arena scratch; /* reset by whoever uses it */
+    struct arena arena;   /* lives as long as the test */
+    struct arena scratch; /* each function that uses it resets it */
     struct fragments *fragments;
     struct fragment *fragment;
     struct fragment_schema *schema;
@@ -62,7 +62,7 @@ static inline struct table_definition *test_definition(struct arena *arena, uint
     return table;
 }
 
-/* Memory, and no table yet. */
+/* Sets up the memory and an empty set of fragments. */
 static inline void test_fragments_open(struct test_table *table, size_t region_bytes) {
     region_open(&table->region, region_bytes, 5);
     table->chunks = region_chunks();
@@ -96,7 +96,7 @@ static inline void test_table_close(struct test_table *table) {
     region_close(&table->region);
 }
 
-/* In the scratch arena; k TEST_NO_K is NULL. */
+/* Encodes a row in the scratch arena. A `k` of TEST_NO_K means NULL. */
 static inline struct slice test_row(struct test_table *table, uint32_t id, int32_t k,
                                     struct slice note) {
     struct value values[3] = {
@@ -134,7 +134,7 @@ struct test_write {
     uint32_t writer, statement;
     enum write_kind kind;
     uint32_t id;
-    int32_t k; /* the row, but for DELETE */
+    int32_t k; /* k and note are ignored for a DELETE */
     struct slice note;
 };
 MUST_USE static inline enum status test_write(struct test_table *table, struct test_write wanted) {
@@ -171,7 +171,7 @@ static inline enum version_found test_read(struct test_table *table, uint32_t id
     return found;
 }
 
-/* The k of a row. */
+/* Returns the row's column k. */
 static inline int32_t test_k(struct test_table *table, struct slice row) {
     struct value value = row_value(table->schema->row, row, 1, &table->scratch);
     return value.kind == VALUE_NULL ? TEST_NO_K : (int32_t)value.i;

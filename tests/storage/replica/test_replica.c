@@ -1,4 +1,4 @@
-/* test_replica.c: replication, fail-over, rejoining, by events. */
+/* test_replica.c: tests of replication, failover and catching up. */
 #include "tests/storage/shard_world.h"
 
 #include "storage/inspect.h"
@@ -63,7 +63,7 @@ Test(replica, a_killed_replica_rejoins_and_is_listed_again) {
     cr_assert_eq(put_now(world, 31, 7), STATUS_OK);
     world_run_for(world, 20000);
     cr_assert_eq(digest(world, 0), digest(world, 1));
-    /* and leads again */
+    /* The rejoined replica can become the primary again. */
     world_kill(world, 1);
     world_run_for(world, 2000000);
     cr_assert_eq(world_primary(world, 1), 0);
@@ -72,7 +72,7 @@ Test(replica, a_killed_replica_rejoins_and_is_listed_again) {
     world_close(world);
 }
 
-/* Who has missed something gets a copy from that node. */
+/* Makes this node send a full copy, instead of its log, to any replica that has missed records. */
 static void forget_log(struct world *world, uint32_t node) {
     struct shard *primary = world_shard(world, node, 1);
     log_tail_reset(&primary->log.tail, primary->log.appended);
@@ -90,7 +90,7 @@ static bool is_whole(struct world *world, uint32_t node) {
     return replica.is_whole;
 }
 
-/* Simulator seed 9246: nobody may compare what such a one holds. */
+/* The simulator's checkers rely on is_whole to skip a replica with a partial copy. */
 Test(replica, a_learner_that_takes_a_copy_is_not_whole_until_it_has_all) {
     struct world *world = world_with_table(2);
     for (uint32_t id = 1; id <= 20; id++) cr_assert_eq(put_now(world, id, 5), STATUS_OK);
@@ -123,7 +123,7 @@ static void put_rows(struct world *world, uint32_t count, int32_t k) {
     cr_assert_eq(world_ask(world, message)->written.status, STATUS_OK);
 }
 
-/* Seed 4301 of the wide world: old versions of what was emptied went in one step. */
+/* Freeing all old versions in one step would stall the node. */
 Test(replica, a_learner_gives_up_what_it_had_in_pieces) {
     enum { ROWS = 800, VERSIONS = 15, CELLS = 5000 };
     struct world *world = world_with_table(2);
@@ -157,7 +157,8 @@ static uint64_t required_by_primary(struct world *world) {
     return replica.required;
 }
 
-/* Its disk may be needed from then on (simulator seed 3829). */
+/* Commits must wait for a learner from the moment when the controller may add it to the in-sync set
+ * (R1). */
 Test(replica, a_learner_is_required_before_it_is_listed) {
     struct world *world = world_with_table(2);
     world_kill(world, 1);
@@ -200,7 +201,7 @@ static bool drop_peer_events(struct world *world, const struct message *message)
 
 Test(replica, a_backup_that_meta_calls_dead_is_not_waited_for) {
     struct world *world = world_with_table(3);
-    world->drops = drop_peer_events; /* meta's watcher alone saw its end */
+    world->drops = drop_peer_events; /* only the controller notices the death */
     world_kill(world, 1);
     struct world_write write = {
         .shard = 1, .kind = WRITE_PUT, .id = 2, .k = 6, .mode = COMMIT_AFTER};
@@ -213,7 +214,7 @@ Test(replica, a_backup_that_meta_calls_dead_is_not_waited_for) {
     world_close(world);
 }
 
-/* The node with an empty disk and the other's log trimmed: only a copy helps. */
+/* Restarts node 1 with an empty disk and trims the primary's log, so that a full copy is needed. */
 static void begin_copy(struct world *world) {
     world_kill(world, 1);
     fake_disk_close(world->nodes[1].disk);
@@ -245,7 +246,8 @@ static bool drops_joins(struct world *world, const struct message *message) {
     return message->header.kind == MESSAGE_JOIN;
 }
 
-/* It knew the terms of the copy that it had a part of, and went on behind its position. */
+/* A partial copy already has a term history and a position, so after a restart it could be mistaken
+ * for a complete replica. */
 Test(replica, half_a_copy_does_not_become_whole_by_a_checkpoint_and_a_restart) {
     struct world *world = world_with_table(2);
     world->nodes[0].store->common.options.part_bytes = 256;
@@ -275,11 +277,11 @@ static bool of_proposals(struct world *world, const struct message *message) {
     return message->header.kind == MESSAGE_PROPOSE;
 }
 
-/* The log is what it would be elected by if the primary ended now. */
+/* If the primary died now, the controller would rely on this replica's log (REPLICA-6). */
 Test(replica, nobody_gives_up_his_log_for_a_copy_while_he_is_listed) {
     struct world *world = world_with_table(2);
     for (uint32_t id = 1; id <= 100; id++) cr_assert_eq(put_now(world, id, 5), STATUS_OK);
-    world->drops = of_proposals; /* so that it stays listed */
+    world->drops = of_proposals; /* so that the killed replica stays in the in-sync set */
     world_kill(world, 1);
     struct shard *primary = world_shard(world, 0, 1);
     log_tail_reset(&primary->log.tail, primary->log.appended);
@@ -296,7 +298,7 @@ Test(replica, nobody_gives_up_his_log_for_a_copy_while_he_is_listed) {
     world_close(world);
 }
 
-/* Simulator seed 3041: with a new disk and a part of the log it was elected. */
+/* With a partial log, a replica with a new disk could be chosen as primary (REPLICA-6). */
 Test(replica, who_has_a_new_disk_gets_no_log_while_he_is_listed) {
     struct world *world = world_with_table(2);
     for (uint32_t id = 1; id <= 100; id++) cr_assert_eq(put_now(world, id, 5), STATUS_OK);
@@ -327,7 +329,7 @@ static bool keep_join(struct world *world, const struct message *message) {
     return false;
 }
 
-/* Simulator seed 452: a second copy was begun, and its parts were put behind those of the first. */
+/* A duplicate JOIN must not start a second copy, whose parts would mix with those of the first. */
 Test(replica, a_join_that_comes_twice_changes_nothing_in_the_copy) {
     for (uint64_t messages = 1; messages < 30; messages++) {
         struct world *world = world_with_table(2);
@@ -386,10 +388,10 @@ Test(replica, a_newest_read_is_not_answered_without_proof) {
     world_close(world);
 }
 
-/* (LEADER-CHECK-3) No memory grows as long as a backup is silent, and nobody waits for a time-out.
- */
+/* While a backup is silent, the held replies must use bounded memory, and further reads must be
+ * refused at once (LEADER-CHECK-3). */
 Test(replica, who_finds_the_queue_of_proofs_full_is_told) {
-    enum { READS = 70, POINTS = 52 }; /* of a megabyte */
+    enum { READS = 70, POINTS = 52 }; /* each reply is about a megabyte */
     struct world *world = world_with_table(2);
     struct world_write write = {.shard = 1,
                                 .kind = WRITE_PUT,
@@ -450,7 +452,8 @@ Test(replica, lost_appends_and_confirms_are_made_up_for) {
     world_close(world);
 }
 
-/* The earlier life of a replica is required until the next one is listed. */
+/* Drops the messages that would remove a dead replica, so that its old incarnation stays required
+ * until the new one is in sync. */
 static bool drop_ends(struct world *world, const struct message *message) {
     (void)world;
     return message->header.kind == MESSAGE_PEER ||
@@ -458,8 +461,7 @@ static bool drop_ends(struct world *world, const struct message *message) {
             message->propose.proposal_kind == PROPOSAL_REMOVE_IN_SYNC);
 }
 
-/* Simulator seed 3101: the round under way when a learner became required was never confirmed by
- * it. */
+/* A learner that becomes required during a leader check must be asked to confirm that round too. */
 Test(replica, a_read_while_a_replica_rejoins_is_answered_whenever_it_comes) {
     for (uint64_t messages = 0; messages < 40; messages++) {
         struct world *world = world_with_table(2);
@@ -486,7 +488,7 @@ static enum status drop_table(struct world *world) {
     return answer == NULL ? STATUS_TIMEOUT : (enum status)answer->done.status;
 }
 
-/* Simulator seed 3448: a backup that heard no more kept the rows of the table for ever. */
+/* A backup that receives no further messages must still free the table's rows. */
 Test(replica, rows_of_a_dropped_table_are_freed_on_idle_backups_too) {
     struct world *world = world_with_table(3);
     for (uint32_t id = 1; id <= 20; id++) cr_assert_eq(put_now(world, id, 5), STATUS_OK);
@@ -500,7 +502,7 @@ Test(replica, rows_of_a_dropped_table_are_freed_on_idle_backups_too) {
     world_close(world);
 }
 
-/* A primary that has nothing to say is silent for longer than a checkpoint takes. */
+/* An idle primary can be silent for longer than the learner's JOIN timeout. */
 Test(replica, a_copy_is_not_asked_for_again_while_its_checkpoint_is_made) {
     struct world *world = world_with_table(2);
     struct shard learner = *world_shard(world, 1, 1);
@@ -513,8 +515,8 @@ Test(replica, a_copy_is_not_asked_for_again_while_its_checkpoint_is_made) {
     world_close(world);
 }
 
-/* Simulator seed 462: of two copies one began while the checkpoint of the other was made, which was
- * abandoned; the one that should have followed it was not made before the log had grown. */
+/* A second shard's copy abandons the checkpoint that the first copy waits for. The first must then
+ * request another, instead of waiting until one is due. */
 Test(replica, a_copy_whose_checkpoint_was_abandoned_asks_for_another) {
     struct world *world = world_with_table(1);
     struct shard *shard = world_shard(world, 0, 1);
@@ -554,7 +556,7 @@ static bool counts_copies(struct world *world, const struct message *message) {
     return false;
 }
 
-/* Node 1 misses 300 records that node 0 has on disk alone. */
+/* Makes node 1 miss 300 records that node 0 has only on disk. */
 static void fall_behind(struct world *world) {
     for (uint32_t id = 1; id <= 20; id++) cr_assert_eq(put_now(world, id, 5), STATUS_OK);
     world_kill(world, 1);
@@ -597,7 +599,7 @@ Test(replica, who_needs_a_damaged_part_of_the_log_gets_a_copy) {
     world_close(world);
 }
 
-/* REPLICA-PACE-1 */
+/* Tests the write throttling of REPLICA-PACE-1. */
 Test(replica, commits_wait_a_little_for_a_learner_that_falls_behind) {
     struct world *world = world_with_table(2);
     struct shard *primary = world_shard(world, 0, 1);
@@ -618,7 +620,7 @@ Test(replica, commits_wait_a_little_for_a_learner_that_falls_behind) {
     cr_assert(!pace_admits(primary));
     cr_assert_gt(pace_deadline(primary), primary->store->now_us + 50000);
     cr_assert_leq(pace_deadline(primary), primary->store->now_us + 100000);
-    for (uint64_t look = 1; look <= 10; look++) { /* it gains */
+    for (uint64_t look = 1; look <= 10; look++) { /* the learner now catches up */
         primary->store->now_us = pace->look_us;
         primary->log.appended -= 900;
         pace_look(primary);

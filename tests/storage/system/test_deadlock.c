@@ -1,4 +1,5 @@
-/* test_deadlock.c: deadlocks within and across shards: victims, phantoms, and long queues. */
+/* test_deadlock.c: tests of deadlock detection within and across shards: the choice of victim,
+ * phantom cycles, and long queues. */
 #include "tests/storage/txn/two_shards.h"
 
 #include <criterion/criterion.h>
@@ -7,7 +8,7 @@
 
 enum { WAITERS = 5000, WAITER_FIRST = 100, PROMPT_US = 60000 };
 
-/* Sends a write that waits for its lock as long as a test lasts. */
+/* Sends a write whose lock wait timeout is longer than any test. */
 static struct message *send_put(struct world *world, struct world_write write) {
     write.kind = WRITE_PUT;
     write.statement = write.request;
@@ -98,7 +99,7 @@ Test(deadlock, a_lost_list_is_sent_again) {
 
 static struct world *world_with_many_slots(void) {
     struct world *world = world_of_two(1);
-    world->transaction_count = 0; /* the default */
+    world->transaction_count = 0; /* selects the default limit */
     world_kill(world, 0);
     world_start(world, 0);
     world_run_for(world, 200000);
@@ -146,7 +147,8 @@ Test(deadlock, a_queue_of_all_connections_leaves_room_for_other_rows) {
     world_close(world);
 }
 
-/* Each transaction holds a row in one shard and waits in the other for the next one's row. */
+/* Each transaction locks a row in one shard, and waits in the other shard for the next
+ * transaction's row. */
 Test(deadlock, a_cycle_of_thousands_is_searched_in_short_steps_and_has_one_victim) {
     struct world *world = world_with_many_slots();
     struct shard *system = world_shard(world, 0, SHARD_SYSTEM);

@@ -34,7 +34,7 @@ static void release(struct world *world, uint64_t owner, const char *name) {
     cr_assert_eq(run(world, request_of(world, NAMED_LOCK_RELEASE, owner, name, 0)), STATUS_OK);
 }
 
-/* Returns 0 if the lock is free. */
+/* Returns the session that holds the lock, or 0 if it is free. */
 static uint64_t holder_of(struct world *world, const char *name) {
     struct message *request = request_of(world, NAMED_LOCK_IS_USED, 0, name, 0);
     enum status status = run(world, request);
@@ -45,7 +45,7 @@ static uint64_t holder_of(struct world *world, const char *name) {
 Test(named_lock, is_passed_on_in_the_order_of_arrival) {
     struct world *world = world_open(1, 1);
     cr_assert_eq(get(world, 1, "job", 0), STATUS_OK);
-    cr_assert_eq(get(world, 1, "job", 0), STATUS_OK); /* a repetition does not count */
+    cr_assert_eq(get(world, 1, "job", 0), STATUS_OK); /* a repeated GET is idempotent */
     cr_assert_eq(get(world, 2, "job", 0), STATUS_LOCK_TIMEOUT);
     release(world, 2, "job");
     cr_assert_eq(holder_of(world, "job"), 1);

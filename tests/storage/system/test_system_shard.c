@@ -1,4 +1,5 @@
-/* test_system_shard.c: time, sequences, the horizon and named locks, by events. */
+/* test_system_shard.c: tests of the snapshot counter, AUTO_INCREMENT counters and the GC horizon.
+ */
 #include "tests/storage/shard_world.h"
 
 #include "storage/inspect.h"
@@ -21,7 +22,8 @@ Test(system_shard, values_of_a_sequence_are_given_once) {
     cr_assert_eq(draw(world, 3, 10, 0)->first, 2);
     cr_assert_eq(draw(world, 3, 1, 0)->first, 12);
     cr_assert_eq(draw(world, 4, 1, 0)->first, 1);
-    cr_assert_eq(draw(world, 3, 0, 1000)->count, 0); /* an explicit value raises it (X11) */
+    /* an explicit value raises the counter (X11) */
+    cr_assert_eq(draw(world, 3, 0, 1000)->count, 0);
     cr_assert_eq(draw(world, 3, 1, 0)->first, 1000);
     world_power_off(world, 0);
     world_start(world, 0);
@@ -97,8 +99,8 @@ static void live(struct world *world, uint64_t complete_below, uint64_t snapshot
     world_run_for(world, 100000);
 }
 
-/* Simulator, wide world, seed 608: one came before the node knew that it leads, was dropped, and
- * its daemon had nothing new to say: old versions stayed for ever. */
+/* A report of live snapshots that reaches a node which is not the primary must be refused, not
+ * dropped. An idle SQL daemon would not repeat it, and old versions would stay forever. */
 Test(system_shard, who_reports_too_early_is_told) {
     struct world *world = world_open(2, 1);
     for (uint16_t node = 0; node < 2; node++) {
@@ -128,13 +130,13 @@ Test(system_shard, versions_stay_for_a_live_snapshot_and_go_with_it) {
     live(world, snapshot + 1, 0);
     cr_assert_eq(inspect_garbage_of(fragments).version_count, 0);
     cr_assert_eq(world_read(world, 1, 1, snapshot),
-                 WORLD_REFUSED); /* OLD_SNAPSHOT, never a wrong row */
+                 WORLD_REFUSED); /* the read fails instead of returning a wrong row */
     cr_assert_eq(world_read(world, 1, 1, 0), 50);
     world_close(world);
 }
 
-/* C moves by a new primary's fence, too: what is committed then is above the last X, though nobody
- * takes a snapshot. */
+/* A new primary's fence also advances the snapshot counter. Later commits are then above the last
+ * GC horizon although no snapshot was taken, so the horizon must follow. */
 Test(system_shard, who_only_writes_leaves_no_old_versions) {
     struct world *world = world_open(1, 1);
     world_create_table(world);
@@ -163,7 +165,8 @@ Test(system_shard, the_oldest_snapshot_ends_when_memory_is_short) {
         cr_assert_eq(world_write(world, &write), STATUS_OK);
     live(world, world_snapshot(world) + 1, snapshot);
     struct shard *shard = world_shard(world, 0, 1);
-    cr_assert_eq(world_read(world, 1, 1, snapshot), 0); /* it costs memory, but there is enough */
+    /* the snapshot is kept while memory suffices */
+    cr_assert_eq(world_read(world, 1, 1, snapshot), 0);
     cr_assert_geq(inspect_garbage_of(shard->fragments).version_count, 5000);
     uint32_t cell;
     while (memory_take(&shard->store->memory, MEMORY_PAGE_BYTES, MEMORY_GROW, &cell) == STATUS_OK) {
@@ -236,7 +239,7 @@ Test(system_shard, other_shards_get_their_floor_from_it) {
     struct message *message = world_write_message(world, &write);
     const struct message *answer = world_ask(world, message);
     cr_assert_eq(answer->written.status, STATUS_OK);
-    cr_assert_gt(answer->written.timestamp, snapshot); /* T4: above all that was given before it */
+    cr_assert_gt(answer->written.timestamp, snapshot); /* above every earlier snapshot (T4) */
     world_close(world);
 }
 

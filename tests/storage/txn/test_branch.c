@@ -1,4 +1,5 @@
-/* test_branch.c: branches of distributed transactions: prepared until their manager has decided. */
+/* test_branch.c: tests of XA branches, which stay prepared until their transaction manager decides
+ * (X13). */
 #include "tests/storage/txn/two_shards.h"
 
 #include <criterion/criterion.h>
@@ -25,7 +26,7 @@ static enum status prepare(struct world *world, uint16_t shard, uint64_t txn) {
     return (enum status)answer->prepared.status;
 }
 
-/* Row 2 of shard 2 is 20; the branch makes it 21. */
+/* Returns a cluster in which row 2 of shard 2 is 20, and a prepared branch changes it to 21. */
 static struct world *world_with_branch(uint32_t nodes) {
     struct world *world = world_of_two(nodes);
     struct world_write before = {.shard = 2,
@@ -71,7 +72,8 @@ Test(branch, is_finished_by_nobody_but_its_manager) {
     cr_assert_eq(world_read(world, 2, 2, 0), 21);
     cr_assert_eq(world_read(world, 2, 2, before), 20);
     cr_assert_eq(list_size(world), 0);
-    cr_assert_eq(decide(world, 5, 1).timestamp, done.timestamp); /* again: the answer was lost */
+    /* a retry after a lost reply gets the same result */
+    cr_assert_eq(decide(world, 5, 1).timestamp, done.timestamp);
     world_close(world);
 }
 
@@ -96,7 +98,8 @@ Test(branch, has_a_name_of_its_own) {
     world_close(world);
 }
 
-/* Its client was not told that it is prepared: a commit finds out, and so does time. */
+/* The client was never told that the branch is prepared, so the shards abort it like any orphan
+ * (BRANCH-1). */
 Test(branch, that_is_prepared_in_one_shard_alone_is_an_orphan) {
     struct world *world = world_of_two(1);
     cr_assert_eq(enter(world, 5, NAME), STATUS_OK);
@@ -120,7 +123,7 @@ static bool drops_appends_of_first(struct world *world, const struct message *me
 Test(branch, readers_do_not_pass_on_the_word_of_an_unconfirmed_primary) { /* BRANCH-3 */
     struct world *world = world_with_branch(2);
     world_run_for(world, 1000000);
-    (void)world_snapshot(world); /* the earlier promise covers this one */
+    (void)world_snapshot(world); /* skip the snapshot that an earlier promise already covers */
     struct message *read = world_read_message(world, 2, 2, world_snapshot(world));
     world->drops = drops_appends_of_first;
     world_send(world, read);
@@ -156,7 +159,7 @@ Test(branch, is_listed_until_its_decision_is_confirmed) { /* BRANCH-4 */
     commit->decide = (struct decide){WORLD_INCARNATION, 5, 1};
     world_send(world, commit);
     struct message *list = world_request(world, MESSAGE_BRANCHES, 1);
-    list->header.caller_checks_leader = 1; /* the leadership check succeeds without the backup */
+    list->header.caller_checks_leader = 1; /* the leader check succeeds without the backup */
     list->header.config_version = world->shards[0].version;
     cr_assert_gt(world_ask(world, list)->branch_list.list.size, 0);
     world_close(world);

@@ -1,12 +1,12 @@
-/* test_chain.c: transactions longer than a record: on all replicas, over restarts, take-overs and
- * copies. */
+/* test_chain.c: tests of transactions that are logged in several PART records, across replicas,
+ * restarts, failovers and checkpoints. */
 #include <criterion/criterion.h>
 
 #include "storage/inspect.h"
 #include "storage/txn/chain.h"
 #include "tests/storage/shard_world.h"
 
-#define ROWS 50 /* of 20 KB: more than a record of this log may hold */
+#define ROWS 50 /* at 20 KB each, more than one record of this log can hold */
 
 static void write_rows(struct world *world, uint64_t txn, uint32_t first_id, int32_t k) {
     for (uint32_t i = 0; i < ROWS; i++) {
@@ -39,7 +39,7 @@ static uint64_t prepare(struct world *world, uint64_t txn) {
     return answer->prepared.timestamp;
 }
 
-/* Nobody but the daemon finishes a transaction. */
+/* Disables orphan resolution, so that only the test can complete a transaction. */
 static bool drops_inquiries(struct world *world, const struct message *message) {
     (void)world;
     return message->header.kind == MESSAGE_INQUIRE;
@@ -82,7 +82,8 @@ Test(chain, a_long_prepared_transaction_survives_restarts_and_take_overs) {
     world->drops = drops_inquiries;
     uint64_t timestamp = MAX(prepare(world, 1), prepare(world, 2));
     for (uint32_t round = 0; round < 2; round++) {
-        uint32_t primary = world->shards[0].primary - WORLD_NODE_FIRST; /* it does not serve yet */
+        /* the configured primary, which may not be serving yet */
+        uint32_t primary = world->shards[0].primary - WORLD_NODE_FIRST;
         world_kill(world, primary);
         world_run_for(world, 500000);
         world_start(world, primary);
@@ -98,7 +99,8 @@ Test(chain, a_long_prepared_transaction_survives_restarts_and_take_overs) {
     world_close(world);
 }
 
-/* Everything dies at each point of the logging; it is there as a whole or not at all. */
+/* Crashes all nodes at successive points of the logging. The transaction must survive completely or
+ * not at all. */
 Test(chain, a_crash_while_it_is_logged_leaves_all_or_nothing) {
     uint32_t whole = 0, nothing = 0;
     for (uint64_t messages = 1; messages < 40; messages += 2) {
@@ -133,7 +135,7 @@ Test(chain, a_checkpoint_holds_what_is_logged_and_not_decided) {
     write_rows(world, 1, 100, 5);
     world->drops = drops_inquiries;
     uint64_t timestamp = prepare(world, 1);
-    for (uint32_t i = 0; i < 300; i++) { /* the log goes on, until its parts are trimmed */
+    for (uint32_t i = 0; i < 300; i++) { /* write until the PART records are trimmed from the log */
         struct world_write write = {.shard = 1,
                                     .kind = WRITE_PUT,
                                     .id = i % 10,

@@ -1,5 +1,5 @@
-/* test_orphan_resolver.c: transactions over two shards, and who finishes them when their daemon
- * does not. */
+/* test_orphan_resolver.c: tests of multi-shard commits, and of their resolution when the SQL daemon
+ * does not complete them (X3, X4). */
 #include "tests/storage/txn/two_shards.h"
 
 #include <criterion/criterion.h>
@@ -26,7 +26,8 @@ Test(orphan_resolver, a_transaction_over_two_shards_commits_in_both) {
     uint64_t timestamp = prepare_both(world, 5);
     cr_assert_eq(complete(world, 1, 5, timestamp), STATUS_OK);
     cr_assert_eq(complete(world, 2, 5, timestamp), STATUS_OK);
-    cr_assert_eq(complete(world, 2, 5, timestamp), STATUS_OK); /* again */
+    /* a repeated COMPLETE succeeds too */
+    cr_assert_eq(complete(world, 2, 5, timestamp), STATUS_OK);
     cr_assert_eq(world_read(world, 1, 1, 0), 10);
     cr_assert_eq(world_read(world, 2, 2, 0), 20);
     uint64_t snapshot = world_snapshot(world);
@@ -44,7 +45,8 @@ Test(orphan_resolver, readers_wait_for_a_prepared_row_and_shards_finish_it_alone
     world_send(world, read);
     world_run_for(world, 1000);
     cr_assert_null(world_answer(world, read));
-    world_run_for(world, 60000); /* T8: asked after 5 ms; all prepared is committed (X4) */
+    /* the shard inquires after 5 ms (T8), and finds all prepared (X4) */
+    world_run_for(world, 60000);
     cr_assert_eq(world_read_result(world, read), 20);
     cr_assert_eq(world_read(world, 1, 1, 0), 10);
     cr_assert_eq(lock_count(world_shard(world, (uint32_t)world_primary(world, 1), 1)->locks), 0);
@@ -61,8 +63,8 @@ static struct message *lock_row(struct world *world, uint64_t txn, uint32_t requ
     return read;
 }
 
-/* The client of a transaction has his OK when all are prepared: from then on its locks are in
- * nobody's way. */
+/* The client gets OK once all shards are prepared. From then on, the transaction's locks must not
+ * make NOWAIT fail or SKIP LOCKED skip a row. */
 Test(orphan_resolver, a_prepared_row_is_not_locked_for_who_does_not_wait) {
     struct world *world = world_of_two(1);
     for (uint32_t policy = WAIT_NOWAIT; policy <= WAIT_SKIP_LOCKED; policy++) {
@@ -92,7 +94,8 @@ Test(orphan_resolver, a_missing_prepare_is_buried_after_200_ms) {
     const struct message *one = world_ask(world, world_prepare_message(world, 1, 5));
     cr_assert_eq(one->prepared.status, STATUS_OK);
     world_run_for(world, 100000);
-    cr_assert_eq(world_shard(world, 0, 1)->participants->pool.count, 1); /* not yet */
+    /* the transaction is not aborted yet */
+    cr_assert_eq(world_shard(world, 0, 1)->participants->pool.count, 1);
     world_run_for(world, 1000000);
     cr_assert_eq(world_read(world, 1, 1, 0), WORLD_ABSENT);
     cr_assert_eq(world_read(world, 2, 2, 0), WORLD_ABSENT);
@@ -102,7 +105,7 @@ Test(orphan_resolver, a_missing_prepare_is_buried_after_200_ms) {
     world_close(world);
 }
 
-/* 8 hosts with 8 storage nodes and 8 shards each. */
+/* 512 shards correspond to 8 hosts with 8 storage nodes of 8 shards each. */
 Test(orphan_resolver, an_orphan_of_512_shards_is_finished_like_any) {
     struct world *world = world_of_two(1);
     uint8_t participants[2 * 512];
@@ -111,7 +114,7 @@ Test(orphan_resolver, an_orphan_of_512_shards_is_finished_like_any) {
     struct message *first = world_prepare_message(world, 1, 5);
     first->prepare.participants = slice_of(participants, sizeof participants);
     cr_assert_eq(world_ask(world, first)->prepared.status, STATUS_OK);
-    world_run_for(world, 1000000); /* shard 2 has no prepare, and says so for all of them */
+    world_run_for(world, 1000000); /* shard 2 has not prepared, which suffices to abort */
     cr_assert_eq(world_read(world, 1, 1, 0), WORLD_ABSENT);
     cr_assert_eq(lock_count(world_shard(world, 0, 1)->locks), 0);
     world_close(world);
@@ -143,7 +146,7 @@ Test(orphan_resolver, a_new_primary_finishes_what_it_finds_prepared) {
     world_close(world);
 }
 
-/* The other node group is away: nobody hears how a transaction over both shards has ended. */
+/* Drops all messages about outcomes, as if the other shard's node group were down. */
 static bool of_outcomes(struct world *world, const struct message *message) {
     (void)world;
     return message->header.kind == MESSAGE_INQUIRE || message->header.kind == MESSAGE_INQUIRED ||
@@ -157,7 +160,8 @@ static void fail_over_alone(struct world *world) {
     cr_assert_geq(world_primary(world, 1), 0);
 }
 
-/* All nodes were killed, and one group came back alone: it gave none of its own rows. */
+/* A node group that restarts alone must serve every row that no undecided transaction has locked
+ * (X6). */
 Test(orphan_resolver, a_new_primary_serves_all_rows_but_those_of_undecided_transactions) {
     struct world *world = world_of_two(3);
     cr_assert_eq(world_put(world, 1, 4, 3, 30), STATUS_OK);
@@ -210,8 +214,8 @@ static void report_snapshots(struct world *world) {
     world_run_for(world, 1000000);
 }
 
-/* Versions and locks of an undecided transaction do not fit beside the other rows of the node: its
- * shard waits until there is room, the others serve, and the daemon goes on. */
+/* The versions and locks of an undecided transaction do not fit into the new primary's memory. Its
+ * shard must wait for memory while the node's other shards serve. */
 Test(orphan_resolver, a_new_primary_without_memory_for_an_undecided_transaction_waits_for_some) {
     enum { ROWS = 100 };
     struct world *world = world_of_two(2);
@@ -261,7 +265,7 @@ static enum status write_patiently(struct world *world, uint64_t txn, uint32_t i
     return answer == NULL ? STATUS_TIMEOUT : (enum status)answer->written.status;
 }
 
-/* A row that was only locked is in no record as a change: the prepare names its lock. */
+/* The PREPARE record must list the locks on rows that the transaction did not change (X6). */
 Test(orphan_resolver, a_new_primary_knows_the_locks_of_rows_that_were_only_read) {
     struct world *world = world_of_two(3);
     struct message *locked = world_read_message(world, 1, 7, 0);
@@ -287,7 +291,7 @@ Test(orphan_resolver, a_new_primary_knows_the_locks_of_rows_that_were_only_read)
     world_close(world);
 }
 
-/* Nor does a range of rows that are not there change anything: the prepare names it, too (X12). */
+/* The PREPARE record must also list range locks, even if the ranges contain no row (X12). */
 Test(orphan_resolver, a_new_primary_keeps_closed_what_undecided_transactions_looked_through) {
     struct world *world = world_of_two(3);
     struct message *looked = world_read_message(world, 1, 0, 0);
@@ -342,14 +346,14 @@ static void close_daemon(struct world *world, uint32_t node) {
     world_send(world, &message);
 }
 
-/* Simulator seed 420 with a planted fault that it does not need: the outcome that lay in the log
- * was decided again, and applying the first one ended the process. */
+/* The outcome is in the unapplied part of the new primary's log. Deciding the transaction a second
+ * time would make applying the first outcome fail. */
 Test(orphan_resolver, a_new_primary_decides_nothing_before_its_log_is_applied) {
     struct world *world = world_of_two(3);
     cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
     cr_assert_eq(world_put(world, 2, 5, 2, 20), STATUS_OK);
     uint64_t timestamp = prepare_both(world, 5);
-    world_pause(world, 2); /* so nothing is confirmed */
+    world_pause(world, 2); /* so that no record is confirmed */
     cr_assert_eq(complete(world, 1, 5, timestamp), STATUS_TIMEOUT);
     world_kill(world, 0);
     world_run(world);
@@ -448,7 +452,8 @@ Test(orphan_resolver, deadlocks_over_two_shards_end_one_of_two) {
     world_send(world, six);
     world_run_for(world, 200000);
     cr_assert_not_null(world_answer(world, six));
-    cr_assert_eq(world_answer(world, six)->written.status, STATUS_DEADLOCK); /* the younger one */
+    /* the younger transaction is the victim */
+    cr_assert_eq(world_answer(world, six)->written.status, STATUS_DEADLOCK);
     struct message *abort = world_request(world, MESSAGE_ABORT, 2);
     abort->abort = (struct abort){WORLD_INCARNATION, 6};
     cr_assert_eq(world_ask(world, abort)->done.status, STATUS_OK);

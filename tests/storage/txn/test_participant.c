@@ -1,4 +1,4 @@
-/* test_participant.c: transactions of one shard on one node, by events. */
+/* test_participant.c: tests of reads, writes, locks, undo and commit within one shard. */
 #include "tests/storage/txn/two_shards.h"
 
 #include <criterion/criterion.h>
@@ -139,7 +139,7 @@ Test(participant, a_lock_wait_times_out) {
     cr_assert_null(world_ask(world, second));
     world_run_for(world, 2000000);
     cr_assert_eq(world_answer(world, second)->written.status, STATUS_LOCK_TIMEOUT);
-    cr_assert_eq(insert(world, 6, 2, 2, 20), STATUS_OK); /* the statement failed, not more (X9) */
+    cr_assert_eq(insert(world, 6, 2, 2, 20), STATUS_OK); /* only the statement failed (X9) */
     cr_assert_eq(world_commit(world, 1, 6, 2), STATUS_OK);
     world_close(world);
 }
@@ -175,7 +175,7 @@ Test(participant, a_closed_connection_takes_its_transactions_along) {
     world_close(world);
 }
 
-/* An autocommit PUT of `count` rows from `first` on. */
+/* Returns an autocommit WRITE of `count` rows, starting at id `first`. */
 static struct message *put_many(struct world *world, uint32_t first, uint32_t count) {
     struct world_write write = {
         .shard = 1, .kind = WRITE_PUT, .id = first, .k = 1, .mode = COMMIT_AFTER};
@@ -190,8 +190,8 @@ static struct message *put_many(struct world *world, uint32_t first, uint32_t co
     return message;
 }
 
-/* Seed 4145 of the wide world: an ABORT undid everything twice over, and then those who had waited
- * for it ran, too. */
+/* Undoing a large transaction and running its waiters must share one work budget, so that no step
+ * takes too long. */
 Test(participant, the_end_of_a_large_transaction_shares_its_steps_with_those_who_waited) {
     enum { ROWS = 1000, CELLS_OF_A_ROW = 5 };
     struct world *world = world_with_table(1, 1);
@@ -216,8 +216,8 @@ Test(participant, the_end_of_a_large_transaction_shares_its_steps_with_those_who
     world_close(world);
 }
 
-/* Of transaction 5 the first request has waited and takes the whole step that ends its wait; the
- * second is ready and has not run when `next` comes. Gives the second. */
+/* Sends `next` while transaction 5 has a second request that is ready but has not run, because its
+ * first request used up the step. Returns that second request. */
 static struct message *ask_behind_a_ready_one(struct world *world, struct message *next) {
     enum { ROWS = 1000 };
     cr_assert_eq(insert(world, 4, 1, 1, 10), STATUS_OK);
@@ -295,7 +295,8 @@ static uint64_t digest(struct world *world, uint32_t node) {
     return inspect_fragment_digest(table->fragment);
 }
 
-/* (PARTICIPANT-REPLICA-2) It would be deaf meanwhile, and called dead. */
+/* Stamping everything in one step would stall the node long enough to be declared dead
+ * (PARTICIPANT-REPLICA-2). */
 Test(participant, what_a_former_primary_has_committed_is_stamped_in_pieces) {
     enum { ROWS = 1000, REQUESTS = 10, CELLS_OF_A_ROW = 5 };
     struct world *world = world_with_table(2, 1);
@@ -326,7 +327,8 @@ Test(participant, what_a_former_primary_has_committed_is_stamped_in_pieces) {
     world_close(world);
 }
 
-/* So many bytes a row a DELETE needs where memory is full. See NOTES: Full memory. */
+/* Bounds the memory that a DELETE needs for each row, which a full store must take from its
+ * reserve. */
 Test(participant, a_deleted_row_takes_little_until_its_transaction_ends) {
     enum { ROWS = 1000, BYTES_A_ROW = 90 };
     struct world *world = world_with_table(1, 1);
@@ -351,7 +353,7 @@ Test(participant, a_deleted_row_takes_little_until_its_transaction_ends) {
 }
 
 Test(participant, commits_wait_while_the_log_is_full) {
-    enum { TXNS = 40, ROWS = 800 }; /* four times what redo takes before it is written */
+    enum { TXNS = 40, ROWS = 800 }; /* four times the size of the redo buffer */
     struct world *world = world_with_table(1, 1);
     struct message *sent[TXNS];
     for (uint32_t i = 0; i < TXNS; i++) {
@@ -384,7 +386,7 @@ Test(participant, commits_that_wait_for_the_log_end_with_the_term) {
     world_depose(world, 1);
     world_run_for(world, 2000000);
     cr_assert_neq(world_primary(world, 1), (int)primary);
-    for (uint32_t i = 0; i < TXNS; i++) { /* all of a transaction, or nothing */
+    for (uint32_t i = 0; i < TXNS; i++) { /* each transaction must be atomic */
         int32_t first = world_read(world, 1, 1 + i * ROWS, 0);
         cr_assert_eq(world_read(world, 1, i * ROWS + ROWS, 0), first);
         const struct message *answer = world_answer(world, sent[i]);
@@ -433,7 +435,8 @@ static uint32_t count_range(struct world *world, uint64_t snapshot, uint32_t lim
     return 0;
 }
 
-/* Rows id .. id + 49: as request number `request` of a transaction, or committed at once (0). */
+/* Writes the rows id to id + 49 as the given request of a transaction. If `txn` is 0, they are
+ * committed at once. */
 static void put_fifty(struct world *world, uint64_t txn, uint32_t request, uint32_t id, int32_t k) {
     struct message *message = world_request(world, MESSAGE_WRITE, 1);
     struct buffer ops = buffer_of(&world->arena);
@@ -458,7 +461,7 @@ static struct message *roll_back(struct world *world, uint32_t request, uint32_t
     return undo;
 }
 
-/* Everybody else is served between two pieces of a long undo; what the transaction asks for next
+/* Other transactions run between the steps of a long undo, but the transaction's own next request
  * waits for its end. */
 Test(participant, a_long_undo_is_done_in_pieces) {
     struct world *world = world_with_table(1, 1);
@@ -552,7 +555,7 @@ Test(participant, a_plain_read_that_waits_neither_delays_nor_sees_later_writes) 
     world_close(world);
 }
 
-/* To its client the transaction has ended, so NOWAIT must not fail because of its locks. */
+/* The client considers the transaction ended, so its locks must not make NOWAIT fail. */
 Test(participant, nowait_waits_for_the_undo_of_an_aborted_transaction_however_long_it_takes) {
     struct world *world = world_with_large_transaction();
     struct message *abort = world_request(world, MESSAGE_ABORT, 1);
@@ -575,7 +578,7 @@ Test(participant, further_undos_extend_a_running_one_and_end_a_killed_statement)
     struct world *world = world_with_large_transaction();
     cr_assert_eq(insert(world, 6, 1, 9000, 1), STATUS_OK);
     world_send(world, roll_back(world, 201, 120));
-    struct message *killed = send_own_put(world, 9000, 202); /* it would wait for 6 */
+    struct message *killed = send_own_put(world, 9000, 202); /* this would wait for transaction 6 */
     world_send(world, roll_back(world, 203, 101));
     struct message *read = send_own_read(world, 1, 203);
     world_send(world, roll_back(world, 204, 204));

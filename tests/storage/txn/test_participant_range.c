@@ -1,5 +1,5 @@
-/* test_participant_range.c: who writes where another transaction has looked (X12). The table has
- * rows (id, k) and a KEY (k). */
+/* test_participant_range.c: tests that range locks block writes into a scanned range (X12). The
+ * table has rows (id, k) and an index on k. */
 #include "tests/storage/shard_world.h"
 #include "tests/storage/test_table.h"
 
@@ -24,7 +24,7 @@ static struct slice k_key(struct world *world, int32_t k) {
     return buffer_slice(&key);
 }
 
-/* All rows with this k, locked. */
+/* Returns a locking read of all rows with this k. */
 static struct message *look(struct world *world, uint64_t txn, uint32_t request, int32_t k) {
     struct message *read = world_read_message(world, 1, 0, 0);
     struct buffer positions = buffer_of(&world->arena);
@@ -56,7 +56,7 @@ static struct message *write_of(struct world *world, uint64_t txn, enum write_ki
     return world_write_message(world, &write);
 }
 
-/* Of a write that is asked for; TIMEOUT: it waits. */
+/* Returns the status of a write's reply, or TIMEOUT if the write is still waiting. */
 static enum status status_of(const struct message *answer) {
     return answer == NULL ? STATUS_TIMEOUT : (enum status)answer->written.status;
 }
@@ -119,7 +119,7 @@ Test(participant_range, a_row_is_not_moved_into_it_either) {
     world_close(world);
 }
 
-/* UPDATE .. ORDER BY k, id LIMIT 1: what lies behind the row had no part in it. */
+/* As in UPDATE .. ORDER BY k, id LIMIT 1, the range after the last returned row stays unlocked. */
 Test(participant_range, a_limit_closes_what_is_before_its_last_row) {
     struct world *world = world_with_table();
     cr_assert_eq(put(world, WRITE_INSERT, 10, 50), STATUS_OK);
@@ -146,7 +146,7 @@ Test(participant_range, backwards_a_limit_closes_what_is_behind_its_last_row) {
     world_close(world);
 }
 
-/* Who inserts holds nothing while he waits: the one whose range it is may write that very row. */
+/* A waiting insert must not hold its key, because the range's owner may insert the same key. */
 Test(participant_range, the_key_of_a_row_that_waits_is_free) {
     struct world *world = world_with_table();
     look_at(world, 5, 1, 50);
@@ -160,7 +160,8 @@ Test(participant_range, the_key_of_a_row_that_waits_is_free) {
     world_close(world);
 }
 
-/* Others lock the range all the time: a writer's patience (1 s) is for all of them together. */
+/* Other transactions keep locking the range. The writer's lock wait timeout of 1 s covers all of
+ * these waits together. */
 Test(participant_range, who_waits_for_one_after_the_other_gives_up_in_time) {
     struct world *world = world_with_table();
     look_at(world, 100, 1, 50);

@@ -1,4 +1,5 @@
-/* two_shards.h: a world of two shards, and transactions with one write in each; shard 1 decides. */
+/* two_shards.h: helpers for transactions that write one row in each of two shards. Shard 1 is the
+ * first participant. */
 #ifndef TESTS_STORAGE_TXN_TWO_SHARDS_H
 #define TESTS_STORAGE_TXN_TWO_SHARDS_H
 
