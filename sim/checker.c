@@ -1,22 +1,26 @@
-/* checker.c: do the messages of a step keep the rules of terms? See checker.h.
+/* checker.c: the checks that run after every step of a storage node. checker.h lists them.
  *
- * A node's own word counts: the term in the header of what it sends for a shard. Only storage
- * nodes' answers and appends are looked at; SQL daemons repeat what they were told, and may be
- * late.
+ * The checker learns a node's term from the headers of the messages that the node sends for a
+ * shard. It looks only at the replies and APPEND messages of storage nodes. A SQL daemon merely
+ * repeats a term that it was told, and that term may be out of date.
  */
 #include "sim/checker.h"
 
-#define CELLS_OF_A_ROW   10 /* with its versions, locks, entries of some indexes, and what goes */
+/* The allocations that a step may touch for one row: its versions, its locks, some index entries,
+ * and the garbage that is freed on the way. */
+#define CELLS_OF_A_ROW   10
 #define STEP_TOUCHED_MAX (STEP_ROWS_MAX * CELLS_OF_A_ROW)
 #define GARBAGE_SHARE    2
 #define GARBAGE_US       500000
 
+/* Returns the highest term of each shard that the sender of a message has used so far. */
 static uint32_t *terms_of(struct checker *checker, const struct message_header *header) {
     for (uint32_t i = 0; i < checker->node_count; i++) {
         if (checker->nodes[i].node != header->from_node) continue;
         if (checker->nodes[i].incarnation == header->from_incarnation)
             return checker->nodes[i].terms;
-        memset(&checker->nodes[i], 0, sizeof checker->nodes[i]); /* a new life may know less */
+        /* A new incarnation starts afresh, because it may know only older terms. */
+        memset(&checker->nodes[i], 0, sizeof checker->nodes[i]);
         checker->nodes[i].node = header->from_node;
         checker->nodes[i].incarnation = header->from_incarnation;
         return checker->nodes[i].terms;
@@ -28,7 +32,7 @@ static uint32_t *terms_of(struct checker *checker, const struct message_header *
     return checker->nodes[place].terms;
 }
 
-/* Did it do what the message asked for? */
+/* Returns whether a reply says that the request was carried out. */
 static bool is_served(const struct message *answer) {
     switch (answer->header.kind) {
     case MESSAGE_CONFIRM: return answer->confirm.status == STATUS_OK;
@@ -48,7 +52,8 @@ static bool is_answer_to(const struct message *answer, const struct message *mes
            answer->header.request_id == message->header.request_id;
 }
 
-/* CHECKER-1 */
+/* Reports a violation if a node that knows `term` has served a request of an earlier term
+ * (CHECKER-1). */
 static void check_answer(struct checker *checker, const struct message *message,
                          const struct message *answer, uint32_t term) {
     if (message == NULL || message->header.term == 0 || message->header.term >= term) return;
@@ -58,7 +63,8 @@ static void check_answer(struct checker *checker, const struct message *message,
                       answer->header.from_node, answer->header.shard, message->header.term, term);
 }
 
-/* CHECKER-2 */
+/* Records the sender of an APPEND message as the primary of its term. Reports a violation if that
+ * term already has another primary (CHECKER-2). */
 static void check_leader(struct checker *checker, const struct message_header *header) {
     if (header->shard >= CHECKER_SHARDS_MAX || header->term >= CHECKER_TERMS_MAX) return;
     uint16_t *node = &checker->leaders[header->shard][header->term].node;
@@ -94,7 +100,8 @@ static void count_message(struct checker *checker, const struct message *sent) {
     checker->copy_parts++;
 }
 
-/* CHECKER-3 */
+/* Reports a violation if a node stops although it was neither replaced nor given a corrupted disk
+ * (CHECKER-3). */
 static void check_stop(struct checker *checker, uint16_t node, const char *reason) {
     static const char replaced[] = "a later incarnation of this node is registered";
     bool is_rotten = (checker->rotten >> (node - NODE_STORAGE_FIRST) & 1) != 0;
@@ -106,7 +113,8 @@ void checker_excuse(struct checker *checker, uint16_t node) {
     checker->stores[node - NODE_STORAGE_FIRST].garbage_since_us = 0;
 }
 
-/* CHECKER-6 */
+/* Reports a violation if old row versions have filled half of the node's memory for longer than
+ * GARBAGE_US (CHECKER-6). */
 static void check_garbage(struct checker *checker, uint16_t node,
                           const struct inspect_store *store) {
     uint64_t *since_us = &checker->stores[node - NODE_STORAGE_FIRST].garbage_since_us;
@@ -121,7 +129,6 @@ static void check_garbage(struct checker *checker, uint16_t node,
                           (unsigned long)store->garbage_bytes, (unsigned long)store->memory_bytes);
 }
 
-/* CHECKER-4 */
 void checker_look(struct checker *checker, uint16_t node, const struct message *message,
                   const struct inspect_store *store) {
     struct checker_store *seen = &checker->stores[node - NODE_STORAGE_FIRST];
@@ -151,7 +158,7 @@ void checker_look(struct checker *checker, uint16_t node, const struct message *
     check_garbage(checker, node, store);
 }
 
-/* CHECKER-5 */
+/* Reports a violation if a message or a disk write is too large (CHECKER-5). */
 static void check_size(struct checker *checker, uint16_t node, const struct effect *effect) {
     size_t size = 0;
     if (effect->kind == EFFECT_SEND) size = message_size(effect->message);

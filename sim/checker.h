@@ -1,18 +1,22 @@
-/* sim/checker.h: what must hold of every step, whatever clients see of it.
+/* sim/checker.h: invariants that are checked after every step of a storage node.
  *
- *   (CHECKER-1) R2: who has spoken for a shard in a term does nothing any more for a message of an
- *       earlier one.
- *   (CHECKER-2) One node and incarnation leads a shard in a term.
- *   (CHECKER-3) A storage node ends by itself only for a reason that lies outside of it: it was
- *       replaced, or its disk has rotted.
- *   (CHECKER-4) No step is long: it touches as many cells as 1,000 rows may have, and no more.
- *   (CHECKER-5) No message and no write is longer than a batch and one record.
- *   (CHECKER-6) Versions that are superseded never fill half of the memory for long (CORE V1),
- *       whoever idles or never reads. For a moment they may: one UPDATE of all rows does it, or
- *       writers while a new system shard has not heard from all SQL daemons yet. Nobody can know
- *       what may go while he does not hear the system shard, or it and a SQL daemon are cut off.
- * But for the work and the memory of a step it sees effects alone, so it holds for any way to keep
- * these rules.
+ * These checks find a broken rule even if no client notices it.
+ *
+ *   (CHECKER-1) Once a node has used a term of a shard, it serves no message of an earlier term
+ *       (R2).
+ *   (CHECKER-2) In each term, a shard has at most one primary, with one incarnation.
+ *   (CHECKER-3) A storage node stops by itself only for an external reason: a later incarnation has
+ *       replaced it, or its disk is corrupted.
+ *   (CHECKER-4) No step is long. A step touches at most as many allocations of row memory as
+ *       STEP_ROWS_MAX rows can have.
+ *   (CHECKER-5) No message and no disk write is larger than one batch plus one log record.
+ *   (CHECKER-6) Superseded row versions never fill half of a node's memory for long, even if
+ *       clients are idle or never read (V1). They may do so briefly, after an UPDATE of all rows or
+ *       while a new primary of the system shard has not heard from all SQL daemons. The check is
+ *       suspended while a network fault keeps the node from learning which snapshots are in use.
+ *
+ * CHECKER-4 and CHECKER-6 read counters inside the node. The other checks see only the effects of a
+ * step, so they do not depend on how the node implements a rule.
  */
 #ifndef SIM_CHECKER_H
 #define SIM_CHECKER_H
@@ -25,7 +29,7 @@
 #define CHECKER_NODES_MAX  32
 #define CHECKER_SHARDS_MAX 32
 #define CHECKER_TERMS_MAX  256
-/* The longest of storage/'s batches, and room for headers. */
+/* The largest batch that storage/ builds, plus space for headers. */
 #define CHECKER_BATCH_BYTES (MIB + 4 * KIB)
 
 struct checker {
@@ -33,41 +37,52 @@ struct checker {
     struct {
         uint16_t node;
         uint32_t incarnation;
-        uint32_t terms[CHECKER_SHARDS_MAX]; /* the highest it has spoken in (CHECKER-1) */
+        /* For each shard, the highest term in the node's messages (CHECKER-1). */
+        uint32_t terms[CHECKER_SHARDS_MAX];
     } nodes[CHECKER_NODES_MAX];
     uint32_t node_count;
     struct {
         uint16_t node;
-        uint32_t incarnation; /* 0: nobody has led in this term */
+        uint32_t incarnation; /* 0 if no primary has been seen in this term */
     } leaders[CHECKER_SHARDS_MAX][CHECKER_TERMS_MAX];
     struct checker_store {
         uint64_t touched, backup_reads, pieces_read, commits_held;
-        uint64_t garbage_since_us; /* CHECKER-6; 0: there is little */
+        /* The time since which old versions have exceeded their limit, or 0 if they do not exceed
+         * it (CHECKER-6). */
+        uint64_t garbage_since_us;
         bool serves;
     } stores[CHECKER_NODES_MAX];
-    uint16_t system_node;        /* leads the system shard, as far as is known; 0: none yet */
-    uint32_t system_term;        /* ... in this term */
-    uint64_t touched_max;        /* in one step */
-    size_t size_max;             /* CHECKER-5 */
-    uint64_t rotten;             /* CHECKER-3 bit n: storage node NODE_STORAGE_FIRST + n */
-    uint64_t failovers;          /* terms but the first that somebody has led */
-    uint64_t prepared;           /* PREPAREDs that said yes */
-    uint16_t prepared_to;        /* the SQL daemon that the last one went to */
-    uint64_t xa_commits;         /* DECIDEs that ask a primary of a later term to commit */
-    uint16_t xa_commit_from;     /* the SQL daemon that sent the last one */
-    uint64_t copies, copy_parts; /* full copies begun; their parts */
-    uint64_t backup_reads;       /* T11 */
-    uint64_t pieces_read;        /* of logs on disk, for replicas that catch up */
-    uint64_t commits_held;       /* for them */
+    /* The latest known primary of the system shard, or 0 if none has been seen. */
+    uint16_t system_node;
+    uint32_t system_term; /* The term in which `system_node` is the primary. */
+    uint64_t touched_max; /* The most allocations of row memory that one step has touched. */
+    size_t size_max;      /* The size limit for a message or a disk write (CHECKER-5). */
+    /* Bit n is set if the disk of node NODE_STORAGE_FIRST + n was corrupted (CHECKER-3). */
+    uint64_t rotten;
+    uint64_t failovers;   /* The number of terms after the first in which a shard had a primary. */
+    uint64_t prepared;    /* The number of successful PREPARED replies. */
+    uint16_t prepared_to; /* The SQL daemon to which the latest PREPARED reply was sent. */
+    /* The number of DECIDE messages that asked a primary to commit an XA branch after a failover.
+     */
+    uint64_t xa_commits;
+    uint16_t xa_commit_from;     /* The SQL daemon that sent the latest of those DECIDE messages. */
+    uint64_t copies, copy_parts; /* The number of shard copies started, and of parts sent. */
+    uint64_t backup_reads;       /* The number of reads that backups have served (T11). */
+    uint64_t pieces_read; /* The number of reads from the redo log on disk for replicas that lag. */
+    /* The number of commits that were throttled so that a lagging replica can catch up. */
+    uint64_t commits_held;
 };
 
-/* A sim_observer; the context is a struct checker. */
+/* Checks the effects of one step and updates the counters. This is a sim_observer whose context is
+ * a struct checker. */
 void checker_observe(void *context, uint16_t node, const struct message *message,
                      const struct effects *effects);
 
-/* CHECKER-6: the node does not know which snapshots live. */
+/* Restarts the timer of CHECKER-6 for a node that cannot learn which snapshots are in use, and
+ * therefore cannot collect garbage. */
 void checker_excuse(struct checker *checker, uint16_t node);
-/* After the same step: what the store of that node looks like now; NULL: it does not serve yet. */
+/* Checks the work and the garbage of a storage node after a step (CHECKER-4, CHECKER-6). `store`
+ * holds the node's counters, or is NULL while the node does not serve yet. */
 void checker_look(struct checker *checker, uint16_t node, const struct message *message,
                   const struct inspect_store *store);
 

@@ -1,8 +1,8 @@
-/* sim/config_store.c: what may a configuration store do to its user, and still be linearizable?
+/* sim/config_store.c: a linearizable key-value store in memory, with injected faults.
  *
- * An operation takes effect at one moment between its submission and its answer; the answer may be
- * late or lost. A lost answer of a CHANGE is UNKNOWN_OUTCOME, whether or not it took effect; of a
- * READ, UNAVAILABLE.
+ * An operation takes effect at one instant between its submission and its reply. If the reply to a
+ * change is lost, the caller gets STATUS_UNKNOWN_OUTCOME, whether or not the change took effect. If
+ * the reply to a read is lost, the caller gets STATUS_UNAVAILABLE.
  */
 #include "sim/config_store.h"
 
@@ -15,7 +15,7 @@ struct entry {
 };
 
 struct entries {
-    struct entry *items; /* in key order */
+    struct entry *items; /* sorted by key */
     uint32_t count, capacity;
     uint64_t revision;
 };
@@ -23,10 +23,11 @@ struct entries {
 struct sim_config_store {
     struct sim *sim;
     struct entries now;
-    struct config_store_pair *answer; /* of the last perform; borrows from entries and payloads */
+    /* The result of the latest read. Its keys and values point into `now`. */
+    struct config_store_pair *answer;
 };
 
-/* What travels in a SIM_STORE event: the operation with its slices in one block. */
+/* The payload of a SIM_STORE event, which is a deep copy of the operation. */
 struct payload {
     struct config_store_op op;
     struct config_store_pair *pairs;
@@ -116,14 +117,14 @@ static void entries_put(struct entries *entries, const struct config_store_pair 
     entry->revision = entries->revision;
 }
 
-/* ---- operations ---- */
+/* ---- Operations ---- */
 
 static bool has_prefix(struct slice key, struct slice prefix) {
     return key.size >= prefix.size && slice_equal(slice_part(key, 0, prefix.size), prefix);
 }
 
-/* The operation with all its bytes in one block of memory that the event queue frees: the payload
- * comes first, then the pairs, then the bytes. */
+/* Copies an operation into a single allocation, so that the event queue can free it with one call.
+ * The struct comes first, then the pairs, and then the bytes of the keys and values. */
 static struct payload *payload_make(const struct config_store_op *op, size_t *size_out) {
     size_t size = sizeof(struct payload) + op->pair_count * sizeof(struct config_store_pair) +
                   op->prefix.size;

@@ -1,5 +1,5 @@
-/* sim/config_store.h: a linearizable configuration store with delays and lost answers.
- */
+/* sim/config_store.h: a simulated configuration store, in which the controller keeps its state. The
+ * store is linearizable, but its replies can be late or lost. */
 #ifndef SIM_CONFIG_STORE_H
 #define SIM_CONFIG_STORE_H
 
@@ -7,12 +7,15 @@
 
 struct sim_config_store *sim_config_store_open(struct sim *sim);
 void sim_config_store_close(struct sim_config_store *store);
+/* Copies an operation and queues the event at which it will take effect. */
 void sim_config_store_submit(struct sim_config_store *store, uint16_t node, uint32_t generation,
                              const struct config_store_op *op);
-/* The moment of the operation: it takes effect; done_out's pairs live until the next call. */
+/* Performs the operation of an event that is due, and fills in the reply. The pairs in *done_out
+ * are valid until the next call. */
 void sim_config_store_perform(struct sim_config_store *store, const struct sim_event *event,
                               struct config_store_done *done_out);
-/* Its node died meanwhile; a change may take effect all the same. */
+/* Handles an operation whose node has died since it was submitted. A change may still take effect.
+ */
 void sim_config_store_orphan(struct sim_config_store *store, const struct sim_event *event);
 
 #endif

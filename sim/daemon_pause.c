@@ -1,14 +1,16 @@
-/* sim/daemon_pause.c: a SQL daemon that stands still, is declared dead, and goes on.
+/* sim/daemon_pause.c: a SQL daemon that is paused, is declared dead, and then continues.
  *
- * The daemon wakes up with statements half done, and with plans and locks that the cluster no
- * longer honours. It learns of its death from the messages that have queued up for it. In some
- * pauses these are lost, so that it acts for a while in an incarnation that has ended.
+ * The daemon wakes up in the middle of statements, with plans and locks that the cluster no longer
+ * honours. Normally it learns of its death from the messages that queued up during the pause. In
+ * some runs those messages are lost, so that the daemon keeps working for a while under an
+ * incarnation that has ended.
  */
 #include "sim/daemon_pause.h"
 
-#define VERDICT_US   6000000 /* meta needs about five seconds for a silent daemon */
+/* The controller takes about five seconds to declare a silent SQL daemon dead. */
+#define VERDICT_US   6000000
 #define LOOK_US      20000
-#define STRETCH_US   300000 /* the longest of the other phases */
+#define STRETCH_US   300000 /* The longest time for which run_a_while runs. */
 #define MOMENT_US    1000000
 #define META_PROCESS 0
 
@@ -26,8 +28,8 @@ static bool is_dangerous(const struct ddl_history *history) {
            history->inserter->waiter.reason == WAIT_DEADLINE;
 }
 
-/* The dangerous pause begins while an INSERT sleeps that was planned without a rule, and ends just
- * after a rule was added. */
+/* Runs until an INSERT that was planned without a constraint or trigger is asleep. If the daemon is
+ * paused now and resumed after one was added, its old plan would write a forbidden row. */
 static void await_danger(struct sim_cluster *sim_cluster) {
     uint64_t end_us = sim_now(sim_cluster_sim(sim_cluster)) + MOMENT_US;
     while (!is_dangerous(sim_cluster_ddl_history(sim_cluster)) &&
@@ -42,7 +44,8 @@ static void await_new_rule(struct sim_cluster *sim_cluster, uint32_t count) {
 
 bool daemon_pause_run(struct sim_cluster *sim_cluster, struct random *random) {
     struct sim *sim = sim_cluster_sim(sim_cluster);
-    uint32_t front = random_chance(random, 0.85); /* daemon 1 has the clients that break rules */
+    /* Prefer daemon 1, whose client inserts the rows that violate constraints. */
+    uint32_t front = random_chance(random, 0.85);
     uint32_t process = sim_cluster_process_of_front(sim_cluster, front);
     run_a_while(sim_cluster, random);
     if (front == 1) await_danger(sim_cluster);

@@ -1,18 +1,17 @@
-/* sim/disk.c: what does a disk remember after a crash?
+/* sim/disk.c: a disk in memory that models the page cache and power loss.
  *
- * file: bytes (as the operating system shows them) and a list of writes that no sync has covered
- * yet, each with what was there before. Reads see everything written; a crash walks the unsynced
- * writes and, write by write, keeps it, takes it back, or keeps some of its 512-byte sectors
- * (torn).
- *   - A sync covers the writes that had been performed when it is performed; a write that is
- *     submitted but not yet performed at a crash never happened, or happened in part.
- *   - A file of kind CHECKPOINT or NODE is listed once published; publishing is atomic and durable
- *     when done.
- *   - A removed file is gone at once for LIST, and for a crash: gone or back, by chance, until the
- *     next sync.
- *   - Where a sync takes as long as there are dirty bytes, operations of one lane are done one
- *     after the other, as by a disk thread of server/: who comes behind something long waits.
- *     Reads, writing the log and all the rest have a lane each.
+ * A file consists of its bytes as a reader sees them, and an undo list with the previous contents
+ * of each unsynced write. At a power loss, each unsynced write is independently kept, undone or
+ * torn. A torn write keeps a random subset of its 512-byte sectors.
+ *
+ *   - A sync covers the writes that were performed before it. A write that is still queued when its
+ *     process ends never happens.
+ *   - A checkpoint file or node file becomes visible only when it is published. Publishing is
+ *     atomic and durable, like a sync followed by a rename.
+ *   - A removed file disappears at once, but it may come back after a power loss.
+ *   - If sync_ns_a_byte is set, the duration of a sync depends on the dirty bytes, and operations
+ *     wait in queues called lanes. A lane models one disk thread of server/. Reads, log writes and
+ *     all other operations each have their own lane.
  */
 #include "sim/disk.h"
 
@@ -22,7 +21,8 @@
 
 struct unsynced {
     uint64_t offset, size;
-    uint8_t *before; /* `size` bytes; what lay beyond the end of the file was zero */
+    /* The `size` bytes that the write replaced. Bytes beyond the old end of the file are zero. */
+    uint8_t *before;
     uint64_t file_size_before;
 };
 
@@ -44,9 +44,9 @@ struct sim_disk {
     uint8_t *read_bytes;
     struct disk_listed *listed;
     enum sim_room room;
-    struct dirty *dirty; /* by file, of what has been submitted */
+    struct dirty *dirty; /* For each file, the bytes submitted since its last sync. */
     uint32_t dirty_count, dirty_capacity;
-    uint64_t free_us[LANE_COUNT]; /* when all that has been submitted is done */
+    uint64_t free_us[LANE_COUNT]; /* For each lane, the time at which its queue becomes empty. */
 };
 
 struct dirty {
@@ -87,7 +87,7 @@ static int name_compare(const struct disk_file *a, const struct disk_file *b) {
     return (a->number > b->number) - (a->number < b->number);
 }
 
-/* The place of the name in the sorted list of files. */
+/* Returns the index at which `name` is, or would be inserted, in the sorted list of files. */
 static uint32_t file_place(const struct sim_disk *disk, const struct disk_file *name) {
     uint32_t place = 0;
     while (place < disk->count && name_compare(&disk->files[place]->name, name) < 0) place++;
@@ -110,7 +110,7 @@ static void file_drop(struct sim_disk *disk, uint32_t place) {
 static struct file *file_create(struct sim_disk *disk, const struct disk_file *name) {
     uint32_t place = file_place(disk, name);
     if (place < disk->count && name_compare(&disk->files[place]->name, name) == 0) {
-        file_drop(disk, place); /* removed, and now made anew */
+        file_drop(disk, place); /* The new file replaces a removed one of the same name. */
     }
     if (disk->count == disk->capacity) {
         disk->capacity = MAX(8u, disk->capacity * 2);
@@ -153,12 +153,12 @@ static void file_write(struct file *file, uint64_t offset, struct slice bytes) {
     file->size = MAX(file->size, offset + bytes.size);
 }
 
-/* ---- operations ---- */
+/* ---- Operations ---- */
 
 struct payload {
     struct disk_op op;
     uint64_t byte_count;
-    uint8_t bytes[]; /* of a write */
+    uint8_t bytes[]; /* the data of a write */
 };
 
 static struct dirty *dirty_of(struct sim_disk *disk, const struct disk_file *name) {
@@ -178,7 +178,8 @@ static enum lane lane_of(const struct disk_op *op) {
     return op->file.kind == DISK_LOG && op->kind != DISK_REMOVE ? LANE_LOG : LANE_REST;
 }
 
-/* When an operation that takes `takes_us` for itself will be done. */
+/* Returns the time at which an operation completes. `takes_us` is its base latency, to which the
+ * time for syncing dirty bytes and for waiting in the lane is added. */
 static uint64_t done_at_us(struct sim_disk *disk, const struct disk_op *op, uint64_t takes_us) {
     uint64_t now_us = sim_now(disk->sim), ns_a_byte = sim_faults(disk->sim)->sync_ns_a_byte;
     if (ns_a_byte == 0) return now_us + takes_us;
@@ -279,7 +280,7 @@ bool sim_disk_perform(struct sim_disk *disk, const void *data, struct disk_done 
     UNREACHABLE();
 }
 
-/* ---- crashes ---- */
+/* ---- Crashes ---- */
 
 static void unsynced_take_back(struct file *file, const struct unsynced *unsynced, uint64_t from,
                                uint64_t size) {
@@ -297,7 +298,8 @@ static void unsynced_tear(struct sim_disk *disk, struct file *file,
     }
 }
 
-/* Newest first, so that what is taken back is what really was there before. */
+/* Keeps, undoes or tears each unsynced write of a file. It starts with the newest write, so that
+ * overlapping writes are undone in the right order. */
 static void file_crash(struct sim_disk *disk, struct file *file) {
     for (uint32_t i = file->unsynced_count; i > 0; i--) {
         const struct unsynced *unsynced = &file->unsynced[i - 1];

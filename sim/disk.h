@@ -1,5 +1,5 @@
-/* sim/disk.h: a disk that keeps what was synced and does as the seed says with the rest.
- */
+/* sim/disk.h: a simulated disk. It keeps synced data, and loses or tears unsynced writes at random
+ * when the power fails. */
 #ifndef SIM_DISK_H
 #define SIM_DISK_H
 
@@ -9,20 +9,21 @@ struct sim_disk;
 
 struct sim_disk *sim_disk_open(struct sim *sim);
 void sim_disk_close(struct sim_disk *disk);
-/* Begins the operation of `node`; its done event comes later through the queue. */
+/* Copies an operation of `node` and queues the event at which it will complete. */
 void sim_disk_submit(struct sim_disk *disk, uint16_t node, uint32_t generation,
                      const struct disk_op *op);
-/* The operation's moment has come: it takes effect and `done_out` is filled; bytes live until the
- * next call. false: it failed, which ends the process (D3). */
+/* Performs an operation that is due and fills in *done_out, whose bytes are valid until the next
+ * call. Returns false if a write failed because the disk is full. The caller must then end the
+ * process, because a failed write is never retried (D3). */
 bool sim_disk_perform(struct sim_disk *disk, const void *payload, struct disk_done *done_out);
-/* Power is gone: unsynced writes are lost, torn or kept. */
+/* Simulates a power loss. Each unsynced write is kept, lost or torn. */
 void sim_disk_crash(struct sim_disk *disk);
-/* No file grows any more, until it has room again. */
+/* While a disk is SIM_FULL, every write that would create or extend a file fails. */
 enum sim_room { SIM_ROOM, SIM_FULL };
 void sim_disk_set_room(struct sim_disk *disk, enum sim_room room);
-/* Every file is gone: a new disk. */
+/* Removes all files, as if the disk had been replaced. */
 void sim_disk_wipe(struct sim_disk *disk);
-/* Flips a bit in the synced bytes of some file; false when there are none. */
+/* Flips one bit in a random file. Returns false if there is no file or the chosen one is empty. */
 bool sim_disk_rot(struct sim_disk *disk);
 
 #endif

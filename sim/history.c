@@ -1,4 +1,4 @@
-/* sim/history.c: what was found first? See history.h. */
+/* sim/history.c: records the first violation of a run. */
 #include "sim/history.h"
 
 #include <stdarg.h>

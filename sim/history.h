@@ -1,21 +1,22 @@
-/* sim/history.h: what clients were told, and what may therefore be in the database.
+/* sim/history.h: the record of what clients were told, and of the first violation in a run.
  *
- * Three tables of (id, value):
- *   ledger    rows inserted once, with an id never used before
- *   account   a fixed sum that transfers move about
- *   counter   rows that are only ever incremented
+ * The key-value workload (sim/workload.c) uses three tables with the columns (id, value):
  *
- *   (HISTORY-1) A ledger row that was acknowledged is there, with its value, for ever; one that was
- *       answered "certainly not committed" never is.
- *   (HISTORY-2) Every snapshot of all accounts has the same sum.
- *   (HISTORY-3) A read of a counter that began after `acked` increments were acknowledged gives at
- *       least that many, and at most as many as were attempted when it ended (real-time order, no
- *       stale read).
- *   (HISTORY-4) At the end a counter has between acked and attempted increments, and exactly acked
- *       if no outcome is unknown.
- *   (HISTORY-5) A snapshot shows at most as many increments of a counter as had asked for their
- *       commit when the snapshot was given.
- * Only the first violation counts: what comes behind it may be its doing.
+ *     ledger    Each row is inserted once, with a new id.
+ *     account   Transfers move money between the rows, so their sum is constant.
+ *     counter   The rows are only ever incremented.
+ *
+ *   (HISTORY-1) An acknowledged ledger row exists forever, with its value. A row whose insert was
+ *       reported as aborted never exists.
+ *   (HISTORY-2) The accounts have the same sum in every snapshot.
+ *   (HISTORY-3) A read of a counter includes every increment that was acknowledged before the read
+ *       began. In other words, no read is stale.
+ *   (HISTORY-4) At the end, a counter equals its acknowledged increments plus at most those with an
+ *       unknown outcome.
+ *   (HISTORY-5) A snapshot includes only increments whose commit was requested before the snapshot
+ *       was taken (T4).
+ *
+ * Only the first violation is kept, because later ones may be its consequences.
  */
 #ifndef SIM_HISTORY_H
 #define SIM_HISTORY_H
@@ -27,42 +28,43 @@
 #define HISTORY_ACCOUNT_START 1000
 #define HISTORY_COUNTERS      6
 
+/* The outcome of a write, as far as its client knows it. */
 enum fate {
     FATE_NONE = 0,
-    FATE_TRYING, /* asked for; a crash of the client's daemon leaves it here */
-    FATE_DONE,   /* acknowledged */
-    FATE_ABSENT, /* certainly not committed */
+    FATE_TRYING, /* Requested but not answered. This is final if the client's SQL daemon crashes. */
+    FATE_DONE,   /* The commit was acknowledged. */
+    FATE_ABSENT, /* The write certainly did not commit. */
     FATE_UNKNOWN,
 };
 
-/* Which checker has found something, and what it says first. */
+/* The kinds of violation, each with the checker name that reports and --only use. */
 #define FOUND_LIST(F)                                                                              \
-    F(LOST, "lost")               /* what was acknowledged is not there, or not as it was */       \
-    F(GHOST, "ghost")             /* what is absent for sure is there */                           \
-    F(STALE, "stale")             /* a read is behind what was acknowledged before it */           \
-    F(SNAPSHOT, "snapshot")       /* one is not whole, or not the same twice */                    \
-    F(FUTURE, "future")           /* a snapshot shows a commit that was asked for after it */      \
-    F(TWICE, "twice")             /* what may be there once is there twice */                      \
-    F(COUNT, "count")             /* somebody was told a number that is not true */                \
-    F(INDEX, "index")             /* an index and its table differ */                              \
-    F(CONSTRAINT, "constraint")   /* a row breaks a constraint or trigger that is in force */      \
-    F(TABLE_LOCK, "table lock")   /* DDL or LOCK TABLES has overtaken a transaction */             \
-    F(DEADLOCK, "deadlock")       /* among transactions that lock in key order */                  \
-    F(SHARED_LOCK, "shared lock") /* a row has changed under one */                                \
-    F(OWNER, "owner")             /* an account is not charged for what it holds */                \
-    F(REFUSAL, "refusal")         /* an error that can never be right */                           \
-    F(DICTIONARY, "dictionary")   /* sim/dictionary_checker.h */                                   \
-    F(TERM, "term")               /* CHECKER-1 */                                                  \
-    F(LEADER, "leader")           /* CHECKER-2 */                                                  \
-    F(ENDED, "ended")             /* CHECKER-3 */                                                  \
-    F(STEP, "long step")          /* CHECKER-4 */                                                  \
-    F(SIZE, "size")               /* CHECKER-5 */                                                  \
-    F(MEMORY, "memory")           /* CHECKER-6, or old versions at rest */                         \
-    F(REPLICAS, "replicas")       /* two that have applied the same differ */                      \
-    F(REST, "rest")               /* locks, transactions or schema work are left over */           \
-    F(HOST, "host")               /* its loss cost rows, or was several events */                  \
-    F(PROGRESS, "progress")       /* nothing goes on though no fault is left */                    \
-    F(CHECK, "broken CHECK")      /* of a machine */
+    F(LOST, "lost")               /* acknowledged data is missing or wrong */                      \
+    F(GHOST, "ghost")             /* data exists that was aborted or deleted */                    \
+    F(STALE, "stale")             /* a read misses an earlier acknowledged commit */               \
+    F(SNAPSHOT, "snapshot")       /* a snapshot is inconsistent, or has changed */                 \
+    F(FUTURE, "future")           /* a snapshot includes a later commit */                         \
+    F(TWICE, "twice")             /* two clients got something that is exclusive */                \
+    F(COUNT, "count")             /* a row count or an insert id was wrong */                      \
+    F(INDEX, "index")             /* an index disagrees with its table */                          \
+    F(CONSTRAINT, "constraint")   /* a row violates a constraint or trigger */                     \
+    F(TABLE_LOCK, "table lock")   /* DDL or LOCK TABLES ignored a transaction */                   \
+    F(DEADLOCK, "deadlock")       /* locking in key order has deadlocked */                        \
+    F(SHARED_LOCK, "shared lock") /* a row changed under a shared lock */                          \
+    F(OWNER, "owner")             /* an account is not charged for what it owns */                 \
+    F(REFUSAL, "refusal")         /* a statement got an impossible error */                        \
+    F(DICTIONARY, "dictionary")   /* two copies of the dictionary differ */                        \
+    F(TERM, "term")               /* an old term was served (CHECKER-1) */                         \
+    F(LEADER, "leader")           /* a term has two primaries (CHECKER-2) */                       \
+    F(ENDED, "ended")             /* a node stopped by itself (CHECKER-3) */                       \
+    F(STEP, "long step")          /* a step did too much work (CHECKER-4) */                       \
+    F(SIZE, "size")               /* a message or write is too big (CHECKER-5) */                  \
+    F(MEMORY, "memory")           /* old row versions pile up (CHECKER-6) */                       \
+    F(REPLICAS, "replicas")       /* replicas differ at the same log position */                   \
+    F(REST, "rest")               /* an idle cluster still has locks or work */                    \
+    F(HOST, "host")               /* the loss of one host was not tolerated */                     \
+    F(PROGRESS, "progress")       /* the cluster is stuck although faults ended */                 \
+    F(CHECK, "broken CHECK")      /* an assertion failed, or the run crashed */
 
 #define FOUND_ENUM(name, words) FOUND_##name,
 enum found { FOUND_NOTHING, FOUND_LIST(FOUND_ENUM) FOUND_KINDS };
@@ -75,19 +77,20 @@ struct history_counter {
 };
 
 struct history {
-    uint8_t ledger[HISTORY_LEDGER_MAX]; /* enum fate by id */
+    uint8_t ledger[HISTORY_LEDGER_MAX]; /* The outcome (enum fate) of each ledger row, by id. */
     uint32_t ledger_count;
     struct history_counter counters[HISTORY_COUNTERS];
     uint64_t commits, aborts, unknowns, reads, snapshots, refusals;
-    /* Of SQL: statements, errors, those for full memory, changes of the schema, comparisons of
-     * indexes, nights booked. */
+    /* Counters of the SQL workloads: statements, errors, ER_RECORD_FILE_FULL (1114) errors, schema
+     * changes, comparisons of an index with its table, and committed room bookings. */
     uint64_t statements, errors, fulls, changes, comparisons, stays;
-    enum found only;     /* nothing else counts; FOUND_NOTHING: everything does */
-    enum found found;    /* FOUND_NOTHING: no violation */
-    char violation[256]; /* in words */
+    enum found only;  /* If this is not FOUND_NOTHING, all other kinds of violation are ignored. */
+    enum found found; /* The kind of the first violation, or FOUND_NOTHING. */
+    char violation[256]; /* The message of the first violation. */
 };
 
-/* printf-like; keeps the first. */
+/* Records a violation with a printf-style message, unless one is recorded already or `only`
+ * excludes its kind. The run continues. */
 void history_violation(struct history *history, enum found found, const char *format, ...)
     PRINTF_LIKE(3, 4);
 

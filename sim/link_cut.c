@@ -1,12 +1,14 @@
-/* sim/link_cut.c: lasting cuts of single links, at random and in two combinations that random
- * choice would hardly ever produce. See link_cut.h. */
+/* sim/link_cut.c: cuts single links for seconds at a time. Most cuts are random. Two scenarios are
+ * scripted, because random choice would hardly ever produce them. */
 #include "sim/link_cut.h"
 
 #define META_PROCESS 0
 #define CUT_US_MIN   300000
 #define CUT_US_MAX   5000000
-#define WARM_UP_US   400000  /* clients create their tables and prepare some branches */
-#define VERDICT_US   4500000 /* meta declares any silent process dead within this time */
+/* The clients need this long to create their tables and prepare some XA branches. */
+#define WARM_UP_US 400000
+/* The longest wait for the controller to declare a silent process dead. */
+#define VERDICT_US   4500000
 #define UNNOTICED_US 800000
 
 void link_cuts_open(struct link_cuts *cuts, struct sim_cluster *sim_cluster) {
@@ -23,7 +25,8 @@ static void link_cut(struct link_cuts *cuts, uint32_t a, uint32_t b, uint64_t us
     cuts->count++;
 }
 
-/* TCP does not lose a part of a stream, so a healed link starts with a new connection. */
+/* Heals the links whose cut expires by `until_us`. A healed link gets a new connection, because TCP
+ * never loses data in the middle of a stream. */
 static void heal_until(struct link_cuts *cuts, uint64_t until_us) {
     struct sim *sim = sim_cluster_sim(cuts->sim_cluster);
     for (uint32_t a = 0; a < SIM_PROCESSES_MAX; a++) {
@@ -45,7 +48,7 @@ static void run_for(struct link_cuts *cuts, uint64_t us) {
     while (sim_step(sim, end_us)) {}
 }
 
-/* `stores` is a set of storage nodes as bits, and is not empty. */
+/* Returns the process of a random storage node from the non-empty bit set `stores`. */
 static uint32_t some_process_of(struct link_cuts *cuts, uint64_t stores) {
     uint64_t skip = random_below(&cuts->random, (uint64_t)__builtin_popcountll(stores));
     for (; skip > 0; skip--) stores &= stores - 1;
@@ -58,9 +61,10 @@ static uint32_t some_front_process(struct link_cuts *cuts) {
     return sim_cluster_process_of_front(cuts->sim_cluster, (uint32_t)front);
 }
 
-/* One storage node is replaced and does not learn of it. A node of the other group misses the news
- * too, so it goes on asking the deposed primary. When the new primary is told to commit a
- * branch, that node loses its links to both sides of the decision, so it misses the outcome too. */
+/* Deposes a primary without letting it learn of that. A node of the other node group misses the new
+ * configuration too, so it keeps asking the deposed primary. When the new primary is told to commit
+ * an XA branch, that node is also cut off from the new primary and from the SQL daemon, so it
+ * misses the outcome (X13). */
 static void depose_unnoticed(struct link_cuts *cuts) {
     struct sim_cluster *sim_cluster = cuts->sim_cluster;
     struct sim *sim = sim_cluster_sim(sim_cluster);
@@ -90,8 +94,9 @@ static void depose_unnoticed(struct link_cuts *cuts) {
     link_cuts_heal_all(cuts);
 }
 
-/* A SQL daemon is declared dead and does not learn of it. Most storage nodes miss the news too, so
- * they go on accepting the daemon's writes. */
+/* Has the controller declare a SQL daemon dead without letting the daemon learn of that. Most
+ * storage nodes miss the new configuration too, so they keep accepting the daemon's writes (X14).
+ */
 static void declare_dead_unnoticed(struct link_cuts *cuts) {
     struct sim_cluster *sim_cluster = cuts->sim_cluster;
     struct sim *sim = sim_cluster_sim(sim_cluster);

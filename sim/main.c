@@ -1,15 +1,12 @@
-/* sim/main.c: tessera-sim: many seeds, one verdict.
+/* sim/main.c: the command line of tessera-sim, which runs one seed or many.
  *
- *   tessera-sim --seeds N [--from SEED] [--fault NAME]   many seeds and their counts; 1 when one is
- *                                                        violated
- *   tessera-sim --seed SEED [--trace]                    one seed, twice: the same trace hash, or
- *                                                        it says so
- *               --world wide                             sizes up to the limits (sim/shape.h)
- *               --world xa|named-locks|lock-order        those clients in every seed
- *               --only CHECKER                           what others find does not count
+ * With --seeds, the seeds run in a child process, and the totals are kept in shared memory. A
+ * failed CHECK ends only the child. It counts as a violation, and a new child continues with the
+ * next seed.
  *
- * Seeds run in a child process: a broken CHECK of a machine ends it, counts as a violation, and
- * another child goes on with the next seed. The totals are in memory that both see.
+ * With --seed, one seed runs twice in the main process. Both runs must have the same trace hash,
+ * which shows that the simulation is deterministic. docs/internals/debugging-a-seed.md has an
+ * example.
  */
 #include <getopt.h>
 #include <stdio.h>
@@ -22,12 +19,13 @@
 #include "base/version.h"
 #include "sim/run.h"
 
-/* A planted fault counts as found only by the checker that is there for it: another one that trips
- * over its consequences would not tell what is wrong. */
+/* The planted faults, which are deliberate bugs that test the checkers. A fault counts as found
+ * only if the checker named here reports it. Another checker may notice its consequences, but its
+ * report would not point to the cause. */
 static const struct {
     const char *name;
     enum found found;
-    enum world world; /* in which it is looked for, unless --world names another one */
+    enum world world; /* The default for --world when this fault is planted. */
 } faults[FAULT_COUNT] = {
     [FAULT_NONE] = {"none", FOUND_NOTHING, WORLD_NARROW},
     [FAULT_SKIP_SYNC] = {"skip-sync", FOUND_LOST, WORLD_NARROW},
@@ -58,11 +56,12 @@ static const struct {
 
 struct totals {
     struct seed_result sum;
-    uint64_t seed; /* that runs */
+    uint64_t seed; /* The seed that is running. */
     uint64_t seeds, violated;
 };
 
-/* What is added up and printed: (member of struct seed_result, its words). */
+/* The counters that are summed over all seeds. Each entry has a member of struct seed_result and
+ * its label in the output. */
 #define TOTALS_LIST(T)                                                                             \
     T(faults, "faults")                                                                            \
     T(death_notices, "deaths reported by the kernel")                                              \
@@ -132,13 +131,13 @@ static void totals_print(const struct totals *totals) {
     printf("%llu violated\n", (unsigned long long)totals->violated);
 }
 
-/* ---- many seeds ---- */
+/* ---- Many seeds ---- */
 
 static bool is_over(const struct totals *totals, uint64_t end, const struct run_options *options) {
     return totals->seed == end || (options->fault != FAULT_NONE && totals->violated > 0);
 }
 
-/* The child: seeds until all are done or it ends in the midst of one. */
+/* Runs the remaining seeds in the child process, and then exits. */
 static void run_some(struct totals *totals, uint64_t end, struct run_options options) {
     for (; !is_over(totals, end, &options); totals->seed++) {
         options.seed = totals->seed;
@@ -146,10 +145,11 @@ static void run_some(struct totals *totals, uint64_t end, struct run_options opt
         run_seed(&options, &result);
         totals_add(totals, &result);
     }
-    exit(0); /* not _exit: sanitizers look for leaks */
+    exit(0); /* Unlike _exit, this lets LeakSanitizer run. */
 }
 
-/* false: the child ended in seed totals->seed. */
+/* Runs the remaining seeds in a new child process. Returns false if the child failed, in which case
+ * totals->seed is the seed that it was running. */
 static bool run_child(struct totals *totals, uint64_t end, const struct run_options *options) {
     fflush(stdout);
     pid_t child = fork();
@@ -188,13 +188,14 @@ static int run_many(uint64_t from, uint64_t count, const struct run_options *opt
     totals->seed = from;
     while (!is_over(totals, from + count, options)) {
         if (run_child(totals, from + count, options)) continue;
-        if (totals->seed == from + count) return 1; /* a sanitizer's verdict over all of them */
+        /* The child finished all seeds and failed on exit, so a sanitizer has reported an error. */
+        if (totals->seed == from + count) return 1;
         totals_add_broken(totals, options->only);
     }
     return verdict(totals, options);
 }
 
-/* ---- one seed ---- */
+/* ---- One seed ---- */
 
 static int run_one(struct run_options options) {
     struct seed_result first, second;
@@ -210,7 +211,7 @@ static int run_one(struct run_options options) {
     return first.found != FOUND_NOTHING || first.trace_hash != second.trace_hash;
 }
 
-/* ---- options ---- */
+/* ---- Options ---- */
 
 static int no_such(const char *kind, const char *name) {
     fprintf(stderr, "tessera-sim: unknown %s \"%s\". `tessera-sim --help` lists them.\n", kind,

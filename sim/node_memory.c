@@ -1,4 +1,4 @@
-/* sim/node_memory.c: chunks on malloc, in a ring. See node_memory.h. */
+/* sim/node_memory.c: allocates chunks with malloc and links them into a circular list. */
 #include "sim/node_memory.h"
 
 #include <stdlib.h>

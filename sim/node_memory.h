@@ -1,4 +1,5 @@
-/* sim/node_memory.h: every chunk that a machine has taken, so that a crash takes them all back. */
+/* sim/node_memory.h: an allocator that tracks all memory of a simulated node, so that a crash can
+ * free it. */
 #ifndef SIM_NODE_MEMORY_H
 #define SIM_NODE_MEMORY_H
 
@@ -15,7 +16,7 @@ struct node_memory {
 };
 
 void node_memory_open(struct node_memory *memory);
-/* Whoever had chunks is gone. */
+/* Frees all chunks that are still allocated. The allocator can be used again afterwards. */
 void node_memory_forget(struct node_memory *memory);
 
 #endif

@@ -1,14 +1,18 @@
-/* sim/run.c: what happens to a cluster in one seed, and what must be true at its end?
+/* sim/run.c: the phases of one seed, and the faults that are injected during them.
  *
- *   start --> busy: clients work while faults happen --> calm: everything runs, no faults
- *         --> perhaps a trial (sim/trial.c) --> quiet: clients finish
- *         --> audit: one client reads everything --> verdict
+ *   1. The cluster starts, and the clients make their first commits.
+ *   2. The clients work while faults are injected.
+ *   3. The faults stop, and all processes are restarted.
+ *   4. Some seeds run a scripted recovery check (sim/trial.c).
+ *   5. The clients finish, and an audit compares all data with the history.
+ *   6. The idle storage nodes are checked for differences and leftovers.
  *
- * The seed decides the shape of the cluster, the faults' rates and their times.
- *   (RUN-1) After the faults end, progress must come back: a run that does not reach its audit is a
- *       violation.
- *   (RUN-2) In `replicated` all replicas of a group never lose power together (the cut of D5 is not
- *       built); they may all be killed.
+ * The seed determines the cluster's configuration, the fault rates and the time of each fault.
+ *
+ *   (RUN-1) The cluster must make progress again after the faults have stopped. A run that does not
+ *       finish its audit in time is a violation.
+ *   (RUN-2) With `replicated` durability, processes are killed but never lose power. That mode may
+ *       lose commits if all replicas lose power (D5), and the checkers accept no loss.
  */
 #include "sim/run.h"
 
@@ -26,8 +30,9 @@
 #define AWAY_US_MAX  300000
 #define SILENCE_US   600000
 #define RECOVERY_US  100000
-#define MOMENT_US    100000 /* that a moment is waited for */
-#define WATCH_US     20000  /* until clients that are to watch do nothing else */
+#define MOMENT_US    100000 /* The longest wait for the event that triggers a targeted fault. */
+/* The time that clients get to finish their writes before a partition begins. */
+#define WATCH_US 20000
 
 struct run {
     struct sim_cluster *sim_cluster;
@@ -39,13 +44,14 @@ struct run {
     struct link_cuts link_cuts;
 };
 
-/* ---- faults with a time of their own ---- */
+/* ---- Faults at random times ---- */
 
 static void run_until(struct run *run, uint64_t us) {
     while (sim_step(run->sim, us)) {}
 }
 
-/* Power lost, or killed (RUN-2). */
+/* Ends a running process. It loses power with `sync` durability, and is killed otherwise (RUN-2).
+ */
 static void process_down(struct run *run, uint32_t process) {
     if (sim_state(run->sim, process) != SIM_UP) return;
     bool loses_power = sim_cluster_options(run->sim_cluster)->durability == DURABILITY_SYNC;
@@ -62,7 +68,7 @@ static void all_down(struct run *run) {
     }
 }
 
-/* Everything that runs on a host ends at the same moment. */
+/* Ends all processes of a random host at the same instant. */
 static void host_down(struct run *run) {
     uint32_t host =
         (uint32_t)random_below(&run->random, sim_cluster_options(run->sim_cluster)->host_count);
@@ -92,15 +98,15 @@ static void cut_for(struct run *run, uint32_t from, uint32_t to, uint64_t us) {
     run->faults++;
     run_until(run, sim_now(run->sim) + us);
     sim_cut(run->sim, from, to, SIM_HEAL);
-    /* What was lost on an open connection would be missing for ever: a healed cut is a new
-     * connection. */
+    /* TCP never loses data in the middle of a stream, so a healed cut must start a new connection.
+     */
     sim_break_connections(run->sim, from);
 }
 
-/* One storage node and one SQL daemon that believes in it, apart from all others: an old primary
- * that can be reached. The daemon's clients watch it: one who wrote would wait for the others at
- * once and not see what it shows. Or the daemon lacks only meta, and can ask the new primary
- * whether the old one still leads. */
+/* Partitions one storage node and one SQL daemon from all other processes, so that the daemon can
+ * still reach a deposed primary (T10). The daemon's clients only read meanwhile, because a write
+ * would block and the client would never see a stale value. In a variant, the daemon loses only its
+ * link to the controller, so its leader checks reach the new primary. */
 static void split_for(struct run *run, uint64_t us) {
     struct sim *sim = run->sim;
     const struct sim_cluster_options *sim_cluster = sim_cluster_options(run->sim_cluster);
@@ -133,8 +139,8 @@ static uint32_t some_process(struct run *run) {
     return (uint32_t)random_below(&run->random, sim_cluster_process_count(run->sim_cluster));
 }
 
-/* A storage node is away until the log has gone on without it, comes back for a copy, and ends in a
- * stage of it. */
+/* Keeps a storage node down until it needs a full copy of its shards, restarts it, and ends it
+ * again during a random stage of that copy. */
 static void copy_down(struct run *run) {
     const struct sim_cluster_options *sim_cluster = sim_cluster_options(run->sim_cluster);
     if (sim_cluster->replica_count == 1 || sim_cluster->log_gap_bytes == 0) return;
@@ -154,10 +160,11 @@ static void copy_down(struct run *run) {
     }
 }
 
-/* ---- faults that wait for their moment ---- */
+/* ---- Targeted faults ---- */
 
-/* A disk rots while its node is away and the others go on without it. Whoever finds the damage
- * refuses to serve (D3) and gets a new disk; what is not found does no harm. */
+/* Flips bits on the disk of a node that is down, provided that the cluster does not need that disk.
+ * If the node detects the corruption at its restart, it stops and is given an empty disk.
+ * Corruption that it does not detect must be harmless. */
 static void rot(struct run *run) {
     uint32_t store =
         (uint32_t)random_below(&run->random, sim_cluster_options(run->sim_cluster)->store_count);
@@ -189,17 +196,19 @@ static void fill_disk(struct run *run, uint64_t us) {
     sim_disk_suffers(run->sim, process, SIM_DISK_HAS_ROOM);
 }
 
-/* The controller ends with a change of the store under way: it may take effect or not. */
+/* Ends the controller while a write to the configuration store is in flight. The write may or may
+ * not take effect. */
 static void meta_down_in_change(struct run *run) {
     uint64_t asked = sim_counts(run->sim)->changes_asked;
     uint64_t end_us = sim_now(run->sim) + MOMENT_US;
-    process_down(run, sim_cluster_process_of_store(run->sim_cluster, 0)); /* something to decide */
+    /* The death of a storage node makes the controller change the configuration. */
+    process_down(run, sim_cluster_process_of_store(run->sim_cluster, 0));
     while (sim_counts(run->sim)->changes_asked == asked)
         if (!sim_step(run->sim, end_us)) return;
     process_down(run, 0);
 }
 
-/* A SQL daemon ends between the PREPAREDs of a transaction. */
+/* Ends a SQL daemon during two-phase commit, shortly after a shard has sent it a PREPARED reply. */
 static void front_down_in_commit(struct run *run) {
     const struct checker *checker = sim_cluster_checker(run->sim_cluster);
     uint64_t prepared = checker->prepared, end_us = sim_now(run->sim) + MOMENT_US;
@@ -212,8 +221,8 @@ static void front_down_in_commit(struct run *run) {
         process_down(run, sim_cluster_process_of_front(run->sim_cluster, front));
 }
 
-/* A storage node ends while a shared scan is prepared, and the writers get time to meet its
- * successor (ORDER-CLIENT-2). */
+/* Ends a storage node while a prepared XA branch holds the shared locks of a scan. The writers then
+ * get time to try those rows on the new primary (ORDER-CLIENT-2). */
 static void store_down_under_scan(struct run *run) {
     const struct order_history *order = sim_cluster_order_history(run->sim_cluster);
     uint64_t end_us = sim_now(run->sim) + SILENCE_US;
@@ -230,7 +239,8 @@ static void store_down_under_scan(struct run *run) {
 static void one_fault(struct run *run) {
     uint32_t process = some_process(run);
     uint64_t us = random_range(&run->random, 1000, 400000);
-    if (random_chance(&run->random, 0.4)) us += SILENCE_US; /* long enough to be replaced */
+    /* Make the fault long enough to cause a failover. */
+    if (random_chance(&run->random, 0.4)) us += SILENCE_US;
     switch (random_below(&run->random, 18)) {
     case 0:
     case 1:
@@ -259,7 +269,7 @@ static void one_fault(struct run *run) {
     }
 }
 
-/* Every process that is down comes back after a while. */
+/* Restarts each process that is down, with a probability of one half. */
 static void some_up(struct run *run) {
     for (uint32_t process = 0; process < sim_cluster_process_count(run->sim_cluster); process++) {
         bool rises = sim_state(run->sim, process) == SIM_DOWN && random_chance(&run->random, 0.5);
@@ -282,7 +292,7 @@ static void busy(struct run *run) {
     link_cuts_heal_all(&run->link_cuts);
 }
 
-/* ---- phases ---- */
+/* ---- Phases ---- */
 
 static void wait_for_first_commits(struct run *run) {
     uint64_t end_us = sim_now(run->sim) + START_US;
@@ -295,7 +305,7 @@ static void wait_for_first_commits(struct run *run) {
     }
 }
 
-/* RUN-1 */
+/* Stops the clients and runs the audit. Reports a violation if that takes too long (RUN-1). */
 static void wait_for_audit(struct run *run) {
     uint64_t end_us = sim_now(run->sim) + CALM_US;
     sim_cluster_quiet(run->sim_cluster);
@@ -373,8 +383,9 @@ static void run_tell(const struct run *run, const struct trial_counts *trials,
 void run_seed(const struct run_options *options, struct seed_result *result_out) {
     struct run run = {0};
     random_open(&run.random, options->seed ^ 0x5eed);
-    struct sim_cluster_options shape =
-        shape_of(&run.random, options->world); /* the seed's, whatever it is run for */
+    /* The options do not depend on the planted fault, so a seed can be compared with and without
+     * it. */
+    struct sim_cluster_options shape = shape_of(&run.random, options->world);
     shape.seed = options->seed;
     shape.fault = options->fault;
     run.sim_cluster = sim_cluster_open(&shape);

@@ -1,37 +1,44 @@
-/* sim/run.h: one seed from start to verdict.
- */
+/* sim/run.h: runs the simulation of one seed and returns its result. */
 #ifndef SIM_RUN_H
 #define SIM_RUN_H
 
 #include "sim/shape.h"
 
-#define COPY_STAGES 3 /* taking, filling, keeping */
+/* A replica receives a shard copy, builds its indexes, and then persists it. */
+#define COPY_STAGES 3
 
 struct run_options {
     uint64_t seed;
     enum world world;
     enum planted_fault fault;
-    enum found only; /* of struct history */
+    enum found only; /* If this is not FOUND_NOTHING, only this kind of violation counts. */
     bool prints_events;
 };
 
+/* The result of one seed. TOTALS_LIST in sim/main.c has a label for each counter. */
 struct seed_result {
-    enum found found;    /* FOUND_NOTHING: all is well */
-    char violation[256]; /* in words */
+    enum found found;    /* The kind of the first violation, or FOUND_NOTHING if the seed passed. */
+    char violation[256]; /* The message of the first violation. */
     uint64_t trace_hash, virtual_us;
     uint64_t faults, failovers, recoveries, commits, aborts, unknowns, reads, snapshots;
     uint64_t backup_reads, published_terms;
     uint64_t table_locks, daemon_pauses;
-    uint64_t pieces_read, commits_held; /* for replicas that catch up */
+    /* Redo log reads and throttled commits, both for replicas that lag. */
+    uint64_t pieces_read, commits_held;
     uint64_t copies, copy_parts, copy_crashes[COPY_STAGES], checkpoints;
-    uint64_t statements, errors, changes, comparisons; /* SQL: of the schema, of indexes */
-    uint64_t stays;                                    /* SHOP-8 */
-    uint64_t fulls, prizes, waves, undone, emptied;    /* of the depot (sim/depot.h) */
+    /* `changes` counts schema changes, and `comparisons` counts checks of an index against its
+     * table. */
+    uint64_t statements, errors, changes, comparisons;
+    uint64_t stays; /* Room bookings that were inserted under a range lock (SHOP-8). */
+    /* Counters of the bulk workload (sim/depot.h). */
+    uint64_t fulls, prizes, waves, undone, emptied;
     uint64_t death_notices, rots, wipes, full_disks, orphan_changes, events;
     uint64_t branches, named_locks, link_cuts;
-    uint64_t ordered_commits, retractions, prepared_scans; /* sim/order_client.h */
-    uint64_t alone, alone_undecided, empty;                /* of last trials: sim/trial.c */
-    uint64_t hosts, hosts_lost;                            /* ended all at once; with their disks */
+    /* Counters of the lock order workload (sim/order_client.h). */
+    uint64_t ordered_commits, retractions, prepared_scans;
+    uint64_t alone, alone_undecided, empty; /* Counters of the recovery checks (sim/trial.h). */
+    /* Failures of a whole host, and those among them that also destroyed its disks. */
+    uint64_t hosts, hosts_lost;
 };
 
 void run_seed(const struct run_options *options, struct seed_result *result_out);

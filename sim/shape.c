@@ -1,12 +1,14 @@
-/* sim/shape.c: how large is the world of a seed?
+/* sim/shape.c: draws a random cluster configuration for each seed.
  *
- * Every limit of a store is an option (struct store_options), so a small world meets them all: what
- * takes a gigabyte and an hour in a real cluster takes a megabyte and a second here.
+ * Every limit of a storage node is an option (struct store_options). The simulator scales the
+ * limits down, so that a megabyte and a second reach the code that would need a gigabyte and an
+ * hour in a real cluster.
  */
 #include "sim/shape.h"
 
-/* Two seeds of three forget their log soon, so that whoever was away is served from the disk or, in
- * half of them, needs a copy, in many parts; and make checkpoints all the time. */
+/* Draws the options for the redo log and checkpoints. Two thirds of the seeds keep only a short log
+ * tail in memory, so a lagging replica catches up from disk or, in half of those seeds, from a full
+ * copy in many parts. Independently, two thirds write checkpoints very often. */
 static void shape_storage(struct random *random, struct sim_cluster_options *sim_cluster) {
     if (random_chance(random, 0.67)) {
         sim_cluster->tail_bytes = 64u << random_below(random, 5);
@@ -15,14 +17,16 @@ static void shape_storage(struct random *random, struct sim_cluster_options *sim
     }
     if (random_chance(random, 0.67))
         sim_cluster->checkpoint_log_bytes = 16384u << random_below(random, 4);
-    struct random aside = *random; /* the other choices of a seed stay what they are */
+    /* Draw from a copy of the generator, so that these draws do not shift the seed's other choices.
+     */
+    struct random aside = *random;
     if (sim_cluster->tail_bytes != 0 && random_chance(&aside, 0.5)) sim_cluster->log_gap_bytes = 1;
     sim_cluster->pace_look_us = 500u << random_below(&aside, 4);
     sim_cluster->log_held_bytes = (uint64_t)(8 * KIB) << random_below(&aside, 8);
 }
 
-/* Table locks and pauses of a SQL daemon need two daemons. The generator is a copy, so that the
- * other choices of a seed stay what they are. */
+/* Adds the DDL clients to some seeds, together with the second SQL daemon that they need. The
+ * generator is passed by value, so that these draws do not shift the seed's other choices. */
 static void add_ddl_clients(struct random random, struct sim_cluster_options *sim_cluster) {
     random_open(&random, random_u64(&random));
     if (sim_cluster->shop_client_count > 0 || !random_chance(&random, 0.15)) return;
@@ -31,18 +35,19 @@ static void add_ddl_clients(struct random random, struct sim_cluster_options *si
     sim_cluster->client_count = 1;
 }
 
-/* Log-uniform: each doubling from `least` is as likely. */
+/* Returns `least` doubled between 0 and `doublings` times, which is a log-uniform distribution. */
 static uint32_t doubled(struct random *random, uint32_t least, uint32_t doublings) {
     return least << random_below(random, doublings + 1);
 }
 
-/* Sizes, and clients that use them. */
+/* Draws the limits of WORLD_WIDE, and adds the bulk clients that reach them. */
 static void widen(struct random *random, struct sim_cluster_options *sim_cluster) {
     sim_cluster->depot_client_count = (uint16_t)random_range(random, 1, 3);
     sim_cluster->client_count = 1;
     sim_cluster->shop_client_count = 0;
     sim_cluster->memory_bytes = doubled(random, 1u << 20, 3);
-    if (sim_cluster->part_bytes != 0) /* a checkpoint takes a second, however large the memory is */
+    /* Scale the parts with the memory, so that a checkpoint takes about a second at any size. */
+    if (sim_cluster->part_bytes != 0)
         sim_cluster->part_bytes =
             MAX(sim_cluster->part_bytes, (uint32_t)(sim_cluster->memory_bytes / 1024));
     sim_cluster->log_segment_bytes = doubled(random, 256u << 10, 2);
@@ -53,15 +58,18 @@ static void widen(struct random *random, struct sim_cluster_options *sim_cluster
     sim_cluster->only_writes = random_chance(random, 0.2);
     struct random aside = *random;
     if (!random_chance(&aside, 0.4)) return;
-    sim_cluster->value_bytes_max = 64u << 10; /* a sixth of the parcels become stubs */
+    /* About a sixth of the values then exceed the row limit and are stored outside their rows. */
+    sim_cluster->value_bytes_max = 64u << 10;
     sim_cluster->row_bytes_max = 14u << 10;
-    /* Each part is a round trip, and clients fill the memory in seconds, however large it is. */
+    /* Each part of a long value costs a round trip. The parts grow with the memory, so that the
+     * clients can still fill it within seconds. */
     uint32_t drawn_bytes = doubled(&aside, 1000, 4);
     sim_cluster->value_part_bytes = MAX(drawn_bytes, (uint32_t)(sim_cluster->memory_bytes / 500));
 }
 
-/* XA and named locks need two SQL daemons. With two replicas they also get two node groups, because
- * only then can a shard outlast the fail-over of another one that it depends on. */
+/* Adds the clients of XA and named locks, which need two SQL daemons. A cluster with two replicas
+ * also gets two node groups, because only then can a shard keep running during the failover of
+ * another shard that it depends on. */
 static void add_xa_and_locks(struct random *random, enum world world,
                              struct sim_cluster_options *sim_cluster) {
     sim_cluster->has_link_cuts = random_chance(random, 0.25);
@@ -80,8 +88,9 @@ static void add_xa_and_locks(struct random *random, enum world world,
     sim_cluster->shards_per_group = MAX(sim_cluster->shards_per_group, 2);
 }
 
-/* The order of locks matters only with several shards. Some UNLOCKs are so late that the
- * deadlock detector would see the locks that they take back. */
+/* Adds the clients that lock in key order, and at least three shards, because the order matters
+ * only across shards. Some UNLOCK messages are delayed so long that the deadlock detector would see
+ * the locks that they release. */
 static void add_order_clients(struct random *random, enum world world,
                               struct sim_cluster_options *sim_cluster) {
     bool has_others = sim_cluster->shop_client_count > 0 || sim_cluster->has_ddl_clients ||
@@ -110,7 +119,9 @@ struct sim_cluster_options shape_of(struct random *random, enum world world) {
     sim_cluster.client_count = (uint16_t)random_range(random, 2, 4);
     sim_cluster.durability = random_chance(random, 0.5) ? DURABILITY_SYNC : DURABILITY_REPLICATED;
     shape_storage(random, &sim_cluster);
-    if (random_chance(random, 0.3)) { /* sessions cost more than transactions */
+    /* Only some seeds run the OLTP workload, because SQL sessions take more CPU time than key-value
+     * clients. */
+    if (random_chance(random, 0.3)) {
         sim_cluster.shop_client_count = sim_cluster.client_count;
         sim_cluster.client_count = 1;
     }

@@ -1,22 +1,21 @@
-/* sim/shape.h: what the cluster of a seed looks like, who its clients are, and how large things
- * get.
- */
+/* sim/shape.h: derives the topology, workloads, limits and fault rates of a run from its seed. */
 #ifndef SIM_SHAPE_H
 #define SIM_SHAPE_H
 
 #include "sim/sim_cluster.h"
 
+/* A family of configurations, which the option --world selects. */
 enum world {
-    WORLD_NARROW, /* small rows, memory without an end */
-    /* sizes up to the limits, which are scaled down; memory, disks and tables that run out */
+    WORLD_NARROW, /* Rows are small, and memory does not run out. */
+    /* Rows and transactions reach the scaled-down limits, and memory and table slots run out. */
     WORLD_WIDE,
-    /* Narrow, but every seed has the clients that only some seeds of the narrow world have. */
+    /* These are like WORLD_NARROW, but every seed runs the named workload. */
     WORLD_XA,
     WORLD_NAMED_LOCKS,
     WORLD_LOCK_ORDER,
 };
 
-/* All but the seed and the planted fault. */
+/* Draws all options of a cluster except for the seed and the planted fault. */
 struct sim_cluster_options shape_of(struct random *random, enum world world);
 
 #endif

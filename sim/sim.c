@@ -1,14 +1,15 @@
-/* sim/sim.c: what happens next in the invented world?
+/* sim/sim.c: the discrete-event loop, the simulated network and the process model.
  *
- *   queue of events, by (time, number) --> one node's machine steps --> its effects become events
+ *     event queue --> one step of a node's state machine --> the step's effects become new events
  *
- *   (SIM-2) A node has a life, counted up at each start; events made for an earlier life are
- *       dropped. So a crash needs no search of the queue.
- *   (SIM-3) Deadlines: one event per change of a node's deadline; one that is not the node's
- *       deadline any more is dropped.
- *   - While a process is paused its events wait in order and come at the resume (SIM-1).
- *   (SIM-4) The trace hash covers time, node, kind and bytes of every event that is delivered:
- *       equal hashes, equal runs.
+ *   (SIM-2) Each node has a generation number, which rises whenever the node starts or stops.
+ *       Events for an earlier generation are dropped on delivery, so a crash need not search the
+ *       queue.
+ *   (SIM-3) Each change of a node's deadline queues a new timer event. Old timer events are not
+ *       removed. They are ignored if the node's current deadline has not been reached.
+ *   - The events of a paused process are held in order until it resumes (SIM-1).
+ *   (SIM-4) The trace hash covers the time, node, kind and size of every delivered event, and the
+ *       bytes of every message. Two runs with equal hashes have thus behaved in the same way.
  */
 #include "sim/sim.h"
 
@@ -24,10 +25,13 @@ struct node {
     uint16_t node;
     uint32_t process;
     struct sim_machine machine;
-    void *context, *state; /* state: the machine, NULL when down */
+    void *context, *state; /* `state` is the state machine, or NULL while the node is down. */
     uint32_t generation;
-    uint32_t incarnation; /* as it calls itself; 0: it has not spoken in this life */
-    uint64_t published_terms[SIM_SHARDS_MAX]; /* of this life, by shard, as words */
+    /* The incarnation in the node's own messages, or 0 if it has sent none since it started. */
+    uint32_t incarnation;
+    /* For each shard, the term that this node has published in simulated shared memory
+     * (wire/published_term.h). */
+    uint64_t published_terms[SIM_SHARDS_MAX];
     uint64_t deadline_us;
     struct node_memory memory, effects_memory;
     struct arena arena;
@@ -46,11 +50,11 @@ struct sim {
     uint32_t node_count;
     enum sim_state states[SIM_PROCESSES_MAX];
     bool is_cut[SIM_PROCESSES_MAX][SIM_PROCESSES_MAX];
-    /* Connection between two processes: frames of an earlier epoch are lost; a frame never
-     * overtakes. */
+    /* Each new connection between two processes has a new epoch. Frames that were sent in an
+     * earlier epoch are lost. */
     uint32_t epochs[SIM_PROCESSES_MAX][SIM_PROCESSES_MAX];
     uint64_t last_arrival_us[SIM_PROCESSES_MAX][SIM_PROCESSES_MAX];
-    struct sim_event *held; /* of paused processes, in order */
+    struct sim_event *held; /* The events of paused processes, oldest first. */
     uint32_t held_count, held_capacity;
     struct sim_config_store *store;
     sim_observer *observer;
@@ -66,7 +70,7 @@ struct frame {
     uint8_t bytes[];
 };
 
-/* ---- the queue ---- */
+/* ---- The event queue (a binary min-heap) ---- */
 
 static bool event_before(const struct sim_event *a, const struct sim_event *b) {
     return a->at_us != b->at_us ? a->at_us < b->at_us : a->number < b->number;
@@ -104,7 +108,7 @@ static struct sim_event heap_pop(struct sim *sim) {
     return first;
 }
 
-/* ---- small answers ---- */
+/* ---- Accessors ---- */
 
 uint64_t sim_now(const struct sim *sim) { return sim->now_us; }
 struct random *sim_random(struct sim *sim) {
@@ -140,7 +144,7 @@ void *sim_machine_of(const struct sim *sim, uint16_t node_number) {
     return node == NULL ? NULL : node->state;
 }
 
-/* ---- the network ---- */
+/* ---- The network ---- */
 
 static struct sim_event frame_event(struct sim *sim, const struct message *message, uint32_t from) {
     size_t size = message_size(message);
@@ -170,7 +174,8 @@ static uint64_t message_delay_us(struct sim *sim) {
     return delay_us;
 }
 
-/* Both sides learn of it at their own time, then the connection opens again. */
+/* Queues a notification for `node` that its connection to `peer` has opened or closed, or that
+ * `peer` has died. */
 static void tell_peer(struct sim *sim, const struct node *node, const struct node *peer,
                       enum peer_state state, uint64_t at_us) {
     struct message *message = calloc(1, sizeof *message);
@@ -246,7 +251,8 @@ static void send_between(struct sim *sim, const struct message *message, uint32_
     }
 }
 
-/* Who sees a pledge sees it through any cut, and while its maker is paused. */
+/* Returns whether a leader check can be answered from the receiver's published term. Shared memory
+ * stays readable while the link is cut and while the receiver is paused. */
 static bool is_term_published(struct sim *sim, const struct node *to,
                               const struct message *message) {
     if (message->header.kind != MESSAGE_CHECK_LEADER ||
@@ -272,7 +278,7 @@ static void send_message(struct sim *sim, struct node *from, const struct messag
     }
 }
 
-/* ---- stepping a node ---- */
+/* ---- Stepping a node ---- */
 
 static void process_stop(struct sim *sim, uint32_t process);
 
@@ -327,8 +333,9 @@ static void node_arm(struct sim *sim, struct node *node) {
                                      .payload_size = 0});
 }
 
-/* Effects are carried out in an order of chance: they have none (STEP-1). Messages keep theirs,
- * as they go into one socket. */
+/* Finishes a step. Runs the node's fibers, shows the effects to the observer, and carries them out.
+ * Each effect gets its own random latency, so they may complete in any order (STEP-1). Only the
+ * messages on one connection keep their order. */
 static void node_carry_out(struct sim *sim, struct node *node, const struct message *message) {
     if (node->machine.after != NULL) {
         node->machine.after(node->state, sim->now_us, &node->effects);
@@ -352,7 +359,7 @@ static void node_step(struct sim *sim, struct node *node, const struct event *ev
     node_carry_out(sim, node, event->kind == EVENT_MESSAGE ? event->message : NULL);
 }
 
-/* ---- processes ---- */
+/* ---- Processes ---- */
 
 void sim_add_node(struct sim *sim, uint16_t node_number, uint32_t process,
                   const struct sim_machine *machine, void *context) {
@@ -399,12 +406,14 @@ static void node_forget(struct node *node) {
     if (node->machine.forget != NULL) node->machine.forget(node->state);
     node->state = NULL;
     node->generation++;
-    memset(node->published_terms, 0, sizeof node->published_terms); /* PUBLISHED-TERM-2 */
+    /* The published terms of a dead node confirm nothing (PUBLISHED-TERM-2). */
+    memset(node->published_terms, 0, sizeof node->published_terms);
     effects_clear(&node->effects);
     node_memory_forget(&node->memory);
 }
 
-/* A watcher on its host saw the process end: proof, for everybody. */
+/* May notify all running nodes that `dead` has died. This models a daemon on the same host that
+ * learns of the death from the kernel, so that no timeout is needed. */
 static void tell_of_death(struct sim *sim, const struct node *dead) {
     if (dead->incarnation == 0 || !sim_chance(sim, sim->faults.leader_check_probability)) return;
     sim->counts.death_notices++;
@@ -433,7 +442,7 @@ static void process_end(struct sim *sim, uint32_t process, enum exit_kind exit_k
     sim_break_connections(sim, process);
 }
 
-/* The process ended by itself: what it had written is with the operating system. */
+/* Ends a process that has stopped by itself. Its unsynced writes survive in the page cache. */
 static void process_stop(struct sim *sim, uint32_t process) {
     process_end(sim, process, EXIT_STOP);
 }
@@ -519,7 +528,7 @@ void sim_calm(struct sim *sim) {
     memset(sim->is_cut, 0, sizeof sim->is_cut);
 }
 
-/* ---- delivery ---- */
+/* ---- Delivery ---- */
 
 static void event_hold(struct sim *sim, const struct sim_event *event) {
     if (sim->held_count == sim->held_capacity) {
@@ -546,7 +555,8 @@ static void deliver_message(struct sim *sim, struct node *node, const struct sim
     node_step(sim, node, &step);
 }
 
-/* News of an opening that has been overtaken by a break is no news. */
+/* Returns false for a notification that a connection has opened, if that connection has broken
+ * again in the meantime. */
 static bool news_is_true(const struct sim *sim, const struct node *node,
                          const struct message *news) {
     const struct node *peer = node_find(sim, news->peer.node);
@@ -579,7 +589,7 @@ static void deliver_node(struct sim *sim, struct node *node, const struct sim_ev
         node_step(sim, node, &step);
         return;
     case SIM_DEADLINE:
-        if (node->deadline_us > sim->now_us) return; /* SIM-3 */
+        if (node->deadline_us > sim->now_us) return; /* The deadline has moved (SIM-3). */
         node->deadline_us = UINT64_MAX;
         step.kind = EVENT_DEADLINE;
         node_step(sim, node, &step);
@@ -588,7 +598,9 @@ static void deliver_node(struct sim *sim, struct node *node, const struct sim_ev
     UNREACHABLE();
 }
 
-/* (SIM-4). Payloads of SIM_DISK and SIM_STORE hold addresses: their size stands for them. */
+/* Adds an event to the trace hash (SIM-4), and prints it unless it is a message. The payloads of
+ * disk and configuration store events contain pointers, which differ between runs, so only their
+ * size is hashed. */
 static void trace_event(struct sim *sim, const struct sim_event *event) {
     static const char *const names[] = {"message", "disk", "store", "deadline", "peer"};
     uint64_t facts[4] = {event->at_us, (uint64_t)event->node << 8 | event->kind,
@@ -634,7 +646,7 @@ bool sim_step(struct sim *sim, uint64_t until_us) {
     struct node *node = node_find(sim, event.node);
     if (node->state == NULL || node->generation != event.generation) {
         if (event.kind == SIM_STORE) sim_config_store_orphan(sim->store, &event);
-        free(event.payload); /* SIM-2 */
+        free(event.payload); /* The node has stopped since the event was queued (SIM-2). */
         return true;
     }
     if (sim->states[node->process] == SIM_PAUSED) {

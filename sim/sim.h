@@ -1,19 +1,18 @@
-/* sim/sim.h: a cluster in one thread from one seed: time, network, disks, configuration store,
- * processes.
+/* sim/sim.h: a deterministic simulator of time, the network, disks and processes.
  *
- * The world calls the same machines that server/ drives, with invented time and chance. Everything
- * that happens is an event in one queue, ordered by (time, number); the same seed gives the same
- * events, and the running hash over them proves it.
+ * The simulator runs the same state machines as the daemons in server/, in one thread, with virtual
+ * time and seeded randomness. Everything that happens is an event in one queue, ordered by time and
+ * sequence number. The same seed therefore always gives the same events, and a running hash over
+ * them (the trace hash) verifies this.
  *
- *   - A process is a set of nodes that live and die together. A crash forgets its machines (their
- *     memory is taken back whole) and keeps its disks, less what was not synced. Opening it again
- *     is recovery.
- *   - Messages between processes travel as encoded frames, in order per connection unless the
- *     faults say otherwise; a broken connection loses what is under way and tells both sides.
- *     Inside a process they are never lost.
- *   (SIM-1) A paused process gets nothing until it resumes; then all of it, with the time that it
- *       is then.
- *   - Nothing here looks into a machine; checkers do (checker.h).
+ *   - A process is a set of nodes that start and stop together. A crash frees all memory of their
+ *     state machines. Their disks survive, but may lose writes that were not synced.
+ *   - Messages between processes travel as encoded frames. They arrive in order unless a fault
+ *     reorders or repeats them. A broken connection loses the frames in flight, and both sides are
+ *     notified. Messages inside a process are never lost.
+ *   (SIM-1) A paused process receives no events. When it resumes, it receives all the events that
+ *       it missed, stamped with the current time.
+ *   - This layer never inspects a state machine. The checkers do that (checker.h).
  */
 #ifndef SIM_SIM_H
 #define SIM_SIM_H
@@ -29,32 +28,41 @@ struct sim;
 struct sim_disk;
 struct sim_config_store;
 
-/* How a machine is opened and stepped; `context` is the caller's. Memory comes from `source`
- * alone. */
+/* The callbacks that open and step one kind of state machine. `context` belongs to the caller of
+ * sim_add_node. The state machine must allocate only from `source`, so that a crash can free all of
+ * its memory. */
 struct sim_machine {
     void *(*open)(void *context, struct chunk_source *source, uint64_t now_us, struct effects *out);
     void (*step)(void *machine, const struct event *event, struct effects *out);
-    /* After every step, for fibers: may add effects. NULL: nothing. */
+    /* Optional. Runs the machine's fibers after every step, and may add effects. */
     void (*after)(void *machine, uint64_t now_us, struct effects *out);
-    /* Before a crash takes its memory: nothing but telling sanitizers of its fibers. NULL:
-     * nothing. */
+    /* Optional. Runs just before a crash frees the machine's memory. It should only tell the
+     * sanitizers that the machine's fibers are gone. */
     void (*forget)(void *machine);
 };
 
-/* Chances are in parts per 10,000 for each time it could happen. */
+/* The latencies and fault rates of a simulation. A rate is the number of times that the fault
+ * happens in 10,000 opportunities. */
 struct sim_faults {
-    uint32_t delay_us_min, delay_us_max; /* of a message between processes */
-    uint32_t slow_message_chance;        /* it takes up to 50 ms */
-    uint32_t slow_unlock_chance;         /* the same for an UNLOCK, which takes up to 150 ms */
-    uint32_t break_chance;               /* the connection breaks at this message */
-    /* of a process that ends: its death is seen, not only its silence */
+    uint32_t delay_us_min, delay_us_max; /* latency of a message between processes */
+    uint32_t slow_message_chance;        /* A message is delayed by up to 50 ms more. */
+    uint32_t slow_unlock_chance;         /* An UNLOCK message is delayed by up to 150 ms more. */
+    uint32_t break_chance;               /* The connection breaks instead of carrying a message. */
+    /* The other nodes are notified at once that a process has ended. Otherwise they must detect its
+     * death by a timeout. */
     uint32_t leader_check_probability;
-    uint32_t published_term_probability; /* of a VOUCH: its sender can see the backup's pledge */
+    /* The sender of a CHECK_LEADER message reads the backup's term from shared memory instead, as
+     * it can when both run on one host (T10). */
+    uint32_t published_term_probability;
     uint32_t repeat_chance, reorder_chance;
     uint32_t disk_us_min, disk_us_max, slow_disk_chance;
-    uint32_t sync_ns_a_byte; /* of what is dirty, one thing after the other; 0: neither */
-    uint32_t lost_answer_chance, slow_store_chance; /* configuration store */
-    uint32_t torn_chance; /* of an unsynced write at a crash: torn rather than lost or kept */
+    /* The time that a sync takes for each dirty byte. If it is not 0, disk operations also queue up
+     * (disk.c). */
+    uint32_t sync_ns_a_byte;
+    /* The configuration store loses its reply, or takes 100 ms longer. */
+    uint32_t lost_answer_chance, slow_store_chance;
+    /* A power loss tears an unsynced write, instead of keeping or losing all of it. */
+    uint32_t torn_chance;
 };
 
 struct sim_counts {
@@ -64,70 +72,79 @@ struct sim_counts {
     uint64_t changes_asked, orphan_changes, full_disks, rots, wipes, published_terms;
 };
 
-/* What a step got (NULL: no message) and what it answered with; before the effects are carried
- * out. */
+/* Observes one step of a node, before its effects are carried out. `message` is the message that
+ * the node received, or NULL for any other event. */
 typedef void sim_observer(void *context, uint16_t node, const struct message *message,
                           const struct effects *effects);
 
+/* Creates a simulation without nodes. Free it with sim_close. */
 struct sim *sim_open(uint64_t seed, const struct sim_faults *faults);
 void sim_close(struct sim *sim);
 
-/* Adds a node to a process (numbered from 0); it is not started. `context` outlives the
- * simulation. */
+/* Adds a node to a process, but does not start it. Processes are numbered from 0. `context` must
+ * outlive the simulation. */
 void sim_add_node(struct sim *sim, uint16_t node_number, uint32_t process,
                   const struct sim_machine *machine, void *context);
+/* Starts a process that is down. Its nodes recover from their disks. */
 void sim_start(struct sim *sim, uint32_t process);
+/* Simulates a power loss. The process ends, and its unsynced writes may be lost or torn. */
 void sim_crash(struct sim *sim, uint32_t process);
-/* kill -9: the process is gone, what it had given to the operating system is not. */
+/* Simulates kill -9. The process ends, but its unsynced writes survive in the page cache. */
 void sim_kill(struct sim *sim, uint32_t process);
 void sim_pause(struct sim *sim, uint32_t process);
 void sim_resume(struct sim *sim, uint32_t process);
 enum sim_state { SIM_DOWN, SIM_UP, SIM_PAUSED };
 enum sim_state sim_state(const struct sim *sim, uint32_t process);
-/* One-way cut between processes: connections stay open, nothing arrives. */
+/* Cuts or heals one direction of the link between two processes. A cut drops all messages silently
+ * and leaves the connection open. */
 enum sim_cut { SIM_HEAL, SIM_CUT };
 void sim_cut(struct sim *sim, uint32_t from_process, uint32_t to_process, enum sim_cut cut);
-/* Whether the nodes' processes run and what `from_node` sends gets to `to_node`. */
+/* Returns whether both nodes are running and messages from `from_node` reach `to_node`. */
 bool sim_is_heard(const struct sim *sim, uint16_t from_node, uint16_t to_node);
-/* The connection between two processes breaks, and opens again if both run. */
+/* Breaks the connection between two processes. It reopens if neither of them is down. */
 void sim_break_link(struct sim *sim, uint32_t a, uint32_t b);
-/* Every connection of the process breaks and opens again. */
+/* Breaks all connections of a process. They reopen after a few milliseconds. */
 void sim_break_connections(struct sim *sim, uint32_t process);
-/* The disk of a process's nodes: no room for anything new; a bit of what was synced is another one;
- * all is gone. */
+/* Injects a fault into the disks of a process. A disk can become full, get free space again, have
+ * one bit flipped, or be replaced by an empty disk. */
 enum sim_disk_fault { SIM_DISK_FILLS, SIM_DISK_HAS_ROOM, SIM_DISK_ROTS, SIM_DISK_IS_NEW };
 void sim_disk_suffers(struct sim *sim, uint32_t process, enum sim_disk_fault fault);
-/* From now on no faults happen by chance. */
+/* Stops all random faults and heals all cuts. The latencies stay as they are. */
 void sim_calm(struct sim *sim);
 
-/* The next event; false when nothing is left to happen before `until_us`. */
+/* Processes the next event. If no event is due by `until_us`, advances the clock to that time and
+ * returns false. */
 bool sim_step(struct sim *sim, uint64_t until_us);
 uint64_t sim_now(const struct sim *sim);
 struct random *sim_random(struct sim *sim);
 uint64_t sim_trace_hash(const struct sim *sim);
 const struct sim_counts *sim_counts(const struct sim *sim);
-/* The machine of a running node, NULL when it is down: for checkers. */
+/* Returns the state machine of a node so that a checker can inspect it, or NULL if the node is
+ * down. */
 void *sim_machine_of(const struct sim *sim, uint16_t node_number);
-/* Called after every step of a node that lives, and after its opening. */
+/* Registers the observer, which is called after a node has started and after each of its steps. */
 void sim_observe(struct sim *sim, sim_observer *observer, void *context);
-/* Every event is also printed to stderr. */
+/* Makes the simulation print every event to stderr. */
 void sim_print_events(struct sim *sim);
 
-/* ---- used between the files of this directory ---- */
+/* ---- Interface for the simulated disk and configuration store ---- */
 
 enum sim_event_kind { SIM_MESSAGE, SIM_DISK, SIM_STORE, SIM_DEADLINE, SIM_PEER };
 struct sim_event {
-    uint64_t at_us, number; /* the order */
+    uint64_t at_us, number; /* Events are ordered by time, then by sequence number. */
     enum sim_event_kind kind;
     uint16_t node;
-    uint32_t generation; /* of the node when it was made; another one: it is dropped */
-    void *payload;       /* malloc'ed; freed after delivery */
+    /* The node's generation when the event was queued. The event is dropped if the node has stopped
+     * since then (SIM-2). */
+    uint32_t generation;
+    void *payload; /* Allocated with malloc, and freed after delivery. */
     size_t payload_size;
 };
-/* Queues an event and owns the payload from now on. */
+/* Queues an event and takes ownership of its payload. */
 void sim_push(struct sim *sim, struct sim_event event);
 struct sim_counts *sim_counts_mutable(struct sim *sim);
 const struct sim_faults *sim_faults(const struct sim *sim);
+/* Returns true with a probability of `per_ten_thousand` / 10,000. */
 bool sim_chance(struct sim *sim, uint32_t per_ten_thousand);
 
 #endif

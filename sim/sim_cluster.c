@@ -1,10 +1,12 @@
-/* sim/sim_cluster.c: the processes of a cluster as machines of the invented world.
+/* sim/sim_cluster.c: runs the controller, storage nodes and SQL daemons in the simulator.
  *
- * A SQL daemon here is a cluster handle and its clients: each client is a fiber that runs
- * workload_client (sim/workload.c) over cluster.h, just as a session does. After every step of the
- * handle the ready fibers run; what they ask goes into the same effects.
- *   (SIM-CLUSTER-1) A crash forgets fibers as it forgets all memory of the process; their
- *       unfinished business stays FATE_TRYING in the history. */
+ * A simulated SQL daemon consists of a cluster handle (cluster/cluster.h) and its clients, each of
+ * which is a fiber. After every step of the handle, the ready fibers run, and their requests are
+ * added to the effects of that step.
+ *
+ *   (SIM-CLUSTER-1) A crash discards the fibers together with the rest of the process's memory.
+ *       Their unfinished commits stay FATE_TRYING in the history.
+ */
 #include "sim/sim_cluster.h"
 
 #include <stdio.h>
@@ -17,11 +19,12 @@
 struct sim_cluster_node {
     struct sim_cluster *sim_cluster;
     uint16_t node;
-    uint32_t index; /* of its kind */
+    uint32_t index; /* among the nodes of the same kind, from 0 */
     uint32_t start_count;
     char name[16];
-    char host[16];  /* empty: there is one, or it is not told */
-    uint32_t group; /* of a storage node, from 1, once it is seen */
+    char host[16]; /* Empty if the node does not report its host. */
+    /* The node group of a storage node, from 1. It is 0 until the node holds a shard. */
+    uint32_t group;
 };
 
 struct sim_cluster {
@@ -39,7 +42,7 @@ struct sim_cluster {
     struct sim_cluster_node meta, stores[SIM_CLUSTER_STORES_MAX], fronts[SIM_CLUSTER_FRONTS_MAX];
     enum workload_phase phases[SIM_CLUSTER_FRONTS_MAX];
     bool is_audited;
-    uint64_t revision; /* the last that meta has sent */
+    uint64_t revision; /* The newest configuration revision that the controller has sent. */
     uint32_t live_stores, deaths;
 };
 
@@ -47,7 +50,7 @@ static uint64_t start_seed(struct sim_cluster_node *node) {
     return node->sim_cluster->options.seed * 1000003 + node->node * 1009u + ++node->start_count;
 }
 
-/* Memory of those who look in, not of any process. */
+/* Allocates scratch memory for the checkers. It belongs to no simulated process. */
 static void *print_take(struct chunk_source *source, size_t size) {
     (void)source;
     void *bytes = malloc(size);
@@ -61,7 +64,7 @@ static void print_give(struct chunk_source *source, void *bytes, size_t size) {
     free(bytes);
 }
 
-/* ---- meta and storage ---- */
+/* ---- The controller and the storage nodes ---- */
 
 static void *meta_open(void *context, struct chunk_source *source, uint64_t now_us,
                        struct effects *out) {
@@ -90,7 +93,7 @@ static void meta_step(void *machine, const struct event *event, struct effects *
 
 #define STORE_MEMORY_ALIGN ((size_t)64 << 10)
 
-/* Rows want whole pages; what is cut off at both ends is never used. */
+/* Allocates row memory that is aligned to whole pages. The padding at both ends stays unused. */
 static uint8_t *row_memory(struct chunk_source *source, size_t size) {
     uint8_t *bytes = source->take(source, size + STORE_MEMORY_ALIGN);
     return bytes + (STORE_MEMORY_ALIGN - (uintptr_t)bytes % STORE_MEMORY_ALIGN);
@@ -130,7 +133,9 @@ static void *store_machine_open(void *context, struct chunk_source *source, uint
 
 #define HOT_US 400000
 
-/* Steps take no time here, so nodes are said to be hot in turn: then backups read for them. */
+/* Steps a storage node. A simulated step takes no time, so a node would never look busy and its
+ * backups would never serve reads for it (T11). Each node is therefore told that it is fully loaded
+ * for one third of the time. */
 static void store_machine_step(void *machine, const struct event *event, struct effects *out) {
     struct event told = *event;
     if (event->kind == EVENT_MESSAGE)
@@ -140,7 +145,8 @@ static void store_machine_step(void *machine, const struct event *event, struct 
 
 /* ---- SQL daemons ---- */
 
-#define WALL_US ((uint64_t)1700000000000000) /* when a simulation begins, by the sessions' clocks */
+/* The wall clock time that sessions see when a simulation begins. */
+#define WALL_US ((uint64_t)1700000000000000)
 
 struct front {
     struct sim_cluster_node *node;
@@ -148,17 +154,18 @@ struct front {
     struct wait_queue queue;
     struct workload_client clients[SIM_CLUSTER_CLIENTS_MAX];
     uint32_t client_count;
-    struct sql_server *server;  /* NULL: no client speaks SQL */
-    struct sql_client answerer; /* of the other daemons' questions */
+    struct sql_server *server;  /* NULL if the seed has no SQL clients. */
+    struct sql_client answerer; /* Serves the peer queries of the other SQL daemons. */
     struct ddl_client ddl_clients[DDL_ROLE_COUNT];
     struct shop_client shop_clients[SIM_CLUSTER_CLIENTS_MAX];
     struct depot_client depot_clients[SIM_CLUSTER_CLIENTS_MAX];
     struct xa_client xa_clients[XA_ROLE_COUNT];
     struct lock_client lock_clients[LOCK_CLIENT_COUNT];
     struct order_client order_clients[ORDER_CLIENT_COUNT];
-    struct sql_client *sql_clients[3 * SIM_CLUSTER_CLIENTS_MAX]; /* of all clients that speak SQL */
+    /* Points to the SQL clients of all workloads above. */
+    struct sql_client *sql_clients[3 * SIM_CLUSTER_CLIENTS_MAX];
     uint32_t sql_client_count;
-    bool is_open; /* for sessions */
+    bool is_open; /* True once the accounts are loaded, so that sessions can start. */
 };
 
 static struct sql_client_options
@@ -173,7 +180,7 @@ sql_client_options(struct front *front, const struct workload_options *common, u
     return options;
 }
 
-/* The sessions' side of a daemon. */
+/* Opens a daemon's SQL server and its SQL clients, if the seed has any. */
 static void front_open_sql(struct front *front, const struct workload_options *common) {
     struct sim_cluster *sim_cluster = front->node->sim_cluster;
     const struct sim_cluster_options *options = &sim_cluster->options;
@@ -274,13 +281,15 @@ static void front_step(void *machine, const struct event *event, struct effects 
     cluster_step(((struct front *)machine)->cluster, event, out);
 }
 
-/* Of all clients, those that speak SQL last. */
+/* Returns the waiter of client number `place`. The key-value clients come before the SQL clients.
+ */
 static struct waiter *front_waiter(struct front *front, uint32_t place) {
     if (place < front->client_count) return &front->clients[place].waiter;
     return &front->sql_clients[place - front->client_count]->waiter;
 }
 
-/* Runs fibers until none is ready: what one does may make another ready. */
+/* Wakes the clients whose deadline has passed, and runs fibers until none is ready. That takes a
+ * loop, because one fiber can wake another. */
 static void front_after(void *machine, uint64_t now_us, struct effects *out) {
     struct front *front = machine;
     cluster_bind(front->cluster, out, now_us);
@@ -297,7 +306,7 @@ static void front_after(void *machine, uint64_t now_us, struct effects *out) {
         effects_deadline(out, waiter_wake_at_us(front_waiter(front, i)));
 }
 
-/* SIM-CLUSTER-1 */
+/* Abandons the fibers of a SQL daemon that has crashed (SIM-CLUSTER-1). */
 static void front_forget(void *machine) {
     struct front *front = machine;
     for (uint32_t i = 0; i < front->client_count; i++) workload_forget(&front->clients[i]);
@@ -305,7 +314,7 @@ static void front_forget(void *machine) {
     if (front->server != NULL) sql_client_forget(&front->answerer);
 }
 
-/* ---- the town ---- */
+/* ---- The cluster ---- */
 
 static const struct sim_machine meta_machine = {.open = meta_open, .step = meta_step};
 static const struct sim_machine store_machine = {.open = store_machine_open,
@@ -320,8 +329,9 @@ static void node_name(struct sim_cluster_node *node, struct sim_cluster *sim_clu
     snprintf(node->name, sizeof node->name, "%s%u", kind, index + 1);
 }
 
-/* Whether news of live snapshots can reach the node: from the SQL daemons over the system shard. A
- * daemon that gets no answers does not know which it was given (seed 5469 of the wide world). */
+/* Returns whether `node` can learn which snapshots are in use. That information travels from the
+ * SQL daemons through the system shard. The daemons must also receive the system shard's replies,
+ * because otherwise they cannot know which snapshots were handed out to them. */
 static bool sim_cluster_hears_horizon(const struct sim_cluster *sim_cluster, uint16_t node) {
     uint16_t system_node = sim_cluster->checker.system_node;
     if (system_node == 0 || !sim_is_heard(sim_cluster->sim, system_node, node)) return false;
@@ -340,7 +350,8 @@ static uint32_t live_stores(const struct cluster_configuration *configuration) {
     return count;
 }
 
-/* Decisions by which storage nodes are dead: however many at once, it is one. */
+/* Watches the configurations that the controller sends, and counts those that have fewer live
+ * storage nodes than the previous one. Also passes them to the checker of named locks. */
 static void count_deaths(struct sim_cluster *sim_cluster, const struct effects *effects) {
     struct chunk_source source = {.take = print_take, .give = print_give};
     struct cluster_configuration *configuration;
@@ -382,7 +393,8 @@ static void sim_cluster_observe(void *context, uint16_t node, const struct messa
     checker_look(&sim_cluster->checker, node, message, serves ? &store : NULL);
 }
 
-/* (FAULT_HIDE_HOSTS) */
+/* Gives each node the name of its host. The planted fault FAULT_HIDE_HOSTS omits the names, so that
+ * the controller may place all replicas of a shard on one host (R8). */
 static void nodes_tell_hosts(struct sim_cluster *sim_cluster) {
     if (sim_cluster->options.host_count == 1 || sim_cluster->options.fault == FAULT_HIDE_HOSTS)
         return;
@@ -544,7 +556,7 @@ bool sim_cluster_is_idle(const struct sim_cluster *sim_cluster) {
     return true;
 }
 
-/* ---- looking in ---- */
+/* ---- Inspecting the nodes ---- */
 
 static void describe_node(const struct sim_cluster *sim_cluster,
                           const struct sim_cluster_node *node, struct buffer *text) {
@@ -563,9 +575,13 @@ static void describe_node(const struct sim_cluster *sim_cluster,
     buffer_append_byte(text, '\n');
 }
 
-#define GARBAGE_BYTES_MAX ((uint64_t)16 << 10) /* V1: at rest no snapshot needs them */
+/* An idle replica may keep at most this many bytes of old row versions, because no snapshot needs
+ * them (V1). */
+#define GARBAGE_BYTES_MAX ((uint64_t)16 << 10)
 
-/* Two whole replicas that have applied the same are the same; a primary at rest holds nothing. */
+/* Checks one replica of an idle cluster for leftover transactions, locks and garbage. `seen` holds
+ * the first complete replica of the same shard. If both have applied the log up to the same
+ * position, their contents must be equal. */
 static void check_replica(struct sim_cluster *sim_cluster, const struct inspect_shard *replica,
                           struct inspect_shard *seen) {
     if (!replica->is_whole) return;
@@ -601,11 +617,13 @@ static void check_replica(struct sim_cluster *sim_cluster, const struct inspect_
     }
 }
 
-/* Shards as bits: all that are held, and those whose primary goes on without the node. */
+/* Two bit sets of shards. `held` has the shards with a replica on the inspected nodes. `led` has
+ * those with a primary that does not wait for `without_node`. */
 struct led {
     uint16_t without_node;
     uint64_t held, led;
-    /* The latest that anybody knows: a primary of an earlier one is none. */
+    /* The highest term of each shard on the inspected nodes. A primary of an earlier term has been
+     * deposed and does not count. */
     uint32_t terms[SHARDS_MAX + 1];
 };
 
@@ -650,7 +668,8 @@ static void collect(const struct store *store, struct led *led) {
     arena_close(&arena);
 }
 
-/* Shards of the store that are held, and those of them whose primary is here and in sync. */
+/* Adds the shards of `store` to led->held. Adds them to led->led too if `store` is their primary
+ * and all of their replicas are in sync. */
 static void collect_whole(const struct sim_cluster *sim_cluster, const struct store *store,
                           struct led *led, uint32_t *undecided) {
     struct chunk_source source = {.take = print_take, .give = print_give};
@@ -668,7 +687,8 @@ static void collect_whole(const struct sim_cluster *sim_cluster, const struct st
 }
 
 uint64_t sim_cluster_group(struct sim_cluster *sim_cluster, uint32_t group) {
-    /* which nodes are a group is meta's choice; its shards are numbered one after the other */
+    /* The controller chooses which nodes form a group. The shards of a group have consecutive
+     * numbers, so a node's lowest shard identifies its group. */
     uint32_t shards = sim_cluster->options.shards_per_group;
     uint64_t stores = 0;
     for (uint32_t i = 0; i < sim_cluster->options.store_count; i++) {

@@ -1,24 +1,24 @@
-/* sim/trial.c: what must a cluster bear whose storage nodes have all ended?
+/* sim/trial.c: checks recovery from the loss of all storage nodes or of a whole host.
  *
- *   whole -> under load all storage nodes end -> some come back -> what they must do alone
- *         -> the others come back
+ * Each check waits until all replicas are in sync, ends several nodes under load, and then restarts
+ * them in a chosen order. These outages are scripted because the random faults of sim/run.c hardly
+ * ever produce them.
  *
- * Faults by chance (sim/run.c) hardly ever leave one node group away for long while the other is
- * whole, nor a member back before all others and with nothing on its disk.
- *
- *   (TRIAL-1) The first node group, which has the system shard, serves alone: it leads its shards,
- *       and its replicas are in sync again, whatever transactions the other group took along (X6).
- *   (TRIAL-2) A listed member that holds nothing leads nobody, however long it is the only one
- *       (R5): what was acknowledged is there at the end. Not in `replicated`: there such a member
- *       is waited for, for ever.
- *   (TRIAL-3) After the last fault every replica is in sync again, also who needs a copy for it,
- *       or a second one, and though nobody writes.
- *   (TRIAL-4) A host that is lost for ever, with its disks, costs no row where there are others,
- *       and is one decision (R8). It is not the host of meta, which has no other.
+ *   (TRIAL-1) The first node group, which holds the system shard, can restart without the other
+ *       groups. Its shards get primaries and their replicas get in sync, even if the outcome of
+ *       some transactions is known only to a group that is down (X6).
+ *   (TRIAL-2) A replica that has lost its disk never becomes the primary, even if it still counts
+ *       as in sync and is the only one running (R5). The audit would notice the lost commits. This
+ *       check needs `sync` durability, because a `replicated` cluster would wait forever.
+ *   (TRIAL-3) After the last fault, every replica gets back in sync, even if it needs one or more
+ *       full copies and no client writes.
+ *   (TRIAL-4) In a cluster with several hosts, the permanent loss of one host and its disks loses
+ *       no data, and the controller declares its nodes dead in one change (R8). The controller's
+ *       own host is never chosen, because the simulated cluster has only one controller.
  */
 #include "sim/trial.h"
 
-#define WHOLE_US  3000000 /* until all is in sync */
+#define WHOLE_US  3000000 /* The longest wait for all replicas to be in sync before an outage. */
 #define LOAD_US   200000
 #define ALONE_US  3000000
 #define LOOK_US   50000
@@ -30,7 +30,8 @@ static void run_for(struct sim_cluster *sim_cluster, uint64_t us) {
     while (sim_step(sim_cluster_sim(sim_cluster), end_us)) {}
 }
 
-/* false: not in that time. */
+/* Runs until all replicas in the first `groups` node groups are in sync. Returns false if that
+ * takes longer than `us`. */
 static bool await_whole(struct sim_cluster *sim_cluster, uint32_t groups, uint64_t us,
                         uint32_t *undecided_out) {
     uint64_t end_us = sim_now(sim_cluster_sim(sim_cluster)) + us;
@@ -47,7 +48,8 @@ static bool await_whole(struct sim_cluster *sim_cluster, uint32_t groups, uint64
     return false;
 }
 
-/* kill -9, all at once: also in `replicated` nothing is lost. */
+/* Kills all storage nodes at once. Their unsynced writes survive, so no commit is lost in either
+ * durability mode. */
 static void stores_end(struct sim_cluster *sim_cluster) {
     for (uint32_t i = 0; i < sim_cluster_options(sim_cluster)->store_count; i++)
         if (sim_state(sim_cluster_sim(sim_cluster), sim_cluster_process_of_store(sim_cluster, i)) ==
@@ -55,7 +57,7 @@ static void stores_end(struct sim_cluster *sim_cluster) {
             sim_kill(sim_cluster_sim(sim_cluster), sim_cluster_process_of_store(sim_cluster, i));
 }
 
-/* Those of a set of bits. */
+/* Starts the storage nodes in the bit set `stores` that are down. */
 static void stores_begin(struct sim_cluster *sim_cluster, uint64_t stores) {
     for (uint32_t i = 0; i < sim_cluster_options(sim_cluster)->store_count; i++) {
         uint32_t process = sim_cluster_process_of_store(sim_cluster, i);
@@ -65,7 +67,7 @@ static void stores_begin(struct sim_cluster *sim_cluster, uint64_t stores) {
     }
 }
 
-/* TRIAL-1 */
+/* Kills all storage nodes and restarts only the first node group, which must recover (TRIAL-1). */
 static void try_alone(struct sim_cluster *sim_cluster, struct trial_counts *counts) {
     uint32_t undecided;
     uint64_t first = sim_cluster_group(sim_cluster, 0);
@@ -79,13 +81,16 @@ static void try_alone(struct sim_cluster *sim_cluster, struct trial_counts *coun
     counts->undecided += undecided;
 }
 
-/* What storage nodes tell meta; what it tells them arrives. */
+/* Cuts or heals the links from all storage nodes to the controller. The opposite direction is not
+ * affected. */
 static void cut_words(struct sim_cluster *sim_cluster, enum sim_cut cut) {
     for (uint32_t i = 0; i < sim_cluster_options(sim_cluster)->store_count; i++)
         sim_cut(sim_cluster_sim(sim_cluster), sim_cluster_process_of_store(sim_cluster, i), 0, cut);
 }
 
-/* (TRIAL-2) Its primary cannot have it unlisted before all end. */
+/* Wipes the disk of one node, kills all storage nodes, and restarts the empty one first (TRIAL-2).
+ * The other nodes are cut off from the controller beforehand, so that no primary can remove the
+ * empty replica from the in-sync set. */
 static void try_empty(struct sim_cluster *sim_cluster, struct random *random,
                       struct trial_counts *counts) {
     uint32_t store = (uint32_t)random_below(random, sim_cluster_options(sim_cluster)->store_count);
@@ -118,7 +123,7 @@ static void host_end(struct sim_cluster *sim_cluster, uint32_t host) {
     }
 }
 
-/* TRIAL-4 */
+/* Destroys one host with its disks, and checks that every shard gets a primary (TRIAL-4). */
 static void try_host(struct sim_cluster *sim_cluster, struct random *random,
                      struct trial_counts *counts) {
     uint32_t host =
@@ -161,7 +166,8 @@ void trial_run(struct sim_cluster *sim_cluster, uint64_t seed, struct trial_coun
         !await_whole(sim_cluster, group_count(sim_cluster), WHOLE_US, &undecided))
         return;
     run_for(sim_cluster, LOAD_US);
-    /* one that has left the set meanwhile is no other copy of what a disk loses */
+    /* Destroy a disk only if all replicas are still in sync. Otherwise it could hold the only copy
+     * of a commit. */
     if (trial != TRY_ALONE &&
         !await_whole(sim_cluster, group_count(sim_cluster), LOOK_US, &undecided))
         return;
@@ -180,7 +186,7 @@ void trial_end(struct sim_cluster *sim_cluster) {
     for (uint32_t i = 0; i < options->store_count; i++)
         if (sim_state(sim_cluster_sim(sim_cluster), sim_cluster_process_of_store(sim_cluster, i)) !=
             SIM_UP)
-            return; /* its disk has rotted (CHECKER-3) */
+            return; /* A node with a corrupted disk is allowed to stay down (CHECKER-3). */
     if (!await_whole(sim_cluster, options->store_count / options->replica_count, AGAIN_US,
                      &undecided))
         history_violation(sim_cluster_history(sim_cluster), FOUND_PROGRESS,

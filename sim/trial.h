@@ -1,5 +1,4 @@
-/* sim/trial.h: what happens to a whole cluster at once, after the faults that happen by chance.
- */
+/* sim/trial.h: scripted outages that check recovery, after the random faults have stopped. */
 #ifndef SIM_TRIAL_H
 #define SIM_TRIAL_H
 
@@ -7,14 +6,17 @@
 
 struct trial_counts {
     uint64_t alone,
-        undecided;  /* groups that came back alone; transactions whose outcome they lacked */
-    uint64_t empty; /* members with a new disk that were back first */
-    uint64_t hosts; /* lost with their disks */
+        /* `alone` counts the restarts of one node group without the other. `undecided` counts the
+         * transactions that were in doubt in that group. */
+        undecided;
+    uint64_t empty; /* Outages after which a replica with an empty disk was the first to restart. */
+    uint64_t hosts; /* Hosts that were lost together with their disks. */
 };
 
-/* Everything runs and no fault is left. The seed decides whether anything is tried, and what. */
+/* Runs one of the outages, or none, as the seed decides. All processes must be running, and the
+ * random faults must have stopped. */
 void trial_run(struct sim_cluster *sim_cluster, uint64_t seed, struct trial_counts *counts);
-/* After the audit (TRIAL-3). */
+/* Checks that all replicas get back in sync (TRIAL-3). Call it after the audit. */
 void trial_end(struct sim_cluster *sim_cluster);
 
 #endif
