@@ -1,8 +1,8 @@
-/* sim/ddl_client.c: the statements and checks of the clients that sim/ddl_client.h describes. */
+/* sim/ddl_client.c: the DDL workload and its checks. The invariants are in ddl_client.h. */
 #include "sim/ddl_client.h"
 
 #define PAUSE_US_MAX 20000
-#define HOLD_US_MAX  15000 /* that a lock or a transaction is kept open */
+#define HOLD_US_MAX  15000 /* The usual limit for keeping a lock or a transaction open. */
 #define OVERDUE_US   3000000
 #define RULE_LOOKS   6
 
@@ -10,18 +10,20 @@ static struct history *told_of(const struct ddl_client *client) {
     return client->sql_client.options.common.history;
 }
 
-/* One pause in ten outlasts the seal of a table lock, so that its owner has to step back. */
+/* Sleeps while the client keeps its locks. One sleep in ten is longer than a pending table lock may
+ * block new transactions, so that the waiting DDL or LOCK TABLES has to back off (V4). */
 static void hold(struct ddl_client *client) {
     struct random *random = &client->sql_client.random;
     uint64_t us = random_below(random, HOLD_US_MAX);
     sql_client_rest(&client->sql_client, random_chance(random, 0.1) ? 10 * us : us);
 }
 
-/* ---- rules (DDL-CLIENT-1) ---- */
+/* ---- Constraints and triggers (DDL-CLIENT-1) ---- */
 
 struct rule {
     const char *add, *drop;
-    int64_t broken_max; /* rows that the rule lets in nonetheless */
+    /* The number of negative values that are legal. The unique index admits one. */
+    int64_t broken_max;
 };
 
 static const struct rule rules[] = {
@@ -48,7 +50,8 @@ static void break_rules(struct ddl_client *client) {
     note(&client->sql_client, fate_of(&answer));
 }
 
-/* A rule is kept until the INSERT of a paused daemon has had its chance to break it. */
+/* Returns whether an INSERT has been running so long that its daemon must be paused. The caller
+ * then keeps the constraint in force until that INSERT has had the opportunity to violate it. */
 static bool is_insert_overdue(const struct ddl_client *client) {
     const struct ddl_history *history = client->history;
     return history->inserter != NULL && *client->sql_client.options.common.phase == WORKLOAD_BUSY &&
@@ -69,7 +72,8 @@ static void watch_rule(struct ddl_client *client, const struct rule *rule) {
     }
 }
 
-/* A rule that an earlier turn left behind makes its ADD fail, and is dropped then. */
+/* Adds a random constraint or trigger, checks it for a while, and drops it. If an interrupted
+ * earlier call left it behind, the ADD fails and the DROP cleans up. */
 static void change_rule(struct ddl_client *client) {
     const struct rule *rule = &rules[random_below(&client->sql_client.random, ARRAY_COUNT(rules))];
     struct sql_client_answer answer = answer_to(&client->sql_client);
@@ -85,7 +89,7 @@ static void change_rule(struct ddl_client *client) {
     hold(client);
 }
 
-/* ---- the tally (DDL-CLIENT-2, DDL-CLIENT-3) ---- */
+/* ---- The tally (DDL-CLIENT-2, DDL-CLIENT-3) ---- */
 
 static void check_tally(struct ddl_client *client, int64_t tally, uint64_t acknowledged) {
     if ((uint64_t)tally < acknowledged)
@@ -102,15 +106,16 @@ static bool read_tally(struct ddl_client *client, struct sql_client_answer *answ
     return true;
 }
 
-/* Writes the number after the one that `answer` has read. */
+/* Sleeps, and then sets the tally to one more than the value in `answer`. Only the caller's lock
+ * prevents a lost update. */
 static bool increment(struct ddl_client *client, struct sql_client_answer *answer) {
     long next = (long)answer->numbers[0] + 1;
     hold(client);
     return say(answer, "UPDATE tally SET n = %ld WHERE id = 1", next);
 }
 
-/* A deposed primary may answer a locking read, and only the commit finds that out (T10). So the
- * value counts only if the transaction commits. */
+/* Increments the tally under SELECT .. FOR UPDATE. A deposed primary may answer a locking read, and
+ * only the commit detects that (T10). The value is therefore checked only after the commit. */
 static void increment_under_row_lock(struct ddl_client *client) {
     struct sql_client_answer answer = answer_to(&client->sql_client);
     bool is_whole = say(&answer, "BEGIN");
@@ -159,7 +164,7 @@ static void copy_tally(struct ddl_client *client) {
     told_of(client)->changes += say(&answer, "ALTER TABLE tally MODIFY n %s", type);
 }
 
-/* ---- pairs (DDL-CLIENT-4) ---- */
+/* ---- Pairs of rows (DDL-CLIENT-4) ---- */
 
 static void insert_pair(struct ddl_client *client) {
     struct sql_client_answer answer = answer_to(&client->sql_client);
@@ -184,7 +189,7 @@ static void truncate_pairs(struct ddl_client *client) {
     told_of(client)->changes += say(&answer, "TRUNCATE TABLE pairs");
 }
 
-/* ---- the client ---- */
+/* ---- The client ---- */
 
 static void make_tables(struct ddl_client *client) {
     struct sql_client_answer answer = answer_to(&client->sql_client);

@@ -1,13 +1,11 @@
-/* sim/depot.c: do clients with large rows, many rows and many tables get right answers? The facts
- * are DEPOT-1 to DEPOT-5, SQL-CLIENT-1 and SQL-CLIENT-2.
- */
+/* sim/depot.c: the bulk workload and its checks. The invariants are in depot.h. */
 #include "sim/depot.h"
 
 #include "base/hash.h"
 
 #define PAUSE_US_MAX  8000
 #define IDLE_US_MAX   600000
-#define HEAP_ROWS_MAX 12 /* INSERTs that double a heap */
+#define HEAP_ROWS_MAX 12 /* The most times that a heap table is doubled in size. */
 #define HEAP_PIECE    200
 #define DDL_BURST     12
 
@@ -19,17 +17,18 @@ static struct history *told(const struct depot_client *client) {
     return client->sql_client.options.common.history;
 }
 
-/* ---- parcels ---- */
+/* ---- Large values (DEPOT-1) ---- */
 
-/* Log-uniform from 1 to `max`: as many below 10 as between 1,000 and 10,000. */
+/* Returns the size of the value with this stamp. Sizes are log-uniform between 1 and `max`, so that
+ * tiny and huge values are both common. */
 static uint32_t body_bytes(uint32_t stamp, uint32_t max) {
     uint64_t hash = hash_bytes(slice_of(&stamp, sizeof stamp));
     uint32_t bits = (uint32_t)(hash % (64 - (uint32_t)__builtin_clzll(max)));
     return MIN(max, (1u << bits) + (uint32_t)((hash >> 32) & ((1u << bits) - 1)));
 }
 
-/* Between ']' and '|': 5 bits a byte that no compression takes away, and nothing that a text would
- * have to escape. */
+/* Returns byte `at` of the value with this stamp. Bytes lie between ']' and '|', so they need no
+ * escaping in SQL. Each has 5 random bits, so the value compresses poorly. */
 static uint8_t body_byte(uint32_t stamp, uint32_t at) {
     uint64_t word = hash_u64((uint64_t)stamp << 32 | at / 8);
     return (uint8_t)(']' + ((word >> (at % 8 * 8)) & 31));
@@ -45,7 +44,8 @@ static void body_append(struct buffer *text, uint32_t stamp, uint32_t size) {
     text->size += size;
 }
 
-/* The format with the id for #, the stamp that is tried for $, and its body for @. */
+/* Builds a statement from `format`. It replaces # by the row's id, $ by the stamp that is being
+ * written, and @ by the value for that stamp. */
 static struct slice parcel_text(struct depot_client *client, uint32_t id, const char *format) {
     uint32_t stamp = client->history->parcels[id].next;
     struct buffer text = buffer_of(&client->sql_client.arena);
@@ -64,14 +64,14 @@ static struct slice parcel_text(struct depot_client *client, uint32_t id, const 
 
 static uint32_t stamp_draw(struct depot_client *client) { return ++client->history->stamp_count; }
 
-/* (SQL-CLIENT-1) `next` 0: it is to be removed. */
+/* Records that a write of stamp `next` is about to be sent (SQL-CLIENT-1). Stamp 0 is a DELETE. */
 static void parcel_try(struct depot_client *client, uint32_t id, uint32_t next) {
     struct depot_parcel *parcel = &client->history->parcels[id];
     parcel->next = next;
     parcel->fate = FATE_TRYING;
 }
 
-/* `answer` is of an autocommit statement, or of the COMMIT. */
+/* Records the outcome of a write. `answer` must belong to an autocommit statement or a COMMIT. */
 static void parcel_settle(struct depot_client *client, uint32_t id,
                           const struct sql_client_answer *answer) {
     struct depot_parcel *parcel = &client->history->parcels[id];
@@ -95,7 +95,8 @@ static void parcel_send(struct depot_client *client) {
     note(&client->sql_client, fate_of(&answer));
 }
 
-/* One of its own whose place is known; false: none. */
+/* Picks one of the client's own rows. Returns false if it has none, or if the outcome of the last
+ * write to the chosen row is unknown. */
 static bool parcel_pick(struct depot_client *client, uint32_t *id_out) {
     if (client->own_count == 0) return false;
     *id_out = client->own[random_below(&client->sql_client.random, client->own_count)];
@@ -103,7 +104,7 @@ static bool parcel_pick(struct depot_client *client, uint32_t *id_out) {
     return fate == FATE_DONE || fate == FATE_ABSENT;
 }
 
-/* (DEPOT-1), by the count: `rows` are there. */
+/* Reports a violation if a successful statement did not affect exactly `rows` rows (DEPOT-1). */
 static void parcel_count_check(struct depot_client *client, uint32_t id, uint64_t rows,
                                const struct sql_client_answer *answer) {
     if (fate_of(answer) != FATE_DONE || answer->affected == rows) return;
@@ -143,7 +144,8 @@ static bool body_is_of(const struct depot_client *client, uint32_t stamp, const 
            numbers[4] == body_byte(stamp, size - 1);
 }
 
-/* (DEPOT-1) numbers: id, stamp, length, first and last byte; NULL: no such row. */
+/* Compares a row of `parcel` with the history (DEPOT-1). `numbers` holds the row's id and stamp,
+ * and the length, first byte and last byte of its value. It is NULL if the row was not found. */
 static void parcel_check(struct depot_client *client, uint32_t id, const int64_t *numbers) {
     const struct depot_parcel *parcel = &client->history->parcels[id];
     bool may_be_next = parcel->fate == FATE_TRYING || parcel->fate == FATE_UNKNOWN;
@@ -167,15 +169,18 @@ static void parcel_look(struct depot_client *client) {
     uint32_t id;
     if (!parcel_pick(client, &id)) return;
     struct sql_client_answer answer = answer_to(&client->sql_client);
-    const char *toil = id % 2 == 0 ? " AND body NOT LIKE '%~%'" : ""; /* which no body has */
+    /* No value contains '~', so this condition is always true, but it has to read the whole value.
+     */
+    const char *toil = id % 2 == 0 ? " AND body NOT LIKE '%~%'" : "";
     if (!say(&answer, PARCEL_COLUMNS "FROM parcel WHERE id = %u%s", id, toil)) return;
     told(client)->reads++;
     parcel_check(client, id, answer.row_count > 0 ? answer.numbers : NULL);
 }
 
-/* ---- the crowd ---- */
+/* ---- Large transactions (DEPOT-2) ---- */
 
-/* DEPOT-2 */
+/* Reads `crowd` and checks that all of its rows have the same wave (DEPOT-2). Returns false if the
+ * read or the check failed. */
 static bool crowd_look(struct depot_client *client, struct sql_client_answer *answer,
                        int64_t *wave_out) {
     if (!say(answer, "SELECT COUNT(*), MIN(wave), MAX(wave) FROM crowd")) return false;
@@ -205,7 +210,8 @@ static bool crowd_undo_half(struct depot_client *client, struct sql_client_answe
     return is_whole && say(answer, "ROLLBACK TO half") && crowd_look(client, answer, &wave);
 }
 
-/* DEPOT-6 */
+/* Updates all rows of `crowd` in one transaction, and commits or rolls back. It does nothing until
+ * the client has seen rows in the table (DEPOT-6). */
 static void crowd_move(struct depot_client *client) {
     struct sql_client_answer answer = answer_to(&client->sql_client);
     struct random *random = &client->sql_client.random;
@@ -223,7 +229,7 @@ static void crowd_move(struct depot_client *client) {
     note(&client->sql_client, fate_of(&answer));
 }
 
-/* DEPOT-5 */
+/* Reads `crowd` twice in one transaction, with a long sleep in between (DEPOT-5). */
 static void stand_idle(struct depot_client *client) {
     struct sql_client_answer answer = answer_to(&client->sql_client);
     int64_t before, after;
@@ -238,9 +244,10 @@ static void stand_idle(struct depot_client *client) {
     give_up(&answer);
 }
 
-/* ---- prizes ---- */
+/* ---- Compare-and-set (DEPOT-3) ---- */
 
-/* DEPOT-3 */
+/* Reads a row of `prize`, and checks that its last writer was not told that its update had failed
+ * (DEPOT-3). */
 static void prize_look(struct depot_client *client, int prize) {
     struct sql_client_answer answer = answer_to(&client->sql_client);
     if (!say(&answer, "SELECT version, token FROM prize WHERE id = %d", prize)) return;
@@ -257,13 +264,14 @@ static void prize_try(struct depot_client *client) {
     int prize = (int)random_below(&client->sql_client.random, DEPOT_PRIZES);
     if (history->token_count + 1 == DEPOT_TOKENS_MAX) return;
     uint32_t token = ++history->token_count;
-    history->tokens[token] = FATE_TRYING; /* SQL-CLIENT-1 */
+    history->tokens[token] = FATE_TRYING; /* Recorded before the request is sent (SQL-CLIENT-1). */
     struct sql_client_answer answer = answer_to(&client->sql_client);
     (void)say(&answer,
               "UPDATE prize SET version = version + 1, token = %u WHERE id = %d AND version = %ld",
               token, prize, (long)client->versions[prize]);
     enum fate fate = fate_of(&answer);
-    if (fate == FATE_DONE && answer.affected == 0) fate = FATE_ABSENT; /* it believes the count */
+    /* The client trusts the count of affected rows, so a wrong count shows up as a violation. */
+    if (fate == FATE_DONE && answer.affected == 0) fate = FATE_ABSENT;
     history->tokens[token] = (uint8_t)fate;
     history->prizes += fate == FATE_DONE;
     note(&client->sql_client, fate);
@@ -273,9 +281,10 @@ static void prize_try(struct depot_client *client) {
         prize_look(client, prize);
 }
 
-/* ---- heaps ---- */
+/* ---- Filling and emptying tables (DEPOT-4) ---- */
 
-/* Doubles until it is refused or large; how many rows there are. */
+/* Doubles the rows of the client's table until an INSERT fails or the table is large. Returns the
+ * number of rows. */
 static uint64_t heap_fill(struct depot_client *client, struct sql_client_answer *answer) {
     uint64_t rows = 1;
     if (!say(answer, "INSERT INTO heap%u VALUES (0, REPEAT('h', %u))", client->heap,
@@ -289,8 +298,8 @@ static uint64_t heap_fill(struct depot_client *client, struct sql_client_answer 
     return rows;
 }
 
-/* In pieces: one transaction that deletes more rows than the reserve has room for is refused where
- * memory is full (See NOTES: Full memory). */
+/* Deletes all rows in small transactions. When memory is full, a DELETE draws on a limited reserve,
+ * so one large transaction could be refused. */
 static bool heap_delete(struct depot_client *client, struct sql_client_answer *answer) {
     do {
         if (!say(answer, "DELETE FROM heap%u LIMIT %d", client->heap, HEAP_PIECE)) return false;
@@ -298,8 +307,7 @@ static bool heap_delete(struct depot_client *client, struct sql_client_answer *a
     return true;
 }
 
-/* DEPOT-4: only what fitted at once is asked for again, and only where nobody else takes the
- * room. */
+/* Empties the client's table with TRUNCATE or DELETE, and checks that no row is left (DEPOT-4). */
 static void heap_empty(struct depot_client *client, struct sql_client_answer *answer) {
     bool is_emptied = random_chance(&client->sql_client.random, 0.5)
                           ? say(answer, "TRUNCATE TABLE heap%u", client->heap)
@@ -313,7 +321,8 @@ static void heap_empty(struct depot_client *client, struct sql_client_answer *an
 
 static void heap_make(struct depot_client *client, struct sql_client_answer *answer) {
     uint32_t heap = ++client->history->heap_count;
-    /* Keys of several sizes: rows and versions share cells of each size. */
+    /* Vary the key size, so that rows and old versions compete for each size class of row memory.
+     */
     bool is_made =
         say(answer, "CREATE TABLE heap%u (id %s PRIMARY KEY, body MEDIUMBLOB NOT NULL%s)", heap,
             heap % 2 == 0 ? "INT" : "DECIMAL(20)",
@@ -333,7 +342,7 @@ static void heap_use(struct depot_client *client) {
     if (say(&answer, "DROP TABLE heap%u", client->heap)) client->heap = 0;
 }
 
-/* Changes of the schema in numbers. */
+/* Creates, truncates and drops tables in a burst of schema changes. */
 static void heap_turn_over(struct depot_client *client) {
     struct sql_client_answer answer = answer_to(&client->sql_client);
     for (uint32_t i = 0; i < DDL_BURST; i++) {
@@ -347,9 +356,9 @@ static void heap_turn_over(struct depot_client *client) {
     }
 }
 
-/* ---- making and auditing ---- */
+/* ---- Setup and audit ---- */
 
-/* All of it or, where no record is that long, nothing. */
+/* Loads `crowd` in one transaction. The table stays empty if that transaction exceeds a limit. */
 static void crowd_fill(struct depot_client *client, struct sql_client_answer *answer) {
     if (!say(answer, "SELECT COUNT(*) FROM crowd") || answer->numbers[0] > 0) return;
     bool is_whole = say(answer, "BEGIN") && say(answer, "INSERT INTO crowd VALUES (0, 0, 'pad')");
@@ -402,7 +411,7 @@ static void audit(struct depot_client *client) {
     history->is_audited = crowd_look(client, &answer, &wave);
 }
 
-/* ---- the client ---- */
+/* ---- The client ---- */
 
 static void act_by_chance(struct depot_client *client) {
     static void (*const writes[])(struct depot_client * client) = {parcel_send, parcel_replace,

@@ -1,23 +1,21 @@
-/* sim/depot.h: clients whose rows, transactions and tables have sizes, and what must hold for what
- * they see.
+/* sim/depot.h: the bulk workload, with large rows, large transactions and many tables.
  *
- *   parcel   rows of one byte up to the limit; each belongs to the client that sent it,
- *            who replaces and removes it unread
- *   crowd    many rows that only ever change together, in one statement
- *   prize    a version that is raised by who names the last one: compare and set
- *   heap<n>  tables of one client's own: filled until nothing more fits, emptied, filled again,
- *            dropped
+ * Its SQL clients use these tables:
  *
- *   (DEPOT-1) A parcel is there as it was acknowledged, with all its bytes.
- *   (DEPOT-2) Every snapshot of the crowd has one wave: all rows or none were changed, forwards,
- *       and back by ROLLBACK.
- *   (DEPOT-3) Who was told that he changed a prize has changed it; who was told that nothing
- *       matched has not.
- *   (DEPOT-4) What was emptied takes as many rows again.
- *   (DEPOT-5) An idle transaction sees the same twice, or is told clearly that it cannot.
- *   (DEPOT-6) Only who has seen the crowd changes it. Gaps are not locked (docs/MYSQL.md): an
- *       UPDATE that meets the transaction that fills it finds nothing in shards that have no row
- *       yet, waits in the others, and changes a part.
+ *     parcel    Each row has a value of between one byte and the size limit. Only the client that
+ *               inserted a row updates or deletes it.
+ *     crowd     One statement updates all rows together. Their column `wave` counts the updates.
+ *     prize     Clients increment a version number by compare-and-set.
+ *     heap<n>   Each of these belongs to one client, which fills, empties and drops it.
+ *
+ *   (DEPOT-1) A row of `parcel` has the value that was last acknowledged.
+ *   (DEPOT-2) In every snapshot, all rows of `crowd` have the same wave. A large update and its
+ *       rollback are thus both atomic.
+ *   (DEPOT-3) A compare-and-set that reported an abort or no matching row has changed nothing.
+ *   (DEPOT-4) A table has no rows after TRUNCATE or DELETE has emptied it.
+ *   (DEPOT-5) A transaction sees the same data before and after an idle period, or gets an error.
+ *   (DEPOT-6) A client updates `crowd` only after it has seen rows in it. An UPDATE that raced with
+ *       the initial load could find some shards still empty and change only a part of the rows.
  */
 #ifndef SIM_DEPOT_H
 #define SIM_DEPOT_H
@@ -29,19 +27,25 @@
 #define DEPOT_PRIZES      4
 #define DEPOT_OWN_MAX     24
 
-/* Stamps are drawn once; one decides the size and the bytes of a body. 0: no row. */
+/* The expected state of one row of `parcel`. Each write has a unique stamp, from which the size and
+ * the bytes of the value are derived. Stamp 0 means that the row does not exist. */
 struct depot_parcel {
-    uint32_t stamp; /* acknowledged */
-    uint32_t next;  /* asked for; UNKNOWN or TRYING: there is one of the two */
-    uint8_t fate;   /* enum fate, of `next` */
-    bool is_seen;   /* by the audit */
+    uint32_t stamp; /* The stamp of the last acknowledged write. */
+    /* The stamp of the last attempted write. While its outcome is unknown, the row may have either
+     * stamp. */
+    uint32_t next;
+    uint8_t fate; /* The outcome (enum fate) of the write of `next`. */
+    bool is_seen; /* True if the audit's scan has returned the row. */
 };
 
 struct depot_history {
     struct depot_parcel parcels[DEPOT_PARCELS_MAX];
-    uint8_t tokens[DEPOT_TOKENS_MAX]; /* enum fate: of each try for a prize */
+    /* The outcome (enum fate) of each compare-and-set, by its token. */
+    uint8_t tokens[DEPOT_TOKENS_MAX];
     uint32_t parcel_count, stamp_count, token_count, heap_count;
-    uint64_t prizes, waves, undone, emptied; /* won; committed; rolled back; of heaps */
+    /* The numbers of successful compare-and-sets, committed and rolled back updates of `crowd`, and
+     * emptied tables. */
+    uint64_t prizes, waves, undone, emptied;
     bool is_audited;
 };
 
@@ -49,15 +53,19 @@ struct depot_client {
     struct sql_client sql_client;
     struct depot_history *history;
     uint32_t value_bytes_max, crowd_rows;
-    bool only_writes;                       /* all day, without a SELECT */
-    bool has_crowd;                         /* as last seen */
-    uint32_t own[DEPOT_OWN_MAX], own_count; /* parcels */
-    uint32_t heap;                          /* 0: none of its own yet */
-    int64_t versions[DEPOT_PRIZES];         /* as last seen */
+    /* If true, the client only writes to `parcel` and never reads, so it takes no snapshots. */
+    bool only_writes;
+    bool has_crowd; /* True if `crowd` had rows when the client last read it. */
+    /* The ids of some rows that this client has inserted into `parcel`. */
+    uint32_t own[DEPOT_OWN_MAX], own_count;
+    uint32_t heap; /* The number n of the client's table heap<n>, or 0 if it has none. */
+    /* The version of each row of `prize`, as the client last saw it. */
+    int64_t versions[DEPOT_PRIZES];
 };
 
 struct depot_options {
-    struct sql_client_options sql_client; /* pause and turn are the depot's own */
+    /* depot_client_open overrides `pause_us_max` and `turn`. */
+    struct sql_client_options sql_client;
     struct depot_history *history;
     uint32_t value_bytes_max, crowd_rows;
     bool only_writes;

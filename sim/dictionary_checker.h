@@ -1,5 +1,6 @@
 /* sim/dictionary_checker.h: checks that SQL daemons with the same dictionary version have the same
- * dictionary, whether they got it by changes, by a transfer or by both (V6). */
+ * dictionary (V6). A daemon may have reached that version by incremental changes, by a full
+ * transfer, or by both. */
 #ifndef SIM_DICTIONARY_CHECKER_H
 #define SIM_DICTIONARY_CHECKER_H
 
@@ -12,10 +13,12 @@ struct dictionary_checker {
     struct dictionary_digest {
         uint32_t version;
         uint64_t hash;
-    } digests[DICTIONARY_CHECKER_VERSIONS]; /* of recent versions, by version modulo their count */
+        /* The hashes of recent versions, indexed by the version modulo the array's size. */
+    } digests[DICTIONARY_CHECKER_VERSIONS];
 };
 
-/* Call it after a SQL daemon has handled a DICTIONARY message. */
+/* Hashes a SQL daemon's dictionary, and reports a violation if the same version had another hash
+ * before. Call it after the daemon has handled a DICTIONARY message. */
 void dictionary_checker_look(struct dictionary_checker *checker, struct history *history,
                              const struct cluster *cluster);
 

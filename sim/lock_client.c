@@ -3,9 +3,10 @@
 #include "sim/lock_client.h"
 
 #define PAUSE_US_MAX 20000
-#define WORK_US_MAX  30000 /* between a holder's read and its write */
-#define ROUNDS_MAX   16    /* increments under one lock */
-#define COUNTER_ROWS 2     /* for each name, so that its writes go to several shards */
+#define WORK_US_MAX  30000 /* The longest sleep between a holder's read and its write. */
+#define ROUNDS_MAX   16    /* The limit on increments while a lock is held once. */
+/* Each name guards this many rows, so that its writes go to several shards. */
+#define COUNTER_ROWS 2
 
 static struct lock_client *lock_client_of(struct sql_client *sql_client) {
     return CONTAINER_OF(sql_client, struct lock_client, sql_client);
@@ -37,7 +38,8 @@ static struct lock_holder holder_of(const struct lock_client *client) {
                                 options->connection_id};
 }
 
-/* LOCK-CLIENT-1. A daemon that was declared dead may still read a grant that was sent earlier. */
+/* Records a grant, and checks that the lock has no other live holder (LOCK-CLIENT-1). A grant to a
+ * daemon that was declared dead is ignored, because it may have been sent before that. */
 static void note_granted(struct lock_client *client, uint32_t name, const struct lock_holder *own) {
     struct lock_history *history = client->history;
     struct lock_holder *holder = &history->holders[name];
@@ -57,7 +59,8 @@ static void note_released(struct lock_client *client, uint32_t name,
         *holder = (struct lock_holder){0};
 }
 
-/* (LOCK-CLIENT-2), (LOCK-CLIENT-3) */
+/* Increments a counter that the lock guards. Checks that no other session wrote in between
+ * (LOCK-CLIENT-2), and that the write fails if the lock was lost (LOCK-CLIENT-3). */
 static void increment(struct lock_client *client, uint32_t name, const struct lock_holder *own) {
     struct sql_client *sql_client = &client->sql_client;
     struct sql_client_answer answer = answer_to(sql_client);
@@ -77,7 +80,8 @@ static void increment(struct lock_client *client, uint32_t name, const struct lo
                           "another session wrote under named lock %u", name);
 }
 
-/* Runs a statement that must return 1 to the holder of a lock, if it succeeds. */
+/* Calls a lock function that must return 1 to the lock's holder. `rest` is the SQL text after the
+ * first argument. Returns false if the statement failed. */
 static bool expect_held(struct lock_client *client, const char *function, uint32_t name,
                         const char *rest) {
     struct sql_client_answer answer = answer_to(&client->sql_client);
@@ -94,7 +98,7 @@ static void release(struct lock_client *client, uint32_t name) {
     uint64_t way = random_below(&client->sql_client.random, 8);
     if (way < 6 && expect_held(client, "RELEASE_LOCK", name, ")")) return;
     if (way == 6 && say(&answer, "DO RELEASE_ALL_LOCKS()")) return;
-    (void)say(&answer, "ROLLBACK RELEASE"); /* closes the connection */
+    (void)say(&answer, "ROLLBACK RELEASE"); /* This closes the session, which frees its locks. */
 }
 
 static void lock_and_work(struct lock_client *client) {
@@ -129,7 +133,8 @@ static void make_tables(struct lock_client *client) {
         answer.row_count > 0 || say_text(&answer, buffer_slice(&insert));
 }
 
-/* LOCK-CLIENT-4. A name that stays locked keeps the audit from finishing, which is a violation. */
+/* Finishes the audit once all names are free (LOCK-CLIENT-4). A name that stays locked makes the
+ * audit time out, which is a violation. */
 static void audit(struct lock_client *client) {
     struct sql_client_answer answer = answer_to(&client->sql_client);
     for (uint32_t name = 0; name < LOCK_CLIENT_NAMES; name++)

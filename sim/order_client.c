@@ -3,12 +3,12 @@
 #include "sim/order_client.h"
 
 #define PAUSE_US_MAX  8000
-#define HOLD_US_MAX   4000   /* between two statements of a transaction */
-#define WATCH_US_MAX  600000 /* that a branch stays prepared */
+#define HOLD_US_MAX   4000   /* The longest sleep between two statements of a transaction. */
+#define WATCH_US_MAX  600000 /* The longest time for which an XA branch stays prepared. */
 #define WATCH_REST_US 30000
-#define KEY_END       160 /* this key has the last row */
-#define SPAN_KEYS_MAX 40  /* of one statement */
-#define LIST_STEP_MAX 8   /* between two keys of a list */
+#define KEY_END       160 /* The highest key in the table. */
+#define SPAN_KEYS_MAX 40  /* The widest key range of one statement. */
+#define LIST_STEP_MAX 8   /* The largest gap between two keys of a list. */
 
 /* The keys from `low` to `high`, both included. */
 struct span {
@@ -19,9 +19,9 @@ static struct order_client *order_client_of(struct sql_client *sql_client) {
     return CONTAINER_OF(sql_client, struct order_client, sql_client);
 }
 
-/* ---- the check for deadlocks ---- */
+/* ---- The check for deadlocks ---- */
 
-/* Returns 0 if the message is not a request for rows. */
+/* Returns the table that a request reads or writes, or 0 for any other message. */
 static uint32_t table_id_of(const struct message *message) {
     switch (message->header.kind) {
     case MESSAGE_READ: return message->read.table_id;
@@ -39,7 +39,6 @@ static bool reports_deadlock(const struct message *message) {
     }
 }
 
-/* ORDER-CLIENT-1 */
 void order_history_on_step(struct order_history *history, struct history *verdict, uint32_t front,
                            const struct message *message, const struct effects *effects) {
     CHECK(front < ORDER_FRONTS_MAX);
@@ -59,7 +58,7 @@ void order_history_on_step(struct order_history *history, struct history *verdic
     }
 }
 
-/* ---- statements that lock within a span ---- */
+/* ---- Statements that lock keys within a span ---- */
 
 /* Appends an index hint and a condition that the index serves: a range or a list of keys. Both
  * indexes have the same order. Without the hint, so small a table could be scanned as a whole. */
@@ -79,7 +78,7 @@ static void append_search(struct buffer *text, struct random *random, struct spa
     buffer_printf(text, ")");
 }
 
-/* Appends rows with ascending keys, `step` or a multiple of it apart. */
+/* Appends a VALUES clause with ascending keys, which are a multiple of `step` apart. */
 static void append_rows(struct buffer *text, struct random *random, struct span span,
                         uint32_t step) {
     for (uint32_t key = span.low; key <= span.high;) {
@@ -88,8 +87,8 @@ static void append_rows(struct buffer *text, struct random *random, struct span 
     }
 }
 
-/* Joins some rows with the rows just above them. That is key order only if the join takes one outer
- * row at a time (X16). */
+/* Appends a statement that joins some rows with the rows just above them. It locks in key order
+ * only if the join processes one outer row at a time (X16). */
 static void append_join(struct buffer *text, struct random *random, struct span span) {
     bool is_update = random_chance(random, 0.5);
     buffer_printf(text,
@@ -103,9 +102,10 @@ static void append_join(struct buffer *text, struct random *random, struct span 
     buffer_printf(text, ") %s", is_update ? "" : "FOR UPDATE");
 }
 
-/* The forms reach each way to lock in several shards: a scan (cluster/scan/lock_scan.c), a change
- * in the shards (cluster/txn/change.c), a batch of writes (cluster/txn/write.c), an upsert and a
- * join. */
+/* Runs a random statement that locks keys within `span`, and returns whether it succeeded. The
+ * statements cover every code path that locks in several shards: a scan (cluster/scan/lock_scan.c),
+ * an update inside the shards (cluster/txn/change.c), a batch of writes (cluster/txn/write.c), an
+ * upsert and a join. */
 static bool lock_span(struct sql_client_answer *answer, struct span span) {
     struct random *random = &answer->sql_client->random;
     struct buffer text = buffer_of(&answer->sql_client->arena);
@@ -135,8 +135,9 @@ static bool lock_span(struct sql_client_answer *answer, struct span span) {
     return say_text(answer, buffer_slice(&text));
 }
 
-/* ---- transactions ---- */
+/* ---- Transactions ---- */
 
+/* Runs a transaction of up to four statements, each of which locks higher keys than the last. */
 static void climb(struct order_client *client) {
     struct sql_client *sql_client = &client->sql_client;
     struct random *random = &sql_client->random;
@@ -169,7 +170,7 @@ struct span_sums {
 struct shared_scan {
     struct span span;
     bool is_by_primary_key;
-    struct span_sums sums; /* as the scan has read them */
+    struct span_sums sums; /* The sums that the locking scan returned. */
 };
 
 static bool sum_span(struct sql_client_answer *answer, const struct shared_scan *scan,
@@ -184,7 +185,8 @@ static bool sum_span(struct sql_client_answer *answer, const struct shared_scan 
     return true;
 }
 
-/* ORDER-CLIENT-2. Returns false if the rows could not be read. */
+/* Reads the rows of a shared scan again, and checks that they have not changed (ORDER-CLIENT-2).
+ * Returns false if the read failed. */
 static bool check_unchanged(struct sql_client_answer *answer, const struct shared_scan *scan,
                             const char *lock) {
     struct span_sums now;
@@ -197,7 +199,8 @@ static bool check_unchanged(struct sql_client_answer *answer, const struct share
     return true;
 }
 
-/* The session is detached from its prepared branch, so its plain reads see every later commit. */
+/* Keeps checking the scanned rows while the XA branch is prepared. XA PREPARE has detached the
+ * session from the branch, so its non-locking reads see every later commit. */
 static void watch_prepared(struct order_client *client, const struct shared_scan *scan) {
     struct sql_client *sql_client = &client->sql_client;
     struct sql_client_answer answer = answer_to(sql_client);
@@ -209,7 +212,8 @@ static void watch_prepared(struct order_client *client, const struct shared_scan
     }
 }
 
-/* The branch writes a row above the scan, because only a writing transaction logs its locks. */
+/* Runs a shared scan inside an XA branch, and prepares the branch. The branch also updates a row
+ * above the scan, because only a transaction that writes logs its locks. */
 static void scan_in_branch(struct order_client *client) {
     struct sql_client *sql_client = &client->sql_client;
     struct random *random = &sql_client->random;
@@ -251,7 +255,7 @@ static bool roll_back_abandoned(struct order_client *client) {
     return branch == 0;
 }
 
-/* ---- the client ---- */
+/* ---- The client ---- */
 
 static void note_table_id(struct order_client *client) {
     struct cluster *cluster = client->sql_client.options.common.cluster;
@@ -297,7 +301,8 @@ static void order_turn(struct sql_client *sql_client) {
 
 void order_client_open(struct order_client *client, const struct sql_client_options *options) {
     CHECK(client->front < ORDER_FRONTS_MAX);
-    client->history->watched_branches[client->front] = 0; /* of the daemon's previous run */
+    /* Forget the branch that was in use when the daemon crashed. */
+    client->history->watched_branches[client->front] = 0;
     struct sql_client_options own = *options;
     own.pause_us_max = PAUSE_US_MAX;
     own.turn = order_turn;

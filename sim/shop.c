@@ -1,6 +1,4 @@
-/* sim/shop.c: what do clients of a shop do, and is what they are told true? The facts are SHOP-1 to
- * SHOP-9 and SQL-CLIENT-1.
- */
+/* sim/shop.c: the OLTP workload and its checks. The invariants are in shop.h. */
 #include "sim/shop.h"
 
 #include <stdio.h>
@@ -19,19 +17,20 @@ static struct shop_client *shop_client_of(struct sql_client *sql_client) {
     return CONTAINER_OF(sql_client, struct shop_client, sql_client);
 }
 
-/* ---- codes ---- */
+/* ---- Codes (the unique keys of `goods`) ---- */
 
 static struct shop_code *code_at(struct shop_client *client, uint32_t code) {
     CHECK(code < SHOP_CODES_MAX);
     return &client->history->codes[code];
 }
 
-/* A code never used before; false: there are no more. */
+/* Allocates a code that was never used before. Returns false if none is left. */
 static bool code_draw(struct shop_client *client, uint32_t *code_out) {
     struct shop_history *history = client->history;
     if (history->code_count == SHOP_CODES_MAX) return false;
     *code_out = history->code_count++;
-    history->codes[*code_out].fate = FATE_TRYING; /* SQL-CLIENT-1 */
+    /* Recorded before the request is sent (SQL-CLIENT-1). */
+    history->codes[*code_out].fate = FATE_TRYING;
     return true;
 }
 
@@ -43,7 +42,8 @@ static void code_own(struct shop_client *client, uint32_t code) {
     }
 }
 
-/* Some code of one's own that is there or absent for sure; false: none. */
+/* Picks one of the client's own codes. Returns false if it has none, or if it does not know whether
+ * the row with the chosen code exists. */
 static bool code_pick(struct shop_client *client, uint32_t *code_out) {
     if (client->own_count == 0) return false;
     *code_out = client->own[random_below(&client->sql_client.random, client->own_count)];
@@ -55,7 +55,7 @@ static int some_kind(struct shop_client *client) {
     return (int)random_below(&client->sql_client.random, KINDS);
 }
 
-/* ---- actions on goods ---- */
+/* ---- Statements on `goods` ---- */
 
 static bool insert_code(struct sql_client_answer *answer, uint32_t code) {
     return say(answer, "INSERT INTO goods (code, kind, amount) VALUES (%u, %d, %d)", code,
@@ -73,7 +73,7 @@ static void insert_one(struct shop_client *client) {
     note(&client->sql_client, fate_of(&answer));
 }
 
-/* Rows of several shards in one transaction, committed or rolled back. */
+/* Inserts three rows, usually in different shards, and then commits or rolls back. */
 static void insert_some(struct shop_client *client) {
     uint32_t codes[3];
     for (uint32_t i = 0; i < 3; i++)
@@ -98,7 +98,7 @@ static void insert_some(struct shop_client *client) {
     note(&client->sql_client, fate);
 }
 
-/* SHOP-2 */
+/* Inserts a code that already exists, which must fail (SHOP-2). */
 static void insert_again(struct shop_client *client) {
     uint32_t code;
     if (!code_pick(client, &code) || code_at(client, code)->fate != FATE_DONE) return;
@@ -118,14 +118,14 @@ static void upsert(struct shop_client *client) {
               code, some_kind(client));
 }
 
-/* The row keeps its id and gets another unique key. */
+/* Changes the unique key of a row. The row keeps its primary key. */
 static void rename_code(struct shop_client *client) {
     uint32_t code, other;
     if (!code_pick(client, &code) || code_at(client, code)->fate != FATE_DONE) return;
     if (!code_draw(client, &other)) return;
     struct shop_code *from = code_at(client, code), *to = code_at(client, other);
     struct sql_client_answer answer = answer_to(&client->sql_client);
-    from->fate = FATE_TRYING; /* SQL-CLIENT-1 */
+    from->fate = FATE_TRYING; /* Recorded before the request is sent (SQL-CLIENT-1). */
     (void)say(&answer, "UPDATE goods SET code = %u WHERE code = %u", other, code);
     enum fate fate = fate_of(&answer);
     if (fate == FATE_DONE && answer.affected != 1) {
@@ -146,7 +146,7 @@ static void delete_code(struct shop_client *client) {
     if (!code_pick(client, &code) || code_at(client, code)->fate != FATE_DONE) return;
     struct shop_code *gone = code_at(client, code);
     struct sql_client_answer answer = answer_to(&client->sql_client);
-    gone->fate = FATE_TRYING; /* SQL-CLIENT-1 */
+    gone->fate = FATE_TRYING; /* Recorded before the request is sent (SQL-CLIENT-1). */
     if (random_chance(&client->sql_client.random, 0.5))
         (void)say(&answer, "DELETE FROM goods WHERE code = %u", code);
     else
@@ -161,7 +161,7 @@ static void delete_code(struct shop_client *client) {
     note(&client->sql_client, fate);
 }
 
-/* Anybody's rows. */
+/* Updates the indexed column `kind` in up to five rows, which may belong to any client. */
 static void update_kinds(struct shop_client *client) {
     struct sql_client_answer answer = answer_to(&client->sql_client);
     int kind = some_kind(client);
@@ -170,7 +170,7 @@ static void update_kinds(struct shop_client *client) {
     note(&client->sql_client, fate_of(&answer));
 }
 
-/* SHOP-1 */
+/* Looks up one of the client's rows by id or by code, and compares it with the history (SHOP-1). */
 static void look_up(struct shop_client *client) {
     struct history *history = client->sql_client.options.common.history;
     uint32_t code;
@@ -195,13 +195,14 @@ static void look_up(struct shop_client *client) {
     }
 }
 
-/* ---- whole tables in one snapshot ---- */
+/* ---- Checks of whole tables in one snapshot ---- */
 
 struct sums {
     int64_t count, ids, amounts;
 };
 
-/* false: the question was refused, as when the index has been dropped. */
+/* Sums up `goods` with the index hint and condition in `how`. Returns false if the query failed,
+ * for example because the index has been dropped. */
 static bool sum_goods(struct sql_client_answer *answer, const char *how, struct sums *sums_out) {
     if (!say(answer,
              "SELECT COUNT(*), CAST(SUM(id) AS SIGNED), CAST(SUM(amount) AS SIGNED) FROM goods %s",
@@ -211,7 +212,8 @@ static bool sum_goods(struct sql_client_answer *answer, const char *how, struct 
     return true;
 }
 
-/* (SHOP-3), (SHOP-6) */
+/* Checks within one snapshot that every index agrees with the table (SHOP-3), and that the added
+ * columns have their default value (SHOP-6). */
 static void compare_indexes(struct shop_client *client) {
     static const char *const ways[] = {
         "FORCE INDEX (by_kind) WHERE kind >= 0", "FORCE INDEX (code) WHERE code >= 0",
@@ -240,7 +242,7 @@ static void compare_indexes(struct shop_client *client) {
     give_up(&answer);
 }
 
-/* SHOP-4 */
+/* Checks that the sum of all bank accounts is unchanged (SHOP-4). */
 static void sum_bank(struct shop_client *client) {
     struct history *history = client->sql_client.options.common.history;
     struct sql_client_answer answer = answer_to(&client->sql_client);
@@ -278,9 +280,10 @@ static void pay(struct shop_client *client) {
     note(&client->sql_client, fate_of(&answer));
 }
 
-/* ---- reviews (SHOP-7) ---- */
+/* ---- A permanent foreign key (SHOP-7) ---- */
 
-/* Of one that is there or has gone: then it is refused. */
+/* Inserts a review for one of the client's rows. If that row was deleted, the foreign key must
+ * reject the review. */
 static void review(struct shop_client *client) {
     uint32_t code;
     if (!code_pick(client, &code) || code_at(client, code)->id == 0) return;
@@ -301,9 +304,10 @@ static void look_for_orphans(struct shop_client *client) {
                           (long)answer.numbers[0]);
 }
 
-/* ---- boxes (SHOP-9) ---- */
+/* ---- A foreign key that is added under load (SHOP-9) ---- */
 
-/* Without the key, either makes an orphan; the transaction stays open for a while. */
+/* Inserts a box or deletes a rack, and keeps the transaction open for a while. Either statement can
+ * leave a box without its rack while the foreign key does not exist. */
 static void shelve(struct shop_client *client) {
     struct random *random = &client->sql_client.random;
     struct sql_client_answer answer = answer_to(&client->sql_client);
@@ -321,7 +325,8 @@ static void shelve(struct shop_client *client) {
         give_up(&answer);
 }
 
-/* Only who was told that the key is there drops it. */
+/* Adds the foreign key, checks it repeatedly, and drops it. Only the client whose ALTER TABLE
+ * succeeded drops the key, so the key stays in force during that client's checks. */
 static void constrain(struct shop_client *client) {
     struct history *history = client->sql_client.options.common.history;
     struct sql_client_answer answer = answer_to(&client->sql_client);
@@ -343,14 +348,15 @@ static void constrain(struct shop_client *client) {
     (void)say(&answer, "ALTER TABLE boxes DROP FOREIGN KEY on_rack");
 }
 
-/* ---- stays (SHOP-8) ---- */
+/* ---- Range locks (SHOP-8) ---- */
 
 static int some_night(struct shop_client *client) {
     return (int)random_below(&client->sql_client.random, NIGHTS);
 }
 
-/* Whether the night is free, and stays so until the transaction ends: asked for alone, among
- * others, or without a lock where reads have them anyway. */
+/* Begins a transaction, and returns whether the room is free for the night. The read locks the gap,
+ * so the room stays free until the transaction ends. It looks up one night or a range, with FOR
+ * UPDATE, with FOR SHARE, or as a plain read under SERIALIZABLE. */
 static bool ask_for_night(struct sql_client_answer *answer, int room, int night) {
     struct random *random = &answer->sql_client->random;
     bool is_serializable = random_chance(random, 0.2);
@@ -368,7 +374,7 @@ static bool ask_for_night(struct sql_client_answer *answer, int room, int night)
     return is_heard && answer->row_count == 0;
 }
 
-/* A new stay, or one that moves. */
+/* Books a free room for a night, either with an INSERT or by moving an existing booking. */
 static void book(struct shop_client *client) {
     int room = (int)random_below(&client->sql_client.random, ROOMS), night = some_night(client);
     struct sql_client_answer answer = answer_to(&client->sql_client);
@@ -407,7 +413,7 @@ static void look_for_doubles(struct shop_client *client) {
                           (long)answer.numbers[0], (long)answer.numbers[1]);
 }
 
-/* ---- the schema ---- */
+/* ---- The schema ---- */
 
 static void change_schema(struct shop_client *client) {
     static const char *const changes[] = {
@@ -448,9 +454,9 @@ static void make_tables(struct shop_client *client) {
     client->sql_client.is_at_home = answer.error == 0 || answer.error == ER_DUP_ENTRY;
 }
 
-/* ---- the audit ---- */
+/* ---- The audit ---- */
 
-/* SHOP-1 */
+/* Compares one row of the final scan with the history (SHOP-1). */
 static void audit_row(struct sql_client *sql_client, const int64_t *numbers) {
     struct shop_history *history = shop_client_of(sql_client)->history;
     struct history *told = sql_client->options.common.history;
@@ -472,7 +478,8 @@ static void audit_row(struct sql_client *sql_client, const int64_t *numbers) {
     have->is_seen = true;
 }
 
-/* (SHOP-1), (SHOP-5) */
+/* Checks that the final scan returned every acknowledged code (SHOP-1), and that no two codes were
+ * given the same id (SHOP-5). */
 static void audit_codes(struct shop_client *client) {
     const struct shop_history *history = client->history;
     struct history *told = client->sql_client.options.common.history;
@@ -506,7 +513,7 @@ static void audit(struct shop_client *client) {
     history->is_audited = true;
 }
 
-/* ---- the client ---- */
+/* ---- The client ---- */
 
 static void act_by_chance(struct shop_client *client) {
     static void (*const actions[])(struct shop_client * client) = {

@@ -1,24 +1,28 @@
-/* sim/shop.h: clients that speak SQL and keep a shop, and what must hold for what they see.
+/* sim/shop.h: the OLTP workload, which checks SQL transactions, indexes and constraints.
  *
- *   goods   id AUTO_INCREMENT, code UNIQUE, kind with an index, amount; indexes and columns come
- *           and go under load
- *   bank    a fixed sum of money that transfers move about
- *   reviews each of one of the goods, by a foreign key; they go with it
- *   stays   one guest at most for a room and a night; no unique key says so, clients look first
- *   boxes   on racks, which come and go; a foreign key says so now and then
+ * Its SQL clients use these tables:
  *
- * A code belongs to the client that has drawn it; nobody else inserts, renames or deletes its row,
- * so its owner always knows whether it is there, however many others change its kind and amount.
- *   (SHOP-1) A code that was acknowledged is there, under the id that was told; one that is
- *       certainly absent is not; by primary key, by unique key and at the end by a scan.
- *   (SHOP-2) A second row with a code that is there is refused.
- *   (SHOP-3) In one snapshot every index gives the same rows as the table (V2).
- *   (SHOP-4) Every snapshot of the bank has the same sum.
- *   (SHOP-5) No two rows have been told the same LAST_INSERT_ID.
- *   (SHOP-6) A column added later has its default in every row.
- *   (SHOP-7) No snapshot has a review of what is not there.
- *   (SHOP-8) No night of a room is booked twice (X12).
- *   (SHOP-9) Once a foreign key has been added, no box is without its rack.
+ *     goods    It has an AUTO_INCREMENT id, a unique `code` and an indexed `kind`. Indexes and
+ *              columns are added and dropped under load.
+ *     bank     Transfers move money between its rows, so their sum is constant.
+ *     reviews  Each row refers to `goods` by a foreign key with ON DELETE CASCADE.
+ *     stays    Each row books a room for a night. There is no unique key, so only the range lock
+ *              of a preceding read prevents a double booking.
+ *     boxes    Each row refers to `racks` by a foreign key that is added and dropped under load.
+ *
+ * Each code belongs to one client, and only that client inserts, renames or deletes its row. The
+ * owner therefore knows whether the row exists, although other clients update its other columns.
+ *
+ *   (SHOP-1) An acknowledged code exists, with the id that the client was given. An aborted or
+ *       deleted code does not. This holds for lookups by either key and for the final scan.
+ *   (SHOP-2) An INSERT of an existing code fails.
+ *   (SHOP-3) Within one snapshot, every index returns the same rows as the table (V2).
+ *   (SHOP-4) The bank has the same sum in every snapshot.
+ *   (SHOP-5) No two rows get the same LAST_INSERT_ID.
+ *   (SHOP-6) An added column has its default value in every row.
+ *   (SHOP-7) No snapshot has a review without its parent row.
+ *   (SHOP-8) No room is booked twice for the same night (X12).
+ *   (SHOP-9) While the foreign key exists, every box has its rack.
  */
 #ifndef SIM_SHOP_H
 #define SIM_SHOP_H
@@ -29,9 +33,10 @@
 #define SHOP_OWN_MAX   32
 
 struct shop_code {
-    uint8_t fate; /* enum fate */
-    bool is_seen; /* by the audit */
-    int64_t id;   /* 0: not told */
+    /* An enum fate. FATE_DONE means that the row exists, and FATE_ABSENT that it does not. */
+    uint8_t fate;
+    bool is_seen; /* True if the audit's scan has returned the row. */
+    int64_t id;   /* The row's AUTO_INCREMENT id, or 0 if the client does not know it. */
 };
 
 struct shop_history {
@@ -43,10 +48,10 @@ struct shop_history {
 struct shop_client {
     struct sql_client sql_client;
     struct shop_history *history;
-    uint32_t own[SHOP_OWN_MAX], own_count; /* codes */
+    uint32_t own[SHOP_OWN_MAX], own_count; /* Some of the codes that belong to this client. */
 };
 
-/* Pause and turn of the options are the shop's own. */
+/* Starts an OLTP client. It overrides `pause_us_max` and `turn` in `options`. */
 void shop_client_open(struct shop_client *client, const struct sql_client_options *options,
                       struct shop_history *history);
 

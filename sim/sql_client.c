@@ -1,8 +1,8 @@
-/* sim/sql_client.c: how does a client speak SQL, and which answers can never be right? See
- * sql_client.h.
+/* sim/sql_client.c: runs a simulated client's session, and rejects impossible errors.
  *
- * A session that asks to be closed is closed, and the next turn opens another, as a client would
- * connect again. */
+ * When a session must be closed, the client closes it and opens a new one for its next action, just
+ * as a real client would reconnect.
+ */
 #include "sim/sql_client.h"
 
 #include <stdarg.h>
@@ -13,7 +13,7 @@
 #define READY_US 200000
 #define TEXT_MAX 512
 
-/* ---- answers ---- */
+/* ---- Results ---- */
 
 static void answer_columns(struct result_sink *sink, const struct result_column *columns,
                            uint32_t count) {
@@ -44,7 +44,8 @@ static void answer_ok(struct result_sink *sink, const struct result_ok *ok) {
     answer->last_insert_id = ok->last_insert_id;
 }
 
-/* SQL-CLIENT-2 */
+/* Returns whether a statement may need more row memory, judging by its first word (SQL-CLIENT-2).
+ */
 static bool asks_for_memory(struct slice text) {
     static const char words[][7] = {"INSERT", "UPDATE", "CREATE", "ALTER "};
     for (uint32_t i = 0; i < ARRAY_COUNT(words); i++)
@@ -52,8 +53,8 @@ static bool asks_for_memory(struct slice text) {
     return false;
 }
 
-/* What would be an error of this workload's own, or of the front end, is a violation. 1105 tells,
- * too, that nobody was there to be asked. */
+/* Returns whether an error points to a bug in the workload or in the SQL daemon, because no fault
+ * can explain it. ER_UNKNOWN_ERROR (1105) is legal only if it reports an unreachable node. */
 static bool error_is_impossible(const struct sql_client_answer *answer, uint16_t number,
                                 struct slice message) {
     static const char excuse[] = "not reachable";
@@ -101,7 +102,7 @@ bool say_text(struct sql_client_answer *answer, struct slice text) {
     answer->error = 0;
     answer->row_count = 0;
     if (sql_client->session == NULL || session_must_close(sql_client->session)) {
-        answer->error = ER_UNKNOWN_COM_ERROR; /* the connection is gone */
+        answer->error = ER_UNKNOWN_COM_ERROR; /* Stands for a lost connection. */
         return false;
     }
     sql_client->options.common.history->statements++;
@@ -146,7 +147,7 @@ void note(struct sql_client *sql_client, enum fate fate) {
     history->unknowns += fate == FATE_UNKNOWN;
 }
 
-/* ---- the client ---- */
+/* ---- The client ---- */
 
 void sql_client_rest(struct sql_client *sql_client, uint64_t us) {
     uint64_t until = sql_client->waiter.now_us + us;
@@ -157,7 +158,8 @@ void sql_client_rest(struct sql_client *sql_client, uint64_t us) {
     sql_client->waiter.deadline_us = UINT64_MAX;
 }
 
-/* A server closes such a connection at once, even if its client is idle. */
+/* Closes the session if it has asked for that. A real server closes such a connection at once, even
+ * if its client is idle. */
 static void close_if_asked(struct sql_client *sql_client) {
     if (sql_client->session == NULL || !session_must_close(sql_client->session)) return;
     waiter_clear_cancel(&sql_client->waiter);
@@ -166,7 +168,8 @@ static void close_if_asked(struct sql_client *sql_client) {
     sql_client->is_at_home = false;
 }
 
-/* The daemon's first client reads the accounts for all. */
+/* Opens a session unless the client has one, and returns false if that is not possible yet. The
+ * first client that gets here loads the accounts for the whole daemon. */
 static bool has_session(struct sql_client *sql_client) {
     const struct sql_client_options *options = &sql_client->options;
     if (!*options->is_open) {

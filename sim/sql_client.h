@@ -1,31 +1,36 @@
-/* sim/sql_client.h: a client that speaks SQL through a session (sql/sql.h), on a fiber of its own:
- * what it says, what it is told, and what it may believe then. What it talks about is its owner's
- * affair (sim/shop.h, sim/depot.h).
+/* sim/sql_client.h: the common part of all simulated SQL clients.
  *
- *   wait until the daemon serves -> a session -> one turn of the owner's -> rest -> ...
+ * A client runs on its own fiber and executes statements through a real session (sql/sql.h). It
+ * waits until its daemon is ready, opens a session, and then calls its workload's `turn` function
+ * in a loop, with a random sleep after each call. The workload, such as sim/shop.h, chooses the
+ * statements and checks their results.
  *
- *   (SQL-CLIENT-1) Before a statement that may commit is sent, the history says TRYING; only a
- *       clear answer moves it on. So whatever dies in between, the history never claims more than a
- *       real client could know.
- *   (SQL-CLIENT-2) Full memory is an answer to who asks for more; who reads, gives back or ends a
- *       transaction never gets it. */
+ *   (SQL-CLIENT-1) A client records FATE_TRYING in the history before it sends a statement that may
+ *       commit, and only a definite reply changes that. Whichever process crashes, the history thus
+ *       never claims more than a real client could know.
+ *   (SQL-CLIENT-2) Only a statement that needs more memory may fail with ER_RECORD_FILE_FULL
+ *       (1114). Reads, deletes, COMMIT and ROLLBACK never do.
+ */
 #ifndef SIM_SQL_CLIENT_H
 #define SIM_SQL_CLIENT_H
 
 #include "sim/workload.h"
 #include "sql/sql.h"
 
-#define SQL_CLIENT_NUMBERS 6 /* columns of an answer that are looked at */
+#define SQL_CLIENT_NUMBERS 6 /* The most columns that a result may have. */
 
 struct sql_client;
 
 struct sql_client_options {
     struct workload_options common;
     struct sql_server *server;
-    bool *is_open; /* accounts have been read: sessions may begin; of the daemon */
+    /* Shared by the clients of a daemon. True once the accounts are loaded, so that sessions can
+     * start. */
+    bool *is_open;
     uint64_t connection_id;
-    uint64_t pause_us_max;                       /* between two turns */
-    void (*turn)(struct sql_client *sql_client); /* with a session */
+    uint64_t pause_us_max; /* The longest random sleep between two calls of `turn`. */
+    /* Runs one action of the workload. The session is open when it is called. */
+    void (*turn)(struct sql_client *sql_client);
 };
 
 struct sql_client {
@@ -33,44 +38,50 @@ struct sql_client {
     struct fiber fiber;
     struct waiter waiter;
     struct random random;
-    struct arena arena; /* of one turn */
+    struct arena arena; /* Reset after each call of `turn`. */
     struct session *session;
     void *stack;
-    bool is_busy;    /* within a turn */
-    bool is_at_home; /* the owner's: this session has its database and tables */
+    bool is_busy; /* True during a call of `turn`. */
+    /* Set by the workload once this session has selected its database and the tables exist. */
+    bool is_at_home;
 };
 
-/* The owner keeps the talker inside a struct of its own, and may go on with `random` from the
- * seed. */
+/* Starts the client's fiber. A workload embeds `sql_client` in its own struct, and may draw from
+ * its seeded `random`. */
 void sql_client_open(struct sql_client *sql_client, const struct sql_client_options *options);
-/* A fiber without a session, which answers the questions of the other SQL daemons. */
+/* Starts a fiber without a session, which serves the peer queries of the other SQL daemons. */
 void sql_client_open_answerer(struct sql_client *sql_client,
                               const struct sql_client_options *options);
-/* The fiber will not run again. */
+/* Abandons the client's fiber when its daemon crashes. */
 void sql_client_forget(struct sql_client *sql_client);
-/* Lets time pass; within a turn the session is idle meanwhile. */
+/* Suspends the client for `us` of virtual time. An open transaction stays open. */
 void sql_client_rest(struct sql_client *sql_client, uint64_t us);
 
+/* Receives the result of a statement. It can be reused for the next statement. */
 struct sql_client_answer {
     struct result_sink sink;
     struct sql_client *sql_client;
-    struct slice text; /* of the statement */
-    uint16_t error;    /* 0: none */
+    struct slice text; /* The statement's SQL text. */
+    uint16_t error;    /* The MySQL error number, or 0 on success. */
     uint64_t affected, last_insert_id;
-    int64_t numbers[SQL_CLIENT_NUMBERS]; /* of the last row; NULL is 0 */
+    int64_t numbers[SQL_CLIENT_NUMBERS]; /* The last row as integers. SQL NULL becomes 0. */
     uint64_t row_count;
-    void (*visit)(struct sql_client *sql_client, const int64_t *numbers); /* NULL: nobody looks */
+    /* If set, it is called for each row of the result. */
+    void (*visit)(struct sql_client *sql_client, const int64_t *numbers);
 };
 
 struct sql_client_answer answer_to(struct sql_client *sql_client);
-/* true: no error. Texts of more than a line come whole; they live until the answer is looked at. */
+/* Both functions execute a statement, store its result in `answer`, and return whether it
+ * succeeded. The first takes text of any length, which must stay valid while `answer` is in use.
+ * The second formats a statement of less than 512 bytes. */
 bool say_text(struct sql_client_answer *answer, struct slice text);
 PRINTF_LIKE(2, 3) bool say(struct sql_client_answer *answer, const char *format, ...);
-/* What an autocommit statement or a COMMIT has come to. */
+/* Returns what the reply to an autocommit statement or a COMMIT says about its outcome. */
 enum fate fate_of(const struct sql_client_answer *answer);
-/* A statement of a transaction was refused: nothing of it is there, whatever comes (X7). */
+/* Rolls back the open transaction. Errors are ignored, because a transaction cannot commit without
+ * a COMMIT (X7). */
 void give_up(struct sql_client_answer *answer);
-/* Counts what a transaction has come to. */
+/* Adds the outcome of a transaction to the history's counters. */
 void note(struct sql_client *sql_client, enum fate fate);
 
 #endif

@@ -1,11 +1,11 @@
-/* sim/workload.c: what do clients do, and what must hold for what they see?
+/* sim/workload.c: the key-value workload and its checks. The invariants are in history.h.
  *
- * Each client goes round: wait until its daemon serves, pick an action by chance, do it in a
- * transaction over cluster.h, write into the history what it was told. The facts that are checked
- * are HISTORY-1 to HISTORY-5.
- *   (WORKLOAD-1) Before a request that may commit is sent, the history says TRYING; only a clear
- *       answer moves it on. So whatever dies in between, the history never claims more than a real
- *       client could know.
+ * In a loop, each client waits until its daemon is ready, runs a random transaction, and records
+ * the outcome in the history.
+ *
+ *   (WORKLOAD-1) A client records FATE_TRYING in the history before it sends a request that may
+ *       commit, and only a definite reply changes that. Whichever process crashes, the history thus
+ *       never claims more than a real client could know.
  */
 #include "sim/workload.h"
 
@@ -21,15 +21,15 @@ static const struct slice database = {(const uint8_t *)"sim", 3};
 enum sim_table { LEDGER, ACCOUNT, COUNTER, SIM_TABLE_COUNT };
 static const char *const table_names[] = {"ledger", "account", "counter"};
 
-/* ---- one transaction ---- */
+/* ---- One transaction ---- */
 
 struct act {
     struct workload_client *client;
     struct schema *schema;
     struct txn *txn;
     const struct table *tables[SIM_TABLE_COUNT];
-    enum status status; /* the first refusal; later calls do nothing */
-    bool *is_seen;      /* audit: ledger rows by id */
+    enum status status; /* The first error. Once it is set, reads and writes do nothing. */
+    bool *is_seen;      /* For the audit, the ledger rows that the scan has returned, by id. */
 };
 
 static bool act_open(struct act *act, struct workload_client *client,
@@ -53,7 +53,8 @@ static bool act_open(struct act *act, struct workload_client *client,
     return true;
 }
 
-/* Commits if nothing was refused; what the client may believe afterwards. */
+/* Commits the transaction, or rolls it back after an error. Returns the outcome as far as the
+ * client knows it. */
 static enum fate act_close(struct act *act) {
     struct workload_client *client = act->client;
     struct history *history = client->options.history;
@@ -110,11 +111,12 @@ static void act_write(struct act *act, enum sim_table table, const struct row_wr
 }
 
 struct found_row {
-    struct slice row; /* empty: no such row */
+    struct slice row; /* Empty if the row does not exist. */
     int64_t value;
 };
 
-/* The row of one id; `lock` LOCK_NONE: by the transaction's isolation. */
+/* Reads the row with the given id. With LOCK_NONE, the transaction's isolation level decides which
+ * version is read. */
 static struct found_row act_read(struct act *act, enum sim_table table, int64_t id,
                                  enum lock_mode lock, enum scan_extent extent) {
     struct found_row found = {0};
@@ -187,7 +189,7 @@ static struct total act_scan(struct act *act, enum sim_table table, row_visitor 
     return total;
 }
 
-/* ---- actions ---- */
+/* ---- Actions ---- */
 
 static void rest(struct workload_client *client, uint64_t us) {
     uint64_t until = client->waiter.now_us + us;
@@ -215,7 +217,7 @@ static void insert_rows(struct workload_client *client, uint32_t count) {
     struct row_write writes[INSERT_ROWS_MAX];
     for (uint32_t i = 0; i < count; i++) {
         int64_t id = first + i;
-        history->ledger[id] = FATE_TRYING; /* WORKLOAD-1 */
+        history->ledger[id] = FATE_TRYING; /* Recorded before the request is sent (WORKLOAD-1). */
         writes[i] = (struct row_write){.kind = ROW_INSERT,
                                        .row = row_of(&act, LEDGER, id, ledger_value(id))};
     }
@@ -224,8 +226,8 @@ static void insert_rows(struct workload_client *client, uint32_t count) {
     for (uint32_t i = 0; i < count; i++) history->ledger[first + i] = (uint8_t)fate;
 }
 
-/* One to four new rows: alone in an autocommit statement, or in a transaction over several
- * shards. */
+/* Inserts one ledger row with autocommit, or up to four in a transaction that usually spans shards.
+ */
 static void insert_ledger(struct workload_client *client) {
     insert_rows(client, (uint32_t)random_range(&client->random, 1, 4));
 }
@@ -272,7 +274,7 @@ static void increment(struct workload_client *client) {
         return;
     }
     struct history_counter *counter = &history->counters[id];
-    counter->attempted++; /* WORKLOAD-1 */
+    counter->attempted++; /* Recorded before the commit is sent (WORKLOAD-1). */
     counter->unknown++;
     enum fate fate = act_close(&act);
     if (fate == FATE_UNKNOWN) return;
@@ -281,9 +283,8 @@ static void increment(struct workload_client *client) {
     counter->attempted -= fate == FATE_ABSENT;
 }
 
-/* (HISTORY-3). `attempted` only falls when an attempt is known to be absent, so the bound at the
- * end may be too small by those that were undecided at some moment of the read: the highest of the
- * two ends counts. */
+/* Reads a counter, and checks that it includes every increment that was acknowledged before the
+ * read began (HISTORY-3). */
 static void read_counter_of(struct workload_client *client, int64_t id,
                             const struct txn_options *options) {
     struct history *history = client->options.history;
@@ -305,8 +306,9 @@ static void read_counter(struct workload_client *client) {
     read_counter_of(client, id, random_chance(&client->random, 0.7) ? &autocommit : &repeatable);
 }
 
-/* HISTORY-5. The client rests before it reads, so that no shard has heard of its snapshot when
- * other clients commit. */
+/* Checks that a snapshot includes no later commit (HISTORY-5). The client sleeps between taking the
+ * snapshot and reading, so that other clients commit in shards that have not seen the snapshot yet.
+ */
 static void read_counters_late(struct workload_client *client) {
     struct history *history = client->options.history;
     struct act act;
@@ -326,8 +328,8 @@ static void read_counters_late(struct workload_client *client) {
     act_close(&act);
 }
 
-/* Nothing else, so that a client whose daemon sees few shards goes on for as long as the counter's
- * shard answers. */
+/* Reads the same counter every time. A client in a network partition thus never blocks on an
+ * unreachable shard, as long as the counter's shard answers. */
 static void watch_counter(struct workload_client *client) {
     read_counter_of(client, (int64_t)(client->options.seed % HISTORY_COUNTERS), &autocommit);
 }
@@ -358,7 +360,8 @@ static void read_ledger(struct workload_client *client) {
     act_close(&act);
 }
 
-/* (HISTORY-2), twice in one transaction: the same rows both times. */
+/* Scans the accounts twice in one transaction. Checks that their sum is right (HISTORY-2) and that
+ * both scans agree. */
 static void sum_accounts(struct workload_client *client) {
     struct history *history = client->options.history;
     struct act act;
@@ -380,7 +383,7 @@ static void sum_accounts(struct workload_client *client) {
     act_close(&act);
 }
 
-/* ---- making tables and first rows ---- */
+/* ---- Creating and loading the tables ---- */
 
 static const struct table_definition *definition_of(struct arena *arena, const char *name) {
     struct table_definition *table = arena_new(arena, struct table_definition);
@@ -438,7 +441,8 @@ static bool tables_exist(struct workload_client *client) {
     return exist;
 }
 
-/* All first rows in one transaction: there are all or none, whoever dies. */
+/* Loads the accounts and counters in one transaction, so that a crash leaves all of them or none.
+ * Then loads the initial ledger rows. */
 static void make_rows(struct workload_client *client) {
     struct act act;
     if (!act_open(&act, client, &repeatable)) return;
@@ -459,7 +463,7 @@ static void make_rows(struct workload_client *client) {
         insert_rows(client, INSERT_ROWS_MAX);
 }
 
-/* ---- the audit ---- */
+/* ---- The audit ---- */
 
 static void audit_ledger_row(struct act *act, int64_t id, int64_t value) {
     struct history *history = act->client->options.history;
@@ -476,7 +480,8 @@ static void audit_ledger_row(struct act *act, int64_t id, int64_t value) {
     }
 }
 
-/* HISTORY-4 */
+/* Checks the final value of a counter against the acknowledged and unknown increments (HISTORY-4).
+ */
 static void audit_counter(struct act *act, int64_t id, int64_t value) {
     struct history *history = act->client->options.history;
     if (id < 0 || id >= HISTORY_COUNTERS) {
@@ -492,8 +497,8 @@ static void audit_counter(struct act *act, int64_t id, int64_t value) {
                       (long)value, (unsigned long)counter->acked, (unsigned long)counter->unknown);
 }
 
-/* HISTORY-1: what was acknowledged and the scan has not shown is missing. Some are looked for by
- * their keys, too. */
+/* Checks that the audit's scan returned every acknowledged ledger row (HISTORY-1). A tenth of the
+ * rows are also looked up by key. */
 static void audit_presence(struct act *act) {
     struct history *history = act->client->options.history;
     for (uint32_t id = 0; id < history->ledger_count && act->status == STATUS_OK; id++) {
@@ -534,7 +539,7 @@ static void audit(struct workload_client *client) {
     *client->options.is_audited = is_done;
 }
 
-/* ---- the client ---- */
+/* ---- The client ---- */
 
 static void act_by_chance(struct workload_client *client) {
     static void (*const actions[])(struct workload_client * client) = {

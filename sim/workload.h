@@ -1,5 +1,5 @@
-/* sim/workload.h: clients that write, read and remember what they were told.
- */
+/* sim/workload.h: the key-value workload, whose clients use cluster/cluster.h without SQL. It runs
+ * in every seed. sim/history.h describes its tables and invariants. */
 #ifndef SIM_WORKLOAD_H
 #define SIM_WORKLOAD_H
 
@@ -9,7 +9,7 @@
 
 enum workload_phase {
     WORKLOAD_BUSY,
-    WORKLOAD_WATCH, /* each client reads one counter, again and again */
+    WORKLOAD_WATCH, /* Each key-value client keeps reading one counter, and SQL clients wait. */
     WORKLOAD_QUIET,
     WORKLOAD_AUDIT,
 };
@@ -19,10 +19,11 @@ struct workload_options {
     struct wait_queue *queue;
     struct chunk_source *source;
     struct history *history;
-    const enum workload_phase *phase; /* of this daemon's clients */
-    bool *is_audited;                 /* set once the audit has read everything */
+    /* The current phase, which all clients of one SQL daemon share. */
+    const enum workload_phase *phase;
+    bool *is_audited; /* Set when the audit has read all data. */
     uint64_t seed;
-    uint32_t first_rows; /* ledger rows that are there from the start, about */
+    uint32_t first_rows; /* The approximate number of ledger rows to load at the start. */
     bool makes_tables, audits;
 };
 
@@ -31,15 +32,15 @@ struct workload_client {
     struct fiber fiber;
     struct waiter waiter;
     struct random random;
-    struct arena arena; /* of one transaction */
-    uint64_t floor;     /* of the session (T4) */
+    struct arena arena; /* Reset after each transaction. */
+    uint64_t floor;     /* The lower bound for the session's next commit timestamp (T4). */
     void *stack;
-    bool is_busy; /* between begin and the answer to its end */
-    bool is_rich; /* accounts and counters have been made */
+    bool is_busy; /* True while a transaction or a schema change is in progress. */
+    bool is_rich; /* True once the client knows that the accounts and counters are loaded. */
 };
 
 void workload_open(struct workload_client *client, const struct workload_options *options);
-/* The fiber will not run again. */
+/* Abandons the client's fiber when its daemon crashes. */
 void workload_forget(struct workload_client *client);
 
 #endif

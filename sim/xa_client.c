@@ -25,7 +25,8 @@ static bool branch_is_pending(const struct xa_branch *branch) {
     return branch->prepared_tick != 0 && branch->ended_tick == 0;
 }
 
-/* XA-CLIENT-2 */
+/* Records the outcome of a branch, and reports a violation if a client has seen the opposite
+ * outcome (XA-CLIENT-2). */
 static void note_fate(struct xa_client *client, uint32_t number, enum fate fate) {
     struct xa_branch *branch = &client->history->branches[number];
     if (branch->fate != FATE_NONE && branch->fate != fate)
@@ -34,9 +35,10 @@ static void note_fate(struct xa_client *client, uint32_t number, enum fate fate)
     branch->fate = fate;
 }
 
-/* ---- the manager ---- */
+/* ---- The transaction manager ---- */
 
-/* XA-CLIENT-3. No other client locks a row of the journal exclusively. */
+/* Checks that an ended branch has released the lock on its journal row (XA-CLIENT-3). No other
+ * client locks that row exclusively, so a conflict can only come from the branch. */
 static void check_unlocked(struct xa_client *client, uint32_t number) {
     struct sql_client_answer answer = answer_to(&client->sql_client);
     (void)say(&answer, "SELECT branch FROM journal WHERE branch = %u FOR SHARE NOWAIT", number);
@@ -60,7 +62,8 @@ static void decide(struct xa_client *client, uint32_t number) {
     note_fate(client, number, commits ? FATE_DONE : FATE_ABSENT);
     note_ended(client->history, branch);
     client->history->decided_count++;
-    /* The statement stops waiting for a participant that stays unreachable. */
+    /* XA COMMIT and XA ROLLBACK stop waiting for an unreachable participant after a timeout. That
+     * participant may then still hold its locks. */
     bool is_timely = client->sql_client.waiter.now_us - since_us < BRANCH_COMPLETE_TIMEOUT_US;
     if (was_prepared && is_timely) check_unlocked(client, number);
 }
@@ -74,7 +77,7 @@ static void note_in_sync(struct sql_client *sql_client, const int64_t *numbers) 
         client->is_listed[numbers[0]] = true;
 }
 
-/* Runs a statement whose first column holds numbers of branches, and fills `is_listed`. */
+/* Runs a statement whose first column holds branch numbers, and marks those in `is_listed`. */
 static bool list_branches(struct xa_client *client, const char *statement) {
     struct sql_client_answer answer = answer_to(&client->sql_client);
     answer.visit = note_in_sync;
@@ -82,7 +85,8 @@ static bool list_branches(struct xa_client *client, const char *statement) {
     return say(&answer, "%s", statement);
 }
 
-/* XA-CLIENT-4 */
+/* Runs XA RECOVER and compares its result with the history (XA-CLIENT-4). Returns false if the
+ * statement failed. */
 static bool recover(struct xa_client *client) {
     struct xa_history *history = client->history;
     uint64_t begin_tick = ++history->tick;
@@ -103,8 +107,9 @@ static bool recover(struct xa_client *client) {
     return true;
 }
 
-/* A manager that recovers also finds the branches whose application never heard the answer to XA
- * PREPARE. Two managers may decide the same branch at once, and in opposite ways. */
+/* Commits or rolls back the prepared branches that are due. Sometimes it runs XA RECOVER first,
+ * which also finds branches whose XA PREPARE reply was lost. Two managers may decide the same
+ * branch at the same time, and in opposite ways. */
 static void manage(struct xa_client *client) {
     const struct xa_history *history = client->history;
     bool has_list = random_chance(&client->sql_client.random, 0.05) && recover(client);
@@ -116,7 +121,7 @@ static void manage(struct xa_client *client) {
     }
 }
 
-/* ---- the application ---- */
+/* ---- The application ---- */
 
 static bool move_money(struct sql_client_answer *answer, uint32_t row, int amount) {
     return say(answer, "UPDATE purse SET money = money + %d, moves = moves + 1 WHERE id = %u",
@@ -156,7 +161,7 @@ static void prepare_branch(struct xa_client *client) {
     }
 }
 
-/* ---- the reader ---- */
+/* ---- The reader ---- */
 
 struct purse_sums {
     int64_t money, moves;
@@ -169,7 +174,8 @@ static bool sum_purse(struct sql_client_answer *answer, struct purse_sums *sums_
     return true;
 }
 
-/* XA-CLIENT-1 */
+/* Checks that a snapshot includes each branch entirely or not at all, and that it is repeatable
+ * (XA-CLIENT-1). */
 static void check_snapshot(struct xa_client *client) {
     struct history *verdict = verdict_of(client);
     struct sql_client_answer answer = answer_to(&client->sql_client);
@@ -187,7 +193,8 @@ static void check_snapshot(struct xa_client *client) {
     give_up(&answer);
 }
 
-/* XA-CLIENT-2. `fate_before` is what clients knew when the read started. */
+/* Checks whether a branch may be visible or invisible to a read (XA-CLIENT-2). `fate_before` is the
+ * outcome that the clients knew when the read started. */
 static void check_visible(struct xa_client *client, uint32_t number, enum fate fate_before,
                           uint64_t row_count) {
     const struct xa_branch *branch = &client->history->branches[number];
@@ -214,8 +221,9 @@ static void look_up_branch(struct xa_client *client) {
     check_visible(client, number, fate_before, answer.row_count);
 }
 
-/* XA-CLIENT-1, for the rows of the branches that are being decided. Unlike a scan of all rows,
- * these reads do not wait for other branches whose first shard is unreachable. */
+/* Checks that the branches which are being committed become visible atomically (XA-CLIENT-1).
+ * Unlike a scan of all rows, these reads do not wait for other branches whose first shard is
+ * unreachable. */
 static void check_branches_in_decision(struct xa_client *client) {
     const struct xa_history *history = client->history;
     struct sql_client_answer answer = answer_to(&client->sql_client);
@@ -232,7 +240,7 @@ static void check_branches_in_decision(struct xa_client *client) {
     }
 }
 
-/* XA-CLIENT-5 */
+/* Checks that every prepared branch still belongs to the account that created it (XA-CLIENT-5). */
 static void check_branch_owners(struct xa_client *client) {
     struct sql_client_answer answer = answer_to(&client->sql_client);
     if (say(&answer, "SELECT COUNT(*) FROM information_schema.PREPARED_XA_BRANCHES "
@@ -242,11 +250,11 @@ static void check_branch_owners(struct xa_client *client) {
                           (long)answer.numbers[0]);
 }
 
-/* XA-CLIENT-5 */
+/* Checks that root is still charged for its entries in the dictionary (XA-CLIENT-5). */
 static void check_entry_owners(struct xa_client *client) {
     struct sql_client_answer answer = answer_to(&client->sql_client);
-    /* The view has no row both if meta is silent and if it has forgotten everything. The new table
-     * tells the two apart. */
+    /* The view is empty both if the controller is unreachable and if it has forgotten all owners.
+     * Creating a table gives root a new entry, so only the first case leaves the view empty. */
     if (!say(&answer, "CREATE TABLE IF NOT EXISTS scratch (id INT PRIMARY KEY)")) return;
     if (say(&answer, "SELECT CURRENT_USE FROM information_schema.ACCOUNT_RESOURCE_USAGE "
                      "WHERE RESOURCE = 'dictionary_bytes'") &&
@@ -256,7 +264,7 @@ static void check_entry_owners(struct xa_client *client) {
                           (long)answer.numbers[0]);
 }
 
-/* ---- the client ---- */
+/* ---- The client ---- */
 
 static void make_tables(struct xa_client *client) {
     struct sql_client_answer answer = answer_to(&client->sql_client);
@@ -274,7 +282,7 @@ static void make_tables(struct xa_client *client) {
         answer.row_count > 0 || say_text(&answer, buffer_slice(&insert));
 }
 
-/* Ends all branches that are left, then compares the journal with what clients were told. */
+/* Ends all remaining branches, and then compares the journal with the history. */
 static void audit(struct xa_client *client) {
     struct xa_history *history = client->history;
     bool has_prepared = false;

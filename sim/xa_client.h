@@ -23,13 +23,14 @@
 
 enum xa_role { XA_MANAGER, XA_APPLICATION, XA_READER, XA_WATCHER, XA_ROLE_COUNT };
 
-/* The clients' requests and answers for one branch. Ticks order these events; 0 is "never". */
+/* The history of one XA branch. The ticks come from a logical clock that orders the clients'
+ * observations, and 0 means that the event has not happened. */
 struct xa_branch {
-    uint64_t prepared_tick; /* XA PREPARE returned OK */
-    uint64_t ended_tick;    /* an answer showed that the branch is no longer prepared */
-    uint64_t decide_at_us;  /* managers leave the branch alone until then */
-    uint32_t first_row;     /* of its two rows in `purse` */
-    enum fate fate;         /* FATE_DONE, FATE_ABSENT, or FATE_NONE while no client knows */
+    uint64_t prepared_tick; /* When XA PREPARE returned OK. */
+    uint64_t ended_tick;    /* When a reply first showed that the branch is no longer prepared. */
+    uint64_t decide_at_us; /* The transaction managers do not decide the branch before this time. */
+    uint32_t first_row;    /* The first of the two rows of `purse` that the branch updates. */
+    enum fate fate;        /* FATE_DONE, FATE_ABSENT, or FATE_NONE while no client knows */
     bool is_commit_sent, is_rollback_sent;
 };
 
@@ -37,7 +38,8 @@ struct xa_history {
     struct xa_branch branches[XA_BRANCHES_MAX];
     uint32_t branch_count;
     uint64_t tick;
-    uint64_t decided_count; /* XA COMMITs and XA ROLLBACKs of prepared branches that returned OK */
+    /* XA COMMIT and XA ROLLBACK statements of the managers that returned OK. */
+    uint64_t decided_count;
     bool is_audited;
 };
 
@@ -45,10 +47,11 @@ struct xa_client {
     struct sql_client sql_client;
     struct xa_history *history;
     enum xa_role role;
-    bool is_listed[XA_BRANCHES_MAX]; /* by the last XA RECOVER, or the last scan of the journal */
+    /* The branches that the last XA RECOVER or the last scan of `journal` returned. */
+    bool is_listed[XA_BRANCHES_MAX];
 };
 
-/* Overrides the pause and the turn of `options`. */
+/* Starts an XA client. It overrides `pause_us_max` and `turn` in `options`. */
 void xa_client_open(struct xa_client *client, const struct sql_client_options *options,
                     struct xa_history *history, enum xa_role role);
 
