@@ -1,11 +1,11 @@
-/* routine/call.c: into a stored program and out of it again.
+/* call.c: CALL of a stored procedure, and SIGNAL, RESIGNAL and GET DIAGNOSTICS outside a program.
  *
- *   CALL p(a, @b) --args--> its first variables, its modes, its account, its database
- *                                |  steps
- *                 <--OUT-- what is left in them; what its last statement said
+ * CALL evaluates its arguments and assigns them to the procedure's first variables. The procedure
+ * then runs with its own sql_mode, account and default database. At the end, the caller gets the
+ * OUT values and the diagnostics of the procedure's last statement.
  *
- * An OUT argument is a variable of the program around, a user variable, or, in a prepared CALL, a ?
- * whose value the client is sent as a row of its own.
+ * An OUT argument is a user variable, a variable of the calling program, or a `?` of a prepared
+ * CALL. The values of such `?` go to the client as an extra result set with one row.
  */
 #include "sql/catalog/privilege.h"
 #include "sql/routine/private.h"
@@ -16,7 +16,8 @@
 struct call {
     struct session *session;
     const struct ast_exprs *args;
-    struct value *values; /* of the args; OUT: what came */
+    /* The values of the arguments. After the call they are the final values of the parameters. */
+    struct value *values;
 };
 
 static const char *full_name(struct session *session, struct slice database, struct slice name) {
@@ -26,12 +27,14 @@ static const char *full_name(struct session *session, struct slice database, str
 
 static bool gives_value(uint8_t mode) { return mode != AST_PARAMETER_IN; }
 
-/* Something that can be assigned? */
+/* Returns whether the argument can receive an OUT value. A variable of the calling program appears
+ * as a parameter node, like `?`. */
 static bool is_target(const struct ast_expr *arg) {
     return arg->kind == AST_EXPR_USER_VARIABLE || arg->kind == AST_EXPR_PARAMETER;
 }
 
-/* An argument that is a column of a trigger's row needs SELECT (see routine_check_reads). */
+/* Evaluates an IN or INOUT argument. If it is a column of NEW or OLD, the trigger's definer needs
+ * SELECT on it (see routine_check_reads). */
 static enum status read_arg(struct session *session, const struct ast_expr *arg,
                             struct value *out) {
     struct routine_run *caller = session->frame->run;
@@ -64,14 +67,15 @@ static enum status evaluate_args(struct call *call, const struct stored_routine 
     return status;
 }
 
-/* Where the caller's variables are: the number of the arg's ?. */
+/* Stores an OUT value in a user variable or in a variable of the calling program. */
 static enum status assign_out(struct call *call, const struct ast_expr *arg,
                               const struct value *value) {
     struct session *session = call->session;
     struct routine_run *caller = session->frame->run;
     if (arg->kind == AST_EXPR_USER_VARIABLE)
         return user_variable_set(session, arg->variable.name, value);
-    if (caller == NULL) return STATUS_OK; /* the client's own: send_out */
+    /* The argument is a `?` of the client, and send_outs returns its value. */
+    if (caller == NULL) return STATUS_OK;
     const struct ast_fragment *fragment = &routine_step_now(caller)->fragment;
     return routine_assign(caller, fragment->variables.items[arg->parameter.ordinal], value);
 }
@@ -84,7 +88,8 @@ static enum status assign_outs(struct call *call, const struct compiled_routine 
     return status;
 }
 
-/* A prepared CALL of a client that asks for it: OUT values of ? are one more row. */
+/* Sends the OUT values of a prepared CALL's `?` arguments as a result set with one row, if the
+ * client has set CLIENT_PS_MULTI_RESULTS. */
 static enum status send_outs(struct call *call, const struct compiled_routine *routine) {
     struct session *session = call->session;
     uint32_t count = 0, all = call->args->count;
@@ -119,7 +124,7 @@ static enum status run_body(struct call *call, struct routine_run *run) {
     return status == STATUS_OK ? routine_steps(run) : status;
 }
 
-/* What the program leaves behind: OUT values, warnings or the error, the last row count. */
+/* Copies the procedure's parameters, diagnostics and last row count to the caller's frame. */
 static void take_outcome(struct call *call, struct routine_run *run) {
     struct frame *below = run->frame->below;
     for (uint32_t i = 0; i < run->ast->parameter_count; i++)
@@ -141,7 +146,8 @@ static enum status call_body(struct call *call, struct compiled_routine *routine
     return status == STATUS_OK ? send_outs(call, routine) : status;
 }
 
-/* Several results are more than some clients can take. */
+/* Fails with ER_SP_BADSELECT (1312) if the procedure can return a result set and the client has not
+ * set CLIENT_MULTI_RESULTS. */
 static enum status check_results(struct session *session, const struct compiled_routine *routine) {
     bool is_heard =
         !routine->ast->has_result_set || (session->capabilities & CLIENT_MULTI_RESULTS) != 0;
@@ -198,10 +204,10 @@ enum status routine_call_run(struct session *session, const struct ast_statement
     return call_routine(&call, arena_copy(session->frame->arena, database), &stored, bytes);
 }
 
-/* ---- on their own ---- */
+/* ---- SIGNAL, RESIGNAL and GET DIAGNOSTICS outside a program ---- */
 
-/* GET DIAGNOSTICS is about the statement before, and changes nothing of it; what it has to tell
- * itself comes behind that. */
+/* Runs the statement as a program of one step. GET DIAGNOSTICS reads the conditions of the previous
+ * statement and does not clear them. An invalid condition number is appended to them. */
 enum status routine_alone_run(struct session *session, const struct ast_statement *statement) {
     struct diagnostics *diagnostics = session->frame->diagnostics;
     bool asks = statement->kind == AST_GET_DIAGNOSTICS;

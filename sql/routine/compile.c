@@ -1,17 +1,19 @@
-/* routine/compile.c: from a program's text in the dictionary to steps, once a daemon and version.
+/* compile.c: compiles stored programs, and caches them for all sessions of a SQL daemon.
  *
  *   object of the dictionary --CREATE statement's text--> parser --> steps
  *                                                                     |-> a prepared statement each
  *
- *   (ROUTINE-COMPILE-1) What is kept was made of the object's bytes: a newer dictionary whose
- *       object has the same bytes goes on using it. Not so triggers, which know their table's
- *       columns.
- *   (ROUTINE-COMPILE-2) A program that runs stays whole: it is counted, and freed by the last one.
- *   (ROUTINE-COMPILE-3) A program is memory of the session that compiled it, until the cache takes
- *       it over. It then counts in the cache until it is freed, also after it was dropped.
+ *   (ROUTINE-COMPILE-1) A cached program stays valid in a newer dictionary version as long as its
+ *       dictionary object has the same bytes. A trigger is compiled again for each version, because
+ *       it depends on the columns of its table.
+ *   (ROUTINE-COMPILE-2) Programs are reference-counted. A program that leaves the cache while it
+ *       runs is freed by its last user.
+ *   (ROUTINE-COMPILE-3) A program's memory is charged to the session that compiles it until the
+ *       cache takes it over. It then counts against the cache's limit until it is freed, even after
+ *       eviction.
  *
- * The sources of texts and trees are in the program's own arena. Plans of its statements are in the
- * cache of all plans, under their texts, and own what they need.
+ * A program's SQL text and parse trees live in its own arena. The plans of its statements are in
+ * the daemon's plan cache, keyed by their text, and do not point into the program.
  */
 #include "base/slice_map.h"
 #include "row/text/collation.h"
@@ -22,7 +24,7 @@
 struct routine_cache {
     struct chunk_source *source;
     struct slice_map by_key;
-    struct list by_use; /* the last used one first */
+    struct list by_use; /* The LRU list, with the most recently used program first. */
     uint64_t bytes;
 };
 
@@ -38,8 +40,9 @@ struct routine_cache *routine_cache_open(struct arena *arena, struct chunk_sourc
 }
 
 static void routine_free(struct routine_cache *cache, struct compiled_routine *routine) {
-    cache->bytes -= routine->cached_bytes; /* ROUTINE-COMPILE-3 */
-    struct arena arena = routine->arena;   /* the routine is in it */
+    cache->bytes -= routine->cached_bytes;
+    /* The arena is copied first, because `routine` itself lives in it. */
+    struct arena arena = routine->arena;
     arena_close(&arena);
 }
 
@@ -62,7 +65,8 @@ void routine_cache_close(struct routine_cache *cache) {
     slice_map_close(&cache->by_key);
 }
 
-/* Evicts the least recently used programs that are not running. */
+/* Evicts the least recently used programs that are not running, until `size` more bytes fit.
+ * Returns false if they do not. */
 static bool make_room(struct routine_cache *cache, uint64_t size) {
     if (size > CACHE_BYTES_MAX / 2) return false;
     for (uint32_t left = cache->by_key.count; cache->bytes + size > CACHE_BYTES_MAX; left--) {
@@ -80,7 +84,8 @@ static void keep(struct routine_cache *cache, struct compiled_routine *routine) 
     struct compiled_routine *old = slice_map_find(&cache->by_key, routine->key);
     if (old != NULL) drop(cache, old);
     if (!make_room(cache, routine->arena.used_bytes)) return;
-    meter_move_arena(&routine->arena, cache->source); /* ROUTINE-COMPILE-3 */
+    /* From here on the memory is charged to the cache (ROUTINE-COMPILE-3). */
+    meter_move_arena(&routine->arena, cache->source);
     void *before = slice_map_put(&cache->by_key, routine->key, routine);
     CHECK(before == NULL);
     routine->is_kept = 1;
@@ -89,7 +94,7 @@ static void keep(struct routine_cache *cache, struct compiled_routine *routine) 
     cache->bytes += routine->cached_bytes;
 }
 
-/* ROUTINE-COMPILE-1 */
+/* Returns the cached program if it is still valid (ROUTINE-COMPILE-1), or else NULL. */
 static struct compiled_routine *find(struct session *session, struct slice key,
                                      struct slice bytes) {
     struct routine_cache *cache = session->server->routines;
@@ -127,8 +132,8 @@ enum status routine_type_of(struct session *session, const struct ast_type *ast,
     return status;
 }
 
-/* What a statement sees of the variable. ENUM and SET are their names, a TIMESTAMP the local
- * time. */
+/* Returns the type that a variable has as a parameter of a statement. ENUM and SET become VARCHAR,
+ * and TIMESTAMP becomes DATETIME in local time. */
 static struct column_type plain_type(const struct column_type *type) {
     struct column_type plain = *type;
     if (type->kind == COLUMN_ENUM || type->kind == COLUMN_SET) {
@@ -142,7 +147,8 @@ static struct column_type plain_type(const struct column_type *type) {
     return plain;
 }
 
-/* NEW.c and OLD.c are of the column's type. */
+/* Resolves the trigger variable NEW.c or OLD.c to a column of the table, and gives it that column's
+ * type. */
 static enum status compile_column(struct session *session, struct compiled_routine *routine,
                                   uint32_t place) {
     const struct ast_routine_variable *variable = &routine->ast->variables.items[place];
@@ -157,7 +163,9 @@ static enum status compile_column(struct session *session, struct compiled_routi
         routine->variables[place].type.flags &= (uint8_t)~COLUMN_NOT_NULL;
         if (column->type.kind == COLUMN_TIMESTAMP)
             routine->variables[place].type.kind = COLUMN_DATETIME;
-        struct buffer type = buffer_of(&routine->arena); /* members live as long as the program */
+        /* Encoding and decoding makes a deep copy, so ENUM and SET members live as long as the
+         * program. */
+        struct buffer type = buffer_of(&routine->arena);
         column_type_encode(&routine->variables[place].type, &type);
         struct reader reader = reader_of(buffer_slice(&type));
         column_type_decode(&reader, &routine->arena, &routine->variables[place].type);
@@ -231,7 +239,7 @@ static enum status parse(struct session *session, struct compiled_routine *routi
 static enum status compile(struct session *session, struct compiled_routine *routine) {
     struct reader reader = reader_of(routine->bytes);
     bool is_whole = routine_decode(&reader, &routine->arena, &routine->stored);
-    CHECK(is_whole); /* who found it has read the same bytes */
+    CHECK(is_whole); /* The caller has already decoded the same bytes. */
     enum status status = parse(session, routine);
     if (status == STATUS_OK) status = compile_variables(session, routine);
     if (status == STATUS_OK) compile_queries(session, routine);

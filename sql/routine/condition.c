@@ -1,25 +1,25 @@
-/* routine/condition.c: who handles what a step complains of?
+/* condition.c: condition handlers, SIGNAL, RESIGNAL and GET DIAGNOSTICS in stored programs.
  *
- *   the step's scope --its handlers: number before SQLSTATE before class--> the one that fits
- *        | none fits
- *        v
- *   the scope around, ... up to the program's own --> the error ends the program
+ * When a step raises a condition, we search its scope for a handler, and then the enclosing scopes.
+ * Within one scope, a handler for the error number beats one for the SQLSTATE, which beats one for
+ * a class such as SQLEXCEPTION. An error without a handler ends the program.
  *
- * Of warnings the last one counts for which there is a handler. What a handler handles is kept
- * beside it while it works: RESIGNAL and GET STACKED DIAGNOSTICS look there. The outcome of a
- * statement that was killed, or nobody knows, is for no handler.
+ * If a step raises several warnings, the last one that has a handler decides. A running handler
+ * keeps a copy of the diagnostics that activated it, for RESIGNAL and GET STACKED DIAGNOSTICS. No
+ * handler can catch a KILL or a commit with an unknown outcome.
  */
 #include "row/text/collation.h"
 #include "sql/routine/private.h"
 #include "sql/session/user_variable.h"
 
-/* ---- which one? ---- */
+/* ---- choosing a handler ---- */
 
 static bool has_class(const struct condition *condition, const char *class) {
     return memcmp(condition->sqlstate, class, 2) == 0;
 }
 
-/* How closely it fits; 0: not at all. */
+/* Returns how specifically a handler's condition matches: 3 for the error number, 2 for the
+ * SQLSTATE, 1 for a class, and 0 for no match. */
 static int fit_of(const struct ast_condition *wanted, const struct condition *condition) {
     bool is_warning = condition->level == CONDITION_WARNING;
     switch (wanted->kind) {
@@ -69,7 +69,7 @@ static uint32_t handler_of_warnings(const struct routine_run *run) {
     return found;
 }
 
-/* ---- to the handler and back ---- */
+/* ---- entering and leaving a handler ---- */
 
 static void enter(struct routine_run *run, uint32_t number) {
     struct routine_handled *handled = &run->handled[number];
@@ -83,7 +83,8 @@ static void enter(struct routine_run *run, uint32_t number) {
     diagnostics_join(&handled->diagnostics, &run->diagnostics);
     handled->resume = step->resume != 0 ? step->resume : run->next;
     if (handler->is_exit) handled->resume = handler->exit;
-    run->diagnostics.error = (struct condition){0}; /* the list stays until a statement clears it */
+    /* The list of conditions stays until a statement clears it. */
+    run->diagnostics.error = (struct condition){0};
     run->diagnostics.cause = STATUS_OK;
     run->next = handler->start;
 }
@@ -93,13 +94,15 @@ void routine_end_handler(struct routine_run *run) {
     routine_clear_diagnostics(run);
 }
 
+/* Returns whether a handler may catch the error. In a function or trigger it may not if the outer
+ * statement has to restart or has lost its transaction. */
 static bool is_for_handlers(const struct routine_run *run, enum status status) {
     const struct session *session = run->session;
     bool is_outer_lost =
         run->is_inner && (status == STATUS_OLD_SCHEMA || status == STATUS_ABORTED ||
                           status == STATUS_DEADLOCK || session_must_restart(session));
     bool is_over = session->must_close || session->waiter->cancel != CANCEL_NOT || is_outer_lost;
-    bool is_sent = run->answer.has_rows != 0; /* the client has half of a result */
+    bool is_sent = run->answer.has_rows != 0; /* The client has received a part of a result set. */
     return status != STATUS_CANCELLED && status != STATUS_UNKNOWN_OUTCOME && !is_over && !is_sent;
 }
 
@@ -120,8 +123,8 @@ enum status routine_handle(struct routine_run *run, enum status status) {
     return STATUS_OK;
 }
 
-/* What the innermost handler under way handles, in this program or the one that called it; NULL:
- * none is. */
+/* Returns the diagnostics that activated the innermost running handler, in this program or in its
+ * callers. Returns NULL if no handler is running. */
 static const struct diagnostics *handled_now(const struct routine_run *run) {
     for (; run != NULL; run = run->caller) {
         uint32_t handler = run->ast->scopes.items[routine_step_now(run)->scope].handler;
@@ -146,7 +149,8 @@ static enum status refuse_value(struct routine_run *run, const char *item,
                              arena_text(run->session->frame->arena, text));
 }
 
-/* Items that only say where it happened are checked and not kept. */
+/* Applies one item of SIGNAL's SET clause. Only MYSQL_ERRNO and MESSAGE_TEXT are stored. The
+ * others, such as TABLE_NAME, are only checked for NULL. */
 static enum status set_item(struct routine_run *run, const struct ast_diagnostics_item *item,
                             struct condition *condition) {
     struct value value;
@@ -164,7 +168,8 @@ static enum status set_item(struct routine_run *run, const struct ast_diagnostic
     if (value_is_null(&value)) return refuse_value(run, "MESSAGE_TEXT", &value);
     if (item->item != AST_ITEM_MESSAGE_TEXT) return STATUS_OK;
     struct slice text = value_text(&value, memory);
-    text.size = charset_offset(CHARSET_UTF8MB4, text, 128); /* as MySQL cuts it */
+    /* MySQL limits the message to 128 characters. */
+    text.size = charset_offset(CHARSET_UTF8MB4, text, 128);
     condition->message = arena_copy(run->session->frame->arena, text);
     return STATUS_OK;
 }
@@ -186,7 +191,8 @@ static struct condition signalled(const char *state) {
     return condition;
 }
 
-/* RESIGNAL passes on what is handled, changed or not. */
+/* Builds the condition to raise, before the SET clause is applied. RESIGNAL starts from the
+ * condition that the running handler caught. */
 static enum status begin_condition(struct routine_run *run, struct condition *condition) {
     const struct ast_step *step = routine_step_now(run);
     bool is_again = step->kind == AST_STEP_RESIGNAL;
@@ -210,8 +216,8 @@ static enum status begin_condition(struct routine_run *run, struct condition *co
     return STATUS_OK;
 }
 
-/* RESIGNAL of a new condition adds it to those that are handled; of none, it takes the place of the
- * last one. */
+/* Restores the caught conditions for RESIGNAL. With a SQLSTATE, RESIGNAL adds a new condition to
+ * them. Without one it replaces the last, so that one is left out here. */
 static void keep_handled(struct routine_run *run) {
     struct diagnostics kept = *handled_now(run);
     kept.error = (struct condition){0};
@@ -257,7 +263,8 @@ static struct value item_value(const struct condition *condition, enum ast_condi
     return text_value(SLICE_EMPTY);
 }
 
-/* NULL: there is none of that number, which is told beside the conditions and is no error. */
+/* Finds the condition that GET DIAGNOSTICS CONDITION n refers to. If there is none, it sets *out to
+ * NULL and adds ER_DA_INVALID_CONDITION_NUMBER (1758) to the list, but the statement succeeds. */
 static enum status wanted_condition(struct routine_run *run, const struct diagnostics *from,
                                     const struct condition **out) {
     struct value value;

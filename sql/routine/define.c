@@ -1,8 +1,8 @@
-/* routine/define.c: CREATE, ALTER, DROP and SHOW CREATE of stored programs.
+/* define.c: CREATE, ALTER, DROP and SHOW CREATE of procedures, functions and triggers.
  *
- * The parser has made steps of the body already, so that its errors are known when it is made; kept
- * is the text, with the modes and character sets that it was written under. Names of tables and
- * columns in it are looked up when it runs, as MySQL does.
+ * The parser has already compiled the body into steps, so CREATE reports its syntax errors. The
+ * dictionary stores only the SQL text, with the sql_mode and character sets of the creating
+ * session. As in MySQL, tables and columns in the body are not resolved until it runs.
  */
 #include "row/text/collation.h"
 #include "row/type/temporal.h"
@@ -85,7 +85,8 @@ enum status define_put(struct session *session, enum ddl_kind kind, struct slice
     return is_told ? status : ddl_refused(session, status);
 }
 
-/* True: there is one of that name; the status says what becomes of the statement. */
+/* Returns whether a routine of that name exists. If so, *status_out is OK with a note for IF NOT
+ * EXISTS, and an error otherwise. */
 static bool is_there(struct session *session, const struct ast_routine *ast,
                      enum status *status_out) {
     struct stored_routine old;
@@ -101,7 +102,8 @@ static bool is_there(struct session *session, const struct ast_routine *ast,
     return true;
 }
 
-/* SET of a name that is neither a variable of the program nor one of the server's. */
+/* Refuses a body that uses SET on a name which is neither a variable of the program nor a system
+ * variable. */
 static enum status check_settings(struct session *session, const struct ast_routine *ast) {
     for (uint32_t i = 0; i < ast->steps.count; i++) {
         const struct ast_statement *statement = ast->steps.items[i].fragment.statement;
@@ -116,7 +118,8 @@ static enum status check_settings(struct session *session, const struct ast_rout
     return STATUS_OK;
 }
 
-/* Functions and triggers are parts of statements. */
+/* Refuses what a function or trigger must not contain because it runs inside another statement,
+ * such as a result set or a COMMIT. */
 static enum status check_inner(struct session *session, const struct ast_routine *ast) {
     if (ast->kind == AST_PROCEDURE || ast->kind == AST_EVENT) return STATUS_OK;
     if (ast->has_result_set)
@@ -157,13 +160,15 @@ static enum status create_once(struct session *session, const struct ast_routine
 static enum status create_routine(struct session *session, const struct ast_routine *ast) {
     enum status status;
     do status = create_once(session, ast);
-    while (status == STATUS_OLD_SCHEMA); /* another session was faster: now it is there */
+    /* Another session created it first. The next try finds it. */
+    while (status == STATUS_OLD_SCHEMA);
     return status;
 }
 
 /* ---- ALTER and DROP ---- */
 
-/* NOT_FOUND without an error: there is none, and IF EXISTS. */
+/* Finds the routine to alter or drop, and checks that the session may touch objects of its definer.
+ * With IF EXISTS, a missing routine returns NOT_FOUND with only a note. */
 static enum status find_own(struct session *session, const struct ast_routine *ast,
                             struct slice *database_out, struct stored_routine *stored_out) {
     enum status status = catalog_database(session, ast->name.schema, database_out);
@@ -208,7 +213,8 @@ static enum status drop_routine(struct session *session, const struct ast_routin
 
 /* ---- triggers ---- */
 
-/* OLD_SCHEMA, without an error: another session has changed the table's triggers meanwhile. */
+/* Stores the table's list of triggers. Returns OLD_SCHEMA, without an error, if another session has
+ * changed the list meanwhile. */
 static enum status put_triggers(struct session *session, enum ddl_kind kind, struct slice database,
                                 struct slice table, const struct stored_triggers *triggers) {
     struct arena *arena = session->frame->arena;
@@ -224,7 +230,9 @@ static enum status put_triggers(struct session *session, enum ddl_kind kind, str
     return is_told ? status : ddl_refused(session, status);
 }
 
-/* Before which of the others it stands; by FOLLOWS and PRECEDES, else last. 3011. */
+/* Finds the position of a new trigger in its table's list. It goes last unless FOLLOWS or PRECEDES
+ * names another trigger. Fails with ER_REFERENCED_TRG_DOES_NOT_EXIST (3011) if that one is missing.
+ */
 static enum status place_of(struct session *session, const struct ast_routine *ast,
                             const struct stored_triggers *triggers, uint32_t *place_out) {
     *place_out = triggers->count;
@@ -257,7 +265,8 @@ static enum status check_columns(struct session *session, const struct ast_routi
     return STATUS_OK;
 }
 
-/* The table, and what is to be asked of it. */
+/* Finds the table of a new trigger. It checks the TRIGGER privilege, that the table is not a view
+ * or temporary, and that the columns used with NEW and OLD exist. */
 static enum status find_table(struct session *session, const struct ast_routine *ast,
                               struct slice *database_out, const struct table **table_out) {
     struct slice schema = ast->table.schema.size > 0 ? ast->table.schema : ast->name.schema;
@@ -275,8 +284,8 @@ static enum status find_table(struct session *session, const struct ast_routine 
     return status == STATUS_OK ? check_columns(session, ast, *table_out) : status;
 }
 
-/* It may have gone, or have another name, since it was looked at: its triggers are nobody's then,
- * unless they went with it. */
+/* Removes the triggers again and fails if their table was dropped or renamed during CREATE TRIGGER.
+ * Triggers that were dropped or moved together with the table need no cleanup. */
 static enum status check_table_is_there(struct session *session, struct slice database,
                                         struct slice table) {
     if (schema_table(session->schema, database, table) != NULL ||
@@ -379,7 +388,7 @@ static void put_column(struct session *session, struct result_column *column, co
     column->type = column_type_varchar(1024, COLLATION_UTF8MB3_GENERAL_CI);
 }
 
-/* TIMESTAMP(2), as the session's zone has it. */
+/* Returns the creation time in the session's time zone, with two fractional digits. */
 static struct value created_of(struct session *session, const struct stored_routine *stored) {
     int64_t packed;
     int64_t local = time_zone_from_utc(session->settings->zone, (int64_t)stored->created_us);
@@ -387,7 +396,8 @@ static struct value created_of(struct session *session, const struct stored_rout
     return value_of_temporal(VALUE_DATETIME, packed, 2);
 }
 
-/* A trigger has a column more, without which mysqldump gives up. */
+/* Sends the result of SHOW CREATE. A trigger has the extra column Created, which mysqldump
+ * requires. */
 static enum status show_stored(struct session *session, const struct stored_routine *stored,
                                struct value text) {
     static const char *const kinds[] = {"Procedure", "Function", "Trigger"};
@@ -439,7 +449,8 @@ static enum status show_trigger(struct session *session, const struct ast_show *
     return show_stored(session, trigger, value_of_string(text, COLLATION_UTF8MB3_GENERAL_CI));
 }
 
-/* Who may neither read everything nor is its definer sees that it is there, but no text. */
+/* The text of a routine is shown to its definer, and to accounts with global SELECT or
+ * SHOW_ROUTINE. An account with only a routine privilege gets NULL instead. */
 enum status routine_show(struct session *session, const struct ast_show *show) {
     if (show->kind == AST_SHOW_CREATE_TRIGGER) return show_trigger(session, show);
     if (show->kind == AST_SHOW_CREATE_EVENT) return event_show(session, show);

@@ -1,10 +1,11 @@
-/* routine/enter.c: what a stored program finds when it begins, and what is left when it ends.
+/* enter.c: sets up the environment in which a stored program runs, and restores it afterwards.
  *
- *   of the session, until it ends   modes and character sets of its creation
- *   of its frame                    account (its definer's), database, answer, diagnostics, memory
+ * While a program runs, the session has the sql_mode and connection collation under which the
+ * program was created. The program's frame holds its account, default database, diagnostics and
+ * memory.
  *
- *   (ROUTINE-ENTER-1) A call fails with ER_STACK_OVERRUN_NEED_MORE (1436) some way above the floor
- *       of STACK-1, so that the handlers of its caller still have stack for their statements.
+ *   (ROUTINE-ENTER-1) A call fails with ER_STACK_OVERRUN_NEED_MORE (1436) while some stack is still
+ *       left above the limit of STACK-1, so that the caller's handlers can run their statements.
  */
 #include "row/text/collation.h"
 #include "sql/common/stack.h"
@@ -13,9 +14,9 @@
 
 #define STACK_BYTES_MIN (SANITIZE_STACK_FACTOR * 64 * KIB)
 
-/* ---- what a program brings with it ---- */
+/* ---- session settings ---- */
 
-/* Nothing is done when it is so already, as nearly always. */
+/* Sets a session variable, unless it already has that value, which is the common case. */
 static enum status put_text(struct session *session, enum variable variable, struct slice text) {
     const struct value now = settings_read(session, AST_SCOPE_SESSION, variable);
     if (slice_equal(value_slice(&now), text)) return STATUS_OK;
@@ -23,8 +24,8 @@ static enum status put_text(struct session *session, enum variable variable, str
     return settings_put(session, variable, &value);
 }
 
-/* The same as `wanted`, nearly always: then nothing is copied, for a function may be called a
- * million times. */
+/* Returns a stable copy of the variable's current value. If the value equals `wanted`, it returns
+ * `wanted` instead of allocating, because one statement may call a function millions of times. */
 static struct slice text_now(struct session *session, enum variable variable, struct slice wanted) {
     const struct value now = settings_read(session, AST_SCOPE_SESSION, variable);
     struct slice text = value_slice(&now);
@@ -41,16 +42,15 @@ enum status routine_surroundings_enter(struct session *session, const struct sto
     return put_text(session, VARIABLE_collation_connection, stored->connection_collation);
 }
 
-/* Also what the program itself has SET. */
 void routine_surroundings_leave(struct session *session,
                                 const struct routine_surroundings *before) {
     enum status status = put_text(session, VARIABLE_sql_mode, before->sql_mode);
     if (status == STATUS_OK)
         status = put_text(session, VARIABLE_collation_connection, before->collation);
-    CHECK(status == STATUS_OK); /* they were legal before */
+    CHECK(status == STATUS_OK); /* The session had these values before, so they are valid. */
 }
 
-/* ---- a run ---- */
+/* ---- opening and closing a run ---- */
 
 enum status routine_check_depth(struct session *session, const struct stored_routine *stored,
                                 struct slice database) {
@@ -66,11 +66,11 @@ enum status routine_check_depth(struct session *session, const struct stored_rou
     if (depth > limit.u)
         return diagnostics_error(diagnostics, ER_SP_RECURSION_LIMIT, (int)limit.u,
                                  arena_text(session->frame->arena, stored->name));
+    /* Leave stack for the caller's handlers (ROUTINE-ENTER-1). */
     bool is_short = stack_is_below(stack_floor(session->waiter) + STACK_BYTES_MIN);
-    return is_short ? stack_report_overrun(diagnostics) : STATUS_OK; /* ROUTINE-ENTER-1 */
+    return is_short ? stack_report_overrun(diagnostics) : STATUS_OK;
 }
 
-/* In a frame of its own, which goes with it. */
 struct routine_run *routine_open(struct session *session, struct compiled_routine *routine) {
     const struct ast_routine *ast = routine->ast;
     struct frame *frame = frame_push(session);
@@ -103,7 +103,7 @@ void routine_close(struct routine_run *run) {
     struct session *session = run->session;
     CHECK(session->run == run && session->frame == run->frame);
     session->run = run->caller;
-    frame_pop(session); /* the run is in its memory */
+    frame_pop(session); /* This also frees `run`. */
 }
 
 void routine_abandon(struct session *session, struct frame *frame) {

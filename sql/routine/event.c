@@ -1,8 +1,8 @@
-/* routine/event.c: CREATE, ALTER, DROP and SHOW CREATE EVENT, and an event's body.
+/* event.c: CREATE, ALTER, DROP and SHOW CREATE EVENT, and the execution of an event's body.
  *
- * An event is kept as a procedure is, with its schedule (catalog/event.c). Times are given in the
- * session's time zone, which the event keeps. When it runs is the business of every SQL daemon
- * (sql/statement/event_scheduler.c), which learn of it from the dictionary.
+ * The dictionary stores an event like a procedure, together with its schedule (catalog/event.c).
+ * Times are read in the session's time zone, which is stored with the event. Every SQL daemon reads
+ * the events from the dictionary and schedules them (sql/statement/event_plan.c).
  */
 #include "sql/catalog/event.h"
 #include "row/type/temporal.h"
@@ -88,7 +88,8 @@ static enum status every_of(struct session *session, const struct ast_schedule *
     return diagnostics_error(diagnostics, ER_EVENT_ENDS_BEFORE_STARTS);
 }
 
-/* What the statement says of it; the rest stays as it is. */
+/* Applies the statement's schedule, status and ON COMPLETION clauses to *out. Clauses that the
+ * statement omits leave *out unchanged. */
 static enum status schedule_of(struct session *session, const struct ast_schedule *ast,
                                struct stored_schedule *out) {
     struct value zone = settings_read(session, AST_SCOPE_SESSION, VARIABLE_time_zone);
@@ -103,7 +104,9 @@ static enum status schedule_of(struct session *session, const struct ast_schedul
     return moment_of(session, "AT", ast->at, &out->starts_s);
 }
 
-/* NOT_FOUND: it would be dropped at once, and the client was told. */
+/* Handles a schedule that ends in the past. With ON COMPLETION PRESERVE the event is disabled.
+ * Otherwise ALTER fails, and CREATE gets a note and NOT_FOUND, because the event would be dropped
+ * at once. */
 static enum status check_past(struct session *session, const struct ast_routine *ast,
                               enum mysql_error dropped, struct stored_schedule *schedule) {
     struct diagnostics *diagnostics = session->frame->diagnostics;
@@ -192,7 +195,8 @@ enum status event_create(struct session *session, const struct ast_routine *ast)
     if (status == STATUS_OK) status = define_check_body(session, ast);
     if (status != STATUS_OK) return status;
     do status = create(session, ast, database);
-    while (status == STATUS_OLD_SCHEMA); /* another session was faster: now it is there */
+    /* Another session created it first. The next try finds it. */
+    while (status == STATUS_OLD_SCHEMA);
     return status;
 }
 
@@ -213,7 +217,8 @@ static struct event_runs runs_of(struct session *session) {
                                event_run_table(session->schema), session->frame->arena};
 }
 
-/* Removes the deaths of daemons that were counted against the event (statement/event_guard.c). */
+/* Clears the count of daemon crashes that occurred while the event ran (statement/event_guard.c).
+ */
 static enum status forget_deaths(struct session *session, uint64_t event) {
     struct event_runs runs = runs_of(session);
     runs.table = system_table_find(session->schema, SYSTEM_EVENT_ATTEMPT);
@@ -238,12 +243,14 @@ enum status event_drop(struct session *session, const struct ast_routine *ast) {
     if (status != STATUS_OK || runs.table == NULL) return status;
     status = event_run_forget(&runs, stored.schedule.id);
     if (status == STATUS_OK) status = forget_deaths(session, stored.schedule.id);
-    return STATUS_OK; /* a row that stays is of no event */
+    /* The event is dropped. A leftover row is harmless, because no event has its id. */
+    return STATUS_OK;
 }
 
 /* ---- ALTER ---- */
 
-/* One that has run for the last time is disabled: it says so, before its schedule is another. */
+/* Sets the status to DISABLED if the event has had its last run. The scheduler does not write that
+ * to the dictionary, so SHOW and ALTER must derive it. */
 static void settle_status(struct session *session, struct stored_schedule *schedule) {
     const struct event_runs runs = runs_of(session);
     const struct time_zone *zone;
@@ -256,7 +263,8 @@ static void settle_status(struct session *session, struct stored_schedule *sched
         schedule->status = AST_EVENT_DISABLED;
 }
 
-/* What the statement gives it, and who gives it: its definer from now on. */
+/* Applies the clauses of ALTER EVENT to *stored. The statement also sets a new definer, by default
+ * the current account. */
 static enum status change(struct session *session, const struct ast_routine *ast,
                           struct slice database, struct stored_routine *stored) {
     settle_status(session, &stored->schedule);
@@ -281,7 +289,8 @@ static enum status change(struct session *session, const struct ast_routine *ast
     return status;
 }
 
-/* Between the two changes there are two, of one id: a moment is taken for one of them. */
+/* Stores the event under its new name and then drops the old one. In between both exist, but they
+ * have the same id, so each scheduled time still runs only once. */
 static enum status rename_event(struct session *session, const struct ast_name *new_name,
                                 struct slice database, struct stored_routine *stored) {
     struct stored_routine other;
@@ -318,7 +327,7 @@ enum status event_alter(struct session *session, const struct ast_routine *ast) 
     return define_put(session, DDL_PUT_OBJECT, database, &stored);
 }
 
-/* ---- its body ---- */
+/* ---- running the body ---- */
 
 enum status routine_event_run(struct session *session, struct slice database,
                               const struct stored_routine *event, struct slice bytes) {

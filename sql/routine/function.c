@@ -1,15 +1,16 @@
-/* routine/function.c: a stored function called by an expression, in the middle of a statement.
+/* function.c: calls a stored function from an expression.
  *
- * Its statements run inside that one (query.c, query_inside): in the same transaction, at the same
- * version of the dictionary. They may change no table that it uses (1442), and what they do to
- * LAST_INSERT_ID() and its kin ends with the function.
+ * The function's statements run inside the calling statement (query_inside), in the same
+ * transaction and with the same dictionary version. Changing a table that the calling statement
+ * uses fails with ER_CANT_UPDATE_USED_TABLE_IN_SF_OR_TRG (1442). Changes to LAST_INSERT_ID(),
+ * ROW_COUNT() and FOUND_ROWS() are discarded when the function returns.
  */
 #include "row/text/collation.h"
 #include "sql/catalog/definer.h"
 #include "sql/catalog/privilege.h"
 #include "sql/routine/private.h"
 
-/* "database\0function/name" */
+/* Returns the database part of a key of the form "database\0function/name". */
 static struct slice database_of(struct slice key) {
     const uint8_t *end = memchr(key.data, 0, key.size);
     CHECK(end != NULL);
@@ -28,7 +29,8 @@ static enum status take(struct session *session, struct slice key, struct compil
     bytes = arena_copy(session->frame->arena, bytes);
     struct reader reader = reader_of(bytes);
     if (!routine_decode(&reader, session->frame->arena, &stored)) return STATUS_CORRUPT;
-    struct routine_surroundings surroundings; /* it is parsed under its own modes */
+    /* The function must be parsed under its own sql_mode. */
+    struct routine_surroundings surroundings;
     enum status status = routine_surroundings_enter(session, &stored, &surroundings);
     if (status == STATUS_OK) status = routine_take(session, database, &stored, bytes, out);
     routine_surroundings_leave(session, &surroundings);
@@ -51,7 +53,7 @@ static enum status run_body(struct routine_run *run, const struct routine_call *
 
 static enum status run_function(struct session *session, struct compiled_routine *routine,
                                 const struct routine_call *call, struct value *out) {
-    struct recorder nobody; /* it has no results but one */
+    struct recorder nobody; /* A function cannot send result sets, so this sink keeps no rows. */
     struct routine_run *run = routine_open(session, routine);
     recorder_open(&nobody, run->arena, 0);
     run->recall = *run->frame->recall;
@@ -85,8 +87,8 @@ static enum status call_function(struct session *session, const struct routine_c
     return status;
 }
 
-/* A view calls a function with the view's authority. Otherwise the view's author could borrow the
- * privileges of its readers through a function with SQL SECURITY INVOKER. */
+/* A function that a view calls runs with the privileges of the view. Otherwise the view's author
+ * could borrow the privileges of its readers through a function with SQL SECURITY INVOKER. */
 enum status routine_function(void *context, const struct routine_call *call, struct value *out) {
     struct session *session = context;
     struct principal definer;

@@ -1,52 +1,64 @@
-/* sql/routine/private.h: a program that was compiled, and one that runs. */
+/* private.h: a compiled stored program, and the state of one run of it. */
 #ifndef SQL_ROUTINE_PRIVATE_H
 #define SQL_ROUTINE_PRIVATE_H
 
 #include "base/list.h"
 #include "sql/routine/routine.h"
 
-/* Shared by all who run it, and never changed. */
+/* A compiled stored program. All sessions of a SQL daemon share it, so a run changes only its cache
+ * fields. */
 struct compiled_routine {
-    struct arena arena; /* of all below, and of this */
+    struct arena arena; /* Holds this struct and everything that it points to. */
     struct list_link link;
-    struct slice key;        /* database and name of the object in the dictionary */
-    struct slice bytes;      /* the object that it was made of */
-    uint32_t schema_version; /* the last one in which the object was seen to be the same */
+    struct slice key;   /* The cache key: the database and the object's name in the dictionary. */
+    struct slice bytes; /* The dictionary object that it was compiled from. */
+    /* The latest dictionary version in which the object was found unchanged. */
+    uint32_t schema_version;
     uint32_t use_count;
     uint8_t is_kept;
-    uint64_t cached_bytes; /* It counts in the cache with these until it is freed. */
+    uint64_t cached_bytes; /* The bytes that are charged to the cache until the program is freed. */
     struct stored_routine stored;
     struct slice database;
     const struct ast_routine *ast;
-    struct column_definition *variables; /* what each may hold; COLUMN_NULL: whatever comes */
-    uint32_t *columns;                   /* of the table, for NEW and OLD of a trigger */
-    struct column_type *types;           /* the same as parameters of statements */
-    struct query *queries;               /* by step, then by cursor; without text: it has none */
+    /* The declared type of each variable. COLUMN_NULL accepts any value unconverted. */
+    struct column_definition *variables;
+    uint32_t *columns; /* For each NEW or OLD variable of a trigger, its column in the table. */
+    struct column_type *types; /* The type of each variable as a parameter of a statement. */
+    /* The prepared query of each step, followed by that of each cursor. A step that needs no query
+     * has an empty text. */
+    struct query *queries;
 };
 
-/* Taken for a run, compiled if it is not yet; 1305. The session has the program's modes. */
+/* Returns the compiled program in *out, from the cache or by compiling `bytes`. The session must
+ * have the program's sql_mode (routine_surroundings_enter). Release the program with routine_give.
+ */
 MUST_USE enum status routine_take(struct session *session, struct slice database,
                                   const struct stored_routine *stored, struct slice bytes,
                                   struct compiled_routine **out);
-/* The same by its key, without a look at the dictionary; NULL: that is needed. */
+/* Like routine_take, but only looks in the cache. Returns NULL unless the program is known to be
+ * valid in the session's dictionary version. */
 struct compiled_routine *routine_take_current(struct session *session, struct slice key);
 void routine_give(struct session *session, struct compiled_routine *routine);
-/* The prepared statement that a fragment's text is; the text is in the arena. */
+/* Returns the prepared query for one statement or expression of a program, with its normalized text
+ * in `arena`. The text is empty if it can run without a plan. */
 struct query routine_query(struct session *session, const struct ast_fragment *fragment,
                            struct arena *arena);
-/* A variable's column and type from how it is declared. */
+/* Resolves the declared type of a variable or parameter. The result is always nullable. */
 MUST_USE enum status routine_type_of(struct session *session, const struct ast_type *ast,
                                      uint16_t collation, struct arena *arena,
                                      struct column_type *out);
 
 /* ---- define.c, event.c ---- */
 
+/* Returns the account of the DEFINER clause, or else the current account. */
 struct account_name define_definer(const struct session *session, const struct ast_routine *ast);
-/* What the statement says, with the session's modes and character sets. */
+/* Builds the dictionary form of a program from its CREATE statement and the session's sql_mode and
+ * character sets. */
 struct stored_routine define_stored(struct session *session, const struct ast_routine *ast,
                                     uint16_t collation);
 MUST_USE enum status define_check_body(struct session *session, const struct ast_routine *ast);
-/* ADD_OBJECT: OLD_SCHEMA, without an error, when there is one of that name by now. */
+/* Writes a program to the dictionary. DDL_ADD_OBJECT returns OLD_SCHEMA, without an error, if
+ * another session has created that name meanwhile. */
 MUST_USE enum status define_put(struct session *session, enum ddl_kind kind, struct slice database,
                                 const struct stored_routine *stored);
 MUST_USE enum status event_create(struct session *session, const struct ast_routine *ast);
@@ -56,34 +68,39 @@ MUST_USE enum status event_show(struct session *session, const struct ast_show *
 
 /* ---- enter.c ---- */
 
-/* Of the session, while a program runs: modes and character sets of its creation. */
+/* The session settings that are saved while a program runs with its own. */
 struct routine_surroundings {
     struct slice sql_mode, collation;
 };
+/* Saves the session's sql_mode and connection collation in *before, and sets those of the program.
+ * Call routine_surroundings_leave afterwards, even if this fails. */
 MUST_USE enum status routine_surroundings_enter(struct session *session,
                                                 const struct stored_routine *stored,
                                                 struct routine_surroundings *before);
+/* Restores the saved settings. This also undoes any SET of them inside the program. */
 void routine_surroundings_leave(struct session *session, const struct routine_surroundings *before);
-/* 1456, 1424, 1436 */
+/* Checks that one more call is allowed. Fails with ER_SP_NO_RECURSION (1424) for a recursive
+ * function or trigger, with ER_SP_RECURSION_LIMIT (1456) beyond max_sp_recursion_depth, and with
+ * ER_STACK_OVERRUN_NEED_MORE (1436) if the stack is nearly full. */
 MUST_USE enum status routine_check_depth(struct session *session,
                                          const struct stored_routine *stored,
                                          struct slice database);
-/* In a frame of its own, which goes with it. */
+/* Begins a run of the program in a new frame. routine_close pops that frame and frees the run. */
 struct routine_run *routine_open(struct session *session, struct compiled_routine *routine);
 void routine_close(struct routine_run *run);
 
-/* ---- a run ---- */
+/* ---- running a program ---- */
 
-/* The triggers of a table that the frame's statement changes. */
+/* The decoded triggers of a table that the frame's statement changes. */
 struct frame_triggers {
     struct frame_triggers *next;
     const struct table *table;
     struct stored_triggers triggers;
-    struct slice *keys; /* of each, as compiled */
+    struct slice *keys; /* The key of each trigger in the cache of compiled programs. */
 };
 
 struct routine_cursor {
-    struct arena *arena; /* NULL: never opened */
+    struct arena *arena; /* Holds the result rows. NULL until the cursor is first opened. */
     struct recorder rows;
     enum status (*keep_row)(struct result_sink *sink, const struct value *values, uint32_t count);
     struct diagnostics *diagnostics;
@@ -91,52 +108,59 @@ struct routine_cursor {
     uint8_t is_open;
 };
 
-/* What a handler handles. */
+/* The state of a handler that has been activated. */
 struct routine_handled {
     struct diagnostics diagnostics;
-    struct arena *arena; /* NULL: it never ran */
-    uint32_t resume;     /* the step that follows */
+    struct arena *arena; /* Holds the copy of the diagnostics. NULL until the handler first runs. */
+    uint32_t resume;     /* The step at which the program continues after the handler. */
 };
 
+/* One execution of a stored program. */
 struct routine_run {
     struct session *session;
     struct compiled_routine *routine;
-    const struct ast_routine *ast; /* the routine's */
-    struct routine_run *caller;    /* the program that is under way around it, or NULL */
+    const struct ast_routine *ast; /* Equal to routine->ast. */
+    struct routine_run *caller;    /* The run that called this one, or NULL. */
     struct frame *frame;
-    struct principal definer; /* The principal of the frame, unless SQL SECURITY is INVOKER. */
-    struct arena *arena;      /* of the run */
+    /* The account that the frame runs as, unless SQL SECURITY is INVOKER. */
+    struct principal definer;
+    struct arena *arena; /* Memory that lasts for the whole run. */
     struct kept_value *variables;
     struct routine_cursor *cursors;
-    struct routine_handled *handled; /* by handler */
-    struct diagnostics diagnostics;  /* of the statement under way, in an arena of their own */
+    struct routine_handled *handled; /* One entry for each declared handler. */
+    /* The conditions of the current statement, allocated in diagnostics_arena. */
+    struct diagnostics diagnostics;
     struct arena *diagnostics_arena;
     struct answer answer;
+    /* The current step, and the step that follows it. */
     uint32_t at, next;
-    uint32_t conditions_before; /* in the diagnostics, of earlier steps */
-    uint8_t is_inner; /* of a statement under way: a function or a trigger, or called by one */
+    uint32_t conditions_before; /* How many conditions in `diagnostics` come from earlier steps. */
+    /* The program runs inside another statement. It is a function or a trigger, or was called by
+     * one. */
+    uint8_t is_inner;
     uint8_t is_returned;
-    uint8_t checks_columns;   /* The trigger's definer lacks SELECT or UPDATE on the whole table. */
-    struct recall recall;     /* of a function: what it does is not remembered */
-    struct kept_value result; /* of a function */
+    uint8_t checks_columns; /* The trigger's definer lacks SELECT or UPDATE on the whole table. */
+    /* A function's or trigger's private copy of LAST_INSERT_ID() and related values. */
+    struct recall recall;
+    struct kept_value result; /* The return value of a function. */
 };
 
-/* Checks the program's rights and runs it. No stored code runs in any other way. The arguments are
- * in its first variables, and its errors are in its diagnostics. */
+/* Checks the definer's privileges and runs the program. All stored code runs through this function.
+ * The caller has put the arguments into the first variables. Errors go to run->diagnostics. */
 MUST_USE enum status routine_steps(struct routine_run *run);
-/* As the variable's type has it. */
+/* Converts the value to the variable's declared type and stores it. */
 MUST_USE enum status routine_assign(struct routine_run *run, uint32_t variable,
                                     const struct value *value);
 MUST_USE enum status routine_convert(struct session *session,
                                      const struct column_definition *column,
                                      const struct value *value, struct value *out);
-/* The fragment's variables become parameters of the frame, and of the prepared statement that is
- * returned. */
+/* Binds the current values of the variables that the fragment uses. They become the parameters of
+ * the frame and of the returned copy of `query`. */
 struct query routine_bind(struct routine_run *run, const struct ast_fragment *fragment,
                           const struct query *query);
 MUST_USE enum status routine_eval(struct routine_run *run, const struct ast_fragment *fragment,
                                   const struct query *query, struct value *out);
-/* What was said before is forgotten. */
+/* Discards the conditions of earlier statements. */
 void routine_clear_diagnostics(struct routine_run *run);
 static inline const struct ast_step *routine_step_now(const struct routine_run *run) {
     return &run->ast->steps.items[run->at];
@@ -144,18 +168,19 @@ static inline const struct ast_step *routine_step_now(const struct routine_run *
 
 /* ---- rights.c ---- */
 
-/* Checks that the program may start, with the definer's privileges of this moment. */
+/* Checks that the program may start, using the privileges that its definer has now. */
 MUST_USE enum status routine_check_rights(struct routine_run *run);
-/* Checks SELECT or UPDATE if the variable is a column of NEW or OLD. */
+/* Checks `privilege`, which is SELECT or UPDATE, if the variable is a column of NEW or OLD. */
 MUST_USE enum status routine_check_column(struct routine_run *run, uint32_t variable,
                                           uint64_t privilege);
 /* Checks SELECT on the columns of NEW and OLD that the fragment reads. */
 MUST_USE enum status routine_check_reads(struct routine_run *run,
                                          const struct ast_fragment *fragment);
 
-/* ---- rows.c: rows into variables ---- */
+/* ---- rows.c: SELECT .. INTO and cursors ---- */
 
-/* The statement's rows into the step's targets: one at most. */
+/* Runs SELECT .. INTO. Fails with ER_TOO_MANY_ROWS (1172) for more than one row, and warns with
+ * ER_SP_FETCH_NO_DATA (1329) for none. */
 MUST_USE enum status routine_select_into(struct routine_run *run, const struct query *query);
 MUST_USE enum status routine_cursor_step(struct routine_run *run);
 MUST_USE enum status routine_assign_target(struct routine_run *run, const struct ast_target *target,
@@ -163,11 +188,12 @@ MUST_USE enum status routine_assign_target(struct routine_run *run, const struct
 
 /* ---- condition.c ---- */
 
-/* After a step: who handles its error or warning? OK: run->next says where it goes on. */
+/* Looks for a handler after a step has raised an error or warning. Returns OK if the program
+ * continues at run->next, or else the unhandled error. */
 MUST_USE enum status routine_handle(struct routine_run *run, enum status status);
-/* SIGNAL, RESIGNAL, GET DIAGNOSTICS. */
+/* Runs a SIGNAL, RESIGNAL or GET DIAGNOSTICS step. */
 MUST_USE enum status routine_condition_step(struct routine_run *run);
-/* The end of a handler. */
+/* Ends a handler's body, and continues where its CONTINUE or EXIT leads. */
 void routine_end_handler(struct routine_run *run);
 
 #endif

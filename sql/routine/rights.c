@@ -1,4 +1,4 @@
-/* routine/rights.c: the privileges that a stored program needs of its definer while it runs.
+/* rights.c: checks the privileges that a stored program's definer needs while it runs.
  *
  *   procedure, function   EXECUTE on the routine, which the caller needs too
  *   trigger               TRIGGER on its table; SELECT on each column of NEW or OLD that it reads,
@@ -24,7 +24,8 @@ static enum status check_trigger(struct routine_run *run) {
 enum status routine_check_rights(struct routine_run *run) {
     struct session *session = run->session;
     const struct stored_routine *stored = &run->routine->stored;
-    if (principal_is_system(run->frame->below->principal)) /* PRINCIPAL-3 */
+    /* The server's internal statements must never run stored code (PRINCIPAL-3). */
+    if (principal_is_system(run->frame->below->principal))
         return diagnostics_unsupported(&run->diagnostics,
                                        "a stored program in an internal statement");
     if (stored->is_invoker) return STATUS_OK;
@@ -57,8 +58,8 @@ enum status routine_check_column(struct routine_run *run, uint32_t variable, uin
                              arena_text(arena, column->name), arena_text(arena, table));
 }
 
-/* Whether the parameter is a whole argument of a CALL. It may be an OUT argument, which is not
- * read, so the CALL checks it when it knows the procedure. */
+/* Returns whether the parameter is a whole argument of a CALL. It may be an OUT argument, which is
+ * not read, so the CALL checks it once it knows the procedure. */
 static bool is_call_argument(const struct ast_fragment *fragment, uint32_t ordinal) {
     if (fragment->statement == NULL || fragment->statement->kind != AST_CALL) return false;
     const struct ast_exprs *args = &fragment->statement->call->args;

@@ -1,7 +1,8 @@
-/* routine/rows.c: rows of queries into a program's variables: SELECT .. INTO, and cursors.
+/* rows.c: SELECT .. INTO and cursors, which read query results into a program's variables.
  *
- *   (ROUTINE-ROWS-1) A cursor is its whole result, as it was at OPEN, kept in memory of its own
- *       until it is opened anew or the program ends; the statement's budget bounds it (1038).
+ *   (ROUTINE-ROWS-1) OPEN materializes the whole result of a cursor in the cursor's own arena. The
+ *       rows stay until the cursor is closed, its block is entered again, or the program ends. A
+ *       result above the statement's memory limit fails with ER_OUT_OF_SORTMEMORY (1038).
  */
 #include "sql/routine/private.h"
 #include "sql/session/user_variable.h"
@@ -12,7 +13,7 @@ enum status routine_assign_target(struct routine_run *run, const struct ast_targ
     return routine_assign(run, target->variable, value);
 }
 
-/* What only its column's type can print is its text. */
+/* Replaces a value that only its column type can print, such as an ENUM, by its string. */
 static struct value plain(const struct recorder *recorder, uint32_t column,
                           const struct value *value, struct arena *arena) {
     return value_named(value, &recorder->columns[column].type, arena);
@@ -58,7 +59,7 @@ static void close_cursor(struct routine_cursor *cursor) {
     cursor->is_open = 0;
 }
 
-/* ROUTINE-ROWS-1 */
+/* Stores one row of a cursor, within the memory limit (ROUTINE-ROWS-1). */
 static enum status keep_row(struct result_sink *sink, const struct value *values, uint32_t count) {
     struct routine_cursor *cursor = CONTAINER_OF(sink, struct routine_cursor, rows.sink);
     if (!arena_over_budget(cursor->arena)) return cursor->keep_row(sink, values, count);

@@ -1,16 +1,16 @@
-/* routine/run.c: a stored program at work, step by step.
+/* run.c: the interpreter of stored programs.
  *
- *   step --> its variables become parameters --> the statement or expression --> conditions?
- *    ^                                                                             |
- *    '---- next step, or where a handler or a jump says (condition.c) <------------'
+ * A program is a flat list of steps. For each step, the interpreter binds the variables that it
+ * uses as parameters, and runs its statement or expression. It then goes on with the next step,
+ * with the target of a jump, or with a handler if the step raised a condition (condition.c).
  *
- *   (ROUTINE-RUN-1) Memory does not grow with rounds: what a step made goes with it. What lasts are
- *       the variables, each in memory that is used again, and what its cursors hold.
- *   (ROUTINE-RUN-2) A program gives way between steps, and ends there when its session is killed:
- *       no handler hears of that. The steps of all programs of a session count together: each of
- *       those that call one another, or of a function's calls for rows, may have a few only.
- *   (ROUTINE-RUN-3) Between two statements of a procedure no version of the dictionary is held on
- *       to: a program that runs for hours keeps no change of tables waiting.
+ *   (ROUTINE-RUN-1) A loop does not accumulate memory, because the frame's arena is reset after
+ *       each step. Only variables and cursors last, and a variable reuses its memory.
+ *   (ROUTINE-RUN-2) A program yields to other fibers between steps, and stops there if its session
+ *       was killed. No handler can catch that. Steps are counted per session and not per program,
+ *       because a statement may make very many calls that have only a few steps each.
+ *   (ROUTINE-RUN-3) A procedure moves to the newest dictionary version before each statement, so a
+ *       procedure that runs for hours does not block schema changes.
  */
 #include "sql/catalog/privilege.h"
 #include "sql/common/stack.h"
@@ -39,7 +39,9 @@ enum status routine_assign(struct routine_run *run, uint32_t variable, const str
     if (status != STATUS_OK) return status;
     status = routine_convert(run->session, &run->routine->variables[variable], value, &converted);
     if (status != STATUS_OK) return status;
-    if (arena_over_budget(run->arena)) /* before more is taken: a handler may go on */
+    /* The check comes before the allocation, because a handler may catch the error and try again.
+     */
+    if (arena_over_budget(run->arena))
         return diagnostics_error_text(
             &run->diagnostics, ER_OUT_OF_SORTMEMORY,
             "The variables need more memory than the limit for one statement");
@@ -70,7 +72,7 @@ struct query routine_bind(struct routine_run *run, const struct ast_fragment *fr
 
 /* ---- expressions ---- */
 
-/* One with a query in it is SELECT expr. */
+/* Evaluates an expression that needs a plan, such as one with a subquery, as SELECT expr. */
 static enum status eval_query(struct routine_run *run, const struct query *query,
                               struct value *out) {
     struct session *session = run->session;
@@ -107,7 +109,8 @@ void routine_clear_diagnostics(struct routine_run *run) {
     run->conditions_before = 0;
 }
 
-/* ROUTINE-RUN-3 */
+/* Prepares the next statement. Unless the program runs inside another statement, this moves to the
+ * newest dictionary version (ROUTINE-RUN-3). */
 static void begin_statement(struct routine_run *run, const struct ast_statement *statement) {
     struct session *session = run->session;
     run->answer = (struct answer){.has_more = 1};
@@ -116,7 +119,8 @@ static void begin_statement(struct routine_run *run, const struct ast_statement 
     if (!run->is_inner) session_renew_schema(session);
 }
 
-/* Rows have gone to the client: their end is sent, the CALL's own answer comes later. */
+/* Ends the statement's result set, or records its row count. The OK packet of the CALL itself is
+ * sent later. */
 static enum status end_statement(struct routine_run *run) {
     struct session *session = run->session;
     if (run->answer.has_rows && run->is_inner)
@@ -125,7 +129,8 @@ static enum status end_statement(struct routine_run *run) {
         answer_send(session, STATUS_OK);
     else
         session->frame->recall->row_count = (int64_t)run->answer.affected_rows;
-    run->answer.has_rows = 0; /* what fails next has sent nothing */
+    /* The result set is complete, so a handler may catch a later error. */
+    run->answer.has_rows = 0;
     return STATUS_OK;
 }
 
@@ -200,7 +205,7 @@ static enum status run_step(struct routine_run *run) {
     UNREACHABLE();
 }
 
-/* ROUTINE-RUN-2 */
+/* Yields every STEPS_A_TURN steps, and fails if the session was killed (ROUTINE-RUN-2). */
 static enum status maybe_yield(struct routine_run *run) {
     struct session *session = run->session;
     struct waiter *waiter = session->waiter;
@@ -216,7 +221,8 @@ enum status routine_steps(struct routine_run *run) {
     struct arena *arena = run->session->frame->arena;
     enum status admitted = routine_check_rights(run);
     if (admitted != STATUS_OK) return admitted;
-    if (stack_is_below(stack_floor(run->session->waiter))) /* STACK-1 */
+    /* Nested programs recurse on the fiber's stack (STACK-1). */
+    if (stack_is_below(stack_floor(run->session->waiter)))
         return stack_report_overrun(&run->diagnostics);
     while (run->at < run->ast->steps.count) {
         run->conditions_before = run->diagnostics.count;
@@ -227,7 +233,8 @@ enum status routine_steps(struct routine_run *run) {
         if (status == STATUS_OK) status = maybe_yield(run);
         if (status != STATUS_OK) return status;
         run->at = run->next;
-        if (arena->used_bytes > 0) arena_reset(arena); /* ROUTINE-RUN-1 */
+        /* Frees the step's memory (ROUTINE-RUN-1). */
+        if (arena->used_bytes > 0) arena_reset(arena);
     }
     return STATUS_OK;
 }

@@ -1,10 +1,11 @@
-/* routine/trigger.c: the triggers of a table, for one row that a statement changes.
+/* trigger.c: runs the triggers of a table for one changed row.
  *
- *   row of the table --OLD, NEW--> variables --steps--> what they left in NEW --> the row
+ * The columns of OLD and NEW that a trigger uses are variables of its program. We load them from
+ * the row, run the program, and after a BEFORE trigger copy the NEW variables back into the row.
  *
- * Like a function, a trigger is part of the statement (function.c): same transaction, same version
- * of the dictionary, no changes of the tables that the statement uses. They run in their order; an
- * error of one is the statement's.
+ * Like a stored function, a trigger is a part of the statement that fires it. It has the same
+ * transaction and dictionary version, and cannot change the tables that the statement uses.
+ * Triggers run in their stored order, and an error in one fails the statement.
  */
 #include "row/text/collation.h"
 #include "sql/dml/dml.h"
@@ -17,7 +18,8 @@ struct firing {
     struct slice database;
 };
 
-/* What a statement sees of a stored value. */
+/* Converts a stored value to the form that a program sees: a TIMESTAMP becomes local time, and an
+ * ENUM or SET becomes its string. */
 static struct value shown_value(const struct firing *firing, const struct value *value,
                                 const struct column_type *type) {
     if (value->kind == VALUE_TIMESTAMP)
@@ -50,7 +52,8 @@ static bool is_same(const struct value *a, const struct value *b) {
     return a->kind == b->kind && value_compare_total(a, b, COLLATION_BINARY) == 0;
 }
 
-/* What BEFORE has set, as the column stores it. */
+/* Copies the NEW variables that a BEFORE trigger has changed into the row, converted to their
+ * columns' types. */
 static enum status store_row(const struct firing *firing, struct routine_run *run) {
     const struct trigger_row *row = firing->row;
     enum status status = STATUS_OK;
@@ -115,7 +118,8 @@ static enum status fire_one(const struct firing *firing, const struct frame_trig
     return status;
 }
 
-/* The table's list is decoded once a statement. */
+/* Returns the triggers of the row's table. The list is decoded once per statement and cached in the
+ * frame. */
 static const struct frame_triggers *list_of(const struct firing *firing) {
     struct session *session = firing->session;
     struct frame *frame = session->frame;
