@@ -1,22 +1,28 @@
-/* ddl/alter.c: ALTER TABLE, CREATE INDEX, DROP INDEX.
+/* alter.c: ALTER TABLE, CREATE INDEX and DROP INDEX.
  *
- *   the definition that is --(each action of the list)--> the one that is wanted
- *       --+--> meta, online -----------------+--> RENAME TO
- *         '--> meta, frozen --> rows copied --'
+ * The statement's actions are applied to a copy of the table's definition. The controller then
+ * installs the new definition, either online or by copying the rows into a new table. RENAME TO
+ * follows as a second change.
  *
- * Actions on keys, conditions and options are here; those on columns in alter_column.c, on
- * partitions in partition_alter.c. Where rows can stay as they are they do; all else is ALTER by
- * copy (See NOTES). Meta has the last word on whether rows can stay: UNSUPPORTED.
- *   (ALTER-1) Actions are taken in MySQL's order, not in the text's: constraints and keys that go,
- *       columns that go, columns, the rest, keys.
- *   (ALTER-2) A new unique key may fail on the rows. Alone it is made online; with other changes,
- *       which would stay, all is one copy. A key that failed online is tried by copy, which meets
- *       the row and can tell its value. A new CHECK or FOREIGN KEY is online, too, when only
- *       others of these and ordinary keys come with it, or when no row can break it.
- *   (ALTER-3) A definition that changed under us (OLD_SCHEMA) is looked at again from the start.
+ *     old definition --actions--> new definition --+--> online change ---------+--> RENAME TO
+ *                                                  '--> freeze, copy, switch --'
+ *
+ * This file handles keys, constraints and options. Columns are in alter_column.c and partitions in
+ * partition_alter.c. We prefer the online way, and fall back to a copy if the controller answers
+ * UNSUPPORTED. See "ALTER by copy" in sql/ddl/README.md.
+ *
+ *   (ALTER-1) Actions are applied in MySQL's order, not in the written order: dropped constraints
+ *       and keys, dropped columns, added and changed columns, the rest, and finally new keys.
+ *   (ALTER-2) Existing rows may violate a new unique key. The key is built online only if the
+ *       statement changes nothing but new indexes, because other online changes could not be undone
+ *       after a failure. A key that failed online is tried again by copy, which can report the
+ *       duplicate value. A new CHECK or FOREIGN KEY is added online if only other such constraints
+ *       and non-unique keys come with it, or if no row can violate it.
+ *   (ALTER-3) If another session changes the definition meanwhile (OLD_SCHEMA), the statement
+ *       starts again from the new definition.
  *   (ALTER-4) AUTO_INCREMENT = n below the counter sets it back to n, or to the value after the
- *       largest one in the table. A counter never falls, because statements and caches of all SQL
- *       daemons hold values of it. So the rows are copied into a table with a new counter.
+ *       largest one in the table. A counter can never decrease, because statements and caches in
+ *       all SQL daemons hold ranges of it. So the rows are copied into a table with a new counter.
  */
 #include "sql/catalog/privilege.h"
 #include "sql/common/primary_key.h"
@@ -92,9 +98,10 @@ static enum status change_index(struct ddl_alter *alter, const struct ast_alter 
     return STATUS_OK;
 }
 
-/* ---- conditions ---- */
+/* ---- constraints ---- */
 
-/* PRIMARY, a unique key, a FOREIGN KEY or a CHECK; one of them has the name. */
+/* Runs DROP CONSTRAINT. The name must identify exactly one primary key, unique key, foreign key or
+ * CHECK constraint. */
 static enum status drop_constraint(struct ddl_alter *alter, struct slice name) {
     struct ddl_table *table = &alter->table;
     bool is_primary = slice_equal_nocase(name, SLICE_LITERAL("PRIMARY"));
@@ -114,7 +121,8 @@ static enum status drop_constraint(struct ddl_alter *alter, struct slice name) {
 
 /* ---- actions ---- */
 
-/* The columns are those that the table had before the statement, as in MySQL. */
+/* Records ALTER TABLE .. ORDER BY. As in MySQL, its names refer to the columns from before the
+ * statement. */
 static enum status note_order(struct ddl_alter *alter, const struct ast_orders *order) {
     for (uint32_t i = 0; i < order->count; i++)
         if (order->items[i].expr->kind != AST_EXPR_COLUMN)
@@ -125,7 +133,8 @@ static enum status note_order(struct ddl_alter *alter, const struct ast_orders *
     return STATUS_OK;
 }
 
-/* Only a table that is kept in the order of its row ids can be given another order. */
+/* Applies ORDER BY only to a table that is stored in the order of its hidden row ids. For any other
+ * table it is ignored with a warning. */
 static void decide_order(struct ddl_alter *alter, const struct table_definition *definition) {
     if (alter->order == NULL) return;
     if (primary_key_presented(definition) == NULL) {
@@ -159,9 +168,11 @@ static enum status alter_apply(struct ddl_alter *alter, const struct ast_alter *
     case AST_ALTER_OPTION:
         alter->names_counter |= action->option.kind == AST_OPTION_AUTO_INCREMENT;
         return ddl_table_option(&alter->table, &action->option);
-    case AST_ALTER_FORCE: /* nothing is out of order that a rebuild would put right */
+    /* A rebuild would not improve the table's storage, so FORCE does nothing. */
+    case AST_ALTER_FORCE:
     case AST_ALTER_ENABLE_KEYS:
-    case AST_ALTER_DISABLE_KEYS: return STATUS_OK; /* as InnoDB: dumps write it around their rows */
+    /* InnoDB ignores these too. mysqldump writes them around the rows of each table. */
+    case AST_ALTER_DISABLE_KEYS: return STATUS_OK;
     case AST_ALTER_DROP_CHECK: return ddl_check_drop(&alter->table, action->name);
     case AST_ALTER_DROP_CONSTRAINT: return drop_constraint(alter, action->name);
     case AST_ALTER_ADD_CHECK: return ddl_check_add(&alter->table, action->check, SLICE_EMPTY);
@@ -190,10 +201,10 @@ static enum status alter_apply(struct ddl_alter *alter, const struct ast_alter *
 
 enum alter_way { WAY_DEFAULT, WAY_INSTANT, WAY_INPLACE, WAY_COPY };
 
-/* ALGORITHM and LOCK, as asked for. */
+/* The statement's ALGORITHM and LOCK clauses. */
 struct alter_wish {
     enum alter_way way;
-    bool wants_writers; /* LOCK = NONE */
+    bool wants_writers; /* LOCK = NONE: concurrent writes must remain possible. */
 };
 
 static int32_t word_of(struct slice word, const char *const *words, uint32_t count) {
@@ -220,7 +231,8 @@ static enum status wish_of(struct session *session, struct slice algorithm, stru
                              "LOCK=NONE", "COPY algorithm requires a lock", "LOCK=SHARED");
 }
 
-/* Children follow the names of columns that keep their places (meta/foreign_key.c). */
+/* Refuses a copy that renames a column which a foreign key references. The controller follows such
+ * a rename by the column's position (meta/foreign_key.c), and a copy may change that. */
 static enum status check_renames(const struct ddl_alter *alter) {
     if (!alter->renames_referred) return STATUS_OK;
     return diagnostics_unsupported(alter->table.diagnostics,
@@ -228,10 +240,11 @@ static enum status check_renames(const struct ddl_alter *alter) {
                                    "that need a copy of the rows");
 }
 
-/* Rows have to be copied: what was asked for may exclude that. */
+/* Fails if the ALGORITHM or LOCK clause rules out the copy that this change needs. */
 static enum status check_copy(const struct ddl_alter *alter, const struct alter_wish *wish) {
     struct session *session = alter->table.session;
-    /* MySQL calls it INPLACE when it builds the words' index, and lets nobody write meanwhile. */
+    /* MySQL accepts ALGORITHM=INPLACE for FULLTEXT keys and AUTO_INCREMENT, so we do too, although
+     * we copy the table. */
     bool is_in_place = (alter->changes_words || alter->lowers_counter) && !alter->needs_copy &&
                        wish->way == WAY_INPLACE;
     bool is_refused = !is_in_place && (wish->way == WAY_INSTANT || wish->way == WAY_INPLACE);
@@ -260,14 +273,16 @@ static enum status alter_open(struct ddl_alter *alter, struct session *session,
     table_encode(old->definition, &bytes);
     status = table_decode(buffer_slice(&bytes), session->frame->arena, &copy);
     CHECK(status == STATUS_OK);
-    *copy = table_without_pending(copy, session->frame->arena); /* another's: ALTER-3 follows */
+    /* Leaves out what another ALTER is still adding. If that one succeeds, we start again
+     * (ALTER-3). */
+    *copy = table_without_pending(copy, session->frame->arena);
     alter->old = copy;
     ddl_table_of(&alter->table, session, copy);
     alter->table.before = copy;
     return STATUS_OK;
 }
 
-/* Two definitions with the same bytes need no change. */
+/* Returns whether `wanted` has the same encoding as the old definition. */
 static bool is_same(const struct ddl_alter *alter, const struct table_definition *wanted) {
     struct buffer old = buffer_of(alter->table.arena), made = buffer_of(alter->table.arena);
     table_encode(alter->old, &old);
@@ -275,7 +290,8 @@ static bool is_same(const struct ddl_alter *alter, const struct table_definition
     return slice_equal(buffer_slice(&old), buffer_slice(&made));
 }
 
-/* (ALTER-2) Something new that may fail on the rows, and not it alone. */
+/* Returns whether the statement combines a new key or constraint that existing rows may violate
+ * with changes that could not be undone then (ALTER-2). */
 static bool is_mixed(const struct ddl_alter *alter, const struct table_definition *wanted) {
     struct table_definition rest = table_without_pending(wanted, alter->table.arena);
     struct index_definition *kept =
@@ -288,7 +304,8 @@ static bool is_mixed(const struct ddl_alter *alter, const struct table_definitio
         has_unique |= is_new && index->kind == INDEX_UNIQUE;
         if (!is_new) kept[rest.index_count++] = *index;
     }
-    kept[0].id = alter->old->indexes[0].id; /* that of a row id was made anew */
+    /* The primary key on a hidden row id was rebuilt and has lost its id. */
+    kept[0].id = alter->old->indexes[0].id;
     rest.indexes = kept;
     if (has_unique) return table_has_pending_constraints(wanted) || !is_same(alter, &rest);
     return table_has_constraint(wanted, CONSTRAINT_UNPROVEN) && !is_same(alter, &rest);
@@ -302,7 +319,8 @@ static struct ddl_change change_of(const struct ddl_alter *alter, enum ddl_kind 
                                .definition = definition};
 }
 
-/* With RENAME the statement is two changes, and it keeps its lock for both. */
+/* Sends the change to the controller under a table lock. With RENAME TO the statement makes two
+ * changes, so it keeps the lock until both are done. */
 static enum status alter_change(struct ddl_alter *alter, struct ddl_change *change) {
     enum ddl_lock_kind kind =
         change->kind == DDL_ALTER_TABLE ? DDL_LOCK_ONLINE : DDL_LOCK_FIRST_STEP;
@@ -310,7 +328,8 @@ static enum status alter_change(struct ddl_alter *alter, struct ddl_change *chan
     return ddl_change_locked(alter->table.session, kind, change->name, change);
 }
 
-/* Whether the definition differs from the old one in more than new indexes and constraints. */
+/* Returns whether the definition differs from the old one in more than new indexes and constraints.
+ */
 static bool has_other_changes(const struct ddl_alter *alter,
                               const struct table_definition *definition) {
     struct table_definition rest = table_without_pending(definition, alter->table.arena);
@@ -333,10 +352,10 @@ static bool adds_index(const struct table_definition *wanted) {
     return false;
 }
 
-/* A change in place that is given up takes back its new indexes and constraints. Its other changes
- * stay if they were published with the first step, and the client must not be told otherwise. A
- * change of only one of these kinds leaves nothing, whatever an earlier change has done to the
- * table meanwhile. */
+/* Records whether a cancelled online ALTER has changed the dictionary after all, so that the client
+ * is not told otherwise. Cancelling removes the new indexes and constraints, but other changes stay
+ * if the first step has published them. A statement with only one of these two kinds of change
+ * leaves nothing behind. */
 static void note_leftovers(const struct ddl_alter *alter, const struct table_definition *wanted) {
     struct session *session = alter->table.session;
     const struct table *table = schema_table_by_id(session->schema, alter->old->id);
@@ -346,7 +365,7 @@ static void note_leftovers(const struct ddl_alter *alter, const struct table_def
         session->frame->answer->has_changed_dictionary = 1;
 }
 
-/* What an answer of meta's means to the client. */
+/* Translates the controller's answer into the client's error. OK and OLD_SCHEMA are passed on. */
 static enum status alter_refused(struct session *session, const struct ddl_change *change,
                                  enum status status) {
     if (status == STATUS_OK || status == STATUS_OLD_SCHEMA) return status;
@@ -357,6 +376,9 @@ static enum status alter_refused(struct session *session, const struct ddl_chang
     return ddl_refused(session, status);
 }
 
+/* Rebuilds the table. The controller answers BUSY once it has frozen the old table and created the
+ * new one. We then copy the rows and report the result, and the controller switches the tables or
+ * rolls back. */
 static enum status alter_by_copy(struct ddl_alter *alter, struct table_definition *definition) {
     struct session *session = alter->table.session;
     struct ddl_copying copying;
@@ -373,8 +395,9 @@ static enum status alter_by_copy(struct ddl_alter *alter, struct table_definitio
     return status != STATUS_OK ? status : alter_refused(session, &change, switched);
 }
 
-/* DUPLICATE is meta's word for a requester that says no when it is asked: with a proof that holds,
- * or none, it was killed. */
+/* Adds constraints online and checks the existing rows. The controller answers DUPLICATE whenever
+ * we report a failure. If the validation itself did not fail, that means that the statement was
+ * killed. */
 static enum status alter_with_validation(struct ddl_alter *alter,
                                          const struct table_definition *coming) {
     struct session *session = alter->table.session;
@@ -391,7 +414,7 @@ static enum status alter_with_validation(struct ddl_alter *alter,
     return status != STATUS_OK ? status : alter_refused(session, &change, ended);
 }
 
-/* Always a copy: there is nobody who would have to wait for it. */
+/* Alters a temporary table. This is always a copy, because no other session has to wait for it. */
 static enum status alter_temporary(struct ddl_alter *alter, struct table_definition *definition) {
     struct session *session = alter->table.session;
     struct slice database = alter->old->database, name = alter->old->name;
@@ -410,7 +433,7 @@ static enum status alter_temporary(struct ddl_alter *alter, struct table_definit
     return STATUS_OK;
 }
 
-/* ALTER-4 */
+/* Sets lowers_counter if the AUTO_INCREMENT option is below the table's counter (ALTER-4). */
 static enum status note_lowered_counter(struct ddl_alter *alter) {
     struct session *session = alter->table.session;
     const struct table_definition *old = alter->old;
@@ -427,6 +450,7 @@ static enum status note_lowered_counter(struct ddl_alter *alter) {
     return STATUS_OK;
 }
 
+/* Finishes the new definition and installs it, online if possible and otherwise by copy. */
 static enum status alter_send(struct ddl_alter *alter, const struct alter_wish *wish) {
     struct session *session = alter->table.session;
     struct table_definition *definition;
@@ -450,7 +474,8 @@ static enum status alter_send(struct ddl_alter *alter, const struct alter_wish *
         struct ddl_change change = change_of(alter, DDL_ALTER_TABLE, &coming);
         status = alter_change(alter, &change);
         if (status == STATUS_CANCELLED || status == STATUS_TIMEOUT) note_leftovers(alter, &coming);
-        bool is_copied = status == STATUS_UNSUPPORTED || status == STATUS_DUPLICATE; /* ALTER-2 */
+        /* A key that failed online is tried by copy (ALTER-2). */
+        bool is_copied = status == STATUS_UNSUPPORTED || status == STATUS_DUPLICATE;
         if (!is_copied) return alter_refused(session, &change, status);
     }
     status = status == STATUS_DUPLICATE ? STATUS_OK : check_copy(alter, wish);
@@ -458,7 +483,7 @@ static enum status alter_send(struct ddl_alter *alter, const struct alter_wish *
     return status == STATUS_OK ? alter_by_copy(alter, definition) : status;
 }
 
-/* The renaming is checked before anything is changed, because it is a second change. A temporary
+/* Checks RENAME TO before anything is changed, because the rename is a second change. A temporary
  * table needs the privileges on its new name too, since it will hide any table of that name. */
 static enum status check_new_name(const struct ddl_alter *alter) {
     struct session *session = alter->table.session;
@@ -498,7 +523,7 @@ static enum status alter_rename(struct ddl_alter *alter, const struct ast_name *
     return STATUS_OK;
 }
 
-/* ALTER-1 */
+/* The actions are applied in five passes (ALTER-1). */
 enum { PASS_KEYS = 4, PASS_COUNT };
 static uint32_t pass_of(const struct ast_alter *action) {
     switch ((int)action->kind) {
@@ -519,7 +544,7 @@ static uint32_t pass_of(const struct ast_alter *action) {
     return 3;
 }
 
-/* Keys and conditions in the definition of a column. */
+/* Adds the keys and CHECK constraints that are written in a column's definition. */
 static enum status column_extras(struct ddl_alter *alter, const struct ast_column *column) {
     if (column->is_primary) alter->needs_copy = true;
     enum status status = ddl_column_keys(&alter->table, column);
@@ -568,7 +593,7 @@ static enum status alter_try(struct session *session, const struct ast_alter_tab
     return status;
 }
 
-/* ALTER-3 */
+/* How often a statement starts again after a concurrent schema change (ALTER-3). */
 #define ATTEMPTS_MAX 100
 
 static enum status alter_run(struct session *session, const struct ast_alter_table *ast) {

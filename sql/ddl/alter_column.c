@@ -1,9 +1,9 @@
-/* ddl/alter_column.c: ALTER TABLE: what becomes of the columns, and can the rows stay as they are?
+/* alter_column.c: the column actions of ALTER TABLE.
  *
- * A new column that comes last touches no row: old rows read as its default of now (absent_value),
- * which never changes later. A column that goes, moves, or has to be computed sets needs_copy, and
- * `sources` says from where each column is filled then. Whether stored values read the same under
- * another type is for meta to say.
+ * Appending a column rewrites no rows. Existing rows read it as its absent_value, which is the
+ * default at the time of the ALTER and never changes. Dropping, moving or computing a column sets
+ * needs_copy, and `sources` then maps each new column to the old one that fills it. For a change of
+ * type, the controller decides whether the stored values can stay.
  */
 #include "row/text/collation.h"
 #include "row/type/convert.h"
@@ -17,13 +17,14 @@ static enum status no_column(struct ddl_alter *alter, struct slice name) {
                              ddl_text(&alter->table, alter->table.definition.name));
 }
 
-/* What rows that were there before the column read as. */
+/* Sets the value that existing rows have for a new column. */
 static void fill_absent(struct ddl_alter *alter, struct column_definition *column) {
     struct session *session = alter->table.session;
     switch ((enum default_kind)column->default_kind) {
     case DEFAULT_VALUE: column->absent_value = column->default_value; return;
     case DEFAULT_NONE: column->absent_value = column_type_zero(&column->type); return;
-    case DEFAULT_EXPRESSION: UNREACHABLE(); /* by copy */
+    /* A column with a default expression is added by copy. */
+    case DEFAULT_EXPRESSION: UNREACHABLE();
     case DEFAULT_NOW: break;
     }
     int64_t packed;
@@ -44,7 +45,7 @@ static void fill_absent(struct ddl_alter *alter, struct column_definition *colum
     column->absent_value = value_of_temporal(VALUE_DATETIME, packed, column->type.scale);
 }
 
-/* Where FIRST and AFTER put a column that stands at `place`. */
+/* Computes the position to which FIRST or AFTER moves the column that is now at `place`. */
 static enum status wanted_place(struct ddl_alter *alter, const struct ast_alter *action,
                                 uint32_t place, uint32_t *to_out) {
     uint32_t first = place > 0 && ddl_invisible_key_is_guarded(alter) ? 1 : 0;
@@ -56,8 +57,9 @@ static enum status wanted_place(struct ddl_alter *alter, const struct ast_alter 
     return STATUS_OK;
 }
 
-/* Existing rows would get a value that is refused: a date 0000-00-00 that sql_mode forbids, or no
- * geometry. The copy shows whether the table has any rows. */
+/* Returns whether the new column has no valid value for existing rows: a zero date that the
+ * sql_mode forbids, or a geometry. The ALTER then uses a copy, which fails only if the table has
+ * rows. */
 static bool may_be_refused(const struct session *session, const struct column_definition *column) {
     const uint64_t strict = SQL_MODE_STRICT_TRANS_TABLES | SQL_MODE_STRICT_ALL_TABLES;
     uint64_t mode = session->settings->sql_mode;
@@ -90,8 +92,8 @@ static enum status add_column(struct ddl_alter *alter, const struct ast_alter *a
     return STATUS_OK;
 }
 
-/* Both kinds are in the rows, but what may become of what is MySQL's rule: a virtual column stays
- * one, and nothing becomes one. */
+/* Enforces MySQL's rule that a column cannot become virtual or stop being virtual, although Tessera
+ * stores both kinds of generated column. A new expression requires a copy. */
 static enum status change_generated(struct ddl_alter *alter, const struct column_definition *old,
                                     const struct column_definition *made) {
     bool was_virtual = (old->options & COLUMN_GENERATED_VIRTUAL) != 0;
@@ -107,7 +109,8 @@ static enum status change_generated(struct ddl_alter *alter, const struct column
     return STATUS_OK;
 }
 
-/* MODIFY and CHANGE: meta says whether stored rows read the same under the new type. */
+/* Applies MODIFY or CHANGE COLUMN. The controller later decides whether the new type needs a copy.
+ */
 static enum status change_column(struct ddl_alter *alter, const struct ast_alter *action) {
     struct ddl_table *table = &alter->table;
     struct slice name =
@@ -144,7 +147,8 @@ static enum status change_column(struct ddl_alter *alter, const struct ast_alter
         }
     bool is_counter = (made.options & COLUMN_AUTO_INCREMENT) != 0;
     bool was_counter = (table->columns[place].options & COLUMN_AUTO_INCREMENT) != 0;
-    if (is_counter && !was_counter) alter->needs_copy = true; /* it begins above what is there */
+    /* The copy raises the new counter above the existing values. */
+    if (is_counter && !was_counter) alter->needs_copy = true;
     bool has_other_words = ddl_full_text_has(table, (uint32_t)place) &&
                            made.type.collation != table->columns[place].type.collation;
     alter->needs_copy |= has_other_words;
@@ -208,7 +212,8 @@ static enum status show_column(struct ddl_alter *alter, const struct ast_alter *
     return STATUS_OK;
 }
 
-/* A TEXT that is converted holds as many characters as before. */
+/* Widens a TEXT type so that it holds as many characters in the new character set as in the old
+ * one. */
 static void text_keep_room(struct column_type *type, uint16_t collation) {
     uint64_t chars =
         column_type_bytes_max(type) / collation_charset(type->collation)->bytes_per_char_max;

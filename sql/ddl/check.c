@@ -1,15 +1,17 @@
-/* ddl/check.c: which conditions (CHECK) does a table have after a CREATE or ALTER?
+/* check.c: defines and validates the CHECK constraints of CREATE TABLE and ALTER TABLE.
  *
- * A condition is kept as text, printed from its tree, and bound by each statement that writes rows.
- * So it may name only what is in the row, and its columns must stay, under their names:
+ * A constraint is stored as SQL text, and is bound by each statement that writes rows. Its result
+ * must therefore depend on the row alone, and its columns must keep their names. This file refuses:
  *
- *   a name that no column has    3820; in a column's own definition 3813, as another column's name
- *   an AUTO_INCREMENT column     3818: its value is known last
- *   a time, chance, the session  3814       a parameter, a subquery   3815       a variable   3816
- *   no truth value               3812       a column that goes        3959, unless it stands alone
+ *   - an unknown column, and in a column's own constraint any other column
+ *   - an AUTO_INCREMENT column, because its value is generated after the check
+ *   - a function of the time, of randomness or of the session
+ *   - a parameter, a subquery or a variable
+ *   - an expression that is not Boolean
+ *   - dropping or renaming a column of a constraint, unless all its columns are dropped
  *
- *   (DDL-CHECK-1) One without a name gets a number, from left to right in the text, and is called
- *       <table>_chk_<number> whatever the table's name becomes.
+ *   (DDL-CHECK-1) Constraints without a name are numbered in their written order. They are called
+ *       <table>_chk_<number>, and follow the table's name when it is renamed.
  */
 #include "base/grow.h"
 #include "sql/ddl/ddl.h"
@@ -49,7 +51,8 @@ static uint32_t next_ordinal(const struct ddl_table *table) {
     return largest + 1;
 }
 
-/* (DDL-CHECK-1) */
+/* Gives a constraint its written or generated name (DDL-CHECK-1), which must be unique in the
+ * database. */
 static enum status name_check(struct ddl_table *table, struct slice given,
                               struct check_definition *out) {
     out->ordinal = given.size == 0 ? next_ordinal(table)
@@ -69,12 +72,13 @@ static enum status name_check(struct ddl_table *table, struct slice given,
                              ddl_text(table, out->name));
 }
 
-/* ---- what a condition may name ---- */
+/* ---- what a constraint may contain ---- */
 
 struct condition_check {
     struct ddl_table *table;
     const char *name;
-    struct slice owner; /* the column in whose definition it stands; empty: the table's */
+    /* The column whose definition contains the constraint. Empty for a table constraint. */
+    struct slice owner;
 };
 
 static enum status refuse(const struct condition_check *check, enum mysql_error error) {
@@ -125,9 +129,10 @@ static enum status check_names(const struct condition_check *check, const struct
     return status;
 }
 
-/* ---- conditions that come ---- */
+/* ---- new constraints ---- */
 
-/* As MySQL prints it: a text says that it is utf8mb4, for readers with other connections. */
+/* Adds the introducer _utf8mb4 to plain string literals, as MySQL does. The stored text then means
+ * the same in a session with another character set. */
 static void name_charsets(struct ast_expr *expr) {
     bool is_plain = expr->kind == AST_EXPR_LITERAL && expr->literal.kind == AST_LITERAL_STRING &&
                     expr->literal.charset.size == 0;
@@ -160,8 +165,8 @@ enum status ddl_check_add(struct ddl_table *table, const struct ast_check *ast,
     return STATUS_OK;
 }
 
-/* (DDL-CHECK-1) The next one in the text behind `offset`, among the table's own and those of its
- * columns. */
+/* The result of a search for the next constraint in the statement's text. Table constraints and
+ * column constraints are numbered together in written order (DDL-CHECK-1). */
 struct next_check {
     const struct ast_check *check;
     struct slice owner;
@@ -197,12 +202,12 @@ enum status ddl_checks_create(struct ddl_table *table, const struct ast_table_el
     return status;
 }
 
-/* ---- conditions that stay ---- */
+/* ---- existing constraints ---- */
 
-/* What an ALTER does to the columns that a condition names. */
+/* Counts how many of a constraint's column references an ALTER keeps, drops and renames. */
 struct column_fates {
     const struct ddl_alter *alter;
-    struct slice gone; /* a column that is dropped or has another name */
+    struct slice gone; /* A column that was dropped or renamed, for the error message. */
     uint32_t stays, drops, renames;
 };
 
@@ -244,7 +249,8 @@ int32_t ddl_text_names(const struct ddl_table *table, struct slice text, const u
     return named_column(table, result.expr, columns);
 }
 
-/* END: its only column is dropped, and it goes along. */
+/* Checks an existing constraint against the new columns. Returns END if all its columns are
+ * dropped, so that it is dropped too. */
 static enum status check_stays(const struct ddl_alter *alter,
                                const struct check_definition *check) {
     struct column_fates fates = {.alter = alter};
@@ -252,7 +258,7 @@ static enum status check_stays(const struct ddl_alter *alter,
     struct parse_result result;
     const struct ddl_table *table = &alter->table;
     enum status status = parse_expression(table->arena, &input, &result);
-    if (status != STATUS_OK) return STATUS_OK; /* INSERT tells what is wrong with it */
+    if (status != STATUS_OK) return STATUS_OK; /* A later INSERT reports the parse error. */
     follow_columns(&fates, result.expr);
     if (fates.drops + fates.renames == 0) return STATUS_OK;
     if (fates.stays + fates.renames == 0) return STATUS_END;
@@ -293,9 +299,9 @@ enum status ddl_check_enforce(struct ddl_alter *alter, const struct ast_alter *a
     return STATUS_OK;
 }
 
-/* ---- the whole ---- */
+/* ---- finishing the definition ---- */
 
-/* Binds the condition as INSERT will. */
+/* Binds the constraint as an INSERT would, and checks that it is Boolean. */
 static enum status check_binds(struct ddl_table *table, const struct table_definition *definition,
                                const struct check_definition *check) {
     struct catalog catalog;

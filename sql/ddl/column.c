@@ -1,7 +1,8 @@
-/* ddl/column.c: a column of CREATE or ALTER TABLE: type, NULL, default, attributes.
+/* column.c: builds a column definition for CREATE TABLE and ALTER TABLE.
  *
- * A literal default is converted to the column's type now, so that a wrong one is error 1067 here
- * and never at INSERT; an expression is kept as text and bound by each INSERT.
+ * A literal default is converted to the column's type here, so an invalid one fails at once with
+ * ER_INVALID_DEFAULT (1067) and never during an INSERT. A default expression is stored as SQL text
+ * and bound by each INSERT.
  */
 #include "base/grow.h"
 #include "row/type/convert.h"
@@ -13,7 +14,8 @@ static enum status refuse_default(struct ddl_table *table, const struct column_d
     return diagnostics_error(table->diagnostics, ER_INVALID_DEFAULT, ddl_text(table, column->name));
 }
 
-/* NOW() and CURRENT_TIMESTAMP, with or without digits, outside of parentheses. */
+/* Returns whether the default is CURRENT_TIMESTAMP or a synonym. In parentheses it counts as an
+ * ordinary expression. */
 static bool is_now(const struct ast_expr *ast) {
     if (ast->kind != AST_EXPR_CALL || ast->is_parenthesised || ast->call.schema.size > 0)
         return false;
@@ -58,7 +60,8 @@ static enum status literal_value(struct ddl_table *table, const struct value *gi
     return STATUS_OK;
 }
 
-/* Without strict mode, `TEXT DEFAULT ''` is a column without default. */
+/* Refuses a literal default for a BLOB, TEXT or JSON column. In non-strict mode, DEFAULT '' is only
+ * a warning, and the column gets no default. */
 static enum status refuse_long_default(struct ddl_table *table, const struct value *given,
                                        struct column_definition *column) {
     const char *name = ddl_text(table, column->name);
@@ -103,7 +106,8 @@ static enum status check_name(struct ddl_table *table, struct slice name) {
     return ddl_name_fits(table->session, name);
 }
 
-/* GENERATED ALWAYS AS (..): what else a column may have is not for it. */
+/* Makes the column a generated one. Such a column cannot have DEFAULT, AUTO_INCREMENT or ON UPDATE.
+ */
 static enum status set_generated(struct ddl_table *table, const struct ast_column *ast,
                                  struct column_definition *out) {
     const char *other = ast->default_value != NULL ? "DEFAULT"

@@ -1,14 +1,13 @@
-/* ddl/copy.c: the rows of an ALTER by copy (See NOTES: ALTER by copy).
+/* copy.c: copies the rows for an ALTER by copy and for EXCHANGE PARTITION.
  *
- * The new table exists under a hidden name, the old one takes no writes. What is to be done is a
- * statement, so conversions, defaults, counters and their errors are those of INSERT:
+ * At this point the new table exists under a hidden name, and the old one accepts no writes. The
+ * copy is an ordinary statement, so its conversions, defaults and errors are those of INSERT:
  *
  *   INSERT INTO db.`#copy-7` (kept columns) SELECT kept columns FROM db.t ORDER BY primary key
  *
- * It names both tables by id, and it runs as the system principal because the ALTER was checked as
- * a whole. It runs in pieces (dml/copy.c). Columns that are new get their defaults. The
- * AUTO_INCREMENT counter goes on where the old one is. EXCHANGE PARTITION copies in the same way,
- * all columns.
+ * The statement names both tables by id. It runs as the system principal, because the ALTER's
+ * privileges were already checked. It commits in batches (dml/copy.c). New columns get their
+ * defaults, and the AUTO_INCREMENT counter continues from that of the old table.
  */
 #include "sql/dml/copy.h"
 #include "sql/common/primary_key.h"
@@ -16,7 +15,8 @@
 #include "sql/parse/ast_make.h"
 #include "sql/query/transaction.h"
 
-/* The kept columns, by their new names or by their old ones; generated ones are computed. */
+/* Selects whether columns_of lists the copied columns by their new or their old names. Generated
+ * columns are never listed, because the INSERT computes them. */
 enum copy_side { COPY_TO, COPY_FROM };
 
 static struct ast_exprs columns_of(const struct ddl_alter *alter, enum copy_side side) {
@@ -34,7 +34,8 @@ static struct ast_exprs columns_of(const struct ddl_alter *alter, enum copy_side
     return list;
 }
 
-/* Rows come in the order in which they are numbered, if they are. */
+/* Returns the order in which the rows are copied: the ALTER's ORDER BY, or else the primary key.
+ * New AUTO_INCREMENT values and row ids are assigned in this order. */
 static struct ast_orders order_of(const struct ddl_alter *alter) {
     const struct table_definition *old = alter->old;
     const struct index_definition *primary = primary_key_presented(old);
@@ -52,7 +53,7 @@ static struct ast_orders order_of(const struct ddl_alter *alter) {
     return orders;
 }
 
-/* NULL: no column is kept. */
+/* Builds the INSERT .. SELECT. Returns NULL if no column is copied. */
 static const struct ast_statement *copy_statement(const struct ddl_alter *alter,
                                                   const struct table *copy) {
     struct arena *arena = alter->table.arena;
@@ -66,7 +67,7 @@ static const struct ast_statement *copy_statement(const struct ddl_alter *alter,
     return ast_make_insert(arena, &to, &targets, query);
 }
 
-/* Both tables have a counter: the new one goes on where the old one is. */
+/* Raises the new table's AUTO_INCREMENT counter to that of the old table, if both have one. */
 static enum status carry_counter(struct session *session, const struct table *old,
                                  const struct table *copy) {
     struct cluster *cluster = session_cluster(session);
@@ -81,7 +82,8 @@ static enum status carry_counter(struct session *session, const struct table *ol
                                : diagnostics_status(session->frame->diagnostics, status);
 }
 
-/* The server's own statement: what the client sees of statements is none of it. */
+/* Runs the copy in a system frame, so that it does not change the client's LAST_INSERT_ID(),
+ * ROW_COUNT() or result. */
 static enum status copy_run(struct session *session, const struct ast_statement *statement,
                             struct exec_copy *copy) {
     struct frame *frame = frame_push_system(session);
@@ -91,8 +93,9 @@ static enum status copy_run(struct session *session, const struct ast_statement 
     frame->recall = &recall;
     frame->copy = copy;
     enum status status = query_run_tree(session, statement);
+    /* The session's transaction has only read. The batches have committed separately. */
     if (status == STATUS_OK)
-        status = transaction_commit_implicitly(session); /* it has only read */
+        status = transaction_commit_implicitly(session);
     else
         transaction_roll_back(session);
     frame_pop(session);
@@ -100,7 +103,8 @@ static enum status copy_run(struct session *session, const struct ast_statement 
     return status;
 }
 
-/* NULL in a column that must not be NULL any more: ALTER has a number of its own for it. */
+/* Replaces ER_BAD_NULL_ERROR (1048) by ER_INVALID_USE_OF_NULL (1138), which MySQL reports when an
+ * ALTER makes a column with NULLs NOT NULL. */
 static enum status tell_null(struct session *session, enum status status) {
     struct diagnostics *diagnostics = session->frame->diagnostics;
     if (diagnostics->error.number != ER_BAD_NULL_ERROR) return status;
@@ -126,7 +130,8 @@ enum status ddl_copy_rows(const struct ddl_alter *alter, const struct table *old
     enum status status = copy_run(session, statement, &pieces);
     if (status != STATUS_OK) return tell_null(session, status);
     *row_count_out = pieces.row_count;
-    return alter->lowers_counter ? STATUS_OK : carry_counter(session, old, copy); /* ALTER-4 */
+    /* A lowered counter is not carried over (ALTER-4). */
+    return alter->lowers_counter ? STATUS_OK : carry_counter(session, old, copy);
 }
 
 enum status ddl_copy_alike(struct session *session, const struct table *from,

@@ -1,5 +1,4 @@
-/* ddl/database.c: CREATE, ALTER and DROP DATABASE.
- */
+/* database.c: CREATE, ALTER and DROP DATABASE. */
 #include "sql/ddl/ddl.h"
 
 static enum status option_charset(struct session *session, struct slice name,
@@ -25,7 +24,6 @@ static enum status option_collate(struct session *session, struct slice name,
     return STATUS_OK;
 }
 
-/* CHARSET and COLLATE of a list of options; 0 is the database's in use. */
 enum status ddl_database_collation(struct session *session, const struct ast_options *options,
                                    uint16_t *collation_io) {
     enum status status = STATUS_OK;
@@ -68,7 +66,7 @@ static enum status check_options(struct session *session, const struct ast_optio
     return STATUS_OK;
 }
 
-/* collation_server of the session. */
+/* Returns the session's collation_server. */
 static uint16_t server_collation(struct session *session) {
     struct value name = settings_read(session, AST_SCOPE_SESSION, VARIABLE_collation_server);
     return collation_find_name(value_slice(&name))->id;
@@ -116,7 +114,7 @@ static enum status alter(struct session *session, struct slice name,
     return STATUS_OK;
 }
 
-/* 3730 for a table that one in another database refers to. */
+/* Fails with ER_FK_CANNOT_DROP_PARENT (3730) if a table in another database references this one. */
 static enum status check_referred(struct session *session,
                                   const struct table_definition *definition) {
     struct arena *arena = session->frame->arena;
@@ -178,7 +176,8 @@ enum status ddl_database_run(struct session *session, const struct ast_statement
     if (statement->kind == AST_CREATE_DATABASE) return create(session, ast);
     if (statement->kind == AST_DROP_DATABASE) {
         do status = drop(session, ast);
-        while (status == STATUS_OLD_SCHEMA); /* it has waited for its lock, and has it now */
+        /* The dictionary changed while we waited for the lock, so the checks run again. */
+        while (status == STATUS_OLD_SCHEMA);
         return status;
     }
     return alter(session, arena_copy(session->frame->arena, name), &ast->options);

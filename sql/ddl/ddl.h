@@ -1,17 +1,9 @@
-/* sql/ddl/ddl.h: what the ddl_*.c files share: a table definition in the making.
+/* ddl.h: statements that change the dictionary: tables, views, databases and accounts.
  *
- *   table.c     CREATE TABLE                   column.c    one column
- *   select.c    CREATE TABLE .. SELECT         index.c     one key
- *   alter.c     ALTER TABLE, indexes           place.c     places of columns
- *   drop.c      DROP, RENAME, TRUNCATE         copy.c      rows into a successor
- *   database.c  CREATE, ALTER, DROP DATABASE   expression.c  defaults, generated columns
- *   check.c     conditions (CHECK)             foreign_key.c foreign keys
- *   full_text.c FULLTEXT keys                  partition.c   PARTITION BY, partition_value.c
- *   alter_column.c, partition_alter.c, partition_exchange.c  actions of ALTER TABLE
- *   validation.c     do the rows that are there meet a new constraint?
- *
- * A definition is built in the statement's arena and given to meta whole; ids are meta's. See
- * NOTES: Schema changes.
+ * A statement builds the whole new table definition in its arena (struct ddl_table), and sends it
+ * to the controller, which assigns the ids. Unless a comment says otherwise, a function that fails
+ * has put its error into the session's diagnostics. sql/ddl/README.md lists the files and has the
+ * designs.
  */
 #ifndef SQL_DDL_DDL_H
 #define SQL_DDL_DDL_H
@@ -21,51 +13,63 @@
 #include "sql/query/query.h"
 #include "sql/query/table_lock.h"
 
-/* What sql/statement/ calls. */
+/* The statement handlers that sql/statement/ calls. */
 statement_handler set_password_run, ddl_create_table_run, ddl_alter_table_run, ddl_drop_table_run,
     ddl_create_view_run, ddl_drop_view_run, ddl_rename_table_run, ddl_truncate_run,
     ddl_create_index_run, ddl_drop_index_run, ddl_database_run, user_run, rename_user_run,
     grant_run, set_role_run, set_default_role_run;
 
-/* PARTITION BY in the making: columns change places, so their names are kept. */
+/* A PARTITION BY clause under construction. It refers to columns by name, because ALTER TABLE may
+ * still move them. */
 struct ddl_partitioning {
-    struct partitioning made;     /* without its columns */
-    struct slice *names;          /* made.column_count; empty with an expression */
-    struct slice expression;      /* text; it becomes a hidden generated column */
-    struct column_type type;      /* of that */
-    uint32_t number;              /* of the column among table->expressions */
-    uint16_t place;               /* and in the definition, once that is whole */
-    struct ddl_partitioning *sub; /* SUBPARTITION BY, or NULL; made.sub is its `made` */
+    struct partitioning made; /* The rule so far. Its column positions are filled in at the end. */
+    /* The names of the made.column_count partitioning columns. Unused with an expression. */
+    struct slice *names;
+    /* The SQL text of the partitioning expression, which becomes a hidden generated column. */
+    struct slice expression;
+    struct column_type type; /* The type of the expression. */
+    uint32_t number;         /* The index of that hidden column in ddl_table.expressions. */
+    uint16_t place;          /* The position of that hidden column in the finished definition. */
+    /* The SUBPARTITION BY clause, or NULL. made.sub points to sub->made. */
+    struct ddl_partitioning *sub;
 };
 
+/* A table definition under construction. */
 struct ddl_table {
     struct session *session;
     struct arena *arena;
     struct diagnostics *diagnostics;
-    struct table_definition definition; /* columns and indexes below */
+    /* The name and options. The columns and indexes are in the arrays below until ddl_table_finish.
+     */
+    struct table_definition definition;
     struct column_definition *columns;
-    struct index_definition *indexes; /* without the primary key */
+    struct index_definition *indexes; /* The secondary indexes. */
     uint32_t column_count, index_count;
-    struct index_definition primary; /* part_count 0: none yet */
+    struct index_definition primary; /* Its part_count is 0 while the table has no primary key. */
     uint32_t column_capacity, index_capacity;
     struct check_definition *checks;
     uint32_t check_count, check_capacity;
     struct foreign_key_definition *foreign_keys;
-    /* by place: the name that was given for its index, or empty */
+    /* For each foreign key, the name for the index that may have to be created for it, or empty. */
     struct slice *foreign_key_indexes;
     uint32_t foreign_key_count, foreign_key_capacity;
-    uint32_t kept_foreign_key_count;       /* the first ones: they were there before */
-    const struct table_definition *before; /* ALTER */
-    /* Key parts that are expressions, as generated columns. A part names them by EXPRESSION_PLACE
-     * + number until the definition is whole: then those in use stand behind the named columns. */
+    /* The first so many foreign keys existed before this statement. */
+    uint32_t kept_foreign_key_count;
+    const struct table_definition *before; /* The definition before an ALTER. NULL for CREATE. */
+    /* The hidden generated columns of expressions in keys and partitioning. A key part refers to
+     * one as EXPRESSION_PLACE + its index. ddl_table_finish appends those in use after the named
+     * columns. */
     struct column_definition *expressions;
     uint32_t expression_count, expression_capacity;
-    struct ddl_partitioning *partitioning; /* NULL: none */
-    uint64_t explicit_null;                /* columns said NULL aloud: bit by place, the first 64 */
-    uint32_t selected_count;               /* CREATE .. SELECT: its columns are the last ones */
+    struct ddl_partitioning *partitioning; /* NULL if the table is not partitioned. */
+    /* One bit for each of the first 64 columns, set if it was declared NULL explicitly. */
+    uint64_t explicit_null;
+    /* How many columns, at the end of the list, come from the query of CREATE TABLE .. SELECT. */
+    uint32_t selected_count;
 };
 
-/* Nobody else knows of it: names of others do not matter, nor do foreign keys. */
+/* Returns whether the table is temporary. Such a table is private to its session, so its constraint
+ * names cannot clash with others, and it takes no part in foreign keys. */
 static inline bool ddl_is_temporary(const struct table_definition *definition) {
     return (definition->options & TABLE_TEMPORARY) != 0;
 }
@@ -75,96 +79,113 @@ static inline bool ddl_part_is_expression(const struct index_part *part) {
     return part->column >= EXPRESSION_PLACE;
 }
 
-/* A table on its way from one definition to another. */
+/* The state of one ALTER TABLE. */
 struct ddl_alter {
     struct ddl_table table;
-    const struct table_definition *old; /* a copy: dictionary versions come and go meanwhile */
-    const struct ast_name *rename_to;   /* NULL: it keeps its name */
-    const struct ast_orders *order;     /* of the rows that are copied; NULL: as they are */
-    int32_t *sources;                   /* by column: its place in `old`; -1: a new one */
-    bool needs_copy;                    /* rows have to be written anew; see NOTES: ALTER by copy */
-    bool changes_words;                 /* a FULLTEXT key comes or goes, which is a copy, too */
-    bool names_counter;                 /* the statement has the option AUTO_INCREMENT */
-    bool lowers_counter;                /* that value is below the counter (ALTER-4) */
-    bool adds_foreign_key;              /* a foreign key, for which rows are checked */
-    bool
-        renames_referred; /* a column that other tables refer to: they follow what stays in place */
+    /* A private copy of the old definition, because the session's dictionary version changes
+     * meanwhile. */
+    const struct table_definition *old;
+    const struct ast_name *rename_to; /* The name of RENAME TO, or NULL. */
+    const struct ast_orders *order;   /* The ORDER BY for the copied rows, or NULL. */
+    int32_t *sources;      /* For each column, its position in `old`, or -1 if it is new. */
+    bool needs_copy;       /* The rows must be rewritten into a new table. */
+    bool changes_words;    /* A FULLTEXT key is added or dropped, which also requires a copy. */
+    bool names_counter;    /* The statement has the option AUTO_INCREMENT = n. */
+    bool lowers_counter;   /* That value is below the table's counter (ALTER-4). */
+    bool adds_foreign_key; /* The statement adds a foreign key, and foreign_key_checks is on. */
+    /* The statement renames a column that a foreign key of another table references. */
+    bool renames_referred;
 };
 
 void ddl_table_open(struct ddl_table *table, struct session *session, struct slice database,
                     struct slice name);
-/* From a definition that exists; without the hidden row id. */
+/* Initializes `table` from an existing definition, leaving out the hidden row id. */
 void ddl_table_of(struct ddl_table *table, struct session *session,
                   const struct table_definition *stored);
-/* Checks what only the whole shows, sorts the keys as MySQL does, adds the row id. */
+/* Completes the definition. It runs the checks that need the whole table, sorts the keys as MySQL
+ * does, and adds a hidden row id if there is no primary key. */
 MUST_USE enum status ddl_table_finish(struct ddl_table *table,
                                       struct table_definition **definition_out);
+/* Returns the position of the column with that name, or -1. */
 int32_t ddl_table_find(const struct ddl_table *table, struct slice column);
+/* Returns a NUL-terminated copy of `text`, for an error message. */
 const char *ddl_text(const struct ddl_table *table, struct slice text);
-/* ENGINE, CHARSET, COMMENT ...; 1235 for what has an effect that does not exist here. */
+/* Applies a table option such as ENGINE, CHARSET or COMMENT. Fails with ER_NOT_SUPPORTED_YET (1235)
+ * for an option whose effect Tessera cannot provide. */
 MUST_USE enum status ddl_table_option(struct ddl_table *table, const struct ast_option *option);
-/* storage_option.c: ROW_FORMAT, TABLESPACE and the other options of MySQL's engines. */
+/* Checks ROW_FORMAT, TABLESPACE and the other options of MySQL's storage engines. */
 MUST_USE enum status ddl_storage_option(struct ddl_table *table, const struct ast_option *option);
 MUST_USE enum status ddl_storage_check_tablespace(struct ddl_table *table, struct slice name);
 /* Checks COLUMN_FORMAT and STORAGE, which only NDB uses. */
 MUST_USE enum status ddl_storage_check_column(struct ddl_table *table,
                                               const struct ast_column *column);
 
-/* The column alone; keys that its attributes ask for are ddl_column_keys. */
+/* Builds a column without adding it to the table. ddl_column_keys adds the keys that its PRIMARY
+ * KEY and UNIQUE attributes imply. */
 MUST_USE enum status ddl_column_make(struct ddl_table *table, const struct ast_column *ast,
                                      struct column_definition *out);
 MUST_USE enum status ddl_column_add(struct ddl_table *table, const struct ast_column *ast);
-/* 1060, 1117. */
+/* Appends a column. Fails with ER_DUP_FIELDNAME (1060) or ER_TOO_MANY_FIELDS (1117). */
 MUST_USE enum status ddl_column_push(struct ddl_table *table,
                                      const struct column_definition *column);
 MUST_USE enum status ddl_column_keys(struct ddl_table *table, const struct ast_column *ast);
 MUST_USE enum status ddl_column_default(struct ddl_table *table, const struct ast_expr *ast,
                                         struct column_definition *column);
-/* Spatial columns and keys (ddl/spatial.c). Gives the type the attribute SRID. */
+/* Gives a spatial type the attribute SRID. */
 MUST_USE enum status ddl_spatial_srid(struct ddl_table *table, uint64_t srid,
                                       struct column_type *type);
-/* A key is SPATIAL when it says so, and also when it has a spatial column. */
+/* Returns whether the key is spatial, because it is declared SPATIAL or has a spatial column. */
 bool ddl_key_is_spatial(const struct ddl_table *table, const struct ast_key *key);
 MUST_USE enum status ddl_spatial_parts(struct ddl_table *table, const struct ast_key *key,
                                        struct index_definition *index);
-/* Checks whether the column at `place` may become `to`. */
+/* Checks that the spatial keys allow the column at `place` to be redefined as `to`. */
 MUST_USE enum status ddl_spatial_check_change(const struct ddl_table *table, uint32_t place,
                                               const struct column_definition *to);
-/* Checks the finished table, because ALTER TABLE can change the columns of existing keys. */
+/* Checks the spatial keys of the finished table, because ALTER TABLE can change the columns of
+ * existing keys. */
 MUST_USE enum status ddl_spatial_check(const struct ddl_table *table);
-/* An action of ALTER TABLE that is about columns (ddl/alter_column.c). */
+/* Applies an ALTER TABLE action that adds, changes or drops columns. */
 MUST_USE enum status ddl_columns_alter(struct ddl_alter *alter, const struct ast_alter *action);
-/* The first column that the expression names, of those whose byte in `columns` is set; or -1. */
+/* Returns the position of the first column that the expression `text` reads and whose byte in
+ * `columns` is set, or -1. */
 int32_t ddl_text_names(const struct ddl_table *table, struct slice text, const uint8_t *columns);
-/* The number in a constraint's name that looks as if we had made it: table, `infix`, number; or 0.
- */
+/* Returns n if `name` has the form of a generated constraint name, <table><infix><n>, and 0
+ * otherwise. */
 uint32_t ddl_ordinal_of(const struct ddl_table *table, struct slice infix, struct slice name);
-/* Foreign keys (sql/ddl/foreign_key.c); 1215, 1239, 1553, 1821 to 1833, 3730 to 3780, 6125. */
+/* Adds a foreign key, and checks the REFERENCES privilege on its parent. The parent's definition is
+ * checked later, by ddl_foreign_keys_finish. */
 MUST_USE enum status ddl_foreign_key_add(struct ddl_table *table, const struct ast_key *key);
 MUST_USE enum status ddl_foreign_key_drop(struct ddl_table *table, struct slice name);
 int32_t ddl_foreign_key_find(const struct ddl_table *table, struct slice name);
-/* Indexes for those that have none; then, the definition being made, whether both sides fit. */
+/* Creates an index for each new foreign key that lacks one. Fails with ER_DROP_INDEX_FK (1553) if
+ * an existing foreign key has lost its index. */
 MUST_USE enum status ddl_foreign_keys_index(struct ddl_table *table);
+/* Puts the foreign keys into the definition. Checks them against their parents, and checks the
+ * foreign keys that reference this table. */
 MUST_USE enum status ddl_foreign_keys_finish(struct ddl_table *table,
                                              struct table_definition *definition);
-/* May the column at `place` go, or become another? */
+/* Checks that no foreign key needs the column at `place`, which is to be dropped. */
 MUST_USE enum status ddl_foreign_key_check_drop(const struct ddl_alter *alter, uint32_t place);
+/* Checks that the foreign keys allow the column at `place` to be redefined as `to`. */
 MUST_USE enum status ddl_foreign_key_check_change(struct ddl_alter *alter, uint32_t place,
                                                   const struct column_definition *to);
-/* Of a table that references itself. */
+/* Renames a parent column in the foreign keys by which the table references itself. */
 void ddl_foreign_keys_rename(struct ddl_table *table, struct slice from, struct slice to);
-/* A table that refers to this one and is not among those that leave with it; NULL: none, or
- * foreign_key_checks = 0. */
+/* Returns another table that references the named table and is not in `leaving`, and sets
+ * *foreign_key_out to its foreign key. Returns NULL if there is none, or if foreign_key_checks is
+ * 0. `leaving` may be NULL. */
 const struct table *ddl_referring_table(struct session *session, struct slice database,
                                         struct slice name, const struct ast_names *leaving,
                                         const struct foreign_key_definition **foreign_key_out);
-/* May the table's expressions stand? `old`: the table before an ALTER, or NULL
- * (ddl/expression.c). */
+/* Validates the expressions of defaults, generated columns and key parts. `old` is the definition
+ * before an ALTER, or NULL. */
 MUST_USE enum status ddl_expressions_check(struct ddl_table *table,
                                            const struct table_definition *old);
-/* Does a generated column, or an expression of a key, read one of the columns (a byte by place)? */
+/* Returns whether a generated column or a key expression reads a column whose byte in `columns` is
+ * set. */
 bool ddl_expressions_name(const struct ddl_table *table, const uint8_t *columns);
-/* Is the function worth the same for the same row, whoever asks, and whenever? */
+/* Returns whether the call is deterministic: its result depends only on its arguments, not on the
+ * time or the session. */
 bool ddl_call_is_steady(const struct ast_expr *call);
 /* Returns the built-in function that the call names, or NULL if it can only be a stored one. */
 const struct function *ddl_call_builtin(const struct ast_expr *call);
@@ -172,163 +193,187 @@ const struct function *ddl_call_builtin(const struct ast_expr *call);
 MUST_USE enum status ddl_partition_refuse_routine(const struct ddl_table *table);
 /* Returns the function's name as errors about a definition print it. */
 const char *ddl_call_name(const struct ast_expr *call, struct arena *arena);
-/* The column that a key part is about. */
+/* Returns the column of a key part, which may be the hidden column of an expression. */
 const struct column_definition *ddl_part_column(const struct ddl_table *table,
                                                 const struct index_part *part);
-/* A key part's expression as a column that can store it; `key`: whose, for errors. */
+/* Adds a hidden generated column for an expression in a key, and returns its provisional position
+ * in *place_out. `key` is the key's name, for error messages. */
 MUST_USE enum status ddl_expression_add(struct ddl_table *table, const struct ast_expr *ast,
                                         struct slice key, uint16_t *place_out);
-/* A hidden generated column more. */
+/* Appends a hidden generated column to table->expressions. */
 void ddl_expression_push(struct ddl_table *table, const struct column_definition *column);
-/* What a column has to be that stores what an expression gives. */
+/* Returns the column type that can store the results of an expression of type `given`. */
 struct column_type ddl_stored_type(const struct column_type *given);
 bool ddl_index_has_expression(const struct index_definition *index);
-/* FULLTEXT keys (ddl/full_text.c): kind and parts; 1128, 1283, 1796, 3106, 3759. */
+/* Fills in the kind and parts of a FULLTEXT key, and adds the hidden column that lists its words.
+ */
 MUST_USE enum status ddl_full_text_parts(struct ddl_table *table, const struct ast_key *key,
                                          struct index_definition *index);
-/* Their hidden columns follow the others' names; a key without columns goes. */
+/* Updates the hidden columns of FULLTEXT keys after columns were renamed or dropped. A key that has
+ * no columns left is dropped. */
 MUST_USE enum status ddl_full_texts_refresh(struct ddl_table *table);
-/* Is it one of these hidden columns? */
+/* Returns whether the column is the hidden word list of a FULLTEXT key. */
 bool ddl_full_text_made(const struct column_definition *column);
-/* Does one have the column? */
+/* Returns whether a FULLTEXT key includes the column. */
 bool ddl_full_text_has(const struct ddl_table *table, uint32_t column);
 MUST_USE enum status ddl_index_add(struct ddl_table *table, const struct ast_key *key);
-/* PARTITION BY (ddl/partition.c), once the columns are there; 1479 to 1567, 1652 to 1697. */
+/* Applies a PARTITION BY clause. The table's columns must have been added. */
 MUST_USE enum status ddl_partition_by(struct ddl_table *table, const struct ast_partitioning *ast);
-/* Of a definition that exists. */
+/* Loads the partitioning of an existing definition into `table`. */
 void ddl_partitions_of(struct ddl_table *table, const struct table_definition *definition);
-/* An expression has its column among table->expressions; before these get their places. */
+/* Adds the hidden columns of the partitioning expressions to table->expressions. Call it before the
+ * hidden columns get their final positions. */
 MUST_USE enum status ddl_partitions_express(struct ddl_table *table);
-/* Into the definition, whose keys and columns are there; 1503, 1506, 1562. */
+/* Puts the partitioning into a definition whose columns and keys are final. Fails with
+ * ER_UNIQUE_KEY_NEED_ALL_FIELDS_IN_PF (1503) if a unique key lacks a partitioning column. It also
+ * refuses foreign keys and temporary tables. */
 MUST_USE enum status ddl_partitions_finish(struct ddl_table *table,
                                            struct table_definition *definition);
-/* Does what chooses a partition or subpartition read one of the columns (a byte by place)? */
+/* Returns whether the partitioning or subpartitioning reads a column whose byte in `columns` is
+ * set. */
 bool ddl_partitions_name(const struct ddl_table *table, const uint8_t *columns);
-/* Partitions of a list, with their values and subpartitions (ddl/partition_value.c). */
+/* Builds the listed partitions, with their values and subpartitions. */
 MUST_USE enum status ddl_partitions_make(struct ddl_table *table, const struct ast_partitions *ast,
                                          struct ddl_partitioning *partitioning);
-/* Whether all of them stand together: names, rising bounds, no value twice. */
+/* Checks the whole list of partitions: names must be unique, RANGE bounds must increase, and no
+ * LIST value may occur twice. */
 MUST_USE enum status ddl_partitions_check(struct ddl_table *table,
                                           const struct ddl_partitioning *partitioning);
-/* ALTER TABLE .. PARTITION (ddl/partition_alter.c); 1480 to 1520, 1735. */
+/* Applies an ALTER TABLE action on partitions, other than EXCHANGE PARTITION. */
 MUST_USE enum status ddl_partitions_alter(struct ddl_alter *alter, const struct ast_alter *action);
-/* EXCHANGE PARTITION, from its checks to its end (ddl/partition_exchange.c); 1731 to 1740.
- * OLD_SCHEMA without an error: a definition has changed. */
+/* Checks and runs EXCHANGE PARTITION. Returns OLD_SCHEMA, without an error, if one of the
+ * definitions has changed meanwhile. */
 MUST_USE enum status ddl_partition_exchange(struct session *session, const struct ast_name *name,
                                             const struct ast_alter *action);
-/* May the column at `place` go, or get another name? 3855. */
+/* Fails with ER_DEPENDENT_BY_PARTITION_FUNC (3855) if the partitioning reads the column at `place`,
+ * which is to be dropped or renamed. */
 MUST_USE enum status ddl_partitions_check_column(const struct ddl_alter *alter, uint32_t place);
-/* What an expression about the table's row is (ddl/expression.c). */
+/* Binds the expression `text` over the table's columns, and returns its type. */
 MUST_USE enum status ddl_text_type(struct ddl_table *table, struct slice text,
                                    struct column_type *type_out);
-/* Conditions (ddl/check.c); 3812 to 3822, 3959. All of a CREATE TABLE; */
+/* Adds all CHECK constraints of a CREATE TABLE, in their written order. */
 MUST_USE enum status ddl_checks_create(struct ddl_table *table,
                                        const struct ast_table_elements *elements);
-/* one, in the definition of the column `owner` or of the table; */
+/* Adds one CHECK constraint. `owner` is the column whose definition contains it, or is empty for a
+ * table constraint. */
 MUST_USE enum status ddl_check_add(struct ddl_table *table, const struct ast_check *ast,
                                    struct slice owner);
-/* those that were there, once the columns are those of the new definition; */
+/* Checks the existing CHECK constraints after an ALTER has changed the columns. A constraint whose
+ * columns are all gone is dropped. */
 MUST_USE enum status ddl_checks_keep(struct ddl_alter *alter);
 MUST_USE enum status ddl_check_drop(struct ddl_table *table, struct slice name);
 MUST_USE enum status ddl_check_enforce(struct ddl_alter *alter, const struct ast_alter *action);
-/* all into the definition, each bound once. */
+/* Puts the CHECK constraints into the definition, and binds each one to find its errors. */
 MUST_USE enum status ddl_checks_finish(struct ddl_table *table,
                                        struct table_definition *definition);
-/* Columns change places, keys follow (ddl/place.c). `more`: how many columns may be added. */
+/* Initializes alter->sources, with room for `more` added columns. */
 void ddl_place_open(struct ddl_alter *alter, uint32_t more);
+/* Moves a column to another position, and updates the keys that refer to columns by position. */
 void ddl_place_move(struct ddl_alter *alter, uint32_t from, uint32_t to);
-/* Out of its keys, too; a key without columns goes. */
+/* Removes a column from the table and from its keys. A key that has no columns left is dropped. */
 void ddl_place_drop(struct ddl_alter *alter, uint32_t place);
-/* The old table's rows into the new one, which has a hidden name, by the sources (ddl/copy.c). Both
- * are NULL when they are gone. */
+/* Copies the rows of `old` into the hidden table `copy`, mapping the columns by alter->sources. It
+ * fails if either table is NULL, which means that it has left the dictionary. */
 MUST_USE enum status ddl_copy_rows(const struct ddl_alter *alter, const struct table *old,
                                    const struct table *copy, uint64_t *row_count_out);
-/* The rows of a table, or of its partition if that has a name, into a hidden one with the same
- * columns. `shown`: what errors call that. */
+/* Copies the rows of `from` into a hidden table with the same columns. A nonempty `partition`
+ * restricts the copy to that partition. `shown` is the target's name in error messages. */
 MUST_USE enum status ddl_copy_alike(struct session *session, const struct table *from,
                                     struct slice partition, const struct table *copy,
                                     struct slice shown);
-/* Constraints for rows that stay where they are (sql/ddl/validation.c). The wanted definition, in
- * which new ones are coming; and whether all rows meet those that are unproven: 1452, 3819. */
+/* Returns a copy of `wanted` in which the new constraints are marked as pending, for an ALTER that
+ * adds them online. */
 struct table_definition ddl_needs_validation(const struct ddl_alter *alter,
                                              const struct table_definition *wanted);
+/* Checks all rows of the table against its constraints that are not validated yet. Fails with
+ * ER_NO_REFERENCED_ROW_2 (1452) or ER_CHECK_CONSTRAINT_VIOLATED (3819). */
 MUST_USE enum status ddl_validation_run(struct session *session, const struct table *table,
                                         uint64_t *row_count_out);
+/* Returns `wanted`, with a numeric suffix if an index already has that name. */
 struct slice ddl_index_name(const struct ddl_table *table, struct slice wanted);
 
-/* CREATE TABLE .. SELECT (ddl/select.c): the columns, given and selected; then, the table being
- * there, its rows. */
+/* Adds the columns of CREATE TABLE .. SELECT, both the declared ones and those of the query. */
 MUST_USE enum status ddl_select_columns(struct ddl_table *table,
                                         const struct ast_create_table *create);
 /* Checks the names and privileges in the query of CREATE TABLE .. SELECT, without running it. */
 MUST_USE enum status ddl_select_check(struct session *session,
                                       const struct ast_create_table *create);
+/* Inserts the query's rows into the table `made` that CREATE TABLE .. SELECT has created. */
 MUST_USE enum status ddl_select_rows(struct ddl_table *table, const struct ast_create_table *create,
                                      const struct table *made);
 
-/* A new name of at most 64 characters; 1059. */
+/* Fails with ER_TOO_LONG_IDENT (1059) if the name has more than 64 characters. */
 MUST_USE enum status ddl_name_fits(struct session *session, struct slice name);
-/* The same for a table or view. Fails with ER_WRONG_TABLE_NAME (1103) if the name ends with a
- * space, which keeps the server's hidden tables out of reach. */
+/* Checks the name of a new table or view as ddl_name_fits does. It also fails with
+ * ER_WRONG_TABLE_NAME (1103) if the name ends with a space, because such names are reserved for the
+ * server's hidden tables. */
 MUST_USE enum status ddl_check_table_name(struct session *session, struct slice name);
 /* Fails with ER_NONUNIQ_TABLE (1066) if the list names a table twice. */
 MUST_USE enum status ddl_check_distinct(struct session *session, const struct ast_names *names);
-/* Checks the name that a table is to get, and the privileges on it. */
+/* Checks the new name of a renamed table, and the CREATE and INSERT privileges on it. */
 MUST_USE enum status ddl_check_new_name(struct session *session, const struct ast_name *name,
                                         struct slice *database_out);
-/* The error that a refusal of meta's means where no other is known. */
+/* Reports a status from the controller for which the caller has no more specific error. */
 MUST_USE enum status ddl_refused(struct session *session, enum status status);
-/* table_lock_change for a change of one table, or of a whole database if `table` is empty. */
+/* Sends a change to the controller through table_lock_change. It locks one table, or the whole
+ * database if `table` is empty. */
 MUST_USE enum status ddl_change_locked(struct session *session, enum ddl_lock_kind kind,
                                        struct slice table, struct ddl_change *change);
-/* Database of a name that must be no virtual one, with the privileges on the table; 1046, 1044,
- * 1142. */
+/* Resolves the database of a table name, and checks `privileges` on the table. A virtual database
+ * such as information_schema is refused. */
 MUST_USE enum status ddl_name(struct session *session, const struct ast_name *name,
                               uint64_t privileges, struct slice *database_out);
+/* Applies the CHARSET and COLLATE options of a list to *collation_io. An initial 0 stands for the
+ * collation of the current database. */
 MUST_USE enum status ddl_database_collation(struct session *session,
                                             const struct ast_options *options,
                                             uint16_t *collation_io);
 
-/* Triggers go with their table, and follow its name (trigger.c). */
+/* Drops the triggers that are stored under the table's name, if there are any. */
 MUST_USE enum status ddl_triggers_drop(struct session *session, struct slice database,
                                        struct slice table);
-/* Fails with ER_TRG_IN_WRONG_SCHEMA (1435) if the table has triggers and leaves its database. */
+/* Fails with ER_TRG_IN_WRONG_SCHEMA (1435) if the table has triggers and moves to another database.
+ */
 MUST_USE enum status ddl_triggers_check_move(struct session *session, struct slice database,
                                              struct slice table, struct slice new_database);
-/* They go with a table whose last name will be `last`. */
+/* Returns the dictionary change that moves a renamed table's triggers. `last` is the table's name
+ * at the end of the RENAME statement. */
 struct ddl_moved ddl_triggers_move(struct session *session, const struct ddl_rename *rename,
                                    struct slice last);
-/* The same of a view itself (view.c). */
+/* Returns the dictionary change that gives a view its final name `last`. */
 struct ddl_moved ddl_view_move(struct session *session, const struct ddl_rename *rename,
                                struct slice last);
 
-/* DEFINER = account of a view or a stored program (view.c). */
-/* Nobody holds anything of a procedure or function that is gone: grant.c. */
+/* Revokes all grants on a procedure or function that was dropped. */
 MUST_USE enum status grant_forget_routine(struct session *session, struct slice database,
                                           uint8_t kind, struct slice name);
-/* Grants EXECUTE and ALTER ROUTINE on a new routine to the principal, unless it holds both
+/* Grants EXECUTE and ALTER ROUTINE on a new routine to its creator, unless that account holds both
  * (automatic_sp_privileges). They can be revoked like any other grant. */
 MUST_USE enum status grant_routine_to_creator(struct session *session, struct slice database,
                                               uint8_t kind, struct slice name);
-/* The grantor of a GRANT or REVOKE must hold the privileges, with GRANT OPTION. */
+/* Checks that the account which runs a GRANT or REVOKE holds the privileges with GRANT OPTION. */
 MUST_USE enum status grant_check_grantor(struct session *session,
                                          const struct ast_statement *statement);
 /* Returns whether the statement revokes on all levels. As in MySQL 8.4, REVOKE ALL ON *.* does. */
 bool grant_revokes_everything(const struct ast_statement *statement);
+/* Checks that the session may name this account as the DEFINER of a view or stored program. */
 MUST_USE enum status ddl_check_definer(struct session *session, const struct ast_account *definer);
 
-/* SHOW GRANTS and SHOW CREATE USER (grant.c). */
+/* Runs SHOW GRANTS. */
 MUST_USE enum status grant_show(struct session *session, const struct ast_show *show);
 MUST_USE enum status grant_show_create_user(struct session *session, const struct ast_show *show);
 
 /* ---- invisible_key.c: sql_generate_invisible_primary_key ---- */
 
-/* CREATE TABLE, before its columns are added. */
+/* Adds a generated invisible primary key to a new table, if the setting calls for one. Call it
+ * before the declared columns are added. */
 MUST_USE enum status ddl_invisible_key_add(struct ddl_table *table,
                                            const struct ast_create_table *create);
-/* Is the first column such a key? */
+/* Returns whether the table's first column is a generated invisible primary key that the ALTER must
+ * preserve. */
 bool ddl_invisible_key_is_guarded(const struct ddl_alter *alter);
-/* ALTER TABLE, when all its actions are applied. */
+/* Checks the rules for a generated invisible primary key, after all actions of an ALTER are
+ * applied. */
 MUST_USE enum status ddl_invisible_key_check(const struct ddl_alter *alter);
 
 #endif

@@ -1,9 +1,10 @@
-/* ddl/drop.c: DROP TABLE, TRUNCATE, RENAME TABLE.
+/* drop.c: DROP TABLE, TRUNCATE and RENAME TABLE.
  *
- * Each table that is dropped is one change of the dictionary. A DROP of several first looks whether
- * all are there, as MySQL 8 does, so it fails before the first goes; only a failure of meta in
- * between can leave some. A RENAME is one change, whatever it names. A table that has got a child
- * while its request waited for its turn (OLD_SCHEMA) is looked at again.
+ * Each dropped table is a separate dictionary change. As in MySQL 8, a DROP of several tables first
+ * checks them all, so it normally fails before it drops any. Only a failure of the controller in
+ * between can leave it half done. A RENAME is one atomic change, however many tables it names. If a
+ * table gets a new child table while its request waits in the controller's queue, the answer is
+ * OLD_SCHEMA and we check it again.
  */
 #include "base/slice_map.h"
 #include "sql/catalog/privilege.h"
@@ -13,8 +14,9 @@
 #include "sql/ddl/ddl.h"
 #include "sql/query/query.h"
 
-#define ATTEMPTS_MAX     100
-#define RENAME_PAIRS_MAX 1024 /* each is compared with all others, in one turn */
+#define ATTEMPTS_MAX 100
+/* The pairs are compared with each other without yielding, so their number is limited. */
+#define RENAME_PAIRS_MAX 1024
 
 static struct ddl_change change_of(struct session *session, enum ddl_kind kind,
                                    struct slice database, struct slice name) {
@@ -23,15 +25,16 @@ static struct ddl_change change_of(struct session *session, enum ddl_kind kind,
                                .name = arena_copy(session->frame->arena, name)};
 }
 
-/* One name of a DROP TABLE. It is resolved once, so the table that goes is the one that was
+/* One name of a DROP TABLE. It is resolved once, so the table that is dropped is the one that was
  * checked. */
 struct drop_target {
     struct slice database;
     const struct table *temporary;
-    bool is_stored; /* It is a table of the dictionary, and the principal may drop it. */
+    bool is_stored; /* The name is a table in the dictionary, and the account may drop it. */
 };
 
-/* All tables of a statement are locked at once, so that a time-out leaves all of them. */
+/* Builds one lock request for all tables of the statement, so that a lock timeout drops none of
+ * them. */
 static struct ddl_lock lock_of(struct session *session, const struct ast_names *names,
                                const struct drop_target *targets) {
     struct arena *arena = session->frame->arena;
@@ -70,7 +73,8 @@ static void append_name(struct buffer *names, struct slice database, struct slic
     buffer_append(names, name);
 }
 
-/* 1051 with all that are missing; a note with IF EXISTS. */
+/* Fails with ER_BAD_TABLE_ERROR (1051), listing all missing tables. With IF EXISTS it adds a note
+ * instead. */
 static enum status tell_missing(struct session *session, const struct ast_drop *drop,
                                 struct buffer *missing) {
     if (missing->size == 0) return STATUS_OK;
@@ -81,7 +85,8 @@ static enum status tell_missing(struct session *session, const struct ast_drop *
     return STATUS_OK;
 }
 
-/* 3730 for a table whose children stay. */
+/* Fails with ER_FK_CANNOT_DROP_PARENT (3730) if the table has a child table that the statement does
+ * not drop. */
 static enum status check_parent(struct session *session, const struct ast_names *names,
                                 uint32_t place) {
     const struct ast_name *name = &names->items[place];
@@ -99,7 +104,8 @@ static enum status check_parent(struct session *session, const struct ast_names 
                              arena_text(arena, child->definition->name));
 }
 
-/* NOT_FOUND, without an error: another session was faster. */
+/* Drops one table together with its triggers. Returns NOT_FOUND, without an error, if another
+ * session dropped it first. */
 static enum status drop_one(struct session *session, const struct ast_names *names, uint32_t place,
                             struct slice database, const struct ddl_lock *lock) {
     enum status status = STATUS_OLD_SCHEMA;
@@ -169,7 +175,7 @@ static enum status check_truncate(struct session *session, struct slice database
                                               foreign_key, session->frame->arena));
 }
 
-/* An empty one in its place. */
+/* Truncates a temporary table by replacing it with an empty one. */
 static enum status truncate_temporary(struct session *session, const struct table *table) {
     const struct table *empty;
     struct buffer bytes = buffer_of(session->frame->arena);
@@ -215,8 +221,8 @@ enum status ddl_check_new_name(struct session *session, const struct ast_name *n
                              arena_text(session->frame->arena, *database_out));
 }
 
-/* Names, and who may use them. Which are there is the dictionary's to say: an earlier pair may have
- * given or left a name. */
+/* Resolves the names of one pair and checks the privileges on them. The controller checks which
+ * tables exist, because an earlier pair may have taken or freed a name. */
 static enum status rename_name(struct session *session, const struct ast_name *from,
                                const struct ast_name *to, struct ddl_rename *rename_out) {
     struct arena *arena = session->frame->arena;
@@ -245,7 +251,8 @@ static enum status rename_refused(struct session *session, const struct ddl_rena
     return ddl_refused(session, status);
 }
 
-/* The last name that a table gets, and whether it had its first one before. */
+/* Follows the table of pair `first` through the later pairs, and sets *last to its final name.
+ * Returns false if an earlier pair gave the table its name, because that pair covers it. */
 static bool follow_renames(const struct ddl_change *change, uint32_t first, struct slice *last) {
     const struct ddl_rename *renames = change->renames;
     for (uint32_t i = 0; i < first; i++)
@@ -281,7 +288,8 @@ static bool is_view_name(struct session *session, const struct ast_name *name) {
     return name->object.size > 0 && view_find(session, name->schema, name->object, &view);
 }
 
-/* What moves with pair `place`. To meta a view is just an object: its name is judged here. */
+/* Builds the move of the view or triggers that belong to pair `place`. The controller treats a view
+ * as an opaque object, so clashes with view names are checked here. */
 static enum status rename_object(struct session *session, const struct ddl_change *change,
                                  uint32_t place, struct ddl_moved *out) {
     const struct ddl_rename *renames = change->renames, *rename = &renames[place];
@@ -305,8 +313,8 @@ static enum status rename_object(struct session *session, const struct ddl_chang
     return STATUS_OK;
 }
 
-/* One change of the dictionary: others see all of them or none. OLD_SCHEMA, without an error: the
- * triggers are others by now. */
+/* Renames all pairs in one dictionary change, so other sessions see all of them or none. Returns
+ * OLD_SCHEMA, without an error, if the triggers have changed meanwhile. */
 static enum status rename_once(struct session *session, const struct ast_rename *rename) {
     uint32_t count = rename->from.count;
     struct ddl_rename *renames = arena_array(session->frame->arena, struct ddl_rename, count);

@@ -1,21 +1,23 @@
-/* ddl/expression.c: may the expressions of a table stand as they are?
+/* expression.c: validates the expressions of defaults, generated columns and functional key parts.
  *
- * Defaults, generated columns and key parts are kept as text and bound by each statement that
- * writes, so what they name must stay, under these names, and what they are worth must follow from
- * the row alone. Each use has its own numbers for the same faults:
+ * These expressions are stored as SQL text, and are bound by each statement that writes rows. The
+ * columns that they read must therefore keep their names. A generated column or key part must also
+ * be deterministic. MySQL has a different error for each use of an expression, and the three struct
+ * expression_use below list them by name:
  *
- *   fault                                                       default  generated  key part
- *   a name that no column has                                   1054     1054       1054
- *   the same, but the table had it before this statement        3766     3108       3837
- *   an AUTO_INCREMENT column: its value is known last           3768     3109       3754
- *   a column behind that has an expression, too                 3767     3107
- *   a subquery or parameter                                     3769     3102       3758
- *   a function that is worth something else each time                    3763       3758
- *   a stored function, or one that waits or sets something      3770     3763       3758
- *   a row                                                       3771     3764       3758
- *   a variable                                                  3772     3772       3772
+ *     fault                                                   default  generated  key part
+ *     an unknown column                                       1054     1054       1054
+ *     a column that this statement drops or renames           3766     3108       3837
+ *     an AUTO_INCREMENT column, whose value comes too late    3768     3109       3754
+ *     a later column that also has an expression              3767     3107
+ *     a subquery or a parameter                               3769     3102       3758
+ *     a function that is not deterministic                             3763       3758
+ *     a stored function, or one with a side effect            3770     3763       3758
+ *     a row value                                             3771     3764       3758
+ *     a variable                                              3772     3772       3772
  *
- * A default that names a generated column answers 1235: generated columns are computed last.
+ * A default that reads a generated column fails with ER_NOT_SUPPORTED_YET (1235), because generated
+ * columns are computed after the defaults.
  */
 #include "base/grow.h"
 #include "sql/common/quote.h"
@@ -25,7 +27,7 @@
 #include "sql/parse/parse.h"
 
 struct expression_use {
-    const char *place; /* "Unknown column 'x' in '...'" */
+    const char *place; /* Completes the message "Unknown column 'x' in '...'". */
     enum mysql_error had_column, counter, later, query, function, row, variable;
 };
 
@@ -47,21 +49,20 @@ static const struct expression_use of_generated = {
     ER_GENERATED_COLUMN_NAMED_FUNCTION_IS_NOT_ALLOWED,
     ER_GENERATED_COLUMN_ROW_VALUE,
     ER_DEFAULT_VAL_GENERATED_VARIABLES};
-static const struct expression_use of_key = {"functional index",
-                                             ER_DEPENDENT_BY_FUNCTIONAL_INDEX,
-                                             ER_FUNCTIONAL_INDEX_REF_AUTO_INCREMENT,
-                                             ER_GENERATED_COLUMN_NON_PRIOR, /* none is behind it */
-                                             ER_FUNCTIONAL_INDEX_FUNCTION_IS_NOT_ALLOWED,
-                                             ER_FUNCTIONAL_INDEX_FUNCTION_IS_NOT_ALLOWED,
-                                             ER_FUNCTIONAL_INDEX_FUNCTION_IS_NOT_ALLOWED,
-                                             ER_DEFAULT_VAL_GENERATED_VARIABLES};
+static const struct expression_use of_key = {
+    "functional index", ER_DEPENDENT_BY_FUNCTIONAL_INDEX, ER_FUNCTIONAL_INDEX_REF_AUTO_INCREMENT,
+    /* Unused: a key part follows all columns. */
+    ER_GENERATED_COLUMN_NON_PRIOR, ER_FUNCTIONAL_INDEX_FUNCTION_IS_NOT_ALLOWED,
+    ER_FUNCTIONAL_INDEX_FUNCTION_IS_NOT_ALLOWED, ER_FUNCTIONAL_INDEX_FUNCTION_IS_NOT_ALLOWED,
+    ER_DEFAULT_VAL_GENERATED_VARIABLES};
 
 struct expression_check {
     struct ddl_table *table;
-    const struct table_definition *old; /* or NULL */
+    const struct table_definition *old; /* The definition before an ALTER, or NULL. */
     const struct expression_use *use;
-    const char *owner; /* the column's name, or the key's */
-    uint32_t column;   /* whose expression it is; of a key: behind all */
+    const char *owner; /* The name of the column or key that has the expression. */
+    /* The position of the column that has the expression. COLUMNS_MAX for a key part. */
+    uint32_t column;
 };
 
 static enum status refuse(const struct expression_check *check, enum mysql_error number) {
@@ -109,8 +110,9 @@ const char *ddl_call_name(const struct ast_expr *call, struct arena *arena) {
     return arena_text(arena, buffer_slice(&name));
 }
 
-/* A default may differ from row to row, but it may not act with the authority of the writer.
- * Aggregate and window functions are refused too, because their clauses can hold further calls. */
+/* Returns whether a default may call the function. A default need not be deterministic, but it must
+ * not act with the privileges of the account that inserts. Aggregate and window functions are
+ * refused too, because their clauses can hold further calls. */
 static bool default_may_call(const struct ast_expr *call) {
     static const char *const refused[] = {"BENCHMARK", "LAST_INSERT_ID", "LOAD_FILE"};
     const struct function *function = ddl_call_builtin(call);
@@ -174,12 +176,12 @@ static enum status check_text(const struct expression_check *check, struct slice
     struct parse_input input = {.text = text};
     struct parse_result result;
     enum status status = parse_expression(check->table->arena, &input, &result);
-    if (status != STATUS_OK) return STATUS_OK; /* who binds it tells what is wrong with it */
+    if (status != STATUS_OK) return STATUS_OK; /* The error is reported when the text is bound. */
     if (result.expr->kind == AST_EXPR_ROW) return refuse(check, check->use->row);
     return check_nodes(check, result.expr);
 }
 
-/* What a generated column or key part is worth; a text that cannot be bound fails here. */
+/* Binds an expression over the columns of the table under construction. */
 static enum status bind_text(struct ddl_table *table, struct slice text, struct expr **out) {
     struct catalog catalog;
     catalog_open(&catalog, table->session);
@@ -216,7 +218,8 @@ static enum status check_column(struct ddl_table *table, const struct table_defi
 
 /* ---- key parts ---- */
 
-/* Of CAST(document AS type ARRAY); empty: the text is another expression. */
+/* Returns the SQL text of `document` in CAST(document AS type ARRAY), or an empty slice for any
+ * other expression. */
 static struct slice array_document(struct ddl_table *table, struct slice text) {
     struct parse_input input = {.text = text};
     struct parse_result result;
@@ -227,7 +230,8 @@ static struct slice array_document(struct ddl_table *table, struct slice text) {
     return buffer_slice(&document);
 }
 
-/* The column gets the type that the expression has now. */
+/* Validates the expression of a key part, and gives its hidden column the expression's current
+ * type. */
 static enum status check_part(struct ddl_table *table, const struct table_definition *old,
                               struct slice key, struct column_definition *column) {
     const struct expression_check check = {table, old, &of_key, ddl_text(table, key), COLUMNS_MAX};

@@ -1,22 +1,25 @@
-/* sql/ddl/foreign_key.c: which foreign keys may a table have, and what may become of tables that
- * others refer to?
+/* foreign_key.c: defines foreign keys, and checks changes to the tables that they connect.
  *
- *   own columns       an index that begins with them; without one it is made, as MySQL does
- *   parent's columns  a unique key that has them alone; types, signs and collations are the same
- *   an action         SET NULL wants columns that may be NULL; SET DEFAULT is none (1215)
+ *   - The child needs an index that begins with the key's columns. As in MySQL, one is created if
+ *     necessary.
+ *   - The parent needs a unique key on exactly the referenced columns, with the same types,
+ *     signedness and collations.
+ *   - SET NULL needs nullable columns. SET DEFAULT fails with ER_CANNOT_ADD_FOREIGN (1215).
  *
- * With foreign_key_checks = 0 the parent may come later, and may go; what is there has to fit all
- * the same. A foreign key stands in the child's definition and names the parent, so a new table
- * under that name is looked at with the eyes of those that wait for it.
- *   (DDL-FOREIGN-KEY-1) Rows that are there are checked by ALTER: sql/ddl/validation.c, or as it
- *       copies them. */
+ * A foreign key is stored in the child's definition and refers to its parent by name. With
+ * foreign_key_checks = 0 the parent may be created later or dropped. A parent that exists must
+ * always fit, so a new table is checked against the foreign keys that already name it.
+ *
+ *   (DDL-FOREIGN-KEY-1) ALTER TABLE checks the existing rows, either in sql/ddl/validation.c or
+ *       while it copies them.
+ */
 #include "sql/ddl/ddl.h"
 
 #include "base/grow.h"
 #include "sql/catalog/privilege.h"
 #include "sql/common/foreign_key.h"
 
-/* ---- a new one ---- */
+/* ---- adding and dropping ---- */
 
 static enum status refuse(const struct ddl_table *table, enum mysql_error error,
                           const struct foreign_key_definition *foreign_key) {
@@ -92,7 +95,7 @@ enum status ddl_foreign_key_add(struct ddl_table *table, const struct ast_key *k
     struct slice database;
     bool has_match =
         ast->match != AST_FOREIGN_KEY_MATCH_UNSET && ast->match != AST_FOREIGN_KEY_MATCH_SIMPLE;
-    if (has_match && key->parts.count > 1) /* of one column, all kinds mean the same */
+    if (has_match && key->parts.count > 1) /* With one column, all MATCH types mean the same. */
         diagnostics_warn_text(table->diagnostics, ER_NOT_SUPPORTED_YET,
                               "MATCH FULL and PARTIAL are checked as MATCH SIMPLE, as in InnoDB");
     if (table->foreign_key_count == TABLE_FOREIGN_KEY_MAX)
@@ -161,7 +164,8 @@ static enum status index_make(struct ddl_table *table,
     return ddl_index_add(table, &key);
 }
 
-/* The index that served until now. */
+/* Returns the name of the index that the foreign key used before this ALTER, for an error message.
+ */
 static struct slice index_before(const struct ddl_table *table,
                                  const struct foreign_key_definition *foreign_key) {
     const struct table_definition *before = table->before;
@@ -187,14 +191,15 @@ enum status ddl_foreign_keys_index(struct ddl_table *table) {
     return STATUS_OK;
 }
 
-/* ---- does the parent fit? ---- */
+/* ---- checking the parent ---- */
 
 static bool is_text_of_one_kind(const struct column_type *a, const struct column_type *b) {
     return column_kind_is_string(a->kind) && column_kind_is_string(b->kind) &&
            a->collation == b->collation;
 }
 
-/* Length does not matter, size and sign do. */
+/* Returns whether a foreign key may connect the two types. Strings need the same collation but may
+ * differ in length. Other types must agree in size and signedness. */
 static bool types_fit(const struct column_type *a, const struct column_type *b) {
     if (is_text_of_one_kind(a, b)) return true;
     if (a->kind != b->kind || column_kind_is_string(a->kind)) return false;
@@ -202,7 +207,8 @@ static bool types_fit(const struct column_type *a, const struct column_type *b) 
     return a->precision == b->precision && a->scale == b->scale;
 }
 
-/* What a foreign key joins, from whichever side the change comes. */
+/* A foreign key with its child and parent. Either table may be the one that the statement defines.
+ */
 struct join_sides {
     const struct table_definition *child, *parent;
     const struct foreign_key_definition *foreign_key;
@@ -218,7 +224,8 @@ static enum status tell_incompatible(const struct ddl_table *table,
                              ddl_text(table, foreign_key->name));
 }
 
-/* The key that the parent had before this statement; NULL: the parent is not what it changes. */
+/* Returns the unique key that served the foreign key before this ALTER of its parent. Returns NULL
+ * if there was none, or if the statement does not alter the parent. */
 static const struct index_definition *key_before(const struct ddl_table *table,
                                                  const struct join_sides *sides) {
     const struct table_definition *before = table->before;
@@ -234,7 +241,8 @@ static const struct index_definition *key_before(const struct ddl_table *table,
     return place < 0 ? NULL : &before->indexes[place];
 }
 
-/* The parent's column by the name that the child knows: this statement may have renamed it. */
+/* Returns the position of a parent column, or -1. `name` comes from the child's definition, so it
+ * may be the name from before this statement renamed the column. */
 static int32_t parent_column(const struct ddl_table *table, const struct join_sides *sides,
                              struct slice name) {
     const struct table_definition *before = table->before;
@@ -298,7 +306,8 @@ static enum status check_own(struct ddl_table *table, const struct table_definit
     return check_parent(table, &sides);
 }
 
-/* Notes for each column which foreign key's action may change it first; false: none does. */
+/* Marks in `is_changed` the columns that a referential action can update, and records the first
+ * such foreign key in `changed_by`. Returns whether there are any. */
 static bool note_changes(const struct ddl_table *table, uint8_t *is_changed,
                          const struct foreign_key_definition **changed_by) {
     bool is_any = false;
@@ -317,7 +326,8 @@ static bool note_changes(const struct ddl_table *table, uint8_t *is_changed,
     return is_any;
 }
 
-/* A CHECK cannot name what an action changes behind its back. */
+/* Refuses a CHECK constraint or generated column that reads a column which a referential action can
+ * update, because actions do not evaluate these expressions. */
 static enum status check_conditions(struct ddl_table *table) {
     uint8_t *is_changed = arena_alloc_zeroed(table->arena, table->column_count);
     const struct foreign_key_definition **changed_by =
@@ -336,7 +346,8 @@ static enum status check_conditions(struct ddl_table *table) {
                                    "a referential action on a base column of a generated column");
 }
 
-/* Those who wait for a table of this name, or have it. */
+/* Checks the new definition against the foreign keys of other tables that name it as their parent.
+ */
 static enum status check_child_keys(struct ddl_table *table,
                                     const struct table_definition *definition) {
     const struct schema *schema = table->session->schema;
@@ -384,7 +395,8 @@ struct foreign_key_part {
     uint16_t place;
 };
 
-/* The foreign key of another table that needs the column, or NULL. */
+/* Returns another table whose foreign key references the column, and sets *part_out to that key
+ * part. Returns NULL if there is none. */
 static const struct table *child_of_column(const struct ddl_alter *alter, struct slice column,
                                            struct foreign_key_part *part_out) {
     const struct schema *schema = alter->table.session->schema;
@@ -453,7 +465,7 @@ void ddl_foreign_keys_rename(struct ddl_table *table, struct slice from, struct 
     }
 }
 
-/* ---- tables that go ---- */
+/* ---- dropping tables ---- */
 
 const struct table *ddl_referring_table(struct session *session, struct slice database,
                                         struct slice name, const struct ast_names *leaving,

@@ -1,12 +1,14 @@
-/* ddl/full_text.c: FULLTEXT keys.
+/* full_text.c: defines FULLTEXT keys.
+ *
+ * A FULLTEXT key is an inverted index on a hidden generated column that lists the row's words:
  *
  *   FULLTEXT KEY k (title, body)
  *     --> an inverted index on $words_1, title, body
  *         $words_1, hidden: FULL_TEXT_KEYS('plain 3 84 ..', title, body)
  *
- * The expression is made of the index's columns and rules each time that a definition is finished,
- * so it follows columns that get another name or go. The rules are those of the moment in which
- * the index is made (FULL-TEXT-1).
+ * The hidden column's expression is printed again whenever the definition is finished, so it
+ * follows renamed and dropped columns. Its first argument holds the tokenizer rules: parser, word
+ * lengths and stop words. These are fixed when the index is created (FULL-TEXT-1).
  */
 #include "sql/common/quote.h"
 #include "sql/ddl/ddl.h"
@@ -17,21 +19,23 @@
 
 #define STOP_WORDS_MAX 10000
 
-/* ---- rules ---- */
+/* ---- tokenizer rules ---- */
 
 static uint32_t size_setting(struct session *session, enum variable variable) {
     struct value value = settings_read(session, AST_SCOPE_GLOBAL, variable);
     return MAX(1u, (uint32_t)value.u);
 }
 
-/* What cannot be written between quotes and spaces is no word of a text either. */
+/* Returns whether a stop word can be stored in the quoted, space-separated rule string. Other stop
+ * words are skipped, because the tokenizer never produces them. */
 static bool is_plain(struct slice word) {
     for (size_t i = 0; i < word.size; i++)
         if (word.data[i] <= ' ' || word.data[i] == '\'' || word.data[i] == '\\') return false;
     return word.size > 0;
 }
 
-/* Of a table `database/name`, in its column `value`. */
+/* Reads the stop words from the column `value` of the table named by `path`, which has the form
+ * database/name. */
 static enum status read_stop_words(struct ddl_table *table, struct slice path, struct slice *out) {
     struct buffer words = buffer_of(table->arena);
     struct recorder recorder;
@@ -62,7 +66,8 @@ static enum status read_stop_words(struct ddl_table *table, struct slice path, s
     return status;
 }
 
-/* The session's own table, the server's, or InnoDB's list. */
+/* Returns the stop words from the session's stop word table, or else from the server's table, or
+ * else InnoDB's default list. */
 static enum status stop_words(struct ddl_table *table, struct slice *out) {
     struct session *session = table->session;
     struct value is_on = settings_read(session, AST_SCOPE_NONE, VARIABLE_innodb_ft_enable_stopword);
@@ -108,7 +113,8 @@ static void print_column(const struct ddl_table *table, const struct index_defin
     column->default_text = buffer_slice(&text);
 }
 
-#define WORDS_NAME "$words_" /* and a number; users' expressions have other names */
+/* A number follows. The hidden columns of other expressions have a different prefix. */
+#define WORDS_NAME "$words_"
 
 bool ddl_full_text_made(const struct column_definition *column) {
     const struct slice name = SLICE_LITERAL(WORDS_NAME);
@@ -131,7 +137,8 @@ static uint16_t column_add(struct ddl_table *table) {
 
 /* ---- columns ---- */
 
-/* Text of any length, and all in one collation; none of ucs2, utf16 and utf32. */
+/* Checks that a FULLTEXT key can include the column. It must be text in the collation of the key's
+ * first column, and not in ucs2, utf16 or utf32. */
 static enum status check_column(struct ddl_table *table, const struct column_definition *column,
                                 uint16_t collation) {
     uint8_t charset = collation_charset(column->type.collation)->id;
@@ -165,7 +172,8 @@ enum status ddl_full_texts_refresh(struct ddl_table *table) {
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < table->index_count && status == STATUS_OK; i++) {
         const struct index_definition index = table->indexes[i];
-        if (index.kind == INDEX_INVERTED && index.part_count == 1) continue; /* nothing is left */
+        /* All its columns were dropped. */
+        if (index.kind == INDEX_INVERTED && index.part_count == 1) continue;
         if (index.kind == INDEX_INVERTED) status = index_refresh(table, &index);
         table->indexes[kept++] = index;
     }
