@@ -8,10 +8,10 @@
 
 /* The allocations that a step may touch for one row: its versions, its locks, some index entries,
  * and the garbage that is freed on the way. */
-#define CELLS_OF_A_ROW   10
-#define STEP_TOUCHED_MAX (STEP_ROWS_MAX * CELLS_OF_A_ROW)
-#define GARBAGE_SHARE    2
-#define GARBAGE_US       500000
+#define ALLOCATIONS_PER_ROW 10
+#define STEP_TOUCHED_MAX    (STEP_ROWS_MAX * ALLOCATIONS_PER_ROW)
+#define GARBAGE_SHARE       2
+#define GARBAGE_US          500000
 
 /* Returns the highest term of each shard that the sender of a message has used so far. */
 static uint32_t *terms_of(struct checker *checker, const struct message_header *header) {
@@ -104,12 +104,12 @@ static void count_message(struct checker *checker, const struct message *sent) {
  * (CHECKER-3). */
 static void check_stop(struct checker *checker, uint16_t node, const char *reason) {
     static const char replaced[] = "a later incarnation of this node is registered";
-    bool is_rotten = (checker->rotten >> (node - NODE_STORAGE_FIRST) & 1) != 0;
-    if (is_rotten || strncmp(reason, replaced, strlen(replaced)) == 0) return;
+    bool is_corrupted = (checker->corrupted >> (node - NODE_STORAGE_FIRST) & 1) != 0;
+    if (is_corrupted || strncmp(reason, replaced, strlen(replaced)) == 0) return;
     history_violation(checker->history, FOUND_ENDED, "node %u ends: %s", node, reason);
 }
 
-void checker_excuse(struct checker *checker, uint16_t node) {
+void checker_reset_garbage_timer(struct checker *checker, uint16_t node) {
     checker->stores[node - NODE_STORAGE_FIRST].garbage_since_us = 0;
 }
 
@@ -129,8 +129,8 @@ static void check_garbage(struct checker *checker, uint16_t node,
                           (unsigned long)store->garbage_bytes, (unsigned long)store->memory_bytes);
 }
 
-void checker_look(struct checker *checker, uint16_t node, const struct message *message,
-                  const struct inspect_store *store) {
+void checker_inspect(struct checker *checker, uint16_t node, const struct message *message,
+                     const struct inspect_store *store) {
     struct checker_store *seen = &checker->stores[node - NODE_STORAGE_FIRST];
     if (store == NULL || !seen->serves) {
         *seen = (struct checker_store){0};

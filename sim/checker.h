@@ -58,7 +58,7 @@ struct checker {
     uint64_t touched_max; /* The most allocations of row memory that one step has touched. */
     size_t size_max;      /* The size limit for a message or a disk write (CHECKER-5). */
     /* Bit n is set if the disk of node NODE_STORAGE_FIRST + n was corrupted (CHECKER-3). */
-    uint64_t rotten;
+    uint64_t corrupted;
     uint64_t failovers;   /* The number of terms after the first in which a shard had a primary. */
     uint64_t prepared;    /* The number of successful PREPARED replies. */
     uint16_t prepared_to; /* The SQL daemon to which the latest PREPARED reply was sent. */
@@ -80,10 +80,10 @@ void checker_observe(void *context, uint16_t node, const struct message *message
 
 /* Restarts the timer of CHECKER-6 for a node that cannot learn which snapshots are in use, and
  * therefore cannot collect garbage. */
-void checker_excuse(struct checker *checker, uint16_t node);
+void checker_reset_garbage_timer(struct checker *checker, uint16_t node);
 /* Checks the work and the garbage of a storage node after a step (CHECKER-4, CHECKER-6). `store`
  * holds the node's counters, or is NULL while the node does not serve yet. */
-void checker_look(struct checker *checker, uint16_t node, const struct message *message,
-                  const struct inspect_store *store);
+void checker_inspect(struct checker *checker, uint16_t node, const struct message *message,
+                     const struct inspect_store *store);
 
 #endif

@@ -6,7 +6,7 @@
 #define OVERDUE_US   3000000
 #define RULE_LOOKS   6
 
-static struct history *told_of(const struct ddl_client *client) {
+static struct history *history_of(const struct ddl_client *client) {
     return client->sql_client.options.common.history;
 }
 
@@ -15,7 +15,7 @@ static struct history *told_of(const struct ddl_client *client) {
 static void hold(struct ddl_client *client) {
     struct random *random = &client->sql_client.random;
     uint64_t us = random_below(random, HOLD_US_MAX);
-    sql_client_rest(&client->sql_client, random_chance(random, 0.1) ? 10 * us : us);
+    sql_client_sleep(&client->sql_client, random_chance(random, 0.1) ? 10 * us : us);
 }
 
 /* ---- Constraints and triggers (DDL-CLIENT-1) ---- */
@@ -38,16 +38,16 @@ static const struct rule rules[] = {
 #define RULE_TRIGGER (&rules[3])
 
 static void break_rules(struct ddl_client *client) {
-    struct sql_client_answer answer = answer_to(&client->sql_client);
+    struct sql_client_answer answer = sql_answer_new(&client->sql_client);
     uint32_t id = ++client->history->row_count;
-    bool is_explicit = random_chance(&client->sql_client.random, 0.7) && say(&answer, "BEGIN");
+    bool is_explicit = random_chance(&client->sql_client.random, 0.7) && sql_run(&answer, "BEGIN");
     client->history->inserter = &client->sql_client;
     client->history->insert_since_us = client->sql_client.waiter.now_us;
-    (void)say(&answer, "INSERT INTO readings VALUES (%u, SLEEP(0.0%02u) - 1, 7)", id,
-              (unsigned)random_range(&client->sql_client.random, 10, 60));
-    if (is_explicit) (void)say(&answer, "COMMIT");
+    (void)sql_run(&answer, "INSERT INTO readings VALUES (%u, SLEEP(0.0%02u) - 1, 7)", id,
+                  (unsigned)random_range(&client->sql_client.random, 10, 60));
+    if (is_explicit) (void)sql_run(&answer, "COMMIT");
     client->history->inserter = NULL;
-    note(&client->sql_client, fate_of(&answer));
+    count_outcome(&client->sql_client, sql_outcome_of(&answer));
 }
 
 /* Returns whether an INSERT has been running so long that its daemon must be paused. The caller
@@ -59,15 +59,15 @@ static bool is_insert_overdue(const struct ddl_client *client) {
 }
 
 static void watch_rule(struct ddl_client *client, const struct rule *rule) {
-    struct sql_client_answer answer = answer_to(&client->sql_client);
-    if (rule->broken_max == 1 &&
-        !say(&answer, "INSERT INTO readings VALUES (%u, -1, NULL)", ++client->history->row_count))
+    struct sql_client_answer answer = sql_answer_new(&client->sql_client);
+    if (rule->broken_max == 1 && !sql_run(&answer, "INSERT INTO readings VALUES (%u, -1, NULL)",
+                                          ++client->history->row_count))
         return;
     for (uint32_t i = 0; i < RULE_LOOKS; i += !is_insert_overdue(client)) {
         hold(client);
-        if (!say(&answer, "SELECT COUNT(*) FROM readings WHERE value + 0 < 0")) return;
+        if (!sql_run(&answer, "SELECT COUNT(*) FROM readings WHERE value + 0 < 0")) return;
         if (answer.numbers[0] > rule->broken_max)
-            history_violation(told_of(client), FOUND_CONSTRAINT, "sql: %ld rows break \"%s\"",
+            history_violation(history_of(client), FOUND_CONSTRAINT, "sql: %ld rows break \"%s\"",
                               (long)answer.numbers[0], rule->add);
     }
 }
@@ -76,15 +76,15 @@ static void watch_rule(struct ddl_client *client, const struct rule *rule) {
  * earlier call left it behind, the ADD fails and the DROP cleans up. */
 static void change_rule(struct ddl_client *client) {
     const struct rule *rule = &rules[random_below(&client->sql_client.random, ARRAY_COUNT(rules))];
-    struct sql_client_answer answer = answer_to(&client->sql_client);
-    (void)say(&answer, "DELETE FROM readings");
-    bool is_in_force = say(&answer, "%s", rule->add);
-    if (is_in_force && rule == RULE_TRIGGER) is_in_force = say(&answer, "DELETE FROM readings");
-    told_of(client)->changes += is_in_force;
+    struct sql_client_answer answer = sql_answer_new(&client->sql_client);
+    (void)sql_run(&answer, "DELETE FROM readings");
+    bool is_in_force = sql_run(&answer, "%s", rule->add);
+    if (is_in_force && rule == RULE_TRIGGER) is_in_force = sql_run(&answer, "DELETE FROM readings");
+    history_of(client)->changes += is_in_force;
     client->history->rule_count += is_in_force;
     client->history->has_rule = is_in_force;
     if (is_in_force) watch_rule(client, rule);
-    (void)say(&answer, "%s", rule->drop);
+    (void)sql_run(&answer, "%s", rule->drop);
     client->history->has_rule = false;
     hold(client);
 }
@@ -93,15 +93,16 @@ static void change_rule(struct ddl_client *client) {
 
 static void check_tally(struct ddl_client *client, int64_t tally, uint64_t acknowledged) {
     if ((uint64_t)tally < acknowledged)
-        history_violation(told_of(client), FOUND_TABLE_LOCK,
+        history_violation(history_of(client), FOUND_TABLE_LOCK,
                           "sql: the tally is %ld after %lu increments", (long)tally,
                           (unsigned long)acknowledged);
 }
 
 static bool read_tally(struct ddl_client *client, struct sql_client_answer *answer) {
     uint64_t acknowledged = client->history->increment_count;
-    if (!say(answer, "SELECT n FROM tally WHERE id = 1") || answer->row_count != 1) return false;
-    told_of(client)->reads++;
+    if (!sql_run(answer, "SELECT n FROM tally WHERE id = 1") || answer->row_count != 1)
+        return false;
+    history_of(client)->reads++;
     check_tally(client, answer->numbers[0], acknowledged);
     return true;
 }
@@ -111,98 +112,99 @@ static bool read_tally(struct ddl_client *client, struct sql_client_answer *answ
 static bool increment(struct ddl_client *client, struct sql_client_answer *answer) {
     long next = (long)answer->numbers[0] + 1;
     hold(client);
-    return say(answer, "UPDATE tally SET n = %ld WHERE id = 1", next);
+    return sql_run(answer, "UPDATE tally SET n = %ld WHERE id = 1", next);
 }
 
 /* Increments the tally under SELECT .. FOR UPDATE. A deposed primary may answer a locking read, and
  * only the commit detects that (T10). The value is therefore checked only after the commit. */
 static void increment_under_row_lock(struct ddl_client *client) {
-    struct sql_client_answer answer = answer_to(&client->sql_client);
-    bool is_whole = say(&answer, "BEGIN");
+    struct sql_client_answer answer = sql_answer_new(&client->sql_client);
+    bool is_whole = sql_run(&answer, "BEGIN");
     uint64_t acknowledged = client->history->increment_count;
-    is_whole = is_whole && say(&answer, "SELECT n FROM tally WHERE id = 1 FOR UPDATE") &&
+    is_whole = is_whole && sql_run(&answer, "SELECT n FROM tally WHERE id = 1 FOR UPDATE") &&
                answer.row_count == 1;
     int64_t tally = answer.numbers[0];
     if (!is_whole || !increment(client, &answer)) {
-        give_up(&answer);
+        sql_roll_back(&answer);
         return;
     }
-    if (say(&answer, "COMMIT")) {
+    if (sql_run(&answer, "COMMIT")) {
         check_tally(client, tally, acknowledged);
         client->history->increment_count++;
     }
-    note(&client->sql_client, fate_of(&answer));
+    count_outcome(&client->sql_client, sql_outcome_of(&answer));
 }
 
 static void increment_under_table_lock(struct ddl_client *client) {
-    struct sql_client_answer answer = answer_to(&client->sql_client);
-    if (!say(&answer, "LOCK TABLES tally WRITE")) return;
+    struct sql_client_answer answer = sql_answer_new(&client->sql_client);
+    if (!sql_run(&answer, "LOCK TABLES tally WRITE")) return;
     client->history->lock_count++;
     client->history->increment_count += read_tally(client, &answer) && increment(client, &answer);
-    (void)say(&answer, "UNLOCK TABLES");
+    (void)sql_run(&answer, "UNLOCK TABLES");
 }
 
 static void read_twice(struct ddl_client *client) {
-    struct sql_client_answer answer = answer_to(&client->sql_client);
+    struct sql_client_answer answer = sql_answer_new(&client->sql_client);
     bool is_global = random_chance(&client->sql_client.random, 0.3);
-    if (!say(&answer, is_global ? "FLUSH TABLES WITH READ LOCK" : "LOCK TABLES tally READ")) return;
+    if (!sql_run(&answer, is_global ? "FLUSH TABLES WITH READ LOCK" : "LOCK TABLES tally READ"))
+        return;
     client->history->lock_count++;
     bool is_read = read_tally(client, &answer);
     int64_t first = answer.numbers[0];
     hold(client);
     is_read = is_read && read_tally(client, &answer);
     int64_t second = answer.numbers[0];
-    if (say(&answer, "UNLOCK TABLES") && is_read && first != second)
-        history_violation(told_of(client), FOUND_TABLE_LOCK,
+    if (sql_run(&answer, "UNLOCK TABLES") && is_read && first != second)
+        history_violation(history_of(client), FOUND_TABLE_LOCK,
                           "sql: the tally went from %ld to %ld under a read lock", (long)first,
                           (long)second);
 }
 
 static void copy_tally(struct ddl_client *client) {
-    struct sql_client_answer answer = answer_to(&client->sql_client);
+    struct sql_client_answer answer = sql_answer_new(&client->sql_client);
     const char *type = random_chance(&client->sql_client.random, 0.5) ? "INT" : "BIGINT";
-    told_of(client)->changes += say(&answer, "ALTER TABLE tally MODIFY n %s", type);
+    history_of(client)->changes += sql_run(&answer, "ALTER TABLE tally MODIFY n %s", type);
 }
 
 /* ---- Pairs of rows (DDL-CLIENT-4) ---- */
 
 static void insert_pair(struct ddl_client *client) {
-    struct sql_client_answer answer = answer_to(&client->sql_client);
-    bool is_whole = say(&answer, "BEGIN");
+    struct sql_client_answer answer = sql_answer_new(&client->sql_client);
+    bool is_whole = sql_run(&answer, "BEGIN");
     for (uint32_t i = 0; i < 2 && is_whole; i++) {
-        is_whole = say(&answer, "INSERT INTO pairs VALUES (%u)", ++client->history->row_count);
+        is_whole = sql_run(&answer, "INSERT INTO pairs VALUES (%u)", ++client->history->row_count);
         if (i == 0) hold(client);
     }
     if (!is_whole) {
-        give_up(&answer);
+        sql_roll_back(&answer);
         return;
     }
-    (void)say(&answer, "COMMIT");
-    note(&client->sql_client, fate_of(&answer));
+    (void)sql_run(&answer, "COMMIT");
+    count_outcome(&client->sql_client, sql_outcome_of(&answer));
 }
 
 static void truncate_pairs(struct ddl_client *client) {
-    struct sql_client_answer answer = answer_to(&client->sql_client);
-    if (say(&answer, "SELECT COUNT(*) FROM pairs") && answer.numbers[0] % 2 != 0)
-        history_violation(told_of(client), FOUND_TABLE_LOCK, "sql: half of a pair among %ld rows",
-                          (long)answer.numbers[0]);
-    told_of(client)->changes += say(&answer, "TRUNCATE TABLE pairs");
+    struct sql_client_answer answer = sql_answer_new(&client->sql_client);
+    if (sql_run(&answer, "SELECT COUNT(*) FROM pairs") && answer.numbers[0] % 2 != 0)
+        history_violation(history_of(client), FOUND_TABLE_LOCK,
+                          "sql: half of a pair among %ld rows", (long)answer.numbers[0]);
+    history_of(client)->changes += sql_run(&answer, "TRUNCATE TABLE pairs");
 }
 
 /* ---- The client ---- */
 
 static void make_tables(struct ddl_client *client) {
-    struct sql_client_answer answer = answer_to(&client->sql_client);
+    struct sql_client_answer answer = sql_answer_new(&client->sql_client);
     bool is_made =
-        say(&answer, "CREATE DATABASE IF NOT EXISTS locks") && say(&answer, "USE locks") &&
-        say(&answer, "CREATE TABLE IF NOT EXISTS units (id INT PRIMARY KEY)") &&
-        say(&answer, "CREATE TABLE IF NOT EXISTS readings (id INT PRIMARY KEY, value INT, "
-                     "unit INT, KEY (unit))") &&
-        say(&answer, "CREATE TABLE IF NOT EXISTS tally (id INT PRIMARY KEY, n INT)") &&
-        say(&answer, "CREATE TABLE IF NOT EXISTS pairs (id INT PRIMARY KEY)");
+        sql_run(&answer, "CREATE DATABASE IF NOT EXISTS locks") && sql_run(&answer, "USE locks") &&
+        sql_run(&answer, "CREATE TABLE IF NOT EXISTS units (id INT PRIMARY KEY)") &&
+        sql_run(&answer, "CREATE TABLE IF NOT EXISTS readings (id INT PRIMARY KEY, value INT, "
+                         "unit INT, KEY (unit))") &&
+        sql_run(&answer, "CREATE TABLE IF NOT EXISTS tally (id INT PRIMARY KEY, n INT)") &&
+        sql_run(&answer, "CREATE TABLE IF NOT EXISTS pairs (id INT PRIMARY KEY)");
     if (!is_made) return;
-    (void)say(&answer, "INSERT INTO tally VALUES (1, 0)");
-    client->sql_client.is_at_home = answer.error == 0 || answer.error == ER_DUP_ENTRY;
+    (void)sql_run(&answer, "INSERT INTO tally VALUES (1, 0)");
+    client->sql_client.has_tables = answer.error == 0 || answer.error == ER_DUP_ENTRY;
 }
 
 static void ddl_turn(struct sql_client *sql_client) {
@@ -212,7 +214,7 @@ static void ddl_turn(struct sql_client *sql_client) {
     struct ddl_client *client = CONTAINER_OF(sql_client, struct ddl_client, sql_client);
     const struct workload_options *options = &sql_client->options.common;
     if (*options->phase == WORKLOAD_AUDIT) return;
-    if (!sql_client->is_at_home)
+    if (!sql_client->has_tables)
         make_tables(client);
     else if (client->role == DDL_ROLE_LOCKS)
         lockers[random_below(&sql_client->random, ARRAY_COUNT(lockers))](client);

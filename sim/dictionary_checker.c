@@ -17,8 +17,8 @@ static uint64_t database_hash(const struct schema *schema, struct slice database
     return hash;
 }
 
-void dictionary_checker_look(struct dictionary_checker *checker, struct history *history,
-                             const struct cluster *cluster) {
+void dictionary_checker_compare(struct dictionary_checker *checker, struct history *history,
+                                const struct cluster *cluster) {
     const struct schema *schema = cluster == NULL ? NULL : schema_current(cluster);
     if (schema == NULL) return;
     struct dictionary_digest digest = {.version = schema_version(schema)};

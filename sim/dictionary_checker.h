@@ -19,7 +19,7 @@ struct dictionary_checker {
 
 /* Hashes a SQL daemon's dictionary, and reports a violation if the same version had another hash
  * before. Call it after the daemon has handled a DICTIONARY message. */
-void dictionary_checker_look(struct dictionary_checker *checker, struct history *history,
-                             const struct cluster *cluster);
+void dictionary_checker_compare(struct dictionary_checker *checker, struct history *history,
+                                const struct cluster *cluster);
 
 #endif

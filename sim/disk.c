@@ -9,7 +9,7 @@
  *   - A checkpoint file or node file becomes visible only when it is published. Publishing is
  *     atomic and durable, like a sync followed by a rename.
  *   - A removed file disappears at once, but it may come back after a power loss.
- *   - If sync_ns_a_byte is set, the duration of a sync depends on the dirty bytes, and operations
+ *   - If sync_ns_per_byte is set, the duration of a sync depends on the dirty bytes, and operations
  *     wait in queues called lanes. A lane models one disk thread of server/. Reads, log writes and
  *     all other operations each have their own lane.
  */
@@ -181,12 +181,12 @@ static enum lane lane_of(const struct disk_op *op) {
 /* Returns the time at which an operation completes. `takes_us` is its base latency, to which the
  * time for syncing dirty bytes and for waiting in the lane is added. */
 static uint64_t done_at_us(struct sim_disk *disk, const struct disk_op *op, uint64_t takes_us) {
-    uint64_t now_us = sim_now(disk->sim), ns_a_byte = sim_faults(disk->sim)->sync_ns_a_byte;
-    if (ns_a_byte == 0) return now_us + takes_us;
+    uint64_t now_us = sim_now(disk->sim), ns_per_byte = sim_faults(disk->sim)->sync_ns_per_byte;
+    if (ns_per_byte == 0) return now_us + takes_us;
     struct dirty *dirty = dirty_of(disk, &op->file);
     dirty->bytes += op->bytes.size;
     bool is_sync = op->kind == DISK_WRITE_SYNC || op->kind == DISK_SYNC || op->kind == DISK_PUBLISH;
-    if (is_sync) takes_us += dirty->bytes * ns_a_byte / 1000;
+    if (is_sync) takes_us += dirty->bytes * ns_per_byte / 1000;
     if (is_sync || op->kind == DISK_REMOVE) *dirty = disk->dirty[--disk->dirty_count];
     uint64_t *free_us = &disk->free_us[lane_of(op)];
     *free_us = MAX(*free_us, now_us) + takes_us;
@@ -203,7 +203,7 @@ void sim_disk_submit(struct sim_disk *disk, uint16_t node, uint32_t generation,
     const struct sim_faults *faults = sim_faults(disk->sim);
     uint64_t takes_us =
         random_range(sim_random(disk->sim), faults->disk_us_min, faults->disk_us_max);
-    if (sim_chance(disk->sim, faults->slow_disk_chance)) takes_us += 30000;
+    if (sim_happens(disk->sim, faults->slow_disk_rate)) takes_us += 30000;
     sim_push(disk->sim, (struct sim_event){.at_us = done_at_us(disk, op, takes_us),
                                            .kind = SIM_DISK,
                                            .node = node,
@@ -303,7 +303,7 @@ static void unsynced_tear(struct sim_disk *disk, struct file *file,
 static void file_crash(struct sim_disk *disk, struct file *file) {
     for (uint32_t i = file->unsynced_count; i > 0; i--) {
         const struct unsynced *unsynced = &file->unsynced[i - 1];
-        if (sim_chance(disk->sim, sim_faults(disk->sim)->torn_chance)) {
+        if (sim_happens(disk->sim, sim_faults(disk->sim)->torn_rate)) {
             unsynced_tear(disk, file, unsynced);
         } else if (random_chance(sim_random(disk->sim), 0.5)) {
             sim_counts_mutable(disk->sim)->writes_lost++;
@@ -335,7 +335,7 @@ void sim_disk_wipe(struct sim_disk *disk) {
     disk->count = 0;
 }
 
-bool sim_disk_rot(struct sim_disk *disk) {
+bool sim_disk_corrupt(struct sim_disk *disk) {
     if (disk->count == 0) return false;
     struct file *file = disk->files[random_below(sim_random(disk->sim), disk->count)];
     if (file->size == 0) return false;

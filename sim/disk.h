@@ -24,6 +24,6 @@ void sim_disk_set_room(struct sim_disk *disk, enum sim_room room);
 /* Removes all files, as if the disk had been replaced. */
 void sim_disk_wipe(struct sim_disk *disk);
 /* Flips one bit in a random file. Returns false if there is no file or the chosen one is empty. */
-bool sim_disk_rot(struct sim_disk *disk);
+bool sim_disk_corrupt(struct sim_disk *disk);
 
 #endif

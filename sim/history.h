@@ -29,12 +29,13 @@
 #define HISTORY_COUNTERS      6
 
 /* The outcome of a write, as far as its client knows it. */
-enum fate {
-    FATE_NONE = 0,
-    FATE_TRYING, /* Requested but not answered. This is final if the client's SQL daemon crashes. */
-    FATE_DONE,   /* The commit was acknowledged. */
-    FATE_ABSENT, /* The write certainly did not commit. */
-    FATE_UNKNOWN,
+enum history_outcome {
+    HISTORY_NONE = 0,
+    /* Requested but not answered. This is final if the client's SQL daemon crashes. */
+    HISTORY_PENDING,
+    HISTORY_COMMITTED, /* The commit was acknowledged. */
+    HISTORY_ABSENT,    /* The write certainly did not commit. */
+    HISTORY_IN_DOUBT,
 };
 
 /* The kinds of violation, each with the checker name that reports and --only use. */
@@ -77,13 +78,14 @@ struct history_counter {
 };
 
 struct history {
-    uint8_t ledger[HISTORY_LEDGER_MAX]; /* The outcome (enum fate) of each ledger row, by id. */
+    /* The outcome (enum history_outcome) of each ledger row, by id. */
+    uint8_t ledger[HISTORY_LEDGER_MAX];
     uint32_t ledger_count;
     struct history_counter counters[HISTORY_COUNTERS];
     uint64_t commits, aborts, unknowns, reads, snapshots, refusals;
     /* Counters of the SQL workloads: statements, errors, ER_RECORD_FILE_FULL (1114) errors, schema
      * changes, comparisons of an index with its table, and committed room bookings. */
-    uint64_t statements, errors, fulls, changes, comparisons, stays;
+    uint64_t statements, errors, full_errors, changes, comparisons, bookings;
     enum found only;  /* If this is not FOUND_NOTHING, all other kinds of violation are ignored. */
     enum found found; /* The kind of the first violation, or FOUND_NOTHING. */
     char violation[256]; /* The message of the first violation. */

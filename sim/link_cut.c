@@ -2,13 +2,13 @@
  * scripted, because random choice would hardly ever produce them. */
 #include "sim/link_cut.h"
 
-#define META_PROCESS 0
-#define CUT_US_MIN   300000
-#define CUT_US_MAX   5000000
+#define CONTROLLER_PROCESS 0
+#define CUT_US_MIN         300000
+#define CUT_US_MAX         5000000
 /* The clients need this long to create their tables and prepare some XA branches. */
 #define WARM_UP_US 400000
 /* The longest wait for the controller to declare a silent process dead. */
-#define VERDICT_US   4500000
+#define DETECTION_US 4500000
 #define UNNOTICED_US 800000
 
 void link_cuts_open(struct link_cuts *cuts, struct sim_cluster *sim_cluster) {
@@ -55,10 +55,10 @@ static uint32_t some_process_of(struct link_cuts *cuts, uint64_t stores) {
     return sim_cluster_process_of_store(cuts->sim_cluster, (uint32_t)__builtin_ctzll(stores));
 }
 
-static uint32_t some_front_process(struct link_cuts *cuts) {
-    uint64_t front =
-        random_below(&cuts->random, sim_cluster_options(cuts->sim_cluster)->front_count);
-    return sim_cluster_process_of_front(cuts->sim_cluster, (uint32_t)front);
+static uint32_t some_sql_node_process(struct link_cuts *cuts) {
+    uint64_t sql_node =
+        random_below(&cuts->random, sim_cluster_options(cuts->sim_cluster)->sql_node_count);
+    return sim_cluster_process_of_sql_node(cuts->sim_cluster, (uint32_t)sql_node);
 }
 
 /* Deposes a primary without letting it learn of that. A node of the other node group misses the new
@@ -77,18 +77,19 @@ static void depose_unnoticed(struct link_cuts *cuts) {
     uint32_t successor = deposed;
     while (successor == deposed) successor = some_process_of(cuts, group);
     link_cut(cuts, deposed, successor, CUT_US_MAX);
-    link_cut(cuts, deposed, META_PROCESS, CUT_US_MAX);
-    uint64_t end_us = sim_now(sim) + VERDICT_US;
+    link_cut(cuts, deposed, CONTROLLER_PROCESS, CUT_US_MAX);
+    uint64_t end_us = sim_now(sim) + DETECTION_US;
     while (sim_cluster_deaths(sim_cluster) == deaths && sim_step(sim, end_us)) {}
-    link_cut(cuts, requester, META_PROCESS, CUT_US_MAX);
+    link_cut(cuts, requester, CONTROLLER_PROCESS, CUT_US_MAX);
     const struct checker *checker = sim_cluster_checker(sim_cluster);
     uint64_t commits = checker->xa_commits;
     end_us = sim_now(sim) + UNNOTICED_US;
     while (checker->xa_commits == commits && sim_step(sim, end_us)) {}
     if (checker->xa_commits != commits) {
-        uint32_t front = checker->xa_commit_from - NODE_SQL_FIRST;
+        uint32_t sql_node = checker->xa_commit_from - NODE_SQL_FIRST;
         link_cut(cuts, requester, successor, CUT_US_MAX);
-        link_cut(cuts, requester, sim_cluster_process_of_front(sim_cluster, front), CUT_US_MAX);
+        link_cut(cuts, requester, sim_cluster_process_of_sql_node(sim_cluster, sql_node),
+                 CUT_US_MAX);
     }
     run_for(cuts, UNNOTICED_US);
     link_cuts_heal_all(cuts);
@@ -102,14 +103,14 @@ static void declare_dead_unnoticed(struct link_cuts *cuts) {
     struct sim *sim = sim_cluster_sim(sim_cluster);
     const struct lock_history *history = sim_cluster_lock_history(sim_cluster);
     uint32_t live_count = history->live_count;
-    link_cut(cuts, some_front_process(cuts), META_PROCESS, CUT_US_MAX);
-    uint64_t end_us = sim_now(sim) + VERDICT_US;
+    link_cut(cuts, some_sql_node_process(cuts), CONTROLLER_PROCESS, CUT_US_MAX);
+    uint64_t end_us = sim_now(sim) + DETECTION_US;
     while (history->live_count >= live_count && sim_step(sim, end_us)) {}
     for (uint32_t store = 0; store < sim_cluster_options(sim_cluster)->store_count; store++) {
         bool is_system =
             NODE_STORAGE_FIRST + store == sim_cluster_checker(sim_cluster)->system_node;
         if (random_chance(&cuts->random, is_system ? 0.1 : 0.9))
-            link_cut(cuts, sim_cluster_process_of_store(sim_cluster, store), META_PROCESS,
+            link_cut(cuts, sim_cluster_process_of_store(sim_cluster, store), CONTROLLER_PROCESS,
                      CUT_US_MAX);
     }
     run_for(cuts, UNNOTICED_US);

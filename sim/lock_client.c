@@ -12,7 +12,7 @@ static struct lock_client *lock_client_of(struct sql_client *sql_client) {
     return CONTAINER_OF(sql_client, struct lock_client, sql_client);
 }
 
-static struct history *verdict_of(const struct lock_client *client) {
+static struct history *history_of(const struct lock_client *client) {
     return client->sql_client.options.common.history;
 }
 
@@ -46,7 +46,7 @@ static void note_granted(struct lock_client *client, uint32_t name, const struct
     history->grant_count++;
     if (!holder_is_live(history, own)) return;
     if (holder_is_live(history, holder))
-        history_violation(verdict_of(client), FOUND_TWICE,
+        history_violation(history_of(client), FOUND_TWICE,
                           "named lock %u is held in the incarnations %u and %u", name,
                           holder->incarnation, own->incarnation);
     *holder = *own;
@@ -63,20 +63,20 @@ static void note_released(struct lock_client *client, uint32_t name,
  * (LOCK-CLIENT-2), and that the write fails if the lock was lost (LOCK-CLIENT-3). */
 static void increment(struct lock_client *client, uint32_t name, const struct lock_holder *own) {
     struct sql_client *sql_client = &client->sql_client;
-    struct sql_client_answer answer = answer_to(sql_client);
+    struct sql_client_answer answer = sql_answer_new(sql_client);
     uint32_t row = name * COUNTER_ROWS + (uint32_t)random_below(&sql_client->random, COUNTER_ROWS);
-    if (!say(&answer, "SELECT value FROM guarded WHERE id = %u", row)) return;
+    if (!sql_run(&answer, "SELECT value FROM guarded WHERE id = %u", row)) return;
     long value = (long)answer.numbers[0];
-    sql_client_rest(sql_client, random_below(&sql_client->random, WORK_US_MAX));
+    sql_client_sleep(sql_client, random_below(&sql_client->random, WORK_US_MAX));
     bool is_lost = holder_of(client).incarnation != own->incarnation;
-    if (!say(&answer, "UPDATE guarded SET value = value + 1 WHERE id = %u AND value = %ld", row,
-             value))
+    if (!sql_run(&answer, "UPDATE guarded SET value = value + 1 WHERE id = %u AND value = %ld", row,
+                 value))
         return;
     if (is_lost)
-        history_violation(verdict_of(client), FOUND_TWICE,
+        history_violation(history_of(client), FOUND_TWICE,
                           "a session has lost named lock %u and still writes", name);
     if (answer.affected != 1)
-        history_violation(verdict_of(client), FOUND_TWICE,
+        history_violation(history_of(client), FOUND_TWICE,
                           "another session wrote under named lock %u", name);
 }
 
@@ -84,28 +84,30 @@ static void increment(struct lock_client *client, uint32_t name, const struct lo
  * first argument. Returns false if the statement failed. */
 static bool expect_held(struct lock_client *client, const char *function, uint32_t name,
                         const char *rest) {
-    struct sql_client_answer answer = answer_to(&client->sql_client);
-    if (!say(&answer, "SELECT %s('name%u'%s", function, name, rest)) return false;
+    struct sql_client_answer answer = sql_answer_new(&client->sql_client);
+    if (!sql_run(&answer, "SELECT %s('name%u'%s", function, name, rest)) return false;
     if (answer.numbers[0] != 1)
-        history_violation(verdict_of(client), FOUND_LOST,
+        history_violation(history_of(client), FOUND_LOST,
                           "%s says that the holder of named lock %u does not hold it", function,
                           name);
     return true;
 }
 
 static void release(struct lock_client *client, uint32_t name) {
-    struct sql_client_answer answer = answer_to(&client->sql_client);
+    struct sql_client_answer answer = sql_answer_new(&client->sql_client);
     uint64_t way = random_below(&client->sql_client.random, 8);
     if (way < 6 && expect_held(client, "RELEASE_LOCK", name, ")")) return;
-    if (way == 6 && say(&answer, "DO RELEASE_ALL_LOCKS()")) return;
-    (void)say(&answer, "ROLLBACK RELEASE"); /* This closes the session, which frees its locks. */
+    if (way == 6 && sql_run(&answer, "DO RELEASE_ALL_LOCKS()")) return;
+    /* This closes the session, which frees its locks. */
+    (void)sql_run(&answer, "ROLLBACK RELEASE");
 }
 
 static void lock_and_work(struct lock_client *client) {
     struct random *random = &client->sql_client.random;
-    struct sql_client_answer answer = answer_to(&client->sql_client);
+    struct sql_client_answer answer = sql_answer_new(&client->sql_client);
     uint32_t name = (uint32_t)random_below(random, LOCK_CLIENT_NAMES);
-    if (!say(&answer, "SELECT GET_LOCK('name%u', %d)", name, (int)random_below(random, 2))) return;
+    if (!sql_run(&answer, "SELECT GET_LOCK('name%u', %d)", name, (int)random_below(random, 2)))
+        return;
     if (answer.numbers[0] != 1) return;
     const struct lock_holder own = holder_of(client);
     note_granted(client, name, &own);
@@ -113,32 +115,33 @@ static void lock_and_work(struct lock_client *client) {
         increment(client, name, &own);
     bool is_nested = random_chance(random, 0.2) && expect_held(client, "GET_LOCK", name, ", 0)");
     if (is_nested && !expect_held(client, "RELEASE_LOCK", name, ")"))
-        (void)say(&answer, "ROLLBACK RELEASE");
+        (void)sql_run(&answer, "ROLLBACK RELEASE");
     note_released(client, name, &own);
     release(client, name);
 }
 
 static void make_tables(struct lock_client *client) {
-    struct sql_client_answer answer = answer_to(&client->sql_client);
+    struct sql_client_answer answer = sql_answer_new(&client->sql_client);
     struct buffer insert = buffer_of(&client->sql_client.arena);
     buffer_printf(&insert, "INSERT INTO guarded VALUES (0, 0)");
     for (uint32_t row = 1; row < LOCK_CLIENT_NAMES * COUNTER_ROWS; row++)
         buffer_printf(&insert, ", (%u, 0)", row);
     bool is_made =
-        say(&answer, "CREATE DATABASE IF NOT EXISTS locks") && say(&answer, "USE locks") &&
-        say(&answer, "CREATE TABLE IF NOT EXISTS guarded (id INT PRIMARY KEY, value INT)") &&
-        say(&answer, "SELECT id FROM guarded LIMIT 1");
+        sql_run(&answer, "CREATE DATABASE IF NOT EXISTS locks") && sql_run(&answer, "USE locks") &&
+        sql_run(&answer, "CREATE TABLE IF NOT EXISTS guarded (id INT PRIMARY KEY, value INT)") &&
+        sql_run(&answer, "SELECT id FROM guarded LIMIT 1");
     if (!is_made) return;
-    client->sql_client.is_at_home =
-        answer.row_count > 0 || say_text(&answer, buffer_slice(&insert));
+    client->sql_client.has_tables =
+        answer.row_count > 0 || sql_run_text(&answer, buffer_slice(&insert));
 }
 
 /* Finishes the audit once all names are free (LOCK-CLIENT-4). A name that stays locked makes the
  * audit time out, which is a violation. */
 static void audit(struct lock_client *client) {
-    struct sql_client_answer answer = answer_to(&client->sql_client);
+    struct sql_client_answer answer = sql_answer_new(&client->sql_client);
     for (uint32_t name = 0; name < LOCK_CLIENT_NAMES; name++)
-        if (!say(&answer, "SELECT IS_FREE_LOCK('name%u')", name) || answer.numbers[0] != 1) return;
+        if (!sql_run(&answer, "SELECT IS_FREE_LOCK('name%u')", name) || answer.numbers[0] != 1)
+            return;
     client->history->is_audited = true;
 }
 
@@ -147,7 +150,7 @@ static void lock_turn(struct sql_client *sql_client) {
     const struct workload_options *options = &sql_client->options.common;
     if (*options->phase == WORKLOAD_AUDIT) {
         if (options->audits && !client->history->is_audited) audit(client);
-    } else if (sql_client->is_at_home) {
+    } else if (sql_client->has_tables) {
         lock_and_work(client);
     } else {
         make_tables(client);

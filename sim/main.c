@@ -80,17 +80,17 @@ struct totals {
     T(table_locks, "table locks")                                                                  \
     T(daemon_pauses, "paused daemons declared dead")                                               \
     T(comparisons, "index comparisons")                                                            \
-    T(fulls, "writes refused for lack of memory")                                                  \
-    T(stays, "range-locked inserts")                                                               \
+    T(full_errors, "writes refused for lack of memory")                                            \
+    T(bookings, "range-locked inserts")                                                            \
     T(branches, "XA branches decided")                                                             \
     T(named_locks, "named locks granted")                                                          \
     T(ordered_commits, "commits in key order")                                                     \
     T(retractions, "lock rounds retracted")                                                        \
     T(prepared_scans, "prepared shared scans watched")                                             \
     T(link_cuts, "lasting link cuts")                                                              \
-    T(prizes, "compare-and-set updates")                                                           \
-    T(waves, "large commits")                                                                      \
-    T(undone, "large rollbacks")                                                                   \
+    T(cas_updates, "compare-and-set updates")                                                      \
+    T(large_commits, "large commits")                                                              \
+    T(large_rollbacks, "large rollbacks")                                                          \
     T(emptied, "tables emptied")                                                                   \
     T(checkpoints, "checkpoints")                                                                  \
     T(pieces_read, "redo reads for lagging replicas")                                              \
@@ -100,7 +100,7 @@ struct totals {
     T(copy_crashes[0], "crashes while receiving a copy")                                           \
     T(copy_crashes[1], "crashes while indexing a copy")                                            \
     T(copy_crashes[2], "crashes while persisting a copy")                                          \
-    T(rots, "flipped bits on disk")                                                                \
+    T(bit_flips, "flipped bits on disk")                                                           \
     T(wipes, "damaged disks replaced")                                                             \
     T(full_disks, "full disks")                                                                    \
     T(orphan_changes, "late writes of a dead controller")                                          \

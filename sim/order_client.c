@@ -39,10 +39,11 @@ static bool reports_deadlock(const struct message *message) {
     }
 }
 
-void order_history_on_step(struct order_history *history, struct history *verdict, uint32_t front,
-                           const struct message *message, const struct effects *effects) {
-    CHECK(front < ORDER_FRONTS_MAX);
-    uint64_t *ids = history->request_ids[front];
+void order_history_on_step(struct order_history *history, struct history *verdict,
+                           uint32_t sql_node, const struct message *message,
+                           const struct effects *effects) {
+    CHECK(sql_node < ORDER_SQL_NODES_MAX);
+    uint64_t *ids = history->request_ids[sql_node];
     if (message != NULL && reports_deadlock(message) &&
         ids[message->header.request_id % ORDER_REQUESTS_MAX] == message->header.request_id)
         history_violation(verdict, FOUND_DEADLOCK,
@@ -132,19 +133,19 @@ static bool lock_span(struct sql_client_answer *answer, struct span span) {
         buffer_printf(&text, "INSERT %s INTO ladder", form == 8 ? "IGNORE" : "");
         append_rows(&text, random, (struct span){span.low | 1, span.high}, 2);
     }
-    return say_text(answer, buffer_slice(&text));
+    return sql_run_text(answer, buffer_slice(&text));
 }
 
 /* ---- Transactions ---- */
 
 /* Runs a transaction of up to four statements, each of which locks higher keys than the last. */
-static void climb(struct order_client *client) {
+static void lock_ascending(struct order_client *client) {
     struct sql_client *sql_client = &client->sql_client;
     struct random *random = &sql_client->random;
-    struct sql_client_answer answer = answer_to(sql_client);
+    struct sql_client_answer answer = sql_answer_new(sql_client);
     if (random_chance(random, 0.2))
-        (void)say(&answer, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED");
-    bool is_whole = say(&answer, "BEGIN");
+        (void)sql_run(&answer, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED");
+    bool is_whole = sql_run(&answer, "BEGIN");
     uint32_t low = (uint32_t)random_below(random, KEY_END);
     for (uint64_t left = random_range(random, 1, 4); is_whole && left > 0 && low < KEY_END;
          left--) {
@@ -152,14 +153,14 @@ static void climb(struct order_client *client) {
         is_whole = lock_span(&answer, (struct span){low, MIN(high, KEY_END)}) ||
                    answer.error == ER_DUP_ENTRY;
         low = high + 1 + (uint32_t)random_below(random, 4);
-        sql_client_rest(sql_client, random_below(random, HOLD_US_MAX));
+        sql_client_sleep(sql_client, random_below(random, HOLD_US_MAX));
     }
     if (!is_whole || random_chance(random, 0.2)) {
-        give_up(&answer);
+        sql_roll_back(&answer);
         return;
     }
-    client->history->commit_count += say(&answer, "COMMIT");
-    note(sql_client, fate_of(&answer));
+    client->history->commit_count += sql_run(&answer, "COMMIT");
+    count_outcome(sql_client, sql_outcome_of(&answer));
 }
 
 /* A summary of the rows in a span. Values only rise, so no two updates cancel each other. */
@@ -175,11 +176,11 @@ struct shared_scan {
 
 static bool sum_span(struct sql_client_answer *answer, const struct shared_scan *scan,
                      const char *lock, struct span_sums *sums_out) {
-    if (!say(answer,
-             "SELECT COUNT(*), CAST(SUM(id) AS SIGNED), CAST(SUM(value) AS SIGNED) FROM ladder "
-             "FORCE INDEX %s BETWEEN %u AND %u %s",
-             scan->is_by_primary_key ? "(PRIMARY) WHERE id" : "(by_place) WHERE place",
-             scan->span.low, scan->span.high, lock))
+    if (!sql_run(answer,
+                 "SELECT COUNT(*), CAST(SUM(id) AS SIGNED), CAST(SUM(value) AS SIGNED) FROM ladder "
+                 "FORCE INDEX %s BETWEEN %u AND %u %s",
+                 scan->is_by_primary_key ? "(PRIMARY) WHERE id" : "(by_place) WHERE place",
+                 scan->span.low, scan->span.high, lock))
         return false;
     *sums_out = (struct span_sums){answer->numbers[0], answer->numbers[1], answer->numbers[2]};
     return true;
@@ -203,11 +204,11 @@ static bool check_unchanged(struct sql_client_answer *answer, const struct share
  * session from the branch, so its non-locking reads see every later commit. */
 static void watch_prepared(struct order_client *client, const struct shared_scan *scan) {
     struct sql_client *sql_client = &client->sql_client;
-    struct sql_client_answer answer = answer_to(sql_client);
+    struct sql_client_answer answer = sql_answer_new(sql_client);
     uint64_t until_us = sql_client->waiter.now_us + random_below(&sql_client->random, WATCH_US_MAX);
     client->history->prepared_count++;
     while (sql_client->waiter.now_us < until_us && !session_must_close(sql_client->session)) {
-        sql_client_rest(sql_client, WATCH_REST_US);
+        sql_client_sleep(sql_client, WATCH_REST_US);
         (void)check_unchanged(&answer, scan, "");
     }
 }
@@ -217,41 +218,41 @@ static void watch_prepared(struct order_client *client, const struct shared_scan
 static void scan_in_branch(struct order_client *client) {
     struct sql_client *sql_client = &client->sql_client;
     struct random *random = &sql_client->random;
-    struct sql_client_answer answer = answer_to(sql_client);
+    struct sql_client_answer answer = sql_answer_new(sql_client);
     uint32_t low = (uint32_t)random_below(random, KEY_END / 2);
     struct shared_scan scan = {.span = {low, low + (uint32_t)random_below(random, KEY_END / 2)},
                                .is_by_primary_key = random_chance(random, 0.6)};
     uint32_t branch = ++client->history->branch_count;
-    if (!say(&answer, "XA START '%u', '', %u", branch, branch)) return;
-    client->history->watched_branches[client->front] = branch;
+    if (!sql_run(&answer, "XA START '%u', '', %u", branch, branch)) return;
+    client->history->watched_branches[client->sql_node] = branch;
     bool is_whole = sum_span(&answer, &scan, "FOR SHARE", &scan.sums);
-    sql_client_rest(sql_client, random_below(random, 4 * HOLD_US_MAX));
+    sql_client_sleep(sql_client, random_below(random, 4 * HOLD_US_MAX));
     is_whole = is_whole && check_unchanged(&answer, &scan, "FOR SHARE") &&
-               say(&answer, "UPDATE ladder SET value = value + 1 WHERE id = %u",
-                   (scan.span.high + 2) & ~1u);
-    is_whole = say(&answer, "XA END '%u', '', %u", branch, branch) && is_whole;
-    is_whole = is_whole && say(&answer, "XA PREPARE '%u', '', %u", branch, branch);
+               sql_run(&answer, "UPDATE ladder SET value = value + 1 WHERE id = %u",
+                       (scan.span.high + 2) & ~1u);
+    is_whole = sql_run(&answer, "XA END '%u', '', %u", branch, branch) && is_whole;
+    is_whole = is_whole && sql_run(&answer, "XA PREPARE '%u', '', %u", branch, branch);
     if (is_whole && random_chance(random, 0.2)) watch_prepared(client, &scan);
-    (void)say(&answer, "XA %s '%u', '', %u", is_whole ? "COMMIT" : "ROLLBACK", branch, branch);
-    client->history->watched_branches[client->front] = 0;
+    (void)sql_run(&answer, "XA %s '%u', '', %u", is_whole ? "COMMIT" : "ROLLBACK", branch, branch);
+    client->history->watched_branches[client->sql_node] = 0;
 }
 
-static void note_in_sync(struct sql_client *sql_client, const int64_t *numbers) {
+static void note_returned_branch(struct sql_client *sql_client, const int64_t *numbers) {
     struct order_client *client = order_client_of(sql_client);
-    for (uint32_t front = 0; front < ORDER_FRONTS_MAX; front++)
-        if (client->history->watched_branches[front] == numbers[0]) return;
+    for (uint32_t sql_node = 0; sql_node < ORDER_SQL_NODES_MAX; sql_node++)
+        if (client->history->watched_branches[sql_node] == numbers[0]) return;
     client->abandoned_branch = (uint32_t)numbers[0];
 }
 
 /* Rolls back one branch that a crash or an error has left prepared. Returns true if none is left.
  */
 static bool roll_back_abandoned(struct order_client *client) {
-    struct sql_client_answer answer = answer_to(&client->sql_client);
-    answer.visit = note_in_sync;
+    struct sql_client_answer answer = sql_answer_new(&client->sql_client);
+    answer.visit = note_returned_branch;
     client->abandoned_branch = 0;
-    if (!say(&answer, "XA RECOVER")) return false;
+    if (!sql_run(&answer, "XA RECOVER")) return false;
     uint32_t branch = client->abandoned_branch;
-    if (branch != 0) (void)say(&answer, "XA ROLLBACK '%u', '', %u", branch, branch);
+    if (branch != 0) (void)sql_run(&answer, "XA ROLLBACK '%u', '', %u", branch, branch);
     return branch == 0;
 }
 
@@ -267,21 +268,22 @@ static void note_table_id(struct order_client *client) {
 }
 
 static void make_tables(struct order_client *client) {
-    struct sql_client_answer answer = answer_to(&client->sql_client);
+    struct sql_client_answer answer = sql_answer_new(&client->sql_client);
     struct buffer insert = buffer_of(&client->sql_client.arena);
     buffer_printf(&insert, "INSERT INTO ladder VALUES (0, 0, 0)");
     for (uint32_t key = 2; key <= KEY_END; key += 2)
         buffer_printf(&insert, ", (%u, %u, 0)", key, key);
-    bool is_made = say(&answer, "CREATE DATABASE IF NOT EXISTS ordered") &&
-                   say(&answer, "USE ordered") &&
-                   say(&answer, "CREATE TABLE IF NOT EXISTS ladder (id INT PRIMARY KEY, "
-                                "place INT NOT NULL, value INT NOT NULL, KEY by_place (place))") &&
-                   say(&answer, "SET innodb_lock_wait_timeout = 1") &&
-                   say(&answer, "SELECT id FROM ladder LIMIT 1");
+    bool is_made =
+        sql_run(&answer, "CREATE DATABASE IF NOT EXISTS ordered") &&
+        sql_run(&answer, "USE ordered") &&
+        sql_run(&answer, "CREATE TABLE IF NOT EXISTS ladder (id INT PRIMARY KEY, "
+                         "place INT NOT NULL, value INT NOT NULL, KEY by_place (place))") &&
+        sql_run(&answer, "SET innodb_lock_wait_timeout = 1") &&
+        sql_run(&answer, "SELECT id FROM ladder LIMIT 1");
     if (!is_made) return;
     note_table_id(client);
-    client->sql_client.is_at_home =
-        answer.row_count > 0 || say_text(&answer, buffer_slice(&insert));
+    client->sql_client.has_tables =
+        answer.row_count > 0 || sql_run_text(&answer, buffer_slice(&insert));
 }
 
 static void order_turn(struct sql_client *sql_client) {
@@ -290,19 +292,19 @@ static void order_turn(struct sql_client *sql_client) {
     if (*options->phase == WORKLOAD_AUDIT) {
         if (options->audits && !client->history->is_audited)
             client->history->is_audited = roll_back_abandoned(client);
-    } else if (!sql_client->is_at_home) {
+    } else if (!sql_client->has_tables) {
         make_tables(client);
     } else if (!client->is_scanner) {
-        climb(client);
+        lock_ascending(client);
     } else if (roll_back_abandoned(client)) {
         scan_in_branch(client);
     }
 }
 
 void order_client_open(struct order_client *client, const struct sql_client_options *options) {
-    CHECK(client->front < ORDER_FRONTS_MAX);
+    CHECK(client->sql_node < ORDER_SQL_NODES_MAX);
     /* Forget the branch that was in use when the daemon crashed. */
-    client->history->watched_branches[client->front] = 0;
+    client->history->watched_branches[client->sql_node] = 0;
     struct sql_client_options own = *options;
     own.pause_us_max = PAUSE_US_MAX;
     own.turn = order_turn;

@@ -18,8 +18,8 @@
 #include "sim/sql_client.h"
 
 /* The clients in each SQL daemon. The first one runs the shared scans. */
-#define ORDER_CLIENT_COUNT 3
-#define ORDER_FRONTS_MAX   2
+#define ORDER_CLIENT_COUNT  3
+#define ORDER_SQL_NODES_MAX 2
 /* A SQL daemon has fewer requests than this in flight, and the low bits of their ids differ
  * (RPC-1). The ids can therefore index an array. */
 #define ORDER_REQUESTS_MAX 1024
@@ -27,10 +27,10 @@
 struct order_history {
     uint32_t table_id; /* 0 until a client has seen the table */
     /* For each SQL daemon, the ids of its latest requests for the table. */
-    uint64_t request_ids[ORDER_FRONTS_MAX][ORDER_REQUESTS_MAX];
+    uint64_t request_ids[ORDER_SQL_NODES_MAX][ORDER_REQUESTS_MAX];
     uint32_t branch_count;
     /* For each SQL daemon, the XA branch that its scanning client is using, or 0. */
-    uint32_t watched_branches[ORDER_FRONTS_MAX];
+    uint32_t watched_branches[ORDER_SQL_NODES_MAX];
     uint64_t commit_count;
     uint64_t retract_count; /* UNLOCK messages that released locks which were taken out of order. */
     /* Shared scans whose rows were rechecked while their XA branch was prepared. */
@@ -41,7 +41,7 @@ struct order_history {
 struct order_client {
     struct sql_client sql_client;
     struct order_history *history;
-    uint32_t front; /* The index of the client's SQL daemon. */
+    uint32_t sql_node; /* The index of the client's SQL daemon. */
     bool is_scanner;
     /* The last XA branch that XA RECOVER returned and that no client is using, or 0. */
     uint32_t abandoned_branch;
@@ -52,7 +52,8 @@ struct order_client {
 void order_client_open(struct order_client *client, const struct sql_client_options *options);
 /* Checks the replies that a SQL daemon receives for deadlocks (ORDER-CLIENT-1). Call it after every
  * step of the daemon. `message` is the received message, or NULL. */
-void order_history_on_step(struct order_history *history, struct history *verdict, uint32_t front,
-                           const struct message *message, const struct effects *effects);
+void order_history_on_step(struct order_history *history, struct history *verdict,
+                           uint32_t sql_node, const struct message *message,
+                           const struct effects *effects);
 
 #endif

@@ -3,7 +3,7 @@
  *   1. The cluster starts, and the clients make their first commits.
  *   2. The clients work while faults are injected.
  *   3. The faults stop, and all processes are restarted.
- *   4. Some seeds run a scripted recovery check (sim/trial.c).
+ *   4. Some seeds run a scripted recovery check (sim/outage.c).
  *   5. The clients finish, and an audit compares all data with the history.
  *   6. The idle storage nodes are checked for differences and leftovers.
  *
@@ -20,7 +20,7 @@
 
 #include "sim/daemon_pause.h"
 #include "sim/link_cut.h"
-#include "sim/trial.h"
+#include "sim/outage.h"
 
 #define BUSY_US      1500000
 #define CALM_US      20000000
@@ -30,7 +30,8 @@
 #define AWAY_US_MAX  300000
 #define SILENCE_US   600000
 #define RECOVERY_US  100000
-#define MOMENT_US    100000 /* The longest wait for the event that triggers a targeted fault. */
+/* The longest wait for the event that triggers a targeted fault. */
+#define TRIGGER_WAIT_US 100000
 /* The time that clients get to finish their writes before a partition begins. */
 #define WATCH_US 20000
 
@@ -107,22 +108,22 @@ static void cut_for(struct run *run, uint32_t from, uint32_t to, uint64_t us) {
  * still reach a deposed primary (T10). The daemon's clients only read meanwhile, because a write
  * would block and the client would never see a stale value. In a variant, the daemon loses only its
  * link to the controller, so its leader checks reach the new primary. */
-static void split_for(struct run *run, uint64_t us) {
+static void partition_for(struct run *run, uint64_t us) {
     struct sim *sim = run->sim;
     const struct sim_cluster_options *sim_cluster = sim_cluster_options(run->sim_cluster);
     uint32_t store = (uint32_t)random_below(&run->random, sim_cluster->store_count);
-    uint32_t front = (uint32_t)random_below(&run->random, sim_cluster->front_count);
-    uint64_t island = BIT(sim_cluster_process_of_store(run->sim_cluster, store)) |
-                      BIT(sim_cluster_process_of_front(run->sim_cluster, front));
+    uint32_t sql_node = (uint32_t)random_below(&run->random, sim_cluster->sql_node_count);
+    uint64_t minority = BIT(sim_cluster_process_of_store(run->sim_cluster, store)) |
+                        BIT(sim_cluster_process_of_sql_node(run->sim_cluster, sql_node));
     uint64_t bridge = random_chance(&run->random, 0.4)
-                          ? BIT(sim_cluster_process_of_front(run->sim_cluster, front))
+                          ? BIT(sim_cluster_process_of_sql_node(run->sim_cluster, sql_node))
                           : 0;
-    sim_cluster_watch(run->sim_cluster, front);
+    sim_cluster_watch(run->sim_cluster, sql_node);
     run_until(run, sim_now(sim) + WATCH_US);
     for (int step = SIM_CUT; step >= SIM_HEAL; step--) {
         for (uint32_t a = 0; a < sim_cluster_process_count(run->sim_cluster); a++) {
             for (uint32_t b = 0; b < sim_cluster_process_count(run->sim_cluster); b++) {
-                bool is_between = ((island >> a) & 1) != ((island >> b) & 1);
+                bool is_between = ((minority >> a) & 1) != ((minority >> b) & 1);
                 bool is_bridged = a != 0 && b != 0 && ((BIT(a) | BIT(b)) & bridge) != 0;
                 if (is_between && !is_bridged) sim_cut(sim, a, b, (enum sim_cut)step);
             }
@@ -130,9 +131,9 @@ static void split_for(struct run *run, uint64_t us) {
         if (step == SIM_CUT) run_until(run, sim_now(sim) + us);
     }
     run->faults++;
-    sim_cluster_work(run->sim_cluster, front);
+    sim_cluster_work(run->sim_cluster, sql_node);
     for (uint32_t a = 0; a < sim_cluster_process_count(run->sim_cluster); a++)
-        if (((island >> a) & 1) != 0) sim_break_connections(sim, a);
+        if (((minority >> a) & 1) != 0) sim_break_connections(sim, a);
 }
 
 static uint32_t some_process(struct run *run) {
@@ -165,7 +166,7 @@ static void copy_down(struct run *run) {
 /* Flips bits on the disk of a node that is down, provided that the cluster does not need that disk.
  * If the node detects the corruption at its restart, it stops and is given an empty disk.
  * Corruption that it does not detect must be harmless. */
-static void rot(struct run *run) {
+static void corrupt_disk(struct run *run) {
     uint32_t store =
         (uint32_t)random_below(&run->random, sim_cluster_options(run->sim_cluster)->store_count);
     uint32_t process = sim_cluster_process_of_store(run->sim_cluster, store);
@@ -175,14 +176,14 @@ static void rot(struct run *run) {
     if (sim_state(run->sim, process) != SIM_DOWN || !sim_cluster_can_spare(run->sim_cluster, store))
         return;
     for (uint64_t bits = random_range(&run->random, 1, 4); bits > 0; bits--)
-        sim_cluster_disk_rots(run->sim_cluster, store);
+        sim_cluster_corrupt_disk(run->sim_cluster, store);
     run->faults++;
     sim_start(run->sim, process);
     run_until(run, sim_now(run->sim) + RECOVERY_US);
     bool is_refused = sim_state(run->sim, process) == SIM_DOWN;
     if (!is_refused) return;
     CHECK(sim_cluster_can_spare(run->sim_cluster, store));
-    sim_cluster_disk_is_new(run->sim_cluster, store);
+    sim_cluster_replace_disk(run->sim_cluster, store);
     sim_start(run->sim, process);
 }
 
@@ -190,17 +191,17 @@ static void fill_disk(struct run *run, uint64_t us) {
     uint32_t store =
         (uint32_t)random_below(&run->random, sim_cluster_options(run->sim_cluster)->store_count);
     uint32_t process = sim_cluster_process_of_store(run->sim_cluster, store);
-    sim_disk_suffers(run->sim, process, SIM_DISK_FILLS);
+    sim_inject_disk_fault(run->sim, process, SIM_DISK_FILLS);
     run->faults++;
     run_until(run, sim_now(run->sim) + us);
-    sim_disk_suffers(run->sim, process, SIM_DISK_HAS_ROOM);
+    sim_inject_disk_fault(run->sim, process, SIM_DISK_HAS_ROOM);
 }
 
 /* Ends the controller while a write to the configuration store is in flight. The write may or may
  * not take effect. */
-static void meta_down_in_change(struct run *run) {
+static void controller_down_in_change(struct run *run) {
     uint64_t asked = sim_counts(run->sim)->changes_asked;
-    uint64_t end_us = sim_now(run->sim) + MOMENT_US;
+    uint64_t end_us = sim_now(run->sim) + TRIGGER_WAIT_US;
     /* The death of a storage node makes the controller change the configuration. */
     process_down(run, sim_cluster_process_of_store(run->sim_cluster, 0));
     while (sim_counts(run->sim)->changes_asked == asked)
@@ -209,16 +210,16 @@ static void meta_down_in_change(struct run *run) {
 }
 
 /* Ends a SQL daemon during two-phase commit, shortly after a shard has sent it a PREPARED reply. */
-static void front_down_in_commit(struct run *run) {
+static void sql_node_down_in_commit(struct run *run) {
     const struct checker *checker = sim_cluster_checker(run->sim_cluster);
-    uint64_t prepared = checker->prepared, end_us = sim_now(run->sim) + MOMENT_US;
+    uint64_t prepared = checker->prepared, end_us = sim_now(run->sim) + TRIGGER_WAIT_US;
     while (checker->prepared == prepared)
         if (!sim_step(run->sim, end_us)) return;
-    uint32_t front = checker->prepared_to - NODE_SQL_FIRST;
+    uint32_t sql_node = checker->prepared_to - NODE_SQL_FIRST;
     for (uint64_t steps = random_below(&run->random, 6); steps > 0; steps--)
         (void)sim_step(run->sim, end_us);
-    if (front < sim_cluster_options(run->sim_cluster)->front_count)
-        process_down(run, sim_cluster_process_of_front(run->sim_cluster, front));
+    if (sql_node < sim_cluster_options(run->sim_cluster)->sql_node_count)
+        process_down(run, sim_cluster_process_of_sql_node(run->sim_cluster, sql_node));
 }
 
 /* Ends a storage node while a prepared XA branch holds the shared locks of a scan. The writers then
@@ -231,7 +232,7 @@ static void store_down_under_scan(struct run *run) {
     uint32_t store =
         (uint32_t)random_below(&run->random, sim_cluster_options(run->sim_cluster)->store_count);
     process_down(run, sim_cluster_process_of_store(run->sim_cluster, store));
-    run_until(run, sim_now(run->sim) + random_below(&run->random, MOMENT_US));
+    run_until(run, sim_now(run->sim) + random_below(&run->random, TRIGGER_WAIT_US));
     all_up(run);
     run_until(run, sim_now(run->sim) + AWAY_US_MAX);
 }
@@ -256,13 +257,13 @@ static void one_fault(struct run *run) {
         if (random_chance(&run->random, 0.3)) all_down(run);
         break;
     case 8:
-    case 15: split_for(run, us + SILENCE_US); break;
+    case 15: partition_for(run, us + SILENCE_US); break;
     case 9:
     case 10: copy_down(run); break;
-    case 11: rot(run); break;
+    case 11: corrupt_disk(run); break;
     case 12: fill_disk(run, us); break;
-    case 13: meta_down_in_change(run); break;
-    case 14: front_down_in_commit(run); break;
+    case 13: controller_down_in_change(run); break;
+    case 14: sql_node_down_in_commit(run); break;
     case 16:
     case 17: host_down(run); break;
     default: break;
@@ -322,10 +323,10 @@ static void wait_for_audit(struct run *run) {
     }
 }
 
-static void run_tell(const struct run *run, const struct trial_counts *trials,
-                     struct seed_result *result_out) {
+static void collect_result(const struct run *run, const struct outage_counts *outages,
+                           struct seed_result *result_out) {
     const struct history *history = sim_cluster_history(run->sim_cluster);
-    const struct depot_history *depot = sim_cluster_depot_history(run->sim_cluster);
+    const struct bulk_history *bulk = sim_cluster_bulk_history(run->sim_cluster);
     const struct sim_counts *counts = sim_counts(run->sim);
     *result_out = (struct seed_result){
         .found = history->found,
@@ -345,26 +346,26 @@ static void run_tell(const struct run *run, const struct trial_counts *trials,
         .errors = history->errors,
         .changes = history->changes,
         .comparisons = history->comparisons,
-        .fulls = history->fulls,
-        .stays = history->stays,
+        .full_errors = history->full_errors,
+        .bookings = history->bookings,
         .branches = sim_cluster_xa_history(run->sim_cluster)->decided_count,
         .named_locks = sim_cluster_lock_history(run->sim_cluster)->grant_count,
         .link_cuts = run->link_cuts.count,
-        .prizes = depot->prizes,
-        .waves = depot->waves,
-        .undone = depot->undone,
-        .emptied = depot->emptied,
+        .cas_updates = bulk->cas_updates,
+        .large_commits = bulk->large_commits,
+        .large_rollbacks = bulk->large_rollbacks,
+        .emptied = bulk->emptied,
         .death_notices = counts->death_notices,
         .published_terms = counts->published_terms,
-        .rots = counts->rots,
+        .bit_flips = counts->bit_flips,
         .wipes = counts->wipes,
         .full_disks = counts->full_disks,
         .orphan_changes = counts->orphan_changes,
-        .alone = trials->alone,
-        .alone_undecided = trials->undecided,
-        .empty = trials->empty,
-        .hosts = run->hosts + trials->hosts,
-        .hosts_lost = trials->hosts,
+        .alone = outages->alone,
+        .alone_undecided = outages->undecided,
+        .empty = outages->empty,
+        .hosts = run->hosts + outages->hosts,
+        .hosts_lost = outages->hosts,
         .recoveries = counts->restarts - sim_cluster_process_count(run->sim_cluster),
         .commits = history->commits,
         .aborts = history->aborts,
@@ -385,28 +386,29 @@ void run_seed(const struct run_options *options, struct seed_result *result_out)
     random_open(&run.random, options->seed ^ 0x5eed);
     /* The options do not depend on the planted fault, so a seed can be compared with and without
      * it. */
-    struct sim_cluster_options shape = shape_of(&run.random, options->world);
-    shape.seed = options->seed;
-    shape.fault = options->fault;
-    run.sim_cluster = sim_cluster_open(&shape);
+    struct sim_cluster_options cluster_options = seed_options_draw(&run.random, options->world);
+    cluster_options.seed = options->seed;
+    cluster_options.fault = options->fault;
+    run.sim_cluster = sim_cluster_open(&cluster_options);
     run.sim = sim_cluster_sim(run.sim_cluster);
     sim_cluster_history(run.sim_cluster)->only = options->only;
     if (options->prints_events) sim_print_events(run.sim);
     sim_cluster_start(run.sim_cluster);
     wait_for_first_commits(&run);
     busy(&run);
-    sim_calm(run.sim);
+    sim_stop_faults(run.sim);
     for (uint32_t i = 0; i < sim_cluster_process_count(run.sim_cluster); i++)
-        sim_disk_suffers(run.sim, i, SIM_DISK_HAS_ROOM);
+        sim_inject_disk_fault(run.sim, i, SIM_DISK_HAS_ROOM);
     all_up(&run);
-    if (shape.has_ddl_clients) run.daemon_pauses += daemon_pause_run(run.sim_cluster, &run.random);
-    struct trial_counts trials = {0};
-    trial_run(run.sim_cluster, options->seed, &trials);
+    if (cluster_options.has_ddl_clients)
+        run.daemon_pauses += daemon_pause_run(run.sim_cluster, &run.random);
+    struct outage_counts outages = {0};
+    outage_run(run.sim_cluster, options->seed, &outages);
     wait_for_audit(&run);
-    trial_end(run.sim_cluster);
+    outage_check_resync(run.sim_cluster);
     run_until(&run, sim_now(run.sim) + REST_US);
-    sim_cluster_check_rest(run.sim_cluster);
+    sim_cluster_check_idle(run.sim_cluster);
     if (options->prints_events) sim_cluster_print(run.sim_cluster);
-    run_tell(&run, &trials, result_out);
+    collect_result(&run, &outages, result_out);
     sim_cluster_close(run.sim_cluster);
 }

@@ -2,7 +2,7 @@
 #ifndef SIM_RUN_H
 #define SIM_RUN_H
 
-#include "sim/shape.h"
+#include "sim/seed_options.h"
 
 /* A replica receives a shard copy, builds its indexes, and then persists it. */
 #define COPY_STAGES 3
@@ -29,14 +29,14 @@ struct seed_result {
     /* `changes` counts schema changes, and `comparisons` counts checks of an index against its
      * table. */
     uint64_t statements, errors, changes, comparisons;
-    uint64_t stays; /* Room bookings that were inserted under a range lock (SHOP-8). */
-    /* Counters of the bulk workload (sim/depot.h). */
-    uint64_t fulls, prizes, waves, undone, emptied;
-    uint64_t death_notices, rots, wipes, full_disks, orphan_changes, events;
+    uint64_t bookings; /* Room bookings that were inserted under a range lock (OLTP-CLIENT-8). */
+    /* Counters of the bulk workload (sim/bulk_client.h). */
+    uint64_t full_errors, cas_updates, large_commits, large_rollbacks, emptied;
+    uint64_t death_notices, bit_flips, wipes, full_disks, orphan_changes, events;
     uint64_t branches, named_locks, link_cuts;
     /* Counters of the lock order workload (sim/order_client.h). */
     uint64_t ordered_commits, retractions, prepared_scans;
-    uint64_t alone, alone_undecided, empty; /* Counters of the recovery checks (sim/trial.h). */
+    uint64_t alone, alone_undecided, empty; /* Counters of the recovery checks (sim/outage.h). */
     /* Failures of a whole host, and those among them that also destroyed its disks. */
     uint64_t hosts, hosts_lost;
 };

@@ -128,7 +128,7 @@ void sim_observe(struct sim *sim, sim_observer *observer, void *context) {
 
 void sim_print_events(struct sim *sim) { sim->is_printing = true; }
 
-bool sim_chance(struct sim *sim, uint32_t per_ten_thousand) {
+bool sim_happens(struct sim *sim, uint32_t per_ten_thousand) {
     return per_ten_thousand > 0 && random_below(&sim->random, 10000) < per_ten_thousand;
 }
 
@@ -168,7 +168,7 @@ static struct sim_event frame_event(struct sim *sim, const struct message *messa
 static uint64_t message_delay_us(struct sim *sim) {
     uint64_t delay_us =
         random_range(&sim->random, sim->faults.delay_us_min, sim->faults.delay_us_max);
-    if (sim_chance(sim, sim->faults.slow_message_chance)) {
+    if (sim_happens(sim, sim->faults.slow_message_rate)) {
         delay_us += random_below(&sim->random, 50000);
     }
     return delay_us;
@@ -176,8 +176,8 @@ static uint64_t message_delay_us(struct sim *sim) {
 
 /* Queues a notification for `node` that its connection to `peer` has opened or closed, or that
  * `peer` has died. */
-static void tell_peer(struct sim *sim, const struct node *node, const struct node *peer,
-                      enum peer_state state, uint64_t at_us) {
+static void notify_peer_state(struct sim *sim, const struct node *node, const struct node *peer,
+                              enum peer_state state, uint64_t at_us) {
     struct message *message = calloc(1, sizeof *message);
     CHECK(message != NULL);
     message->header = (struct message_header){.kind = MESSAGE_PEER,
@@ -195,7 +195,7 @@ static void tell_peer(struct sim *sim, const struct node *node, const struct nod
                                      .payload_size = sizeof *message});
 }
 
-static void tell_processes(struct sim *sim, uint32_t a, uint32_t b, enum peer_state state) {
+static void notify_connection(struct sim *sim, uint32_t a, uint32_t b, enum peer_state state) {
     for (uint32_t i = 0; i < sim->node_count; i++) {
         for (uint32_t k = 0; k < sim->node_count; k++) {
             const struct node *node = &sim->nodes[i], *peer = &sim->nodes[k];
@@ -205,7 +205,7 @@ static void tell_processes(struct sim *sim, uint32_t a, uint32_t b, enum peer_st
             if (state == PEER_OPEN && peer->state == NULL) continue;
             uint64_t after_us = state == PEER_OPEN ? random_range(&sim->random, 2000, 6000)
                                                    : random_range(&sim->random, 10, 2000);
-            tell_peer(sim, node, peer, state, sim->now_us + after_us);
+            notify_peer_state(sim, node, peer, state, sim->now_us + after_us);
         }
     }
 }
@@ -214,9 +214,9 @@ void sim_break_link(struct sim *sim, uint32_t a, uint32_t b) {
     sim->counts.breaks++;
     sim->epochs[a][b]++;
     sim->epochs[b][a]++;
-    tell_processes(sim, a, b, PEER_CLOSED);
+    notify_connection(sim, a, b, PEER_CLOSED);
     if (sim->states[a] != SIM_DOWN && sim->states[b] != SIM_DOWN) {
-        tell_processes(sim, a, b, PEER_OPEN);
+        notify_connection(sim, a, b, PEER_OPEN);
     }
 }
 
@@ -228,22 +228,22 @@ void sim_break_connections(struct sim *sim, uint32_t process) {
 
 static void send_between(struct sim *sim, const struct message *message, uint32_t from,
                          uint32_t to) {
-    if (sim_chance(sim, sim->faults.break_chance)) {
+    if (sim_happens(sim, sim->faults.break_rate)) {
         sim_break_link(sim, from, to);
         return;
     }
     struct sim_event event = frame_event(sim, message, from);
     event.at_us += message_delay_us(sim);
-    if (message->header.kind == MESSAGE_UNLOCK && sim_chance(sim, sim->faults.slow_unlock_chance))
+    if (message->header.kind == MESSAGE_UNLOCK && sim_happens(sim, sim->faults.slow_unlock_rate))
         event.at_us += random_below(&sim->random, 150000);
-    if (sim_chance(sim, sim->faults.reorder_chance)) {
+    if (sim_happens(sim, sim->faults.reorder_rate)) {
         sim->counts.reorders++;
     } else {
         event.at_us = MAX(event.at_us, sim->last_arrival_us[from][to]);
         sim->last_arrival_us[from][to] = event.at_us;
     }
     sim_push(sim, event);
-    if (sim_chance(sim, sim->faults.repeat_chance)) {
+    if (sim_happens(sim, sim->faults.repeat_rate)) {
         sim->counts.repeats++;
         struct sim_event again = frame_event(sim, message, from);
         again.at_us = event.at_us + random_below(&sim->random, 5000);
@@ -256,7 +256,7 @@ static void send_between(struct sim *sim, const struct message *message, uint32_
 static bool is_term_published(struct sim *sim, const struct node *to,
                               const struct message *message) {
     if (message->header.kind != MESSAGE_CHECK_LEADER ||
-        !sim_chance(sim, sim->faults.published_term_probability))
+        !sim_happens(sim, sim->faults.published_term_rate))
         return false;
     CHECK(message->header.shard < SIM_SHARDS_MAX);
     return published_term_answers(to->published_terms[message->header.shard], message);
@@ -398,7 +398,7 @@ void sim_start(struct sim *sim, uint32_t process) {
         if (other == process || sim->states[other] == SIM_DOWN) continue;
         sim->epochs[process][other]++;
         sim->epochs[other][process]++;
-        tell_processes(sim, process, other, PEER_OPEN);
+        notify_connection(sim, process, other, PEER_OPEN);
     }
 }
 
@@ -414,14 +414,14 @@ static void node_forget(struct node *node) {
 
 /* May notify all running nodes that `dead` has died. This models a daemon on the same host that
  * learns of the death from the kernel, so that no timeout is needed. */
-static void tell_of_death(struct sim *sim, const struct node *dead) {
-    if (dead->incarnation == 0 || !sim_chance(sim, sim->faults.leader_check_probability)) return;
+static void notify_death(struct sim *sim, const struct node *dead) {
+    if (dead->incarnation == 0 || !sim_happens(sim, sim->faults.death_notice_rate)) return;
     sim->counts.death_notices++;
     for (uint32_t i = 0; i < sim->node_count; i++) {
         const struct node *node = &sim->nodes[i];
         if (node->process == dead->process || node->state == NULL) continue;
         uint64_t at_us = sim->now_us + random_range(&sim->random, 250, 3000);
-        tell_peer(sim, node, dead, PEER_DEAD, at_us);
+        notify_peer_state(sim, node, dead, PEER_DEAD, at_us);
     }
 }
 
@@ -435,7 +435,7 @@ static void process_end(struct sim *sim, uint32_t process, enum exit_kind exit_k
         struct node *node = &sim->nodes[i];
         if (node->process != process) continue;
         node_forget(node);
-        tell_of_death(sim, node);
+        notify_death(sim, node);
         node->incarnation = 0;
         if (exit_kind == EXIT_CRASH) sim_disk_crash(node->disk);
     }
@@ -491,16 +491,16 @@ void sim_cut(struct sim *sim, uint32_t from_process, uint32_t to_process, enum s
     sim->is_cut[from_process][to_process] = cut == SIM_CUT;
 }
 
-bool sim_is_heard(const struct sim *sim, uint16_t from_node, uint16_t to_node) {
+bool sim_can_reach(const struct sim *sim, uint16_t from_node, uint16_t to_node) {
     uint32_t from = node_find(sim, from_node)->process, to = node_find(sim, to_node)->process;
     return sim_state(sim, from) == SIM_UP && sim_state(sim, to) == SIM_UP && !sim->is_cut[from][to];
 }
 
-static void disk_suffers(struct sim *sim, struct sim_disk *disk, enum sim_disk_fault fault) {
+static void inject_disk_fault(struct sim *sim, struct sim_disk *disk, enum sim_disk_fault fault) {
     switch (fault) {
     case SIM_DISK_FILLS: sim_disk_set_room(disk, SIM_FULL); return;
     case SIM_DISK_HAS_ROOM: sim_disk_set_room(disk, SIM_ROOM); return;
-    case SIM_DISK_ROTS: sim->counts.rots += sim_disk_rot(disk); return;
+    case SIM_DISK_CORRUPTS: sim->counts.bit_flips += sim_disk_corrupt(disk); return;
     case SIM_DISK_IS_NEW:
         sim_disk_wipe(disk);
         sim->counts.wipes++;
@@ -509,21 +509,21 @@ static void disk_suffers(struct sim *sim, struct sim_disk *disk, enum sim_disk_f
     UNREACHABLE();
 }
 
-void sim_disk_suffers(struct sim *sim, uint32_t process, enum sim_disk_fault fault) {
+void sim_inject_disk_fault(struct sim *sim, uint32_t process, enum sim_disk_fault fault) {
     static const char *const words[] = {"has a full disk", "has room again", "has a rotten disk",
                                         "gets a new disk"};
     print_process(sim, process, words[fault]);
     for (uint32_t i = 0; i < sim->node_count; i++)
-        if (sim->nodes[i].process == process) disk_suffers(sim, sim->nodes[i].disk, fault);
+        if (sim->nodes[i].process == process) inject_disk_fault(sim, sim->nodes[i].disk, fault);
 }
 
-void sim_calm(struct sim *sim) {
-    struct sim_faults calm = {.published_term_probability = sim->faults.published_term_probability,
+void sim_stop_faults(struct sim *sim) {
+    struct sim_faults calm = {.published_term_rate = sim->faults.published_term_rate,
                               .delay_us_min = sim->faults.delay_us_min,
                               .delay_us_max = sim->faults.delay_us_max,
                               .disk_us_min = sim->faults.disk_us_min,
                               .disk_us_max = sim->faults.disk_us_max,
-                              .sync_ns_a_byte = sim->faults.sync_ns_a_byte};
+                              .sync_ns_per_byte = sim->faults.sync_ns_per_byte};
     sim->faults = calm;
     memset(sim->is_cut, 0, sizeof sim->is_cut);
 }
@@ -557,11 +557,11 @@ static void deliver_message(struct sim *sim, struct node *node, const struct sim
 
 /* Returns false for a notification that a connection has opened, if that connection has broken
  * again in the meantime. */
-static bool news_is_true(const struct sim *sim, const struct node *node,
-                         const struct message *news) {
-    const struct node *peer = node_find(sim, news->peer.node);
-    return news->peer.peer_state != PEER_OPEN ||
-           news->header.reserved == sim->epochs[node->process][peer->process];
+static bool notification_is_current(const struct sim *sim, const struct node *node,
+                                    const struct message *notification) {
+    const struct node *peer = node_find(sim, notification->peer.node);
+    return notification->peer.peer_state != PEER_OPEN ||
+           notification->header.reserved == sim->epochs[node->process][peer->process];
 }
 
 static void deliver_node(struct sim *sim, struct node *node, const struct sim_event *event) {
@@ -569,7 +569,7 @@ static void deliver_node(struct sim *sim, struct node *node, const struct sim_ev
     switch (event->kind) {
     case SIM_MESSAGE: deliver_message(sim, node, event); return;
     case SIM_PEER:
-        if (!news_is_true(sim, node, event->payload)) return;
+        if (!notification_is_current(sim, node, event->payload)) return;
         step.kind = EVENT_MESSAGE;
         step.message = event->payload;
         node_step(sim, node, &step);

@@ -45,31 +45,31 @@ struct sim_machine {
  * happens in 10,000 opportunities. */
 struct sim_faults {
     uint32_t delay_us_min, delay_us_max; /* latency of a message between processes */
-    uint32_t slow_message_chance;        /* A message is delayed by up to 50 ms more. */
-    uint32_t slow_unlock_chance;         /* An UNLOCK message is delayed by up to 150 ms more. */
-    uint32_t break_chance;               /* The connection breaks instead of carrying a message. */
+    uint32_t slow_message_rate;          /* A message is delayed by up to 50 ms more. */
+    uint32_t slow_unlock_rate;           /* An UNLOCK message is delayed by up to 150 ms more. */
+    uint32_t break_rate;                 /* The connection breaks instead of carrying a message. */
     /* The other nodes are notified at once that a process has ended. Otherwise they must detect its
      * death by a timeout. */
-    uint32_t leader_check_probability;
+    uint32_t death_notice_rate;
     /* The sender of a CHECK_LEADER message reads the backup's term from shared memory instead, as
      * it can when both run on one host (T10). */
-    uint32_t published_term_probability;
-    uint32_t repeat_chance, reorder_chance;
-    uint32_t disk_us_min, disk_us_max, slow_disk_chance;
+    uint32_t published_term_rate;
+    uint32_t repeat_rate, reorder_rate;
+    uint32_t disk_us_min, disk_us_max, slow_disk_rate;
     /* The time that a sync takes for each dirty byte. If it is not 0, disk operations also queue up
      * (disk.c). */
-    uint32_t sync_ns_a_byte;
+    uint32_t sync_ns_per_byte;
     /* The configuration store loses its reply, or takes 100 ms longer. */
-    uint32_t lost_answer_chance, slow_store_chance;
+    uint32_t lost_reply_rate, slow_store_rate;
     /* A power loss tears an unsynced write, instead of keeping or losing all of it. */
-    uint32_t torn_chance;
+    uint32_t torn_rate;
 };
 
 struct sim_counts {
     uint64_t events, messages, breaks, repeats, reorders, crashes, restarts, pauses, cuts;
     uint64_t disk_writes, disk_syncs, checkpoints, writes_lost, writes_torn, lost_answers, stops,
         death_notices;
-    uint64_t changes_asked, orphan_changes, full_disks, rots, wipes, published_terms;
+    uint64_t changes_asked, orphan_changes, full_disks, bit_flips, wipes, published_terms;
 };
 
 /* Observes one step of a node, before its effects are carried out. `message` is the message that
@@ -100,17 +100,17 @@ enum sim_state sim_state(const struct sim *sim, uint32_t process);
 enum sim_cut { SIM_HEAL, SIM_CUT };
 void sim_cut(struct sim *sim, uint32_t from_process, uint32_t to_process, enum sim_cut cut);
 /* Returns whether both nodes are running and messages from `from_node` reach `to_node`. */
-bool sim_is_heard(const struct sim *sim, uint16_t from_node, uint16_t to_node);
+bool sim_can_reach(const struct sim *sim, uint16_t from_node, uint16_t to_node);
 /* Breaks the connection between two processes. It reopens if neither of them is down. */
 void sim_break_link(struct sim *sim, uint32_t a, uint32_t b);
 /* Breaks all connections of a process. They reopen after a few milliseconds. */
 void sim_break_connections(struct sim *sim, uint32_t process);
 /* Injects a fault into the disks of a process. A disk can become full, get free space again, have
  * one bit flipped, or be replaced by an empty disk. */
-enum sim_disk_fault { SIM_DISK_FILLS, SIM_DISK_HAS_ROOM, SIM_DISK_ROTS, SIM_DISK_IS_NEW };
-void sim_disk_suffers(struct sim *sim, uint32_t process, enum sim_disk_fault fault);
+enum sim_disk_fault { SIM_DISK_FILLS, SIM_DISK_HAS_ROOM, SIM_DISK_CORRUPTS, SIM_DISK_IS_NEW };
+void sim_inject_disk_fault(struct sim *sim, uint32_t process, enum sim_disk_fault fault);
 /* Stops all random faults and heals all cuts. The latencies stay as they are. */
-void sim_calm(struct sim *sim);
+void sim_stop_faults(struct sim *sim);
 
 /* Processes the next event. If no event is due by `until_us`, advances the clock to that time and
  * returns false. */
@@ -145,6 +145,6 @@ void sim_push(struct sim *sim, struct sim_event event);
 struct sim_counts *sim_counts_mutable(struct sim *sim);
 const struct sim_faults *sim_faults(const struct sim *sim);
 /* Returns true with a probability of `per_ten_thousand` / 10,000. */
-bool sim_chance(struct sim *sim, uint32_t per_ten_thousand);
+bool sim_happens(struct sim *sim, uint32_t per_ten_thousand);
 
 #endif

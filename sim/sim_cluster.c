@@ -5,7 +5,7 @@
  * added to the effects of that step.
  *
  *   (SIM-CLUSTER-1) A crash discards the fibers together with the rest of the process's memory.
- *       Their unfinished commits stay FATE_TRYING in the history.
+ *       Their unfinished commits stay HISTORY_PENDING in the history.
  */
 #include "sim/sim_cluster.h"
 
@@ -32,15 +32,16 @@ struct sim_cluster {
     struct sim *sim;
     struct history history;
     struct ddl_history ddl_history;
-    struct shop_history shop_history;
-    struct depot_history depot_history;
+    struct oltp_history oltp_history;
+    struct bulk_history bulk_history;
     struct xa_history xa_history;
     struct lock_history lock_history;
     struct order_history order_history;
     struct checker checker;
     struct dictionary_checker dictionary_checker;
-    struct sim_cluster_node meta, stores[SIM_CLUSTER_STORES_MAX], fronts[SIM_CLUSTER_FRONTS_MAX];
-    enum workload_phase phases[SIM_CLUSTER_FRONTS_MAX];
+    struct sim_cluster_node meta, stores[SIM_CLUSTER_STORES_MAX],
+        sql_nodes[SIM_CLUSTER_SQL_NODES_MAX];
+    enum workload_phase phases[SIM_CLUSTER_SQL_NODES_MAX];
     bool is_audited;
     uint64_t revision; /* The newest configuration revision that the controller has sent. */
     uint32_t live_stores, deaths;
@@ -51,14 +52,14 @@ static uint64_t start_seed(struct sim_cluster_node *node) {
 }
 
 /* Allocates scratch memory for the checkers. It belongs to no simulated process. */
-static void *print_take(struct chunk_source *source, size_t size) {
+static void *scratch_take(struct chunk_source *source, size_t size) {
     (void)source;
     void *bytes = malloc(size);
     CHECK(bytes != NULL);
     return bytes;
 }
 
-static void print_give(struct chunk_source *source, void *bytes, size_t size) {
+static void scratch_give(struct chunk_source *source, void *bytes, size_t size) {
     (void)source;
     (void)size;
     free(bytes);
@@ -66,8 +67,8 @@ static void print_give(struct chunk_source *source, void *bytes, size_t size) {
 
 /* ---- The controller and the storage nodes ---- */
 
-static void *meta_open(void *context, struct chunk_source *source, uint64_t now_us,
-                       struct effects *out) {
+static void *controller_machine_open(void *context, struct chunk_source *source, uint64_t now_us,
+                                     struct effects *out) {
     struct sim_cluster_node *node = context;
     const struct sim_cluster_options *sim_cluster = &node->sim_cluster->options;
     struct controller_options options = {
@@ -87,7 +88,7 @@ static void *meta_open(void *context, struct chunk_source *source, uint64_t now_
     return controller_open(&options, now_us, out);
 }
 
-static void meta_step(void *machine, const struct event *event, struct effects *out) {
+static void controller_machine_step(void *machine, const struct event *event, struct effects *out) {
     controller_step(machine, event, out);
 }
 
@@ -148,17 +149,17 @@ static void store_machine_step(void *machine, const struct event *event, struct 
 /* The wall clock time that sessions see when a simulation begins. */
 #define WALL_US ((uint64_t)1700000000000000)
 
-struct front {
+struct sql_node_machine {
     struct sim_cluster_node *node;
     struct cluster *cluster;
     struct wait_queue queue;
     struct workload_client clients[SIM_CLUSTER_CLIENTS_MAX];
     uint32_t client_count;
-    struct sql_server *server;  /* NULL if the seed has no SQL clients. */
-    struct sql_client answerer; /* Serves the peer queries of the other SQL daemons. */
+    struct sql_server *server;     /* NULL if the seed has no SQL clients. */
+    struct sql_client peer_server; /* Serves the peer queries of the other SQL daemons. */
     struct ddl_client ddl_clients[DDL_ROLE_COUNT];
-    struct shop_client shop_clients[SIM_CLUSTER_CLIENTS_MAX];
-    struct depot_client depot_clients[SIM_CLUSTER_CLIENTS_MAX];
+    struct oltp_client oltp_clients[SIM_CLUSTER_CLIENTS_MAX];
+    struct bulk_client bulk_clients[SIM_CLUSTER_CLIENTS_MAX];
     struct xa_client xa_clients[XA_ROLE_COUNT];
     struct lock_client lock_clients[LOCK_CLIENT_COUNT];
     struct order_client order_clients[ORDER_CLIENT_COUNT];
@@ -168,80 +169,84 @@ struct front {
     bool is_open; /* True once the accounts are loaded, so that sessions can start. */
 };
 
-static struct sql_client_options
-sql_client_options(struct front *front, const struct workload_options *common, uint32_t place) {
+static struct sql_client_options sql_client_options(struct sql_node_machine *sql_node,
+                                                    const struct workload_options *common,
+                                                    uint32_t place) {
     struct sql_client_options options = {.common = *common,
-                                         .server = front->server,
-                                         .is_open = &front->is_open,
-                                         .connection_id = front->sql_client_count + 1};
-    options.common.seed = common->seed * 37 + front->sql_client_count;
-    options.common.makes_tables = front->node->index == 0 && place == 0;
-    options.common.audits = front->node->index == 0 && place == 0;
+                                         .server = sql_node->server,
+                                         .is_open = &sql_node->is_open,
+                                         .connection_id = sql_node->sql_client_count + 1};
+    options.common.seed = common->seed * 37 + sql_node->sql_client_count;
+    options.common.makes_tables = sql_node->node->index == 0 && place == 0;
+    options.common.audits = sql_node->node->index == 0 && place == 0;
     return options;
 }
 
 /* Opens a daemon's SQL server and its SQL clients, if the seed has any. */
-static void front_open_sql(struct front *front, const struct workload_options *common) {
-    struct sim_cluster *sim_cluster = front->node->sim_cluster;
+static void sql_node_open_sql(struct sql_node_machine *sql_node,
+                              const struct workload_options *common) {
+    struct sim_cluster *sim_cluster = sql_node->node->sim_cluster;
     const struct sim_cluster_options *options = &sim_cluster->options;
     bool has_others = options->has_ddl_clients || options->has_xa_clients ||
                       options->has_lock_clients || options->has_order_clients;
-    if (options->shop_client_count + options->depot_client_count == 0 && !has_others) return;
-    struct sql_server_options server = {.cluster = front->cluster,
+    if (options->oltp_client_count + options->bulk_client_count == 0 && !has_others) return;
+    struct sql_server_options server = {.cluster = sql_node->cluster,
                                         .source = common->source,
-                                        .node = front->node->node,
+                                        .node = sql_node->node->node,
                                         .version_comment = SLICE_LITERAL("sim"),
                                         .seed = common->seed};
     server.ignores_table_uses = options->fault == FAULT_IGNORE_USERS;
-    front->server = sql_server_open(&server);
-    sql_client_open_answerer(
-        &front->answerer, &(struct sql_client_options){.common = *common, .server = front->server});
+    sql_node->server = sql_server_open(&server);
+    sql_client_open_peer_server(
+        &sql_node->peer_server,
+        &(struct sql_client_options){.common = *common, .server = sql_node->server});
     for (uint32_t i = 0; options->has_ddl_clients && i < DDL_ROLE_COUNT; i++) {
-        struct sql_client_options sql_client = sql_client_options(front, common, i);
-        ddl_client_open(&front->ddl_clients[i], &sql_client, &sim_cluster->ddl_history,
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        ddl_client_open(&sql_node->ddl_clients[i], &sql_client, &sim_cluster->ddl_history,
                         (enum ddl_role)i);
-        front->sql_clients[front->sql_client_count++] = &front->ddl_clients[i].sql_client;
+        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->ddl_clients[i].sql_client;
     }
-    for (uint32_t i = 0; i < options->shop_client_count; i++) {
-        struct sql_client_options sql_client = sql_client_options(front, common, i);
-        shop_client_open(&front->shop_clients[i], &sql_client, &sim_cluster->shop_history);
-        front->sql_clients[front->sql_client_count++] = &front->shop_clients[i].sql_client;
+    for (uint32_t i = 0; i < options->oltp_client_count; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        oltp_client_open(&sql_node->oltp_clients[i], &sql_client, &sim_cluster->oltp_history);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->oltp_clients[i].sql_client;
     }
-    for (uint32_t i = 0; i < options->depot_client_count; i++) {
-        struct depot_options depot = {.sql_client = sql_client_options(front, common, i),
-                                      .history = &sim_cluster->depot_history,
-                                      .value_bytes_max = options->value_bytes_max,
-                                      .crowd_rows = options->crowd_rows,
-                                      .only_writes = options->only_writes};
-        depot_client_open(&front->depot_clients[i], &depot);
-        front->sql_clients[front->sql_client_count++] = &front->depot_clients[i].sql_client;
+    for (uint32_t i = 0; i < options->bulk_client_count; i++) {
+        struct bulk_options bulk = {.sql_client = sql_client_options(sql_node, common, i),
+                                    .history = &sim_cluster->bulk_history,
+                                    .value_bytes_max = options->value_bytes_max,
+                                    .crowd_rows = options->crowd_rows,
+                                    .only_writes = options->only_writes};
+        bulk_client_open(&sql_node->bulk_clients[i], &bulk);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->bulk_clients[i].sql_client;
     }
     for (uint32_t i = 0; options->has_xa_clients && i < XA_ROLE_COUNT; i++) {
-        struct sql_client_options sql_client = sql_client_options(front, common, i);
-        xa_client_open(&front->xa_clients[i], &sql_client, &sim_cluster->xa_history,
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        xa_client_open(&sql_node->xa_clients[i], &sql_client, &sim_cluster->xa_history,
                        (enum xa_role)i);
-        front->sql_clients[front->sql_client_count++] = &front->xa_clients[i].sql_client;
+        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->xa_clients[i].sql_client;
     }
     for (uint32_t i = 0; options->has_lock_clients && i < LOCK_CLIENT_COUNT; i++) {
-        struct sql_client_options sql_client = sql_client_options(front, common, i);
-        lock_client_open(&front->lock_clients[i], &sql_client, &sim_cluster->lock_history);
-        front->sql_clients[front->sql_client_count++] = &front->lock_clients[i].sql_client;
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        lock_client_open(&sql_node->lock_clients[i], &sql_client, &sim_cluster->lock_history);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->lock_clients[i].sql_client;
     }
     for (uint32_t i = 0; options->has_order_clients && i < ORDER_CLIENT_COUNT; i++) {
-        struct sql_client_options sql_client = sql_client_options(front, common, i);
-        front->order_clients[i] = (struct order_client){.history = &sim_cluster->order_history,
-                                                        .front = front->node->index,
-                                                        .is_scanner = i == 0};
-        order_client_open(&front->order_clients[i], &sql_client);
-        front->sql_clients[front->sql_client_count++] = &front->order_clients[i].sql_client;
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        sql_node->order_clients[i] = (struct order_client){.history = &sim_cluster->order_history,
+                                                           .sql_node = sql_node->node->index,
+                                                           .is_scanner = i == 0};
+        order_client_open(&sql_node->order_clients[i], &sql_client);
+        sql_node->sql_clients[sql_node->sql_client_count++] =
+            &sql_node->order_clients[i].sql_client;
     }
 }
 
-static void *front_open(void *context, struct chunk_source *source, uint64_t now_us,
-                        struct effects *out) {
+static void *sql_node_open(void *context, struct chunk_source *source, uint64_t now_us,
+                           struct effects *out) {
     struct sim_cluster_node *node = context;
-    struct front *front = source->take(source, sizeof *front);
-    *front = (struct front){.node = node};
+    struct sql_node_machine *sql_node = source->take(source, sizeof *sql_node);
+    *sql_node = (struct sql_node_machine){.node = node};
     uint64_t seed = start_seed(node);
     struct cluster_options options = {.node = node->node,
                                       .meta_node = NODE_META_FIRST,
@@ -257,70 +262,74 @@ static void *front_open(void *context, struct chunk_source *source, uint64_t now
     options.keeps_old_plans = node->sim_cluster->options.fault == FAULT_KEEP_PLAN;
     options.waits_in_batches = node->sim_cluster->options.fault == FAULT_WAIT_IN_BATCH;
     options.skips_changes = node->sim_cluster->options.fault == FAULT_SKIP_CHANGES;
-    front->cluster = cluster_open(&options, now_us, out);
-    wait_queue_open(&front->queue);
-    front->client_count = node->sim_cluster->options.client_count;
-    struct workload_options client = {.cluster = front->cluster,
-                                      .queue = &front->queue,
+    sql_node->cluster = cluster_open(&options, now_us, out);
+    wait_queue_open(&sql_node->queue);
+    sql_node->client_count = node->sim_cluster->options.client_count;
+    struct workload_options client = {.cluster = sql_node->cluster,
+                                      .queue = &sql_node->queue,
                                       .source = source,
                                       .history = &node->sim_cluster->history,
                                       .phase = &node->sim_cluster->phases[node->index],
                                       .is_audited = &node->sim_cluster->is_audited,
                                       .first_rows = node->sim_cluster->options.first_rows};
-    for (uint32_t i = 0; i < front->client_count; i++) {
+    for (uint32_t i = 0; i < sql_node->client_count; i++) {
         client.seed = seed * 31 + i;
         client.makes_tables = node->index == 0 && i == 0;
         client.audits = i == 0;
-        workload_open(&front->clients[i], &client);
+        workload_open(&sql_node->clients[i], &client);
     }
-    front_open_sql(front, &client);
-    return front;
+    sql_node_open_sql(sql_node, &client);
+    return sql_node;
 }
 
-static void front_step(void *machine, const struct event *event, struct effects *out) {
-    cluster_step(((struct front *)machine)->cluster, event, out);
+static void sql_node_step(void *machine, const struct event *event, struct effects *out) {
+    cluster_step(((struct sql_node_machine *)machine)->cluster, event, out);
 }
 
 /* Returns the waiter of client number `place`. The key-value clients come before the SQL clients.
  */
-static struct waiter *front_waiter(struct front *front, uint32_t place) {
-    if (place < front->client_count) return &front->clients[place].waiter;
-    return &front->sql_clients[place - front->client_count]->waiter;
+static struct waiter *sql_node_waiter(struct sql_node_machine *sql_node, uint32_t place) {
+    if (place < sql_node->client_count) return &sql_node->clients[place].waiter;
+    return &sql_node->sql_clients[place - sql_node->client_count]->waiter;
 }
 
 /* Wakes the clients whose deadline has passed, and runs fibers until none is ready. That takes a
  * loop, because one fiber can wake another. */
-static void front_after(void *machine, uint64_t now_us, struct effects *out) {
-    struct front *front = machine;
-    cluster_bind(front->cluster, out, now_us);
-    if (front->server != NULL) sql_server_set_clock(front->server, WALL_US + now_us);
-    uint32_t count = front->client_count + front->sql_client_count;
+static void sql_node_after(void *machine, uint64_t now_us, struct effects *out) {
+    struct sql_node_machine *sql_node = machine;
+    cluster_bind(sql_node->cluster, out, now_us);
+    if (sql_node->server != NULL) sql_server_set_clock(sql_node->server, WALL_US + now_us);
+    uint32_t count = sql_node->client_count + sql_node->sql_client_count;
     for (uint32_t i = 0; i < count; i++) {
-        struct waiter *waiter = front_waiter(front, i);
+        struct waiter *waiter = sql_node_waiter(sql_node, i);
         if (waiter_wake_at_us(waiter) > now_us) continue;
         waiter->deadline_us = UINT64_MAX;
         waiter_wake(waiter);
     }
-    while (wait_queue_run(&front->queue, now_us) > 0) {}
+    while (wait_queue_run(&sql_node->queue, now_us) > 0) {}
     for (uint32_t i = 0; i < count; i++)
-        effects_deadline(out, waiter_wake_at_us(front_waiter(front, i)));
+        effects_deadline(out, waiter_wake_at_us(sql_node_waiter(sql_node, i)));
 }
 
 /* Abandons the fibers of a SQL daemon that has crashed (SIM-CLUSTER-1). */
-static void front_forget(void *machine) {
-    struct front *front = machine;
-    for (uint32_t i = 0; i < front->client_count; i++) workload_forget(&front->clients[i]);
-    for (uint32_t i = 0; i < front->sql_client_count; i++) sql_client_forget(front->sql_clients[i]);
-    if (front->server != NULL) sql_client_forget(&front->answerer);
+static void sql_node_forget(void *machine) {
+    struct sql_node_machine *sql_node = machine;
+    for (uint32_t i = 0; i < sql_node->client_count; i++) workload_forget(&sql_node->clients[i]);
+    for (uint32_t i = 0; i < sql_node->sql_client_count; i++)
+        sql_client_forget(sql_node->sql_clients[i]);
+    if (sql_node->server != NULL) sql_client_forget(&sql_node->peer_server);
 }
 
 /* ---- The cluster ---- */
 
-static const struct sim_machine meta_machine = {.open = meta_open, .step = meta_step};
+static const struct sim_machine controller_machine = {.open = controller_machine_open,
+                                                      .step = controller_machine_step};
 static const struct sim_machine store_machine = {.open = store_machine_open,
                                                  .step = store_machine_step};
-static const struct sim_machine front_machine = {
-    .open = front_open, .step = front_step, .after = front_after, .forget = front_forget};
+static const struct sim_machine sql_node_machine = {.open = sql_node_open,
+                                                    .step = sql_node_step,
+                                                    .after = sql_node_after,
+                                                    .forget = sql_node_forget};
 
 static void node_name(struct sim_cluster_node *node, struct sim_cluster *sim_cluster,
                       const char *kind, uint32_t index) {
@@ -332,13 +341,13 @@ static void node_name(struct sim_cluster_node *node, struct sim_cluster *sim_clu
 /* Returns whether `node` can learn which snapshots are in use. That information travels from the
  * SQL daemons through the system shard. The daemons must also receive the system shard's replies,
  * because otherwise they cannot know which snapshots were handed out to them. */
-static bool sim_cluster_hears_horizon(const struct sim_cluster *sim_cluster, uint16_t node) {
+static bool can_learn_gc_horizon(const struct sim_cluster *sim_cluster, uint16_t node) {
     uint16_t system_node = sim_cluster->checker.system_node;
-    if (system_node == 0 || !sim_is_heard(sim_cluster->sim, system_node, node)) return false;
-    for (uint32_t i = 0; i < sim_cluster->options.front_count; i++) {
-        uint16_t front = sim_cluster->fronts[i].node;
-        if (!sim_is_heard(sim_cluster->sim, front, system_node)) return false;
-        if (!sim_is_heard(sim_cluster->sim, system_node, front)) return false;
+    if (system_node == 0 || !sim_can_reach(sim_cluster->sim, system_node, node)) return false;
+    for (uint32_t i = 0; i < sim_cluster->options.sql_node_count; i++) {
+        uint16_t sql_node = sim_cluster->sql_nodes[i].node;
+        if (!sim_can_reach(sim_cluster->sim, sql_node, system_node)) return false;
+        if (!sim_can_reach(sim_cluster->sim, system_node, sql_node)) return false;
     }
     return true;
 }
@@ -353,7 +362,7 @@ static uint32_t live_stores(const struct cluster_configuration *configuration) {
 /* Watches the configurations that the controller sends, and counts those that have fewer live
  * storage nodes than the previous one. Also passes them to the checker of named locks. */
 static void count_deaths(struct sim_cluster *sim_cluster, const struct effects *effects) {
-    struct chunk_source source = {.take = print_take, .give = print_give};
+    struct chunk_source source = {.take = scratch_take, .give = scratch_give};
     struct cluster_configuration *configuration;
     for (uint32_t i = 0; i < effects->count; i++) {
         const struct effect *effect = &effects->list[i];
@@ -381,35 +390,36 @@ static void sim_cluster_observe(void *context, uint16_t node, const struct messa
     checker_observe(&sim_cluster->checker, node, message, effects);
     if (node == NODE_META_FIRST) count_deaths(sim_cluster, effects);
     if (node >= NODE_SQL_FIRST && message != NULL && message->header.kind == MESSAGE_DICTIONARY)
-        dictionary_checker_look(&sim_cluster->dictionary_checker, &sim_cluster->history,
-                                sim_cluster_cluster(sim_cluster, node - NODE_SQL_FIRST));
+        dictionary_checker_compare(&sim_cluster->dictionary_checker, &sim_cluster->history,
+                                   sim_cluster_cluster(sim_cluster, node - NODE_SQL_FIRST));
     if (node >= NODE_SQL_FIRST && sim_cluster->options.has_order_clients)
         order_history_on_step(&sim_cluster->order_history, &sim_cluster->history,
                               node - NODE_SQL_FIRST, message, effects);
     if (node < NODE_STORAGE_FIRST || node >= NODE_SQL_FIRST) return;
     struct inspect_store store;
     bool serves = inspect_store(sim_machine_of(sim_cluster->sim, node), &store);
-    if (!sim_cluster_hears_horizon(sim_cluster, node)) checker_excuse(&sim_cluster->checker, node);
-    checker_look(&sim_cluster->checker, node, message, serves ? &store : NULL);
+    if (!can_learn_gc_horizon(sim_cluster, node))
+        checker_reset_garbage_timer(&sim_cluster->checker, node);
+    checker_inspect(&sim_cluster->checker, node, message, serves ? &store : NULL);
 }
 
 /* Gives each node the name of its host. The planted fault FAULT_HIDE_HOSTS omits the names, so that
  * the controller may place all replicas of a shard on one host (R8). */
-static void nodes_tell_hosts(struct sim_cluster *sim_cluster) {
+static void assign_hosts(struct sim_cluster *sim_cluster) {
     if (sim_cluster->options.host_count == 1 || sim_cluster->options.fault == FAULT_HIDE_HOSTS)
         return;
     struct sim_cluster_node *node = &sim_cluster->meta;
     for (uint32_t process = 0; process < sim_cluster_process_count(sim_cluster); process++) {
         if (process > 0) node = &sim_cluster->stores[process - 1];
         if (process > sim_cluster->options.store_count)
-            node = &sim_cluster->fronts[process - 1 - sim_cluster->options.store_count];
+            node = &sim_cluster->sql_nodes[process - 1 - sim_cluster->options.store_count];
         snprintf(node->host, sizeof node->host, "h%u", sim_cluster_host_of(sim_cluster, process));
     }
 }
 
 struct sim_cluster *sim_cluster_open(const struct sim_cluster_options *options) {
     CHECK(options->store_count >= 1 && options->store_count <= SIM_CLUSTER_STORES_MAX);
-    CHECK(options->front_count <= SIM_CLUSTER_FRONTS_MAX &&
+    CHECK(options->sql_node_count <= SIM_CLUSTER_SQL_NODES_MAX &&
           options->client_count <= SIM_CLUSTER_CLIENTS_MAX);
     struct sim_cluster *sim_cluster = calloc(1, sizeof *sim_cluster);
     CHECK(sim_cluster != NULL);
@@ -420,7 +430,7 @@ struct sim_cluster *sim_cluster_open(const struct sim_cluster_options *options) 
     sim_observe(sim_cluster->sim, sim_cluster_observe, sim_cluster);
     node_name(&sim_cluster->meta, sim_cluster, "meta", 0);
     sim_cluster->meta.node = NODE_META_FIRST;
-    sim_add_node(sim_cluster->sim, NODE_META_FIRST, 0, &meta_machine, &sim_cluster->meta);
+    sim_add_node(sim_cluster->sim, NODE_META_FIRST, 0, &controller_machine, &sim_cluster->meta);
     for (uint32_t i = 0; i < options->store_count; i++) {
         node_name(&sim_cluster->stores[i], sim_cluster, "store", i);
         sim_cluster->stores[i].node = (uint16_t)(NODE_STORAGE_FIRST + i);
@@ -428,14 +438,14 @@ struct sim_cluster *sim_cluster_open(const struct sim_cluster_options *options) 
                      sim_cluster_process_of_store(sim_cluster, i), &store_machine,
                      &sim_cluster->stores[i]);
     }
-    for (uint32_t i = 0; i < options->front_count; i++) {
-        node_name(&sim_cluster->fronts[i], sim_cluster, "sql", i);
-        sim_cluster->fronts[i].node = (uint16_t)(NODE_SQL_FIRST + i);
-        sim_add_node(sim_cluster->sim, sim_cluster->fronts[i].node,
-                     sim_cluster_process_of_front(sim_cluster, i), &front_machine,
-                     &sim_cluster->fronts[i]);
+    for (uint32_t i = 0; i < options->sql_node_count; i++) {
+        node_name(&sim_cluster->sql_nodes[i], sim_cluster, "sql", i);
+        sim_cluster->sql_nodes[i].node = (uint16_t)(NODE_SQL_FIRST + i);
+        sim_add_node(sim_cluster->sim, sim_cluster->sql_nodes[i].node,
+                     sim_cluster_process_of_sql_node(sim_cluster, i), &sql_node_machine,
+                     &sim_cluster->sql_nodes[i]);
     }
-    nodes_tell_hosts(sim_cluster);
+    assign_hosts(sim_cluster);
     return sim_cluster;
 }
 
@@ -452,8 +462,8 @@ void sim_cluster_close(struct sim_cluster *sim_cluster) {
 struct sim *sim_cluster_sim(struct sim_cluster *sim_cluster) {
     return sim_cluster->sim;
 }
-const struct depot_history *sim_cluster_depot_history(const struct sim_cluster *sim_cluster) {
-    return &sim_cluster->depot_history;
+const struct bulk_history *sim_cluster_bulk_history(const struct sim_cluster *sim_cluster) {
+    return &sim_cluster->bulk_history;
 }
 const struct xa_history *sim_cluster_xa_history(const struct sim_cluster *sim_cluster) {
     return &sim_cluster->xa_history;
@@ -480,8 +490,10 @@ const struct ddl_history *sim_cluster_ddl_history(const struct sim_cluster *sim_
     return &sim_cluster->ddl_history;
 }
 
-const struct cluster *sim_cluster_cluster(const struct sim_cluster *sim_cluster, uint32_t front) {
-    const struct front *machine = sim_machine_of(sim_cluster->sim, sim_cluster->fronts[front].node);
+const struct cluster *sim_cluster_cluster(const struct sim_cluster *sim_cluster,
+                                          uint32_t sql_node) {
+    const struct sql_node_machine *machine =
+        sim_machine_of(sim_cluster->sim, sim_cluster->sql_nodes[sql_node].node);
     return machine == NULL ? NULL : machine->cluster;
 }
 
@@ -489,14 +501,14 @@ const struct sim_cluster_options *sim_cluster_options(const struct sim_cluster *
     return &sim_cluster->options;
 }
 uint32_t sim_cluster_process_count(const struct sim_cluster *sim_cluster) {
-    return 1u + sim_cluster->options.store_count + sim_cluster->options.front_count;
+    return 1u + sim_cluster->options.store_count + sim_cluster->options.sql_node_count;
 }
 uint32_t sim_cluster_process_of_store(const struct sim_cluster *sim_cluster, uint32_t store) {
     (void)sim_cluster;
     return 1 + store;
 }
-uint32_t sim_cluster_process_of_front(const struct sim_cluster *sim_cluster, uint32_t front) {
-    return 1u + sim_cluster->options.store_count + front;
+uint32_t sim_cluster_process_of_sql_node(const struct sim_cluster *sim_cluster, uint32_t sql_node) {
+    return 1u + sim_cluster->options.store_count + sql_node;
 }
 
 uint32_t sim_cluster_host_of(const struct sim_cluster *sim_cluster, uint32_t process) {
@@ -515,14 +527,14 @@ void sim_cluster_start(struct sim_cluster *sim_cluster) {
 }
 
 static void sim_cluster_set_phase(struct sim_cluster *sim_cluster, enum workload_phase phase) {
-    for (uint32_t i = 0; i < SIM_CLUSTER_FRONTS_MAX; i++) sim_cluster->phases[i] = phase;
+    for (uint32_t i = 0; i < SIM_CLUSTER_SQL_NODES_MAX; i++) sim_cluster->phases[i] = phase;
 }
 
-void sim_cluster_watch(struct sim_cluster *sim_cluster, uint32_t front) {
-    sim_cluster->phases[front] = WORKLOAD_WATCH;
+void sim_cluster_watch(struct sim_cluster *sim_cluster, uint32_t sql_node) {
+    sim_cluster->phases[sql_node] = WORKLOAD_WATCH;
 }
-void sim_cluster_work(struct sim_cluster *sim_cluster, uint32_t front) {
-    sim_cluster->phases[front] = WORKLOAD_BUSY;
+void sim_cluster_work(struct sim_cluster *sim_cluster, uint32_t sql_node) {
+    sim_cluster->phases[sql_node] = WORKLOAD_BUSY;
 }
 void sim_cluster_quiet(struct sim_cluster *sim_cluster) {
     sim_cluster_set_phase(sim_cluster, WORKLOAD_QUIET);
@@ -536,21 +548,22 @@ bool sim_cluster_is_audited(const struct sim_cluster *sim_cluster) {
         return false;
     if (sim_cluster->options.has_order_clients && !sim_cluster->order_history.is_audited)
         return false;
-    bool is_shop_audited =
-        sim_cluster->options.shop_client_count == 0 || sim_cluster->shop_history.is_audited;
-    bool is_depot_audited =
-        sim_cluster->options.depot_client_count == 0 || sim_cluster->depot_history.is_audited;
-    return sim_cluster->is_audited && is_shop_audited && is_depot_audited;
+    bool is_oltp_audited =
+        sim_cluster->options.oltp_client_count == 0 || sim_cluster->oltp_history.is_audited;
+    bool is_bulk_audited =
+        sim_cluster->options.bulk_client_count == 0 || sim_cluster->bulk_history.is_audited;
+    return sim_cluster->is_audited && is_oltp_audited && is_bulk_audited;
 }
 
 bool sim_cluster_is_idle(const struct sim_cluster *sim_cluster) {
-    for (uint32_t i = 0; i < sim_cluster->options.front_count; i++) {
-        const struct front *front = sim_machine_of(sim_cluster->sim, sim_cluster->fronts[i].node);
-        for (uint32_t k = 0; front != NULL && k < front->client_count; k++) {
-            if (front->clients[k].is_busy) return false;
+    for (uint32_t i = 0; i < sim_cluster->options.sql_node_count; i++) {
+        const struct sql_node_machine *sql_node =
+            sim_machine_of(sim_cluster->sim, sim_cluster->sql_nodes[i].node);
+        for (uint32_t k = 0; sql_node != NULL && k < sql_node->client_count; k++) {
+            if (sql_node->clients[k].is_busy) return false;
         }
-        for (uint32_t k = 0; front != NULL && k < front->sql_client_count; k++) {
-            if (front->sql_clients[k]->is_busy) return false;
+        for (uint32_t k = 0; sql_node != NULL && k < sql_node->sql_client_count; k++) {
+            if (sql_node->sql_clients[k]->is_busy) return false;
         }
     }
     return true;
@@ -566,8 +579,9 @@ static void describe_node(const struct sim_cluster *sim_cluster,
         json_add_text(&json, "state", "down");
     else if (node == &sim_cluster->meta)
         controller_describe(machine, &json);
-    else if (node >= sim_cluster->fronts && node < sim_cluster->fronts + SIM_CLUSTER_FRONTS_MAX)
-        cluster_describe(((struct front *)machine)->cluster, &json);
+    else if (node >= sim_cluster->sql_nodes &&
+             node < sim_cluster->sql_nodes + SIM_CLUSTER_SQL_NODES_MAX)
+        cluster_describe(((struct sql_node_machine *)machine)->cluster, &json);
     else
         store_describe(machine, &json);
     buffer_printf(text, "%s: ", node->name);
@@ -619,7 +633,7 @@ static void check_replica(struct sim_cluster *sim_cluster, const struct inspect_
 
 /* Two bit sets of shards. `held` has the shards with a replica on the inspected nodes. `led` has
  * those with a primary that does not wait for `without_node`. */
-struct led {
+struct shard_sets {
     uint16_t without_node;
     uint64_t held, led;
     /* The highest term of each shard on the inspected nodes. A primary of an earlier term has been
@@ -627,7 +641,7 @@ struct led {
     uint32_t terms[SHARDS_MAX + 1];
 };
 
-static void collect_led(struct led *led, const struct store *store, struct arena *arena) {
+static void collect_led(struct shard_sets *led, const struct store *store, struct arena *arena) {
     struct inspect_shard replica;
     for (uint32_t place = 0; inspect_shard_at(store, place, arena, &replica); place++) {
         uint64_t bit = BIT(replica.shard);
@@ -643,10 +657,10 @@ static void collect_led(struct led *led, const struct store *store, struct arena
 }
 
 bool sim_cluster_can_spare(const struct sim_cluster *sim_cluster, uint32_t store) {
-    struct chunk_source source = {.take = print_take, .give = print_give};
+    struct chunk_source source = {.take = scratch_take, .give = scratch_give};
     struct arena arena;
     arena_open(&arena, &source, 0);
-    struct led led = {.without_node = sim_cluster->stores[store].node};
+    struct shard_sets led = {.without_node = sim_cluster->stores[store].node};
     bool are_all_up = true;
     for (uint32_t i = 0; i < sim_cluster->options.store_count; i++) {
         if (i == store) continue;
@@ -660,8 +674,8 @@ bool sim_cluster_can_spare(const struct sim_cluster *sim_cluster, uint32_t store
     return are_all_up && led.held != 0 && led.led == led.held;
 }
 
-static void collect(const struct store *store, struct led *led) {
-    struct chunk_source source = {.take = print_take, .give = print_give};
+static void collect(const struct store *store, struct shard_sets *led) {
+    struct chunk_source source = {.take = scratch_take, .give = scratch_give};
     struct arena arena;
     arena_open(&arena, &source, 0);
     collect_led(led, store, &arena);
@@ -670,9 +684,9 @@ static void collect(const struct store *store, struct led *led) {
 
 /* Adds the shards of `store` to led->held. Adds them to led->led too if `store` is their primary
  * and all of their replicas are in sync. */
-static void collect_whole(const struct sim_cluster *sim_cluster, const struct store *store,
-                          struct led *led, uint32_t *undecided) {
-    struct chunk_source source = {.take = print_take, .give = print_give};
+static void collect_in_sync(const struct sim_cluster *sim_cluster, const struct store *store,
+                            struct shard_sets *led, uint32_t *undecided) {
+    struct chunk_source source = {.take = scratch_take, .give = scratch_give};
     struct arena arena;
     struct inspect_shard replica;
     arena_open(&arena, &source, 0);
@@ -694,7 +708,7 @@ uint64_t sim_cluster_group(struct sim_cluster *sim_cluster, uint32_t group) {
     for (uint32_t i = 0; i < sim_cluster->options.store_count; i++) {
         struct sim_cluster_node *node = &sim_cluster->stores[i];
         const struct store *store = sim_machine_of(sim_cluster->sim, node->node);
-        struct led led = {0};
+        struct shard_sets led = {0};
         if (store == NULL) continue;
         if (node->group == 0) collect(store, &led);
         if (led.held != 0) node->group = 1 + ((uint32_t)__builtin_ctzll(led.held) - 1) / shards;
@@ -703,26 +717,26 @@ uint64_t sim_cluster_group(struct sim_cluster *sim_cluster, uint32_t group) {
     return stores;
 }
 
-bool sim_cluster_group_is_whole(struct sim_cluster *sim_cluster, uint32_t group,
-                                uint32_t *undecided_out) {
+bool sim_cluster_group_is_in_sync(struct sim_cluster *sim_cluster, uint32_t group,
+                                  uint32_t *undecided_out) {
     uint64_t stores = sim_cluster_group(sim_cluster, group);
-    struct led led = {0};
+    struct shard_sets led = {0};
     *undecided_out = 0;
     if ((uint32_t)__builtin_popcountll(stores) < sim_cluster->options.replica_count) return false;
     for (uint32_t i = 0; i < sim_cluster->options.store_count; i++)
         if ((stores >> i & 1) != 0)
-            collect_whole(sim_cluster,
-                          sim_machine_of(sim_cluster->sim, sim_cluster->stores[i].node), &led,
-                          undecided_out);
+            collect_in_sync(sim_cluster,
+                            sim_machine_of(sim_cluster->sim, sim_cluster->stores[i].node), &led,
+                            undecided_out);
     return led.held != 0 && led.led == led.held;
 }
 
 uint32_t sim_cluster_deaths(const struct sim_cluster *sim_cluster) { return sim_cluster->deaths; }
 
-bool sim_cluster_is_led(const struct sim_cluster *sim_cluster) {
+bool sim_cluster_has_primaries(const struct sim_cluster *sim_cluster) {
     uint32_t groups = sim_cluster->options.store_count / sim_cluster->options.replica_count;
     uint32_t shards = groups * sim_cluster->options.shards_per_group;
-    struct led led = {0};
+    struct shard_sets led = {0};
     for (uint32_t i = 0; i < sim_cluster->options.store_count; i++) {
         const struct store *store = sim_machine_of(sim_cluster->sim, sim_cluster->stores[i].node);
         if (store != NULL) collect(store, &led);
@@ -730,20 +744,20 @@ bool sim_cluster_is_led(const struct sim_cluster *sim_cluster) {
     return (uint32_t)__builtin_popcountll(led.led) == shards;
 }
 
-void sim_cluster_disk_rots(struct sim_cluster *sim_cluster, uint32_t store) {
-    sim_disk_suffers(sim_cluster->sim, sim_cluster_process_of_store(sim_cluster, store),
-                     SIM_DISK_ROTS);
-    sim_cluster->checker.rotten |= BIT(store);
+void sim_cluster_corrupt_disk(struct sim_cluster *sim_cluster, uint32_t store) {
+    sim_inject_disk_fault(sim_cluster->sim, sim_cluster_process_of_store(sim_cluster, store),
+                          SIM_DISK_CORRUPTS);
+    sim_cluster->checker.corrupted |= BIT(store);
 }
 
-void sim_cluster_disk_is_new(struct sim_cluster *sim_cluster, uint32_t store) {
-    sim_disk_suffers(sim_cluster->sim, sim_cluster_process_of_store(sim_cluster, store),
-                     SIM_DISK_IS_NEW);
-    sim_cluster->checker.rotten &= ~BIT(store);
+void sim_cluster_replace_disk(struct sim_cluster *sim_cluster, uint32_t store) {
+    sim_inject_disk_fault(sim_cluster->sim, sim_cluster_process_of_store(sim_cluster, store),
+                          SIM_DISK_IS_NEW);
+    sim_cluster->checker.corrupted &= ~BIT(store);
 }
 
-void sim_cluster_check_rest(struct sim_cluster *sim_cluster) {
-    struct chunk_source source = {.take = print_take, .give = print_give};
+void sim_cluster_check_idle(struct sim_cluster *sim_cluster) {
+    struct chunk_source source = {.take = scratch_take, .give = scratch_give};
     struct arena arena;
     arena_open(&arena, &source, 0);
     struct inspect_shard seen[SHARDS_MAX + 1] = {0};
@@ -760,15 +774,15 @@ void sim_cluster_check_rest(struct sim_cluster *sim_cluster) {
 }
 
 void sim_cluster_print(const struct sim_cluster *sim_cluster) {
-    struct chunk_source source = {.take = print_take, .give = print_give};
+    struct chunk_source source = {.take = scratch_take, .give = scratch_give};
     struct arena arena;
     arena_open(&arena, &source, 0);
     struct buffer text = buffer_of(&arena);
     describe_node(sim_cluster, &sim_cluster->meta, &text);
     for (uint32_t i = 0; i < sim_cluster->options.store_count; i++)
         describe_node(sim_cluster, &sim_cluster->stores[i], &text);
-    for (uint32_t i = 0; i < sim_cluster->options.front_count; i++)
-        describe_node(sim_cluster, &sim_cluster->fronts[i], &text);
+    for (uint32_t i = 0; i < sim_cluster->options.sql_node_count; i++)
+        describe_node(sim_cluster, &sim_cluster->sql_nodes[i], &text);
     fwrite(text.data, 1, text.size, stderr);
     arena_close(&arena);
 }

@@ -10,25 +10,25 @@
 
 #include "cluster/cluster.h"
 #include "meta/meta.h"
+#include "sim/bulk_client.h"
 #include "sim/checker.h"
 #include "sim/ddl_client.h"
-#include "sim/depot.h"
 #include "sim/history.h"
 #include "sim/lock_client.h"
+#include "sim/oltp_client.h"
 #include "sim/order_client.h"
-#include "sim/shop.h"
 #include "sim/sim.h"
 #include "sim/xa_client.h"
 #include "storage/inspect.h"
 #include "storage/storage.h"
 
-#define SIM_CLUSTER_STORES_MAX  6
-#define SIM_CLUSTER_FRONTS_MAX  3
-#define SIM_CLUSTER_CLIENTS_MAX 8 /* in each SQL daemon */
+#define SIM_CLUSTER_STORES_MAX    6
+#define SIM_CLUSTER_SQL_NODES_MAX 3
+#define SIM_CLUSTER_CLIENTS_MAX   8 /* in each SQL daemon */
 
 struct sim_cluster_options {
     uint64_t seed;
-    uint16_t store_count, replica_count, shards_per_group, front_count;
+    uint16_t store_count, replica_count, shards_per_group, sql_node_count;
     /* With a single host, the nodes report no host name. The controller runs on the first host. */
     uint16_t host_count;
     /* If true, consecutive storage nodes share a host. Otherwise the nodes are assigned to hosts
@@ -36,7 +36,7 @@ struct sim_cluster_options {
     bool has_host_blocks;
     /* The numbers of key-value clients (sim/workload.h), OLTP clients and bulk clients in each SQL
      * daemon. */
-    uint16_t client_count, shop_client_count, depot_client_count;
+    uint16_t client_count, oltp_client_count, bulk_client_count;
     bool has_xa_clients, has_lock_clients, has_order_clients;
     bool has_link_cuts; /* Enables long cuts of single links (sim/link_cut.h). */
     enum durability durability;
@@ -52,7 +52,7 @@ struct sim_cluster_options {
     uint32_t first_rows; /* See struct workload_options. */
     uint32_t row_bytes_max, value_part_bytes; /* See struct cluster_options. */
     uint32_t dictionary_part_bytes;           /* See struct controller_options. */
-    /* The next fields are passed to the bulk clients. See struct depot_options. */
+    /* The next fields are passed to the bulk clients. See struct bulk_options. */
     uint32_t value_bytes_max, crowd_rows;
     bool only_writes;
 };
@@ -63,7 +63,7 @@ struct sim_cluster *sim_cluster_open(const struct sim_cluster_options *options);
 void sim_cluster_close(struct sim_cluster *sim_cluster);
 struct sim *sim_cluster_sim(struct sim_cluster *sim_cluster);
 struct history *sim_cluster_history(struct sim_cluster *sim_cluster);
-const struct depot_history *sim_cluster_depot_history(const struct sim_cluster *sim_cluster);
+const struct bulk_history *sim_cluster_bulk_history(const struct sim_cluster *sim_cluster);
 const struct xa_history *sim_cluster_xa_history(const struct sim_cluster *sim_cluster);
 const struct lock_history *sim_cluster_lock_history(const struct sim_cluster *sim_cluster);
 const struct order_history *sim_cluster_order_history(const struct sim_cluster *sim_cluster);
@@ -74,13 +74,13 @@ const struct checker *sim_cluster_checker(const struct sim_cluster *sim_cluster)
 enum inspect_copy sim_cluster_copy_of(const struct sim_cluster *sim_cluster, uint32_t store);
 const struct ddl_history *sim_cluster_ddl_history(const struct sim_cluster *sim_cluster);
 /* Returns the cluster handle of a SQL daemon, or NULL if the daemon is down. */
-const struct cluster *sim_cluster_cluster(const struct sim_cluster *sim_cluster, uint32_t front);
+const struct cluster *sim_cluster_cluster(const struct sim_cluster *sim_cluster, uint32_t sql_node);
 const struct sim_cluster_options *sim_cluster_options(const struct sim_cluster *sim_cluster);
 /* Starts all processes. The clients begin to work as soon as their SQL daemon is ready. */
 void sim_cluster_start(struct sim_cluster *sim_cluster);
 uint32_t sim_cluster_process_count(const struct sim_cluster *sim_cluster);
 uint32_t sim_cluster_process_of_store(const struct sim_cluster *sim_cluster, uint32_t store);
-uint32_t sim_cluster_process_of_front(const struct sim_cluster *sim_cluster, uint32_t front);
+uint32_t sim_cluster_process_of_sql_node(const struct sim_cluster *sim_cluster, uint32_t sql_node);
 uint32_t sim_cluster_host_of(const struct sim_cluster *sim_cluster, uint32_t process);
 /* Returns whether the disk of storage node `store` can be destroyed without a loss of data. That is
  * so if all other storage nodes are running, and each of their shards has a primary among them that
@@ -89,24 +89,24 @@ bool sim_cluster_can_spare(const struct sim_cluster *sim_cluster, uint32_t store
 /* Returns the running storage nodes of a node group as a bit set. Groups are numbered from 0. */
 uint64_t sim_cluster_group(struct sim_cluster *sim_cluster, uint32_t group);
 /* Returns whether every shard of the cluster has a primary. */
-bool sim_cluster_is_led(const struct sim_cluster *sim_cluster);
+bool sim_cluster_has_primaries(const struct sim_cluster *sim_cluster);
 /* Returns how many configuration changes have declared storage nodes dead. A change that removes
  * several nodes counts once. */
 uint32_t sim_cluster_deaths(const struct sim_cluster *sim_cluster);
 /* Returns whether all nodes of a group are running, and each of its shards has a primary and all
  * replicas in sync. *undecided_out receives the number of prepared transactions whose outcome those
  * primaries do not know. */
-bool sim_cluster_group_is_whole(struct sim_cluster *sim_cluster, uint32_t group,
-                                uint32_t *undecided_out);
+bool sim_cluster_group_is_in_sync(struct sim_cluster *sim_cluster, uint32_t group,
+                                  uint32_t *undecided_out);
 /* The first function flips a bit on a storage node's disk, after which the node is allowed to stop
  * (CHECKER-3). The second replaces the disk by an empty one, which ends that permission. */
-void sim_cluster_disk_rots(struct sim_cluster *sim_cluster, uint32_t store);
-void sim_cluster_disk_is_new(struct sim_cluster *sim_cluster, uint32_t store);
+void sim_cluster_corrupt_disk(struct sim_cluster *sim_cluster, uint32_t store);
+void sim_cluster_replace_disk(struct sim_cluster *sim_cluster, uint32_t store);
 /* The first function makes the clients of a SQL daemon read-only. They finish their transactions,
  * and then each key-value client keeps reading one counter. The second function restores the full
  * workload. */
-void sim_cluster_watch(struct sim_cluster *sim_cluster, uint32_t front);
-void sim_cluster_work(struct sim_cluster *sim_cluster, uint32_t front);
+void sim_cluster_watch(struct sim_cluster *sim_cluster, uint32_t sql_node);
+void sim_cluster_work(struct sim_cluster *sim_cluster, uint32_t sql_node);
 /* Tells all clients to finish their transactions and to start no new ones. */
 void sim_cluster_quiet(struct sim_cluster *sim_cluster);
 /* Returns whether all clients are between transactions. */
@@ -117,7 +117,7 @@ void sim_cluster_audit(struct sim_cluster *sim_cluster);
 bool sim_cluster_is_audited(const struct sim_cluster *sim_cluster);
 /* Checks the storage nodes after all clients have finished. The replicas of a shard must be equal,
  * and no transactions, locks, old row versions or schema work may be left. */
-void sim_cluster_check_rest(struct sim_cluster *sim_cluster);
+void sim_cluster_check_idle(struct sim_cluster *sim_cluster);
 /* Prints the status of every node to stderr, as one line of JSON each. */
 void sim_cluster_print(const struct sim_cluster *sim_cluster);
 

@@ -72,7 +72,7 @@ static void answer_error(struct result_sink *sink, uint16_t number, const char *
     (void)sqlstate;
     answer->error = number;
     history->errors++;
-    history->fulls += number == ER_RECORD_FILE_FULL;
+    history->full_errors += number == ER_RECORD_FILE_FULL;
     if (!error_is_impossible(answer, number, message)) return;
     history_violation(history, FOUND_REFUSAL, "sql: error %u %.*s: %.*s", number, (int)message.size,
                       (const char *)message.data, (int)MIN(answer->text.size, (size_t)80),
@@ -89,14 +89,14 @@ static enum status answer_infile_read(struct result_sink *sink, struct slice *pi
     return STATUS_UNSUPPORTED;
 }
 
-struct sql_client_answer answer_to(struct sql_client *sql_client) {
+struct sql_client_answer sql_answer_new(struct sql_client *sql_client) {
     return (struct sql_client_answer){.sink = {answer_columns, answer_row, answer_end, answer_ok,
                                                answer_error, answer_infile_open,
                                                answer_infile_read},
                                       .sql_client = sql_client};
 }
 
-bool say_text(struct sql_client_answer *answer, struct slice text) {
+bool sql_run_text(struct sql_client_answer *answer, struct slice text) {
     struct sql_client *sql_client = answer->sql_client;
     answer->text = text;
     answer->error = 0;
@@ -110,21 +110,21 @@ bool say_text(struct sql_client_answer *answer, struct slice text) {
     return answer->error == 0;
 }
 
-bool say(struct sql_client_answer *answer, const char *format, ...) {
+bool sql_run(struct sql_client_answer *answer, const char *format, ...) {
     char text[TEXT_MAX];
     va_list args;
     va_start(args, format);
     int size = vsnprintf(text, sizeof text, format, args);
     va_end(args);
     CHECK(size > 0 && size < TEXT_MAX);
-    return say_text(
+    return sql_run_text(
         answer, arena_copy(&answer->sql_client->arena, slice_of((uint8_t *)text, (size_t)size)));
 }
 
-enum fate fate_of(const struct sql_client_answer *answer) {
+enum history_outcome sql_outcome_of(const struct sql_client_answer *answer) {
     const struct session *session = answer->sql_client->session;
-    if (answer->error == 0) return FATE_DONE;
-    if (session == NULL || session_must_close(session)) return FATE_UNKNOWN;
+    if (answer->error == 0) return HISTORY_COMMITTED;
+    if (session == NULL || session_must_close(session)) return HISTORY_IN_DOUBT;
     switch (answer->error) {
     case ER_LOCK_DEADLOCK:
     case ER_LOCK_WAIT_TIMEOUT:
@@ -133,23 +133,23 @@ enum fate fate_of(const struct sql_client_answer *answer) {
     case ER_RECORD_FILE_FULL:
     case ER_TOO_BIG_ROWSIZE:
     case ER_TRANS_CACHE_FULL:
-    case ER_BAD_DB_ERROR: return FATE_ABSENT;
-    default: return FATE_UNKNOWN;
+    case ER_BAD_DB_ERROR: return HISTORY_ABSENT;
+    default: return HISTORY_IN_DOUBT;
     }
 }
 
-void give_up(struct sql_client_answer *answer) { (void)say(answer, "ROLLBACK"); }
+void sql_roll_back(struct sql_client_answer *answer) { (void)sql_run(answer, "ROLLBACK"); }
 
-void note(struct sql_client *sql_client, enum fate fate) {
+void count_outcome(struct sql_client *sql_client, enum history_outcome outcome) {
     struct history *history = sql_client->options.common.history;
-    history->commits += fate == FATE_DONE;
-    history->aborts += fate == FATE_ABSENT;
-    history->unknowns += fate == FATE_UNKNOWN;
+    history->commits += outcome == HISTORY_COMMITTED;
+    history->aborts += outcome == HISTORY_ABSENT;
+    history->unknowns += outcome == HISTORY_IN_DOUBT;
 }
 
 /* ---- The client ---- */
 
-void sql_client_rest(struct sql_client *sql_client, uint64_t us) {
+void sql_client_sleep(struct sql_client *sql_client, uint64_t us) {
     uint64_t until = sql_client->waiter.now_us + us;
     while (sql_client->waiter.now_us < until) {
         sql_client->waiter.deadline_us = until;
@@ -165,7 +165,7 @@ static void close_if_asked(struct sql_client *sql_client) {
     waiter_clear_cancel(&sql_client->waiter);
     session_close(sql_client->session);
     sql_client->session = NULL;
-    sql_client->is_at_home = false;
+    sql_client->has_tables = false;
 }
 
 /* Opens a session unless the client has one, and returns false if that is not possible yet. The
@@ -199,9 +199,9 @@ static void sql_client_run(struct fiber *fiber, void *argument) {
     for (;;) {
         close_if_asked(sql_client);
         enum workload_phase phase = *sql_client->options.common.phase;
-        bool may_talk = phase == WORKLOAD_BUSY || phase == WORKLOAD_AUDIT;
-        if (!may_talk) {
-            sql_client_rest(sql_client, 50000);
+        bool may_run = phase == WORKLOAD_BUSY || phase == WORKLOAD_AUDIT;
+        if (!may_run) {
+            sql_client_sleep(sql_client, 50000);
         } else if (cluster_wait_ready(sql_client->options.common.cluster, &sql_client->waiter,
                                       READY_US) == STATUS_OK) {
             sql_client->is_busy = true;
@@ -209,12 +209,12 @@ static void sql_client_run(struct fiber *fiber, void *argument) {
             sql_client->is_busy = false;
             arena_reset(&sql_client->arena);
         }
-        sql_client_rest(sql_client,
-                        200 + random_below(&sql_client->random, sql_client->options.pause_us_max));
+        sql_client_sleep(sql_client,
+                         200 + random_below(&sql_client->random, sql_client->options.pause_us_max));
     }
 }
 
-static void answerer_run(struct fiber *fiber, void *argument) {
+static void peer_server_run(struct fiber *fiber, void *argument) {
     (void)fiber;
     struct sql_client *sql_client = argument;
     sql_server_answer_sql_peers(sql_client->options.server, &sql_client->waiter);
@@ -237,9 +237,9 @@ void sql_client_open(struct sql_client *sql_client, const struct sql_client_opti
     sql_client_start(sql_client, options, sql_client_run);
 }
 
-void sql_client_open_answerer(struct sql_client *sql_client,
-                              const struct sql_client_options *options) {
-    sql_client_start(sql_client, options, answerer_run);
+void sql_client_open_peer_server(struct sql_client *sql_client,
+                                 const struct sql_client_options *options) {
+    sql_client_start(sql_client, options, peer_server_run);
 }
 
 void sql_client_forget(struct sql_client *sql_client) {

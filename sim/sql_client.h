@@ -2,15 +2,14 @@
  *
  * A client runs on its own fiber and executes statements through a real session (sql/sql.h). It
  * waits until its daemon is ready, opens a session, and then calls its workload's `turn` function
- * in a loop, with a random sleep after each call. The workload, such as sim/shop.h, chooses the
- * statements and checks their results.
+ * in a loop, with a random sleep after each call. The workload, such as sim/oltp_client.h, chooses
+ * the statements and checks their results.
  *
- *   (SQL-CLIENT-1) A client records FATE_TRYING in the history before it sends a statement that may
- *       commit, and only a definite reply changes that. Whichever process crashes, the history thus
- *       never claims more than a real client could know.
+ *   (SQL-CLIENT-1) A client records HISTORY_PENDING in the history before it sends a statement that
+ *       may commit, and only a definite reply changes that. Whichever process crashes, the history
+ *       thus never claims more than a real client could know.
  *   (SQL-CLIENT-2) Only a statement that needs more memory may fail with ER_RECORD_FILE_FULL
- *       (1114). Reads, deletes, COMMIT and ROLLBACK never do.
- */
+ *       (1114). Reads, deletes, COMMIT and ROLLBACK never do. */
 #ifndef SIM_SQL_CLIENT_H
 #define SIM_SQL_CLIENT_H
 
@@ -43,19 +42,19 @@ struct sql_client {
     void *stack;
     bool is_busy; /* True during a call of `turn`. */
     /* Set by the workload once this session has selected its database and the tables exist. */
-    bool is_at_home;
+    bool has_tables;
 };
 
 /* Starts the client's fiber. A workload embeds `sql_client` in its own struct, and may draw from
  * its seeded `random`. */
 void sql_client_open(struct sql_client *sql_client, const struct sql_client_options *options);
 /* Starts a fiber without a session, which serves the peer queries of the other SQL daemons. */
-void sql_client_open_answerer(struct sql_client *sql_client,
-                              const struct sql_client_options *options);
+void sql_client_open_peer_server(struct sql_client *sql_client,
+                                 const struct sql_client_options *options);
 /* Abandons the client's fiber when its daemon crashes. */
 void sql_client_forget(struct sql_client *sql_client);
 /* Suspends the client for `us` of virtual time. An open transaction stays open. */
-void sql_client_rest(struct sql_client *sql_client, uint64_t us);
+void sql_client_sleep(struct sql_client *sql_client, uint64_t us);
 
 /* Receives the result of a statement. It can be reused for the next statement. */
 struct sql_client_answer {
@@ -70,18 +69,18 @@ struct sql_client_answer {
     void (*visit)(struct sql_client *sql_client, const int64_t *numbers);
 };
 
-struct sql_client_answer answer_to(struct sql_client *sql_client);
+struct sql_client_answer sql_answer_new(struct sql_client *sql_client);
 /* Both functions execute a statement, store its result in `answer`, and return whether it
  * succeeded. The first takes text of any length, which must stay valid while `answer` is in use.
  * The second formats a statement of less than 512 bytes. */
-bool say_text(struct sql_client_answer *answer, struct slice text);
-PRINTF_LIKE(2, 3) bool say(struct sql_client_answer *answer, const char *format, ...);
+bool sql_run_text(struct sql_client_answer *answer, struct slice text);
+PRINTF_LIKE(2, 3) bool sql_run(struct sql_client_answer *answer, const char *format, ...);
 /* Returns what the reply to an autocommit statement or a COMMIT says about its outcome. */
-enum fate fate_of(const struct sql_client_answer *answer);
+enum history_outcome sql_outcome_of(const struct sql_client_answer *answer);
 /* Rolls back the open transaction. Errors are ignored, because a transaction cannot commit without
  * a COMMIT (X7). */
-void give_up(struct sql_client_answer *answer);
+void sql_roll_back(struct sql_client_answer *answer);
 /* Adds the outcome of a transaction to the history's counters. */
-void note(struct sql_client *sql_client, enum fate fate);
+void count_outcome(struct sql_client *sql_client, enum history_outcome outcome);
 
 #endif

@@ -3,7 +3,7 @@
  * In a loop, each client waits until its daemon is ready, runs a random transaction, and records
  * the outcome in the history.
  *
- *   (WORKLOAD-1) A client records FATE_TRYING in the history before it sends a request that may
+ *   (WORKLOAD-1) A client records HISTORY_PENDING in the history before it sends a request that may
  *       commit, and only a definite reply changes that. Whichever process crashes, the history thus
  *       never claims more than a real client could know.
  */
@@ -23,7 +23,7 @@ static const char *const table_names[] = {"ledger", "account", "counter"};
 
 /* ---- One transaction ---- */
 
-struct act {
+struct kv_txn {
     struct workload_client *client;
     struct schema *schema;
     struct txn *txn;
@@ -32,41 +32,41 @@ struct act {
     bool *is_seen;      /* For the audit, the ledger rows that the scan has returned, by id. */
 };
 
-static bool act_open(struct act *act, struct workload_client *client,
-                     const struct txn_options *options) {
-    *act = (struct act){.client = client};
-    act->schema = schema_hold(client->options.cluster);
+static bool kv_open(struct kv_txn *kv, struct workload_client *client,
+                    const struct txn_options *options) {
+    *kv = (struct kv_txn){.client = client};
+    kv->schema = schema_hold(client->options.cluster);
     for (uint32_t i = 0; i < SIM_TABLE_COUNT; i++) {
-        act->tables[i] = schema_table(act->schema, database, slice_of_text(table_names[i]));
-        if (act->tables[i] == NULL) act->status = STATUS_NOT_FOUND;
+        kv->tables[i] = schema_table(kv->schema, database, slice_of_text(table_names[i]));
+        if (kv->tables[i] == NULL) kv->status = STATUS_NOT_FOUND;
     }
-    if (act->status != STATUS_OK) {
-        schema_release(client->options.cluster, act->schema);
+    if (kv->status != STATUS_OK) {
+        schema_release(client->options.cluster, kv->schema);
         return false;
     }
     struct txn_options own = *options;
     own.lock_wait_ms = LOCK_WAIT_MS;
     own.session_floor = client->floor;
-    act->txn = txn_open(client->options.cluster, &client->waiter, &own);
-    txn_begin_statement(act->txn);
+    kv->txn = txn_open(client->options.cluster, &client->waiter, &own);
+    txn_begin_statement(kv->txn);
     client->is_busy = true;
     return true;
 }
 
 /* Commits the transaction, or rolls it back after an error. Returns the outcome as far as the
  * client knows it. */
-static enum fate act_close(struct act *act) {
-    struct workload_client *client = act->client;
+static enum history_outcome kv_close(struct kv_txn *kv) {
+    struct workload_client *client = kv->client;
     struct history *history = client->options.history;
-    enum fate fate;
-    if (act->status == STATUS_OK) {
-        act->status = txn_commit(act->txn, &client->floor);
+    enum history_outcome outcome;
+    if (kv->status == STATUS_OK) {
+        kv->status = txn_commit(kv->txn, &client->floor);
     } else {
-        txn_rollback(act->txn, &client->floor);
+        txn_rollback(kv->txn, &client->floor);
     }
-    switch (act->status) {
-    case STATUS_OK: fate = FATE_DONE; break;
-    case STATUS_UNKNOWN_OUTCOME: fate = FATE_UNKNOWN; break;
+    switch (kv->status) {
+    case STATUS_OK: outcome = HISTORY_COMMITTED; break;
+    case STATUS_UNKNOWN_OUTCOME: outcome = HISTORY_IN_DOUBT; break;
     case STATUS_ABORTED:
     case STATUS_DEADLOCK:
     case STATUS_DUPLICATE:
@@ -74,40 +74,40 @@ static enum fate act_close(struct act *act) {
     case STATUS_NOT_FOUND:
     case STATUS_FULL:
     case STATUS_OLD_SNAPSHOT:
-    case STATUS_SNAPSHOT_ENDED: fate = FATE_ABSENT; break;
-    default: fate = FATE_UNKNOWN; break;
+    case STATUS_SNAPSHOT_ENDED: outcome = HISTORY_ABSENT; break;
+    default: outcome = HISTORY_IN_DOUBT; break;
     }
-    history->commits += fate == FATE_DONE;
-    history->aborts += fate == FATE_ABSENT;
-    history->unknowns += fate == FATE_UNKNOWN;
-    schema_release(client->options.cluster, act->schema);
+    history->commits += outcome == HISTORY_COMMITTED;
+    history->aborts += outcome == HISTORY_ABSENT;
+    history->unknowns += outcome == HISTORY_IN_DOUBT;
+    schema_release(client->options.cluster, kv->schema);
     arena_reset(&client->arena);
     client->is_busy = false;
-    return fate;
+    return outcome;
 }
 
-static struct slice row_of(struct act *act, enum sim_table table, int64_t id, int64_t value) {
+static struct slice row_of(struct kv_txn *kv, enum sim_table table, int64_t id, int64_t value) {
     struct value values[2] = {value_of_int(id), value_of_int(value)};
-    struct buffer buffer = buffer_of(&act->client->arena);
+    struct buffer buffer = buffer_of(&kv->client->arena);
     struct slice row;
-    enum status status = row_encode(act->tables[table]->layout, values, &buffer, &row);
+    enum status status = row_encode(kv->tables[table]->layout, values, &buffer, &row);
     CHECK(status == STATUS_OK);
     return row;
 }
 
-static int64_t row_number(struct act *act, enum sim_table table, struct slice row,
+static int64_t row_number(struct kv_txn *kv, enum sim_table table, struct slice row,
                           uint32_t column) {
-    struct value value = row_value(act->tables[table]->layout, row, column, &act->client->arena);
+    struct value value = row_value(kv->tables[table]->layout, row, column, &kv->client->arena);
     CHECK(value.kind == VALUE_INT);
     return value.i;
 }
 
-static void act_write(struct act *act, enum sim_table table, const struct row_write *writes,
-                      uint32_t count, enum write_extent extent) {
-    if (act->status != STATUS_OK) return;
+static void kv_write(struct kv_txn *kv, enum sim_table table, const struct row_write *writes,
+                     uint32_t count, enum write_extent extent) {
+    if (kv->status != STATUS_OK) return;
     struct write_spec spec = {
-        .table = act->tables[table], .writes = writes, .count = count, .extent = extent};
-    act->status = txn_write(act->txn, &spec, &act->client->arena);
+        .table = kv->tables[table], .writes = writes, .count = count, .extent = extent};
+    kv->status = txn_write(kv->txn, &spec, &kv->client->arena);
 }
 
 struct found_row {
@@ -117,32 +117,32 @@ struct found_row {
 
 /* Reads the row with the given id. With LOCK_NONE, the transaction's isolation level decides which
  * version is read. */
-static struct found_row act_read(struct act *act, enum sim_table table, int64_t id,
-                                 enum lock_mode lock, enum scan_extent extent) {
+static struct found_row kv_read(struct kv_txn *kv, enum sim_table table, int64_t id,
+                                enum lock_mode lock, enum scan_extent extent) {
     struct found_row found = {0};
-    if (act->status != STATUS_OK) return found;
+    if (kv->status != STATUS_OK) return found;
     struct value key_value = value_of_int(id);
-    struct buffer key = buffer_of(&act->client->arena), points = buffer_of(&act->client->arena);
-    CHECK(key_of_values(act->tables[table]->index_keys[0], &key_value, 1, &key) == STATUS_OK);
+    struct buffer key = buffer_of(&kv->client->arena), points = buffer_of(&kv->client->arena);
+    CHECK(key_of_values(kv->tables[table]->index_keys[0], &key_value, 1, &key) == STATUS_OK);
     pack_point(&points, buffer_slice(&key));
-    struct scan_spec spec = {.table = act->tables[table],
+    struct scan_spec spec = {.table = kv->tables[table],
                              .position_kind = POSITION_POINTS,
                              .positions = buffer_slice(&points),
                              .position_count = 1,
                              .lock_mode = lock,
                              .extent = extent};
     struct scan *scan;
-    act->status = scan_open(act->txn, &spec, &act->client->arena, &scan);
-    if (act->status != STATUS_OK) return found;
+    kv->status = scan_open(kv->txn, &spec, &kv->client->arena, &scan);
+    if (kv->status != STATUS_OK) return found;
     struct scan_batch batch;
     enum status status = scan_next(scan, &batch);
     if (status == STATUS_OK) {
-        found.row = arena_copy(&act->client->arena, batch.rows[0].bytes);
-        found.value = row_number(act, table, found.row, 1);
+        found.row = arena_copy(&kv->client->arena, batch.rows[0].bytes);
+        found.value = row_number(kv, table, found.row, 1);
         status = scan_next(scan, &batch);
     }
     scan_close(scan);
-    act->status = status == STATUS_END ? STATUS_OK : status;
+    kv->status = status == STATUS_END ? STATUS_OK : status;
     return found;
 }
 
@@ -151,41 +151,41 @@ struct total {
     int64_t sum;
 };
 
-typedef void row_visitor(struct act *act, int64_t id, int64_t value);
+typedef void row_visitor(struct kv_txn *kv, int64_t id, int64_t value);
 
-static struct total act_scan(struct act *act, enum sim_table table, row_visitor *visit) {
+static struct total kv_scan(struct kv_txn *kv, enum sim_table table, row_visitor *visit) {
     struct total total = {0};
-    if (act->status != STATUS_OK) return total;
-    struct buffer ranges = buffer_of(&act->client->arena);
+    if (kv->status != STATUS_OK) return total;
+    struct buffer ranges = buffer_of(&kv->client->arena);
     pack_range(&ranges, &(struct pack_range){.flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE});
-    struct scan_spec spec = {.table = act->tables[table],
+    struct scan_spec spec = {.table = kv->tables[table],
                              .position_kind = POSITION_RANGES,
                              .positions = buffer_slice(&ranges),
                              .position_count = 1,
                              .order = SCAN_INDEX_ORDER};
     struct scan *scan;
-    act->status = scan_open(act->txn, &spec, &act->client->arena, &scan);
-    if (act->status != STATUS_OK) return total;
+    kv->status = scan_open(kv->txn, &spec, &kv->client->arena, &scan);
+    if (kv->status != STATUS_OK) return total;
     struct scan_batch batch;
     enum status status;
     int64_t last = INT64_MIN;
     while ((status = scan_next(scan, &batch)) == STATUS_OK) {
         for (uint32_t i = 0; i < batch.count; i++) {
-            int64_t id = row_number(act, table, batch.rows[i].bytes, 0);
-            int64_t value = row_number(act, table, batch.rows[i].bytes, 1);
+            int64_t id = row_number(kv, table, batch.rows[i].bytes, 0);
+            int64_t value = row_number(kv, table, batch.rows[i].bytes, 1);
             if (id <= last) {
-                history_violation(act->client->options.history, FOUND_INDEX,
+                history_violation(kv->client->options.history, FOUND_INDEX,
                                   "scan of %s gives %ld after %ld", table_names[table], (long)id,
                                   (long)last);
             }
             last = id;
             total.count++;
             total.sum += value;
-            if (visit != NULL) visit(act, id, value);
+            if (visit != NULL) visit(kv, id, value);
         }
     }
     scan_close(scan);
-    act->status = status == STATUS_END ? STATUS_OK : status;
+    kv->status = status == STATUS_END ? STATUS_OK : status;
     return total;
 }
 
@@ -210,20 +210,21 @@ static void insert_rows(struct workload_client *client, uint32_t count) {
     struct history *history = client->options.history;
     CHECK(count <= INSERT_ROWS_MAX);
     if (history->ledger_count + count >= HISTORY_LEDGER_MAX) return;
-    struct act act;
-    if (!act_open(&act, client, count == 1 ? &autocommit : &repeatable)) return;
+    struct kv_txn kv;
+    if (!kv_open(&kv, client, count == 1 ? &autocommit : &repeatable)) return;
     uint32_t first = history->ledger_count;
     history->ledger_count += count;
     struct row_write writes[INSERT_ROWS_MAX];
     for (uint32_t i = 0; i < count; i++) {
         int64_t id = first + i;
-        history->ledger[id] = FATE_TRYING; /* Recorded before the request is sent (WORKLOAD-1). */
+        /* Recorded before the request is sent (WORKLOAD-1). */
+        history->ledger[id] = HISTORY_PENDING;
         writes[i] = (struct row_write){.kind = ROW_INSERT,
-                                       .row = row_of(&act, LEDGER, id, ledger_value(id))};
+                                       .row = row_of(&kv, LEDGER, id, ledger_value(id))};
     }
-    act_write(&act, LEDGER, writes, count, count == 1 ? WRITE_WHOLE_STATEMENT : WRITE_PART);
-    enum fate fate = act_close(&act);
-    for (uint32_t i = 0; i < count; i++) history->ledger[first + i] = (uint8_t)fate;
+    kv_write(&kv, LEDGER, writes, count, count == 1 ? WRITE_WHOLE_STATEMENT : WRITE_PART);
+    enum history_outcome outcome = kv_close(&kv);
+    for (uint32_t i = 0; i < count; i++) history->ledger[first + i] = (uint8_t)outcome;
 }
 
 /* Inserts one ledger row with autocommit, or up to four in a transaction that usually spans shards.
@@ -237,50 +238,50 @@ static void transfer(struct workload_client *client) {
     int64_t to = (from + 1 + (int64_t)random_below(&client->random, HISTORY_ACCOUNTS - 1)) %
                  HISTORY_ACCOUNTS;
     int64_t amount = (int64_t)random_range(&client->random, 1, 20);
-    struct act act;
-    if (!act_open(&act, client, random_chance(&client->random, 0.5) ? &repeatable : &committed)) {
+    struct kv_txn kv;
+    if (!kv_open(&kv, client, random_chance(&client->random, 0.5) ? &repeatable : &committed)) {
         return;
     }
-    struct found_row a = act_read(&act, ACCOUNT, from, LOCK_EXCLUSIVE, SCAN_PART);
-    struct found_row b = act_read(&act, ACCOUNT, to, LOCK_EXCLUSIVE, SCAN_PART);
-    if (act.status == STATUS_OK && (a.row.size == 0 || b.row.size == 0)) {
-        act.status = STATUS_NOT_FOUND;
+    struct found_row a = kv_read(&kv, ACCOUNT, from, LOCK_EXCLUSIVE, SCAN_PART);
+    struct found_row b = kv_read(&kv, ACCOUNT, to, LOCK_EXCLUSIVE, SCAN_PART);
+    if (kv.status == STATUS_OK && (a.row.size == 0 || b.row.size == 0)) {
+        kv.status = STATUS_NOT_FOUND;
     }
-    if (act.status == STATUS_OK) {
+    if (kv.status == STATUS_OK) {
         struct row_write writes[2] = {{.kind = ROW_UPDATE,
-                                       .row = row_of(&act, ACCOUNT, from, a.value - amount),
+                                       .row = row_of(&kv, ACCOUNT, from, a.value - amount),
                                        .old_row = a.row},
                                       {.kind = ROW_UPDATE,
-                                       .row = row_of(&act, ACCOUNT, to, b.value + amount),
+                                       .row = row_of(&kv, ACCOUNT, to, b.value + amount),
                                        .old_row = b.row}};
-        txn_begin_statement(act.txn);
-        act_write(&act, ACCOUNT, writes, 2, WRITE_PART);
+        txn_begin_statement(kv.txn);
+        kv_write(&kv, ACCOUNT, writes, 2, WRITE_PART);
     }
-    act_close(&act);
+    kv_close(&kv);
 }
 
 static void increment(struct workload_client *client) {
     struct history *history = client->options.history;
     int64_t id = (int64_t)random_below(&client->random, HISTORY_COUNTERS);
-    struct act act;
-    if (!act_open(&act, client, &repeatable)) return;
-    struct found_row have = act_read(&act, COUNTER, id, LOCK_EXCLUSIVE, SCAN_PART);
-    if (act.status == STATUS_OK && have.row.size == 0) act.status = STATUS_NOT_FOUND;
+    struct kv_txn kv;
+    if (!kv_open(&kv, client, &repeatable)) return;
+    struct found_row have = kv_read(&kv, COUNTER, id, LOCK_EXCLUSIVE, SCAN_PART);
+    if (kv.status == STATUS_OK && have.row.size == 0) kv.status = STATUS_NOT_FOUND;
     struct row_write write = {
-        .kind = ROW_UPDATE, .row = row_of(&act, COUNTER, id, have.value + 1), .old_row = have.row};
-    act_write(&act, COUNTER, &write, 1, WRITE_PART);
-    if (act.status != STATUS_OK) {
-        act_close(&act);
+        .kind = ROW_UPDATE, .row = row_of(&kv, COUNTER, id, have.value + 1), .old_row = have.row};
+    kv_write(&kv, COUNTER, &write, 1, WRITE_PART);
+    if (kv.status != STATUS_OK) {
+        kv_close(&kv);
         return;
     }
     struct history_counter *counter = &history->counters[id];
     counter->attempted++; /* Recorded before the commit is sent (WORKLOAD-1). */
     counter->unknown++;
-    enum fate fate = act_close(&act);
-    if (fate == FATE_UNKNOWN) return;
+    enum history_outcome outcome = kv_close(&kv);
+    if (outcome == HISTORY_IN_DOUBT) return;
     counter->unknown--;
-    counter->acked += fate == FATE_DONE;
-    counter->attempted -= fate == FATE_ABSENT;
+    counter->acked += outcome == HISTORY_COMMITTED;
+    counter->attempted -= outcome == HISTORY_ABSENT;
 }
 
 /* Reads a counter, and checks that it includes every increment that was acknowledged before the
@@ -288,17 +289,17 @@ static void increment(struct workload_client *client) {
 static void read_counter_of(struct workload_client *client, int64_t id,
                             const struct txn_options *options) {
     struct history *history = client->options.history;
-    struct act act;
-    if (!act_open(&act, client, options)) return;
+    struct kv_txn kv;
+    if (!kv_open(&kv, client, options)) return;
     uint64_t least = history->counters[id].acked;
-    struct found_row have = act_read(&act, COUNTER, id, LOCK_NONE, SCAN_WHOLE_STATEMENT);
-    bool is_read = act.status == STATUS_OK && have.row.size > 0;
+    struct found_row have = kv_read(&kv, COUNTER, id, LOCK_NONE, SCAN_WHOLE_STATEMENT);
+    bool is_read = kv.status == STATUS_OK && have.row.size > 0;
     if (is_read && (uint64_t)have.value < least) {
         history_violation(history, FOUND_STALE, "counter %ld is %ld after %lu were acknowledged",
                           (long)id, (long)have.value, (unsigned long)least);
     }
     history->reads += is_read;
-    act_close(&act);
+    kv_close(&kv);
 }
 
 static void read_counter(struct workload_client *client) {
@@ -311,21 +312,21 @@ static void read_counter(struct workload_client *client) {
  */
 static void read_counters_late(struct workload_client *client) {
     struct history *history = client->options.history;
-    struct act act;
-    if (!act_open(&act, client, &repeatable)) return;
-    act.status = txn_take_snapshot(act.txn);
+    struct kv_txn kv;
+    if (!kv_open(&kv, client, &repeatable)) return;
+    kv.status = txn_take_snapshot(kv.txn);
     uint64_t most[HISTORY_COUNTERS];
     for (uint32_t id = 0; id < HISTORY_COUNTERS; id++) most[id] = history->counters[id].attempted;
     rest(client, random_below(&client->random, PAUSE_US_MAX));
     for (uint32_t id = 0; id < HISTORY_COUNTERS; id++) {
-        struct found_row have = act_read(&act, COUNTER, id, LOCK_NONE, SCAN_PART);
-        if (act.status != STATUS_OK || (uint64_t)have.value <= most[id]) continue;
+        struct found_row have = kv_read(&kv, COUNTER, id, LOCK_NONE, SCAN_PART);
+        if (kv.status != STATUS_OK || (uint64_t)have.value <= most[id]) continue;
         history_violation(history, FOUND_FUTURE,
                           "counter %u is %ld in a snapshot from before commit %lu was asked for",
                           id, (long)have.value, (unsigned long)most[id] + 1);
     }
-    history->snapshots += act.status == STATUS_OK;
-    act_close(&act);
+    history->snapshots += kv.status == STATUS_OK;
+    kv_close(&kv);
 }
 
 /* Reads the same counter every time. A client in a network partition thus never blocks on an
@@ -338,17 +339,17 @@ static void read_ledger(struct workload_client *client) {
     struct history *history = client->options.history;
     if (history->ledger_count == 0) return;
     int64_t id = (int64_t)random_below(&client->random, history->ledger_count);
-    struct act act;
-    if (!act_open(&act, client, &autocommit)) return;
-    enum fate before = (enum fate)history->ledger[id];
-    struct found_row have = act_read(&act, LEDGER, id, LOCK_NONE, SCAN_WHOLE_STATEMENT);
-    if (act.status == STATUS_OK) {
+    struct kv_txn kv;
+    if (!kv_open(&kv, client, &autocommit)) return;
+    enum history_outcome before = (enum history_outcome)history->ledger[id];
+    struct found_row have = kv_read(&kv, LEDGER, id, LOCK_NONE, SCAN_WHOLE_STATEMENT);
+    if (kv.status == STATUS_OK) {
         history->reads++;
-        if (before == FATE_DONE && have.row.size == 0) {
+        if (before == HISTORY_COMMITTED && have.row.size == 0) {
             history_violation(history, FOUND_LOST, "ledger %ld was acknowledged and is not there",
                               (long)id);
         }
-        if (before == FATE_ABSENT && have.row.size > 0) {
+        if (before == HISTORY_ABSENT && have.row.size > 0) {
             history_violation(history, FOUND_GHOST, "ledger %ld was aborted and is there",
                               (long)id);
         }
@@ -357,19 +358,19 @@ static void read_ledger(struct workload_client *client) {
                               (long)have.value);
         }
     }
-    act_close(&act);
+    kv_close(&kv);
 }
 
 /* Scans the accounts twice in one transaction. Checks that their sum is right (HISTORY-2) and that
  * both scans agree. */
 static void sum_accounts(struct workload_client *client) {
     struct history *history = client->options.history;
-    struct act act;
-    if (!act_open(&act, client, &repeatable)) return;
-    struct total first = act_scan(&act, ACCOUNT, NULL);
-    txn_begin_statement(act.txn);
-    struct total second = act_scan(&act, ACCOUNT, NULL);
-    bool is_read = act.status == STATUS_OK && first.count > 0;
+    struct kv_txn kv;
+    if (!kv_open(&kv, client, &repeatable)) return;
+    struct total first = kv_scan(&kv, ACCOUNT, NULL);
+    txn_begin_statement(kv.txn);
+    struct total second = kv_scan(&kv, ACCOUNT, NULL);
+    bool is_read = kv.status == STATUS_OK && first.count > 0;
     if (is_read && (first.count != HISTORY_ACCOUNTS ||
                     first.sum != HISTORY_ACCOUNTS * HISTORY_ACCOUNT_START)) {
         history_violation(history, FOUND_SNAPSHOT, "a snapshot of %lu accounts sums to %ld",
@@ -380,7 +381,7 @@ static void sum_accounts(struct workload_client *client) {
                           (long)first.sum, (long)second.sum);
     }
     history->snapshots += is_read;
-    act_close(&act);
+    kv_close(&kv);
 }
 
 /* ---- Creating and loading the tables ---- */
@@ -444,20 +445,20 @@ static bool tables_exist(struct workload_client *client) {
 /* Loads the accounts and counters in one transaction, so that a crash leaves all of them or none.
  * Then loads the initial ledger rows. */
 static void make_rows(struct workload_client *client) {
-    struct act act;
-    if (!act_open(&act, client, &repeatable)) return;
+    struct kv_txn kv;
+    if (!kv_open(&kv, client, &repeatable)) return;
     struct row_write accounts[HISTORY_ACCOUNTS], counters[HISTORY_COUNTERS];
     for (int64_t i = 0; i < HISTORY_ACCOUNTS; i++) {
         accounts[i] = (struct row_write){.kind = ROW_INSERT,
-                                         .row = row_of(&act, ACCOUNT, i, HISTORY_ACCOUNT_START)};
+                                         .row = row_of(&kv, ACCOUNT, i, HISTORY_ACCOUNT_START)};
     }
     for (int64_t i = 0; i < HISTORY_COUNTERS; i++) {
-        counters[i] = (struct row_write){.kind = ROW_INSERT, .row = row_of(&act, COUNTER, i, 0)};
+        counters[i] = (struct row_write){.kind = ROW_INSERT, .row = row_of(&kv, COUNTER, i, 0)};
     }
-    act_write(&act, ACCOUNT, accounts, HISTORY_ACCOUNTS, WRITE_PART);
-    act_write(&act, COUNTER, counters, HISTORY_COUNTERS, WRITE_PART);
-    bool is_there = act.status == STATUS_DUPLICATE;
-    client->is_rich = act_close(&act) == FATE_DONE || is_there;
+    kv_write(&kv, ACCOUNT, accounts, HISTORY_ACCOUNTS, WRITE_PART);
+    kv_write(&kv, COUNTER, counters, HISTORY_COUNTERS, WRITE_PART);
+    bool is_there = kv.status == STATUS_DUPLICATE;
+    client->has_rows = kv_close(&kv) == HISTORY_COMMITTED || is_there;
     if (is_there) return;
     for (uint32_t i = 0; i < client->options.first_rows; i += INSERT_ROWS_MAX)
         insert_rows(client, INSERT_ROWS_MAX);
@@ -465,25 +466,25 @@ static void make_rows(struct workload_client *client) {
 
 /* ---- The audit ---- */
 
-static void audit_ledger_row(struct act *act, int64_t id, int64_t value) {
-    struct history *history = act->client->options.history;
-    if (id < 0 || id >= history->ledger_count || history->ledger[id] == FATE_NONE) {
+static void audit_ledger_row(struct kv_txn *kv, int64_t id, int64_t value) {
+    struct history *history = kv->client->options.history;
+    if (id < 0 || id >= history->ledger_count || history->ledger[id] == HISTORY_NONE) {
         history_violation(history, FOUND_GHOST, "audit: ledger %ld was never inserted", (long)id);
-    } else if (history->ledger[id] == FATE_ABSENT) {
+    } else if (history->ledger[id] == HISTORY_ABSENT) {
         history_violation(history, FOUND_GHOST, "audit: ledger %ld was aborted and is there",
                           (long)id);
     } else if (value != ledger_value(id)) {
         history_violation(history, FOUND_LOST, "audit: ledger %ld has value %ld", (long)id,
                           (long)value);
     } else {
-        act->is_seen[id] = true;
+        kv->is_seen[id] = true;
     }
 }
 
 /* Checks the final value of a counter against the acknowledged and unknown increments (HISTORY-4).
  */
-static void audit_counter(struct act *act, int64_t id, int64_t value) {
-    struct history *history = act->client->options.history;
+static void audit_counter(struct kv_txn *kv, int64_t id, int64_t value) {
+    struct history *history = kv->client->options.history;
     if (id < 0 || id >= HISTORY_COUNTERS) {
         history_violation(history, FOUND_GHOST, "audit: there is a counter %ld", (long)id);
         return;
@@ -499,17 +500,17 @@ static void audit_counter(struct act *act, int64_t id, int64_t value) {
 
 /* Checks that the audit's scan returned every acknowledged ledger row (HISTORY-1). A tenth of the
  * rows are also looked up by key. */
-static void audit_presence(struct act *act) {
-    struct history *history = act->client->options.history;
-    for (uint32_t id = 0; id < history->ledger_count && act->status == STATUS_OK; id++) {
-        if (history->ledger[id] != FATE_DONE) continue;
-        if (!act->is_seen[id]) {
+static void audit_presence(struct kv_txn *kv) {
+    struct history *history = kv->client->options.history;
+    for (uint32_t id = 0; id < history->ledger_count && kv->status == STATUS_OK; id++) {
+        if (history->ledger[id] != HISTORY_COMMITTED) continue;
+        if (!kv->is_seen[id]) {
             history_violation(history, FOUND_LOST,
                               "audit: ledger %u was acknowledged and no scan shows it", id);
         }
-        if (!random_chance(&act->client->random, 0.1)) continue;
-        struct found_row have = act_read(act, LEDGER, id, LOCK_NONE, SCAN_PART);
-        if (act->status == STATUS_OK && have.row.size == 0) {
+        if (!random_chance(&kv->client->random, 0.1)) continue;
+        struct found_row have = kv_read(kv, LEDGER, id, LOCK_NONE, SCAN_PART);
+        if (kv->status == STATUS_OK && have.row.size == 0) {
             history_violation(history, FOUND_LOST, "audit: ledger %u was acknowledged and is lost",
                               id);
         }
@@ -518,30 +519,30 @@ static void audit_presence(struct act *act) {
 
 static void audit(struct workload_client *client) {
     struct history *history = client->options.history;
-    struct act act;
-    if (!act_open(&act, client, &repeatable)) {
+    struct kv_txn kv;
+    if (!kv_open(&kv, client, &repeatable)) {
         if (history->commits == 0) *client->options.is_audited = true;
         return;
     }
-    act.is_seen = arena_alloc_zeroed(&client->arena, history->ledger_count + 1);
-    act_scan(&act, LEDGER, audit_ledger_row);
-    act_scan(&act, COUNTER, audit_counter);
-    struct total total = act_scan(&act, ACCOUNT, NULL);
+    kv.is_seen = arena_alloc_zeroed(&client->arena, history->ledger_count + 1);
+    kv_scan(&kv, LEDGER, audit_ledger_row);
+    kv_scan(&kv, COUNTER, audit_counter);
+    struct total total = kv_scan(&kv, ACCOUNT, NULL);
     bool is_sound = total.count == 0 || (total.count == HISTORY_ACCOUNTS &&
                                          total.sum == HISTORY_ACCOUNTS * HISTORY_ACCOUNT_START);
-    if (act.status == STATUS_OK && !is_sound) {
+    if (kv.status == STATUS_OK && !is_sound) {
         history_violation(history, FOUND_SNAPSHOT, "audit: %lu accounts sum to %ld",
                           (unsigned long)total.count, (long)total.sum);
     }
-    audit_presence(&act);
-    bool is_done = act.status == STATUS_OK;
-    act_close(&act);
+    audit_presence(&kv);
+    bool is_done = kv.status == STATUS_OK;
+    kv_close(&kv);
     *client->options.is_audited = is_done;
 }
 
 /* ---- The client ---- */
 
-static void act_by_chance(struct workload_client *client) {
+static void run_random_action(struct workload_client *client) {
     static void (*const actions[])(struct workload_client * client) = {
         insert_ledger, insert_ledger, insert_ledger,      transfer,     transfer,
         increment,     increment,     read_counter,       read_counter, read_ledger,
@@ -566,10 +567,10 @@ static void client_turn(struct workload_client *client) {
         rest(client, 50000);
     } else if (!tables_exist(client)) {
         if (options->makes_tables) make_tables(client);
-    } else if (!client->is_rich && options->makes_tables) {
+    } else if (!client->has_rows && options->makes_tables) {
         make_rows(client);
     } else {
-        act_by_chance(client);
+        run_random_action(client);
     }
 }
 

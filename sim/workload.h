@@ -35,8 +35,8 @@ struct workload_client {
     struct arena arena; /* Reset after each transaction. */
     uint64_t floor;     /* The lower bound for the session's next commit timestamp (T4). */
     void *stack;
-    bool is_busy; /* True while a transaction or a schema change is in progress. */
-    bool is_rich; /* True once the client knows that the accounts and counters are loaded. */
+    bool is_busy;  /* True while a transaction or a schema change is in progress. */
+    bool has_rows; /* True once the client knows that the accounts and counters are loaded. */
 };
 
 void workload_open(struct workload_client *client, const struct workload_options *options);

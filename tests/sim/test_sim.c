@@ -11,16 +11,16 @@
 
 static const struct sim_faults quiet = {
     .delay_us_min = 20, .delay_us_max = 200, .disk_us_min = 50, .disk_us_max = 500};
-static const struct sim_faults stormy = {.delay_us_min = 20,
+static const struct sim_faults faulty = {.delay_us_min = 20,
                                          .delay_us_max = 2000,
-                                         .slow_message_chance = 200,
-                                         .break_chance = 100,
-                                         .repeat_chance = 300,
-                                         .reorder_chance = 300,
+                                         .slow_message_rate = 200,
+                                         .break_rate = 100,
+                                         .repeat_rate = 300,
+                                         .reorder_rate = 300,
                                          .disk_us_min = 50,
                                          .disk_us_max = 2000,
-                                         .slow_disk_chance = 100,
-                                         .torn_chance = 3000};
+                                         .slow_disk_rate = 100,
+                                         .torn_rate = 3000};
 
 /* ---- the counter: MARK asks it to reach a number; DONE tells the number that is durable ---- */
 
@@ -89,53 +89,53 @@ static void counter_step(void *machine, const struct event *event, struct effect
 
 /* ---- the asker ---- */
 
-struct asker {
-    uint64_t asked, seen;
+struct client {
+    uint64_t requested, seen;
 };
 
-static void *asker_open(void *context, struct chunk_source *source, uint64_t now_us,
-                        struct effects *out) {
+static void *client_open(void *context, struct chunk_source *source, uint64_t now_us,
+                         struct effects *out) {
     (void)source;
     effects_deadline(out, now_us + 1000);
     return context;
 }
 
-static void asker_step(void *machine, const struct event *event, struct effects *out) {
-    struct asker *asker = machine;
+static void client_step(void *machine, const struct event *event, struct effects *out) {
+    struct client *client = machine;
     effects_deadline(out, event->now_us + 1000);
     if (event->kind == EVENT_MESSAGE && event->message->header.kind == MESSAGE_DONE) {
-        asker->seen = MAX(asker->seen, event->message->done.timestamp);
-        if (asker->seen >= asker->asked) asker->asked++;
+        client->seen = MAX(client->seen, event->message->done.timestamp);
+        if (client->seen >= client->requested) client->requested++;
     }
-    if (asker->asked == 0) asker->asked = 1;
+    if (client->requested == 0) client->requested = 1;
     struct message *ask = effects_message(out, MESSAGE_LOW_WATERMARK);
     ask->header.from_node = CLIENT;
     ask->header.to_node = COUNTER;
-    ask->low_watermark.low_watermark = asker->asked;
+    ask->low_watermark.low_watermark = client->requested;
 }
 
 static const struct sim_machine counter_machine = {.open = counter_open, .step = counter_step};
-static const struct sim_machine asker_machine = {.open = asker_open, .step = asker_step};
+static const struct sim_machine client_machine = {.open = client_open, .step = client_step};
 
-static struct sim *world(uint64_t seed, const struct sim_faults *faults, struct asker *asker,
-                         void *plant) {
+static struct sim *open_sim(uint64_t seed, const struct sim_faults *faults, struct client *client,
+                            void *plant) {
     struct sim *sim = sim_open(seed, faults);
     sim_add_node(sim, COUNTER, 0, &counter_machine, plant);
-    sim_add_node(sim, CLIENT, 1, &asker_machine, asker);
+    sim_add_node(sim, CLIENT, 1, &client_machine, client);
     sim_start(sim, 0);
     sim_start(sim, 1);
     return sim;
 }
 
 /* The counter crashes ten times in a second; how often it came back with less than was seen. */
-static uint32_t crash_run(uint64_t seed, void *plant, struct asker *asker, uint64_t *hash_out) {
-    struct sim *sim = world(seed, &stormy, asker, plant);
+static uint32_t crash_run(uint64_t seed, void *plant, struct client *client, uint64_t *hash_out) {
+    struct sim *sim = open_sim(seed, &faulty, client, plant);
     uint32_t losses = 0;
     for (uint32_t i = 0; i < 10; i++) {
         while (sim_step(sim, (i + 1) * 100000)) {}
         sim_crash(sim, 0);
         while (sim_step(sim, (i + 1) * 100000 + 10000)) {}
-        uint64_t seen = asker->seen;
+        uint64_t seen = client->seen;
         sim_start(sim, 0);
         while (sim_step(sim, (i + 1) * 100000 + 50000)) {}
         const struct counter *counter = sim_machine_of(sim, COUNTER);
@@ -148,16 +148,16 @@ static uint32_t crash_run(uint64_t seed, void *plant, struct asker *asker, uint6
 }
 
 Test(sim, a_quiet_world_answers_every_question) {
-    struct asker asker = {0};
-    struct sim *sim = world(1, &quiet, &asker, NULL);
+    struct client client = {0};
+    struct sim *sim = open_sim(1, &quiet, &client, NULL);
     while (sim_step(sim, 1000000)) {}
-    cr_assert_gt(asker.seen, 300);
+    cr_assert_gt(client.seen, 300);
     cr_assert_eq(sim_counts(sim)->breaks, 0);
     sim_close(sim);
 }
 
 Test(sim, the_same_seed_gives_the_same_trace_and_another_one_does_not) {
-    struct asker a = {0}, b = {0}, c = {0};
+    struct client a = {0}, b = {0}, c = {0};
     uint64_t first, second, third;
     crash_run(7, NULL, &a, &first);
     crash_run(7, NULL, &b, &second);
@@ -169,10 +169,10 @@ Test(sim, the_same_seed_gives_the_same_trace_and_another_one_does_not) {
 
 Test(sim, what_was_answered_after_a_sync_survives_every_crash) {
     for (uint64_t seed = 1; seed <= 20; seed++) {
-        struct asker asker = {0};
+        struct client client = {0};
         uint64_t hash;
-        cr_assert_eq(crash_run(seed, NULL, &asker, &hash), 0, "seed %lu", (unsigned long)seed);
-        cr_assert_gt(asker.seen, 10);
+        cr_assert_eq(crash_run(seed, NULL, &client, &hash), 0, "seed %lu", (unsigned long)seed);
+        cr_assert_gt(client.seen, 10);
     }
 }
 
@@ -180,68 +180,68 @@ Test(sim, a_counter_that_skips_the_sync_is_found) {
     uint32_t losses = 0;
     int plant = 1;
     for (uint64_t seed = 1; seed <= 20; seed++) {
-        struct asker asker = {0};
+        struct client client = {0};
         uint64_t hash;
-        losses += crash_run(seed, &plant, &asker, &hash);
+        losses += crash_run(seed, &plant, &client, &hash);
     }
     cr_assert_gt(losses, 0);
 }
 
 Test(sim, a_paused_process_gets_everything_when_it_resumes) {
-    struct asker asker = {0};
-    struct sim *sim = world(3, &quiet, &asker, NULL);
+    struct client client = {0};
+    struct sim *sim = open_sim(3, &quiet, &client, NULL);
     while (sim_step(sim, 100000)) {}
     sim_pause(sim, 0);
     while (sim_step(sim, 110000)) {}
-    uint64_t seen = asker.seen;
+    uint64_t seen = client.seen;
     while (sim_step(sim, 200000)) {}
-    cr_assert_eq(asker.seen, seen);
+    cr_assert_eq(client.seen, seen);
     sim_resume(sim, 0);
     while (sim_step(sim, 300000)) {}
-    cr_assert_gt(asker.seen, seen);
+    cr_assert_gt(client.seen, seen);
     sim_close(sim);
 }
 
 Test(sim, a_one_way_cut_stops_one_way) {
-    struct asker asker = {0};
-    struct sim *sim = world(4, &quiet, &asker, NULL);
+    struct client client = {0};
+    struct sim *sim = open_sim(4, &quiet, &client, NULL);
     while (sim_step(sim, 100000)) {}
     sim_cut(sim, 0, 1, SIM_CUT);
     while (sim_step(sim, 110000)) {}
-    uint64_t seen = asker.seen;
+    uint64_t seen = client.seen;
     while (sim_step(sim, 200000)) {}
-    cr_assert_eq(asker.seen, seen);
+    cr_assert_eq(client.seen, seen);
     const struct counter *counter = sim_machine_of(sim, COUNTER);
-    cr_assert_eq(counter->durable, asker.asked);
+    cr_assert_eq(counter->durable, client.requested);
     sim_cut(sim, 0, 1, SIM_HEAL);
     while (sim_step(sim, 300000)) {}
-    cr_assert_gt(asker.seen, seen);
+    cr_assert_gt(client.seen, seen);
     sim_close(sim);
 }
 
 Test(sim, a_full_disk_ends_the_process_until_there_is_room) {
-    struct asker asker = {0};
-    struct sim *sim = world(5, &quiet, &asker, NULL);
-    sim_disk_suffers(sim, 0, SIM_DISK_FILLS);
+    struct client client = {0};
+    struct sim *sim = open_sim(5, &quiet, &client, NULL);
+    sim_inject_disk_fault(sim, 0, SIM_DISK_FILLS);
     while (sim_step(sim, 100000)) {}
     cr_assert_eq(sim_state(sim, 0), SIM_DOWN);
     cr_assert_eq(sim_counts(sim)->full_disks, 1);
-    cr_assert_eq(asker.seen, 0);
-    sim_disk_suffers(sim, 0, SIM_DISK_HAS_ROOM);
+    cr_assert_eq(client.seen, 0);
+    sim_inject_disk_fault(sim, 0, SIM_DISK_HAS_ROOM);
     sim_start(sim, 0);
     while (sim_step(sim, 200000)) {}
     cr_assert_eq(sim_state(sim, 0), SIM_UP);
-    cr_assert_gt(asker.seen, 0);
+    cr_assert_gt(client.seen, 0);
     sim_close(sim);
 }
 
 Test(sim, a_new_disk_remembers_nothing) {
-    struct asker asker = {0};
-    struct sim *sim = world(6, &quiet, &asker, NULL);
+    struct client client = {0};
+    struct sim *sim = open_sim(6, &quiet, &client, NULL);
     while (sim_step(sim, 100000)) {}
     sim_crash(sim, 0);
-    sim_disk_suffers(sim, 0, SIM_DISK_IS_NEW);
-    asker.asked = 1;
+    sim_inject_disk_fault(sim, 0, SIM_DISK_IS_NEW);
+    client.requested = 1;
     sim_start(sim, 0);
     const struct counter *counter = sim_machine_of(sim, COUNTER);
     while (!counter->is_read && sim_step(sim, 200000)) {}
@@ -253,12 +253,12 @@ Test(sim, a_new_disk_remembers_nothing) {
 /* The counter writes 8 bytes at a time: 10 ms a write, where a fast disk does hundreds of them. */
 Test(sim, a_sync_takes_as_long_as_there_are_dirty_bytes) {
     struct sim_faults slow = quiet;
-    slow.sync_ns_a_byte = 1250000;
-    struct asker asker = {0};
-    struct sim *sim = world(7, &slow, &asker, NULL);
+    slow.sync_ns_per_byte = 1250000;
+    struct client client = {0};
+    struct sim *sim = open_sim(7, &slow, &client, NULL);
     while (sim_step(sim, 1000000)) {}
-    cr_assert_gt(asker.seen, 50);
-    cr_assert_leq(asker.seen, 100);
+    cr_assert_gt(client.seen, 50);
+    cr_assert_leq(client.seen, 100);
     sim_close(sim);
 }
 
@@ -283,14 +283,14 @@ static void archivist_step(void *machine, const struct event *event, struct effe
 Test(sim, the_log_does_not_wait_for_another_file) {
     static const struct sim_machine archivist = {.open = archivist_open, .step = archivist_step};
     struct sim_faults slow = quiet;
-    slow.sync_ns_a_byte = 1250000;
-    struct asker asker = {0};
+    slow.sync_ns_per_byte = 1250000;
+    struct client client = {0};
     struct sim *sim = sim_open(8, &slow);
     sim_add_node(sim, COUNTER, 0, &archivist, NULL);
-    sim_add_node(sim, CLIENT, 1, &asker_machine, &asker);
+    sim_add_node(sim, CLIENT, 1, &client_machine, &client);
     sim_start(sim, 0);
     sim_start(sim, 1);
     while (sim_step(sim, 1000000)) {}
-    cr_assert_gt(asker.seen, 50);
+    cr_assert_gt(client.seen, 50);
     sim_close(sim);
 }

@@ -1,15 +1,15 @@
-/* sim/shape.c: draws a random cluster configuration for each seed.
+/* sim/seed_options.c: draws a random cluster configuration for each seed.
  *
  * Every limit of a storage node is an option (struct store_options). The simulator scales the
  * limits down, so that a megabyte and a second reach the code that would need a gigabyte and an
  * hour in a real cluster.
  */
-#include "sim/shape.h"
+#include "sim/seed_options.h"
 
 /* Draws the options for the redo log and checkpoints. Two thirds of the seeds keep only a short log
  * tail in memory, so a lagging replica catches up from disk or, in half of those seeds, from a full
  * copy in many parts. Independently, two thirds write checkpoints very often. */
-static void shape_storage(struct random *random, struct sim_cluster_options *sim_cluster) {
+static void draw_storage_options(struct random *random, struct sim_cluster_options *sim_cluster) {
     if (random_chance(random, 0.67)) {
         sim_cluster->tail_bytes = 64u << random_below(random, 5);
         sim_cluster->part_bytes = 128u << random_below(random, 4);
@@ -19,19 +19,20 @@ static void shape_storage(struct random *random, struct sim_cluster_options *sim
         sim_cluster->checkpoint_log_bytes = 16384u << random_below(random, 4);
     /* Draw from a copy of the generator, so that these draws do not shift the seed's other choices.
      */
-    struct random aside = *random;
-    if (sim_cluster->tail_bytes != 0 && random_chance(&aside, 0.5)) sim_cluster->log_gap_bytes = 1;
-    sim_cluster->pace_look_us = 500u << random_below(&aside, 4);
-    sim_cluster->log_held_bytes = (uint64_t)(8 * KIB) << random_below(&aside, 8);
+    struct random side_random = *random;
+    if (sim_cluster->tail_bytes != 0 && random_chance(&side_random, 0.5))
+        sim_cluster->log_gap_bytes = 1;
+    sim_cluster->pace_look_us = 500u << random_below(&side_random, 4);
+    sim_cluster->log_held_bytes = (uint64_t)(8 * KIB) << random_below(&side_random, 8);
 }
 
 /* Adds the DDL clients to some seeds, together with the second SQL daemon that they need. The
  * generator is passed by value, so that these draws do not shift the seed's other choices. */
 static void add_ddl_clients(struct random random, struct sim_cluster_options *sim_cluster) {
     random_open(&random, random_u64(&random));
-    if (sim_cluster->shop_client_count > 0 || !random_chance(&random, 0.15)) return;
+    if (sim_cluster->oltp_client_count > 0 || !random_chance(&random, 0.15)) return;
     sim_cluster->has_ddl_clients = true;
-    sim_cluster->front_count = 2;
+    sim_cluster->sql_node_count = 2;
     sim_cluster->client_count = 1;
 }
 
@@ -41,10 +42,10 @@ static uint32_t doubled(struct random *random, uint32_t least, uint32_t doubling
 }
 
 /* Draws the limits of WORLD_WIDE, and adds the bulk clients that reach them. */
-static void widen(struct random *random, struct sim_cluster_options *sim_cluster) {
-    sim_cluster->depot_client_count = (uint16_t)random_range(random, 1, 3);
+static void draw_wide_limits(struct random *random, struct sim_cluster_options *sim_cluster) {
+    sim_cluster->bulk_client_count = (uint16_t)random_range(random, 1, 3);
     sim_cluster->client_count = 1;
-    sim_cluster->shop_client_count = 0;
+    sim_cluster->oltp_client_count = 0;
     sim_cluster->memory_bytes = doubled(random, 1u << 20, 3);
     /* Scale the parts with the memory, so that a checkpoint takes about a second at any size. */
     if (sim_cluster->part_bytes != 0)
@@ -54,16 +55,16 @@ static void widen(struct random *random, struct sim_cluster_options *sim_cluster
     sim_cluster->table_count = doubled(random, 64, 2);
     sim_cluster->value_bytes_max = doubled(random, 256, 8);
     sim_cluster->crowd_rows = doubled(random, 16, 9);
-    if (random_chance(random, 0.5)) sim_cluster->faults.sync_ns_a_byte = doubled(random, 50, 4);
+    if (random_chance(random, 0.5)) sim_cluster->faults.sync_ns_per_byte = doubled(random, 50, 4);
     sim_cluster->only_writes = random_chance(random, 0.2);
-    struct random aside = *random;
-    if (!random_chance(&aside, 0.4)) return;
+    struct random side_random = *random;
+    if (!random_chance(&side_random, 0.4)) return;
     /* About a sixth of the values then exceed the row limit and are stored outside their rows. */
     sim_cluster->value_bytes_max = 64u << 10;
     sim_cluster->row_bytes_max = 14u << 10;
     /* Each part of a long value costs a round trip. The parts grow with the memory, so that the
      * clients can still fill it within seconds. */
-    uint32_t drawn_bytes = doubled(&aside, 1000, 4);
+    uint32_t drawn_bytes = doubled(&side_random, 1000, 4);
     sim_cluster->value_part_bytes = MAX(drawn_bytes, (uint32_t)(sim_cluster->memory_bytes / 500));
 }
 
@@ -73,15 +74,15 @@ static void widen(struct random *random, struct sim_cluster_options *sim_cluster
 static void add_xa_and_locks(struct random *random, enum world world,
                              struct sim_cluster_options *sim_cluster) {
     sim_cluster->has_link_cuts = random_chance(random, 0.25);
-    bool is_chosen = sim_cluster->shop_client_count == 0 && random_chance(random, 0.25);
+    bool is_chosen = sim_cluster->oltp_client_count == 0 && random_chance(random, 0.25);
     if (world == WORLD_NARROW && !is_chosen) return;
     sim_cluster->has_xa_clients =
         world == WORLD_NARROW ? random_chance(random, 0.6) : world == WORLD_XA;
     sim_cluster->has_lock_clients = !sim_cluster->has_xa_clients || random_chance(random, 0.1);
     sim_cluster->has_link_cuts = random_chance(random, 0.9);
-    sim_cluster->front_count = 2;
+    sim_cluster->sql_node_count = 2;
     sim_cluster->client_count = 1;
-    sim_cluster->shop_client_count = 0;
+    sim_cluster->oltp_client_count = 0;
     if (world == WORLD_XA) sim_cluster->replica_count = 2;
     if (sim_cluster->replica_count != 2) return;
     sim_cluster->store_count = 4;
@@ -93,21 +94,21 @@ static void add_xa_and_locks(struct random *random, enum world world,
  * the locks that they release. */
 static void add_order_clients(struct random *random, enum world world,
                               struct sim_cluster_options *sim_cluster) {
-    bool has_others = sim_cluster->shop_client_count > 0 || sim_cluster->has_ddl_clients ||
+    bool has_others = sim_cluster->oltp_client_count > 0 || sim_cluster->has_ddl_clients ||
                       sim_cluster->has_xa_clients || sim_cluster->has_lock_clients;
     if (world == WORLD_NARROW ? has_others || !random_chance(random, 0.1)
                               : world != WORLD_LOCK_ORDER)
         return;
     sim_cluster->has_order_clients = true;
-    sim_cluster->front_count = ORDER_FRONTS_MAX;
+    sim_cluster->sql_node_count = ORDER_SQL_NODES_MAX;
     sim_cluster->client_count = 1;
-    sim_cluster->shop_client_count = 0;
+    sim_cluster->oltp_client_count = 0;
     sim_cluster->shards_per_group = MAX(sim_cluster->shards_per_group, 3);
     sim_cluster->step_rows = doubled(random, 4, 3);
-    sim_cluster->faults.slow_unlock_chance = 50 * (uint32_t)random_below(random, 4);
+    sim_cluster->faults.slow_unlock_rate = 50 * (uint32_t)random_below(random, 4);
 }
 
-struct sim_cluster_options shape_of(struct random *random, enum world world) {
+struct sim_cluster_options seed_options_draw(struct random *random, enum world world) {
     struct sim_cluster_options sim_cluster = {.memory_bytes = (size_t)8 << 20,
                                               .log_segment_bytes = 256 << 10};
     uint32_t kind = (uint32_t)random_below(random, 10);
@@ -115,46 +116,47 @@ struct sim_cluster_options shape_of(struct random *random, enum world world) {
     uint32_t groups = sim_cluster.replica_count == 3 ? 1 : (uint32_t)random_range(random, 1, 2);
     sim_cluster.store_count = (uint16_t)(sim_cluster.replica_count * groups);
     sim_cluster.shards_per_group = (uint16_t)random_range(random, 1, 2 * sim_cluster.replica_count);
-    sim_cluster.front_count = (uint16_t)random_range(random, 1, 2);
+    sim_cluster.sql_node_count = (uint16_t)random_range(random, 1, 2);
     sim_cluster.client_count = (uint16_t)random_range(random, 2, 4);
     sim_cluster.durability = random_chance(random, 0.5) ? DURABILITY_SYNC : DURABILITY_REPLICATED;
-    shape_storage(random, &sim_cluster);
+    draw_storage_options(random, &sim_cluster);
     /* Only some seeds run the OLTP workload, because SQL sessions take more CPU time than key-value
      * clients. */
     if (random_chance(random, 0.3)) {
-        sim_cluster.shop_client_count = sim_cluster.client_count;
+        sim_cluster.oltp_client_count = sim_cluster.client_count;
         sim_cluster.client_count = 1;
     }
-    bool is_stormy = random_chance(random, 0.7);
+    bool has_random_faults = random_chance(random, 0.7);
     sim_cluster.faults =
         (struct sim_faults){.delay_us_min = 20,
                             .delay_us_max = random_chance(random, 0.2) ? 3000 : 300,
-                            .slow_message_chance = is_stormy ? 30 : 0,
-                            .break_chance = is_stormy ? 10 : 0,
-                            .repeat_chance = is_stormy ? 50 : 0,
-                            .reorder_chance = is_stormy ? 50 : 0,
-                            .leader_check_probability = 6000,
+                            .slow_message_rate = has_random_faults ? 30 : 0,
+                            .break_rate = has_random_faults ? 10 : 0,
+                            .repeat_rate = has_random_faults ? 50 : 0,
+                            .reorder_rate = has_random_faults ? 50 : 0,
+                            .death_notice_rate = 6000,
                             .disk_us_min = 30,
                             .disk_us_max = 400,
-                            .slow_disk_chance = is_stormy ? 50 : 0,
-                            .lost_answer_chance = is_stormy ? 300 : 0,
-                            .slow_store_chance = is_stormy ? 100 : 0,
-                            .torn_chance = 3000};
-    struct random aside = *random;
+                            .slow_disk_rate = has_random_faults ? 50 : 0,
+                            .lost_reply_rate = has_random_faults ? 300 : 0,
+                            .slow_store_rate = has_random_faults ? 100 : 0,
+                            .torn_rate = 3000};
+    struct random side_random = *random;
     sim_cluster.host_count =
-        sim_cluster.replica_count == 1 ? 1 : (uint16_t)random_range(&aside, 1, 3);
-    sim_cluster.has_host_blocks = random_chance(&aside, 0.5);
-    if (random_chance(&aside, 0.25)) sim_cluster.step_work = 256u << random_below(&aside, 6);
-    sim_cluster.faults.published_term_probability = 5000 * (uint32_t)random_below(&aside, 3);
+        sim_cluster.replica_count == 1 ? 1 : (uint16_t)random_range(&side_random, 1, 3);
+    sim_cluster.has_host_blocks = random_chance(&side_random, 0.5);
+    if (random_chance(&side_random, 0.25))
+        sim_cluster.step_work = 256u << random_below(&side_random, 6);
+    sim_cluster.faults.published_term_rate = 5000 * (uint32_t)random_below(&side_random, 3);
     if (world == WORLD_NARROW) add_ddl_clients(*random, &sim_cluster);
     if (world == WORLD_WIDE)
-        widen(random, &sim_cluster);
+        draw_wide_limits(random, &sim_cluster);
     else if (world != WORLD_LOCK_ORDER)
-        add_xa_and_locks(&aside, world, &sim_cluster);
-    add_order_clients(&aside, world, &sim_cluster);
+        add_xa_and_locks(&side_random, world, &sim_cluster);
+    add_order_clients(&side_random, world, &sim_cluster);
     /* With tiny parts, a transfer of the dictionary takes many round trips and overlaps with DDL,
      * and some changes are too large for one message. */
-    if (random_chance(&aside, sim_cluster.has_ddl_clients ? 0.7 : 0.2))
-        sim_cluster.dictionary_part_bytes = doubled(&aside, 8, 5);
+    if (random_chance(&side_random, sim_cluster.has_ddl_clients ? 0.7 : 0.2))
+        sim_cluster.dictionary_part_bytes = doubled(&side_random, 8, 5);
     return sim_cluster;
 }

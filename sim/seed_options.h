@@ -1,6 +1,7 @@
-/* sim/shape.h: derives the topology, workloads, limits and fault rates of a run from its seed. */
-#ifndef SIM_SHAPE_H
-#define SIM_SHAPE_H
+/* sim/seed_options.h: derives the topology, workloads, limits and fault rates of a run from its
+ * seed. */
+#ifndef SIM_SEED_OPTIONS_H
+#define SIM_SEED_OPTIONS_H
 
 #include "sim/sim_cluster.h"
 
@@ -16,6 +17,6 @@ enum world {
 };
 
 /* Draws all options of a cluster except for the seed and the planted fault. */
-struct sim_cluster_options shape_of(struct random *random, enum world world);
+struct sim_cluster_options seed_options_draw(struct random *random, enum world world);
 
 #endif

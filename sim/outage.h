@@ -1,10 +1,10 @@
-/* sim/trial.h: scripted outages that check recovery, after the random faults have stopped. */
-#ifndef SIM_TRIAL_H
-#define SIM_TRIAL_H
+/* sim/outage.h: scripted outages that check recovery, after the random faults have stopped. */
+#ifndef SIM_OUTAGE_H
+#define SIM_OUTAGE_H
 
 #include "sim/sim_cluster.h"
 
-struct trial_counts {
+struct outage_counts {
     uint64_t alone,
         /* `alone` counts the restarts of one node group without the other. `undecided` counts the
          * transactions that were in doubt in that group. */
@@ -15,8 +15,8 @@ struct trial_counts {
 
 /* Runs one of the outages, or none, as the seed decides. All processes must be running, and the
  * random faults must have stopped. */
-void trial_run(struct sim_cluster *sim_cluster, uint64_t seed, struct trial_counts *counts);
-/* Checks that all replicas get back in sync (TRIAL-3). Call it after the audit. */
-void trial_end(struct sim_cluster *sim_cluster);
+void outage_run(struct sim_cluster *sim_cluster, uint64_t seed, struct outage_counts *counts);
+/* Checks that all replicas get back in sync (OUTAGE-3). Call it after the audit. */
+void outage_check_resync(struct sim_cluster *sim_cluster);
 
 #endif
