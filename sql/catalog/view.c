@@ -136,6 +136,7 @@ static const struct bound_query *bind_all(struct session *session, struct slice 
     const struct parse_input input = {.text = buffer_slice(&text), .waiter = session->waiter};
     if (parse_statement(arena, &input, &result) != STATUS_OK) return NULL;
     catalog_open(&catalog, session);
+    catalog.base.find_temporary = NULL; /* A temporary table of the same name must not stand in. */
     const struct bind_input bind = catalog_bind_input(&catalog, arena);
     return bind_statement(&bind, result.statement, &bound) == STATUS_OK ? bound->query : NULL;
 }

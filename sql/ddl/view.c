@@ -179,6 +179,18 @@ static enum status check_name(struct session *session, const struct ast_statemen
                              arena_text(arena, database));
 }
 
+/* ALTER VIEW keeps the definer, security and algorithm unless it names them. Otherwise the view
+ * could get the privileges of an administrator by accident. */
+static void keep_unnamed(struct session *session, const struct ast_create_view *ast,
+                         struct slice database, struct view *view) {
+    struct arena *arena = session->frame->arena;
+    struct view old;
+    if (!view_find(session, database, ast->name.object, &old)) return;
+    if (!ast->has_definer) view->definer = arena_copy(arena, old.definer);
+    if (ast->security == AST_VIEW_SECURITY_ABSENT) view->is_invoker = old.is_invoker;
+    if (ast->algorithm.size == 0) view->algorithm = arena_copy(arena, old.algorithm);
+}
+
 static enum status create_view(struct session *session, const struct ast_statement *statement) {
     const struct ast_create_view *ast = statement->create_view;
     struct arena *arena = session->frame->arena;
@@ -191,13 +203,7 @@ static enum status create_view(struct session *session, const struct ast_stateme
                                                   [AST_VIEW_CHECK_LOCAL] = VIEW_CHECK_LOCAL,
                                                   [AST_VIEW_CHECK_CASCADED] = VIEW_CHECK_CASCADED};
     struct buffer definer = buffer_of(arena), text = buffer_of(arena);
-    struct view old;
-    /* ALTER VIEW keeps the definer, or the view would get the privileges of an administrator. */
-    if (statement->kind == AST_ALTER_VIEW && !ast->has_definer &&
-        view_find(session, database, ast->name.object, &old))
-        buffer_append(&definer, old.definer);
-    else
-        append_account(&definer, ast, session);
+    append_account(&definer, ast, session);
     ast_print_query(&text, ast->query);
     struct view view = {.definer = buffer_slice(&definer),
                         .database = session->frame->database,
@@ -206,7 +212,8 @@ static enum status create_view(struct session *session, const struct ast_stateme
                         .columns = ast->columns,
                         .collation = session->settings->connection_collation,
                         .check = checks[ast->check],
-                        .is_invoker = ast->is_invoker};
+                        .is_invoker = ast->security == AST_VIEW_INVOKER};
+    if (statement->kind == AST_ALTER_VIEW) keep_unnamed(session, ast, database, &view);
     const struct ast_name made = {.schema = database, .object = ast->name.object};
     if (check_name(session, statement, database) != STATUS_OK) {
         /* As in MySQL, a fault of the query is reported before a fault of the name. */

@@ -343,8 +343,11 @@ struct ast_accounts {
 
 enum ast_view_check { AST_VIEW_CHECK_NONE, AST_VIEW_CHECK_CASCADED, AST_VIEW_CHECK_LOCAL };
 
+enum ast_view_security { AST_VIEW_SECURITY_ABSENT, AST_VIEW_DEFINER, AST_VIEW_INVOKER };
+
 struct ast_create_view {
-    bool or_replace, is_invoker;
+    bool or_replace;
+    enum ast_view_security security;
     struct slice algorithm; /* The view's ALGORITHM as written, or empty if absent. */
     bool has_definer;
     struct ast_account definer;

@@ -461,11 +461,11 @@ drop_index_tail ::= drop_index_tail index_online.
 statement ::= CREATE or_replace(R) view_algorithm(G) definer_opt(D) view_security(S) VIEW view(V). {
     V->or_replace = R;
     build_view(V, G, D);
-    V->is_invoker = S;
+    V->security = S;
     build_statement(p, AST_CREATE_VIEW, V); }
 statement ::= ALTER view_algorithm(G) definer_opt(D) view_security(S) VIEW view(V). {
     build_view(V, G, D);
-    V->is_invoker = S;
+    V->security = S;
     build_statement(p, AST_ALTER_VIEW, V); }
 or_replace(A) ::= . { A = 0; }
 or_replace(A) ::= OR REPLACE. { A = 1; }
@@ -475,9 +475,9 @@ view_algorithm(A) ::= ALGORITHM EQ ident(N). { A = N; }
 %type definer_opt {struct ast_account *}
 definer_opt(A) ::= . { A = NULL; }
 definer_opt(A) ::= DEFINER EQ account(B). { A = B; }
-view_security(A) ::= . { A = 0; }
-view_security(A) ::= SQL SECURITY DEFINER. { A = 0; }
-view_security(A) ::= SQL SECURITY INVOKER. { A = 1; }
+view_security(A) ::= . { A = AST_VIEW_SECURITY_ABSENT; }
+view_security(A) ::= SQL SECURITY DEFINER. { A = AST_VIEW_DEFINER; }
+view_security(A) ::= SQL SECURITY INVOKER. { A = AST_VIEW_INVOKER; }
 %type view {struct ast_create_view *}
 view(A) ::= table_name(N) ident_list_opt(C) AS query(Q) view_check(K). {
     A = build_new(p, struct ast_create_view);
