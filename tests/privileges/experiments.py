@@ -104,20 +104,18 @@ def replace_roles(mysql, step):
 def move_grants_to_tables(mysql, step):
     """Replaces SELECT, INSERT, UPDATE and DELETE on databases and on *.* by the same privileges on each table and view.
 
-    A database is left alone unless the user also holds a grant on one of its tables, because only then can MySQL overlook one."""
-    tables = mysql.root.query(f"SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.TABLES WHERE TABLE_SCHEMA IN {DATABASES}")
+    The case may name a table that does not exist. MySQL accepts a grant on such a table only together with CREATE."""
+    names = set(re.findall(r"(\w+)\.([tv]\d)", mysql.case.text() + step.sql))
     for user in USERS:
-        if not (mixed := {literal(grant[1]) for line in grants_of(mysql, user) if (grant := TABLE_GRANT.match(line))}):
-            continue
         replace_patterns(mysql, user, grants_of(mysql, user), rank_without_roles)
         for line in grants_of(mysql, user):
-            if not (grant := re.match(r"GRANT (.*) ON (\S+\.\*) TO", line)) or grant[2] not in ("*.*", *mixed):
+            if not (grant := re.match(r"GRANT (.*) ON (\S+\.\*) TO", line)):
                 continue
             if moved := ", ".join(DATA_PRIVILEGES if grant[1] == "ALL PRIVILEGES" else DATA_PRIVILEGES & set(grant[1].split(", "))):
                 mysql.root.query(f"REVOKE {moved} ON {grant[2]} FROM {user}")
-                for database, table in tables:
-                    if grant[2] in ("*.*", literal(database)):
-                        attempt(mysql.root, f"GRANT {moved} ON {database}.{table} TO {user}")
+                for table in (f"{database}.{name}" for database, name in names if grant[2] in ("*.*", literal(database))):
+                    if attempt(mysql.root, f"GRANT {moved} ON {table} TO {user}") is None:
+                        attempt(mysql.root, f"GRANT CREATE, {moved} ON {table} TO {user}; REVOKE CREATE ON {table} FROM {user}")
     refresh(mysql.sessions.get(step.account))
 
 
@@ -150,6 +148,10 @@ def after_changes(mysql, difference, *changes):
 def after_steps(mysql, difference, steps):
     """Plays these steps in place of those before the difference, and returns the outcome of the step that differs."""
     return mysql.play(Case(difference.case.name, (*steps, difference.step)))[-1]
+
+
+def with_empty_functions(steps):
+    return (step._replace(sql=re.sub("BEGIN .*; RETURN", "BEGIN RETURN", step.sql)) for step in steps)
 
 
 # Each experiment returns MySQL's outcome of the step, or None if it does not fit the difference. The first four build on each
@@ -208,8 +210,15 @@ def explain_runs_functions(mysql, difference):
     if not difference.follows(r"VIEW .*\.f\d\("):
         return None
     if EXPLAINS_VIEW.match(difference.step.sql):
-        return after_steps(mysql, difference, (step._replace(sql=re.sub("BEGIN .*; RETURN", "BEGIN RETURN", step.sql)) for step in steps))
+        return after_steps(mysql, difference, with_empty_functions(steps))
     return after_steps(mysql, difference, (step for step in steps if not EXPLAINS_VIEW.match(step.sql)))
+
+
+def broken_functions(mysql, difference):
+    """The stored functions lose their statements, so that dropping a table cannot make MySQL mark their views as invalid."""
+    if not re.search(r"^SHOW COLUMNS|information_schema\.COLUMNS", difference.step.sql) or not difference.follows(r"VIEW .*\.f\d\("):
+        return None
+    return after_steps(mysql, difference, with_empty_functions(difference.case.steps[:difference.at]))
 
 
 def failed_statements(mysql, difference):
@@ -228,6 +237,7 @@ EXPERIMENTS = {
     "own-definer-roles": own_definer_roles,
     "functions-of-inner-views": functions_of_inner_views,
     "explain-runs-functions": explain_runs_functions,
+    "broken-functions": broken_functions,
     "failed-statements": failed_statements,
 }
 

@@ -31,7 +31,7 @@ class Server:
     all ports. Most changes of privileges must therefore reach another SQL daemon before the next step."""
 
     def __init__(self, ports):
-        self.ports, self.sessions, self.case_name = ports, {}, None
+        self.ports, self.sessions, self.case = ports, {}, None
         self.root = Connection(ports[0])
         self.root.query(f"SET foreign_key_checks = 0; CREATE USER IF NOT EXISTS {ADMIN}; GRANT ALL ON *.* TO {ADMIN} WITH GRANT OPTION")
 
@@ -55,8 +55,8 @@ class Server:
         try:
             self.reset()
         except SqlError as error:
-            raise RuntimeError(f"root cannot remove the accounts and databases of case {self.case_name}") from error
-        self.case_name = case.name
+            raise RuntimeError(f"root cannot remove the accounts and databases of case {self.case and self.case.name}") from error
+        self.case = case
         outcomes = []
         try:
             for step in case.steps:

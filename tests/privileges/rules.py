@@ -102,12 +102,12 @@ def both_refuse(difference):
     if mysql is None or tessera is None:
         return False
     names_no_more = names_of(difference.tessera) <= names_of(difference.mysql)
-    if tessera == VIEW_INVALID and mysql in (VIEW_INVALID, COLUMN_DENIED) and not re.search(r"\.v\d", difference.step.sql):
-        # A stored program uses the view. Tessera names that view, and MySQL sometimes names a table in its place.
-        if any(name[0] == "t" for name in names_of(difference.mysql)) and len(names_of(difference.tessera)) == 1:
-            return True
+    if names_of(difference.mysql) and difference.may_run_others and not names_no_more:
+        # A stored program failed. The servers may check its tables in another order, but neither may name what is inside a view.
+        names_no_more = all(difference.follows(rf"^CREATE .*(FUNCTION|PROCEDURE|TRIGGER) \S+ .*\.{name}\b")
+                            for name in names_of(difference.tessera) - names_of(difference.mysql))
     if mysql == VIEW_INVALID:  # This error hides the view's contents, so Tessera may only deny access or refuse to change the view.
-        return names_no_more and tessera in (*DENIALS, *UNWRITABLE)
+        return names_no_more and tessera in (*DENIALS, *UNWRITABLE, VIEW_INVALID)
     if mysql not in DENIALS:
         return names_no_more or tessera in (*DENIALS, VIEW_INVALID) or mysql in UNWRITABLE and tessera in UNWRITABLE
     if tessera == VIEW_INVALID:  # This error confirms that the view exists, so MySQL's error must confirm that too.
@@ -119,11 +119,14 @@ def both_refuse(difference):
 
 def needs_select(difference):
     """Tessera demands SELECT on a table that the statement reads, and MySQL accepts a weaker privilege."""
+    if "VIEW_DEFINITION" in difference.step.sql and not is_error(difference.tessera):  # The last column tells if the text is shown.
+        hides_texts = all(row in rows_of(difference.mysql) or row[:-1] + "1" in rows_of(difference.mysql) for row in rows_of(difference.tessera))
+        return hides_texts and len(difference.tessera) == len(difference.mysql) and difference.follows(r"GRANT SELECT \(\S+ ON \w+\.v")
     if not difference.is_refused_with(TABLE_DENIED, COLUMN_DENIED, VIEW_INVALID, NO_EXPLAIN):
         return False
     if re.match(r"(CREATE|ALTER) .*VIEW", difference.step.sql):
         return difference.follows(r"GRANT (?!SELECT|CREATE VIEW|role)\w+ .*ON ")
-    if difference.runs(r"(CHECKSUM|ANALYZE|OPTIMIZE|LOCK) TABLE|CREATE TABLE \S+ LIKE|NATURAL JOIN|USING \(id") and difference.follows(r"GRANT SELECT \("):
+    if difference.runs(r"(CHECKSUM|ANALYZE|OPTIMIZE|LOCK) TABLE|SHOW CREATE VIEW|CREATE TABLE \S+ LIKE|NATURAL JOIN|USING \(id") and difference.follows(r"GRANT SELECT \("):
         return True
     if re.match(r"(ANALYZE|OPTIMIZE) TABLE", difference.step.sql):
         return difference.follows(r"GRANT INSERT \(")
@@ -140,7 +143,7 @@ def revoke_beyond_columns(difference):
 
 def unread_view_columns(difference):
     """The step reads a view whose definer may lack the privilege for one of its columns, or for the function in one."""
-    return (difference.is_refused_with(VIEW_INVALID) and not is_error(difference.mysql) and difference.runs(r"FROM .*\.v\d")
+    return (difference.is_refused_with(VIEW_INVALID) and not is_error(difference.mysql) and difference.runs(r"FROM .*\bv\d")
             and difference.follows(r"GRANT SELECT \(\S+ ON \w+\.[tv]\d|VIEW .*\.f\d\(\) AS col_a"))
 
 
@@ -167,7 +170,7 @@ def update_semantics(difference):
     if number_of(difference.mysql) == VIEW_READS_TARGET:
         return difference.runs(r"UPDATE \S+ x JOIN \S+\.v\d") and difference.follows(r"VIEW .* FROM (\S+) y\) AS col_b FROM \1")
     if difference.is_refused_with(NOT_UPDATABLE):
-        reads_itself_or_view = r"VIEW .* FROM ((\S+) y\) AS col_b FROM \2|\S+\.v\d x JOIN|\S+ x JOIN \S+\.v\d)"
+        reads_itself_or_view = r"VIEW .* FROM ((\S+) y\) AS col_b FROM \2|\S+\.v\d y\)|\S+ y\) AS col_b FROM \S+\.v\d|\S+\.v\d x JOIN|\S+ x JOIN \S+\.v\d)"
         return difference.runs(r"UPDATE \S+\.v\d |, \S+\.v\d y SET") and difference.follows(reads_itself_or_view)
     return (difference.step.sql == "SELECT @result" and difference.follows(r"^UPDATE (\S+) x, \1 y")
             and difference.follows(r"TRIGGER .* SET @result = OLD"))
