@@ -1,9 +1,8 @@
-/* grant.c: GRANT, REVOKE, SHOW GRANTS, SHOW CREATE USER.
+/* grant.c: GRANT and REVOKE of privileges, SHOW GRANTS and SHOW CREATE USER.
  *
- *   levels: *.*  |  db.* (a pattern)  |  db.table  |  columns of a table
- *                                     |  PROCEDURE or FUNCTION db.name
- *
- * Who grants must hold what is granted, with GRANT OPTION, on that level or above.
+ * A privilege is granted on one of these levels: *.*, a pattern of database names, a table, columns
+ * of a table, or a procedure or function. The grantor must hold the privilege with GRANT OPTION on
+ * that level or a higher one.
  */
 #include "row/text/collation.h"
 #include "sql/catalog/definer.h"
@@ -18,13 +17,15 @@ struct grant {
     struct session *session;
     const struct ast_grant *ast;
     enum privilege_level level;
-    struct slice database, table; /* or the routine's name */
-    uint8_t kind;                 /* enum ast_routine_kind */
-    uint64_t privileges;          /* without those of columns */
+    /* The object of the grant. For a routine, `table` holds the routine's name. */
+    struct slice database, table;
+    uint8_t kind; /* For a routine, its enum ast_routine_kind. */
+    /* The privileges on the whole object, without those that are named on columns. */
+    uint64_t privileges;
     bool revokes, everything;
 };
 
-/* ---- what is meant ---- */
+/* ---- resolving and checking the statement ---- */
 
 static enum status level_of(struct grant *grant) {
     const struct ast_grant *ast = grant->ast;
@@ -44,14 +45,14 @@ static enum status level_of(struct grant *grant) {
         grant->kind = ast->level == AST_GRANT_FUNCTION ? AST_FUNCTION : AST_PROCEDURE;
         grant->table = ast->object.object;
         return catalog_database(grant->session, ast->object.schema, &grant->database);
-    case AST_GRANT_ROLE: break; /* role.c */
+    case AST_GRANT_ROLE: break; /* role_grant_run handles roles. */
     case AST_GRANT_PROXY: return diagnostics_unsupported(diagnostics, "GRANT PROXY");
     }
     UNREACHABLE();
 }
 
-/* Words that the statement's flags stand for: ALL, which comes first, and USAGE, which is
- * nothing. */
+/* Returns whether a list item is ALL in first position, or USAGE. Neither names a single privilege:
+ * ALL is in ast->is_all, and USAGE means none. */
 static bool is_collective(const struct ast_privilege *privilege, uint32_t place) {
     if (privilege->is_role || privilege->columns.count > 0) return false;
     bool is_all = slice_equal(privilege->name, SLICE_LITERAL("ALL")) ||
@@ -95,7 +96,7 @@ static uint64_t held_by_grantor(const struct grant *grant) {
     return privilege_table(session, grant->database, grant->table);
 }
 
-/* The first of what is missing, as MySQL looks for it. */
+/* Returns the missing privilege that MySQL would name in its error about a routine. */
 static const char *denied_command(uint64_t missing) {
     if ((missing & PRIVILEGE(ALTER_ROUTINE)) != 0) return "alter routine";
     return (missing & PRIVILEGE(EXECUTE)) != 0 ? "execute" : "grant";
@@ -136,7 +137,7 @@ static enum status check_grantor(const struct grant *grant) {
     return privilege_refuse_table(session, "GRANT", grant->table);
 }
 
-/* Columns are granted by who holds it on the table, or on them. */
+/* Checks that the grantor holds each column privilege, on those columns or on the whole table. */
 static enum status check_column_grantor(const struct grant *grant) {
     const struct ast_name name = {.schema = grant->database, .object = grant->table};
     enum status status = STATUS_OK;
@@ -198,7 +199,8 @@ static enum status check_columns(const struct grant *grant) {
     return STATUS_OK;
 }
 
-/* A table that is not there may be granted only with CREATE. */
+/* Checks that the table of a GRANT exists. A missing table is allowed only if the grant includes
+ * CREATE. */
 static enum status check_table(const struct grant *grant) {
     struct session *session = grant->session;
     if (grant->level != PRIVILEGE_TABLE || grant->revokes) return STATUS_OK;
@@ -222,7 +224,7 @@ static enum status check_routine(const struct grant *grant) {
                              arena_text(session->frame->arena, grant->table));
 }
 
-/* ---- one account ---- */
+/* ---- changing one account ---- */
 
 enum grant_direction { GRANT_GIVES, GRANT_REVOKES };
 
@@ -249,8 +251,9 @@ static void change_columns(const struct grant *grant, struct account_table *tabl
     }
 }
 
-/* WITH GRANT OPTION covers the privileges that the statement names. Granting or revoking the
- * privilege GRANT OPTION by name covers all the dynamic ones that the account holds. */
+/* Applies a GRANT or REVOKE on *.*. WITH GRANT OPTION covers the privileges that the statement
+ * names. Granting or revoking the privilege GRANT OPTION by name covers all dynamic privileges that
+ * the account holds. */
 static void change_global(const struct grant *grant, struct account *account) {
     uint64_t privileges = grant->privileges, grantable = account_grantable(account);
     if (names_only_dynamic(grant)) privileges &= ~PRIVILEGE(GRANT);
@@ -267,7 +270,7 @@ static void apply(const struct grant *grant, struct account *account) {
         account->global = 0;
         account_set_grantable(account, 0);
         account->database_count = account->table_count = account->routine_count = 0;
-        return; /* its roles stay */
+        return; /* REVOKE ALL does not revoke roles. */
     }
     if (grant->level == PRIVILEGE_GLOBAL) {
         change_global(grant, account);
@@ -323,7 +326,8 @@ static bool holds_revoked(const struct grant *grant, struct account *account) {
     return held != 0 && (grant->ast->is_all || (grant->privileges & ~held) == 0);
 }
 
-/* With IF EXISTS or IGNORE UNKNOWN USER, a missing grant or account is only a warning. */
+/* Checks that the account exists and, for REVOKE, that it has the grant. With IGNORE UNKNOWN USER a
+ * missing account is only a warning, and with IF EXISTS so is a missing grant. */
 static enum status check_grantee(const struct grant *grant, const struct ast_account *ast) {
     struct session *session = grant->session;
     struct diagnostics *diagnostics = session->frame->diagnostics;
@@ -357,7 +361,8 @@ static enum status check_grantee(const struct grant *grant, const struct ast_acc
 
 static enum status change_once(const struct grant *grant, const struct ast_account *ast) {
     const struct account *found = user_find(grant->session, ast);
-    if (found == NULL) return STATUS_OK; /* It is ignored, or was dropped after the check. */
+    /* IGNORE UNKNOWN USER applies, or the account was dropped after the check. */
+    if (found == NULL) return STATUS_OK;
     struct account *account = account_copy(found, grant->session->frame->arena);
     apply(grant, account);
     return user_store(grant->session, account, USER_IS_CHANGED);
@@ -399,7 +404,7 @@ enum status grant_check_grantor(struct session *session, const struct ast_statem
     return status == STATUS_OK ? check_column_grantor(&grant) : status;
 }
 
-/* All accounts are checked before the first is changed. */
+/* All accounts are checked before the first is changed, so that an error normally changes none. */
 enum status grant_run(struct session *session, const struct ast_statement *statement) {
     if (statement->grant->level == AST_GRANT_ROLE) return role_grant_run(session, statement);
     const struct ast_accounts *accounts = &statement->grant->accounts;
@@ -442,7 +447,7 @@ static const struct account *holder_of(struct session *session, struct slice dat
     return NULL;
 }
 
-/* The list of accounts is made anew with each change, so one is looked for after the other. */
+/* Each change rebuilds the list of accounts, so we search again from the start for every holder. */
 enum status grant_forget_routine(struct session *session, struct slice database, uint8_t kind,
                                  struct slice name) {
     const struct account *holder;
@@ -453,7 +458,9 @@ enum status grant_forget_routine(struct session *session, struct slice database,
         account_routine_find(account, database, kind, name)->privileges = 0;
         status = user_store(session, account, USER_IS_CHANGED);
     }
-    return status == STATUS_OLD_SCHEMA ? STATUS_OK : status; /* the last one was dropped */
+    /* OLD_SCHEMA here means that the last holder changed concurrently and has no such grant any
+     * more. */
+    return status == STATUS_OLD_SCHEMA ? STATUS_OK : status;
 }
 
 /* ---- SHOW GRANTS ---- */
@@ -475,7 +482,8 @@ static void put_names(struct buffer *out, uint64_t privileges, uint64_t all) {
     }
 }
 
-/* MySQL lists the privileges in their fixed order, each followed by its columns. */
+/* Prints the privileges of a table with column grants. MySQL lists them in a fixed order, each
+ * followed by its columns. */
 static void put_with_columns(struct buffer *out, const struct account_table *table) {
     const char *separator = "";
     for (uint32_t p = 0; p < PRIVILEGE_COUNT; p++) {
@@ -533,7 +541,7 @@ static enum status send_global(struct session *session, const struct account *ac
     uint64_t grantable = account_grantable(account);
     struct buffer line = buffer_of(session->frame->arena);
     buffer_append(&line, SLICE_LITERAL("GRANT "));
-    /* MySQL spells all of *.* out. */
+    /* MySQL lists the global privileges one by one and never prints ALL PRIVILEGES for them. */
     put_names(&line, account->global & ~PRIVILEGES_DYNAMIC, 0);
     buffer_append(&line, SLICE_LITERAL(" ON *.*"));
     enum status status = send_line(session, &line, account, account->global);
@@ -679,7 +687,8 @@ static void put_limits(struct buffer *out, const struct account *account) {
     }
 }
 
-/* " PASSWORD HISTORY 5", or DEFAULT. */
+/* Prints a password policy such as " PASSWORD HISTORY 5". `number` is the value plus one, and 0
+ * means DEFAULT. */
 static void put_policy(struct buffer *out, const char *what, uint64_t number, const char *unit) {
     if (number == 0)
         buffer_printf(out, " %s DEFAULT", what);
@@ -730,7 +739,8 @@ enum status grant_show_create_user(struct session *session, const struct ast_sho
     buffer_append_byte(&out, '\'');
     if (account->stored.size > 0) {
         buffer_append(&out, SLICE_LITERAL(" AS "));
-        /* The hash would let a hijacked session guess its own password offline. */
+        /* The hash is shown only with SELECT on mysql.user, because it would let a hijacked session
+         * guess its own password offline. */
         uint64_t held = privilege_table(session, SYSTEM_DATABASE, SLICE_LITERAL("user"));
         put_text(&out,
                  (held & PRIVILEGE(SELECT)) != 0 ? account->stored : SLICE_LITERAL("<secret>"));

@@ -1,7 +1,8 @@
-/* ddl/index.c: a key of CREATE TABLE, ALTER TABLE or CREATE INDEX.
+/* index.c: builds an index definition for CREATE TABLE, ALTER TABLE and CREATE INDEX.
  *
- * Limits and errors are InnoDB's: 16 parts, 3,072 bytes, a prefix for TEXT and BLOB. A unique key
- * becomes a hidden table and an ordered index (NOTES: A unique index); that is below us.
+ * The limits and errors are those of InnoDB: a key has at most 16 parts and 3,072 bytes, and a TEXT
+ * or BLOB column needs a prefix length. This file only describes the index. Lower layers store a
+ * unique key as an index table plus an ordered index (cluster/dictionary/schema.h).
  */
 #include "sql/ddl/ddl.h"
 
@@ -27,7 +28,7 @@ static bool name_is_taken(const struct ddl_table *table, struct slice name) {
     return false;
 }
 
-/* The first part's column, then with _2, _3 ... until it is free. */
+/* The suffixes are _2, _3 and so on, as in MySQL. The name PRIMARY always counts as taken. */
 struct slice ddl_index_name(const struct ddl_table *table, struct slice wanted) {
     struct slice name = wanted;
     bool is_primary = slice_equal_nocase(wanted, SLICE_LITERAL("PRIMARY"));
@@ -41,7 +42,7 @@ struct slice ddl_index_name(const struct ddl_table *table, struct slice wanted) 
     return name;
 }
 
-/* ---- parts ---- */
+/* ---- key parts ---- */
 
 static enum status part_prefix(struct ddl_table *table, const struct column_definition *column,
                                uint32_t wanted, uint32_t *prefix_out) {
@@ -80,7 +81,8 @@ static enum status part_make(struct ddl_table *table, const struct ast_key *key,
     return part_prefix(table, &table->columns[place], ast->length, &out->prefix_chars);
 }
 
-/* Part `at` is CAST(.. AS type ARRAY); the type of its elements. */
+/* Checks the multi-valued key part `at`, which is CAST(.. AS type ARRAY), and returns the type of
+ * its elements. */
 static enum status part_array(struct ddl_table *table, const struct ast_key_part *ast,
                               struct index_part *parts, uint32_t at, struct column_type *type_out) {
     struct diagnostics *diagnostics = table->diagnostics;

@@ -1,14 +1,16 @@
-/* invisible_key.c: which primary key does a table get that names none, while
- * sql_generate_invisible_primary_key is on?
+/* invisible_key.c: generated invisible primary keys (sql_generate_invisible_primary_key).
  *
- *   my_row_id BIGINT UNSIGNED NOT NULL AUTO_INCREMENT INVISIBLE PRIMARY KEY, as its first column
+ * While the variable is on, a new table without a primary key gets this first column:
  *
- * It is an ordinary column, unlike the hidden key that such a table has otherwise
- * (row/table/table.h). Nothing marks it: it is known by its name, type and place, so also after a
- * dump is loaded.
+ *     my_row_id BIGINT UNSIGNED NOT NULL AUTO_INCREMENT INVISIBLE PRIMARY KEY
  *
- *   (INVISIBLE-KEY-1) While the variable is on, ALTER TABLE takes a primary key away only for
- *       another one. On or off, a generated key goes with its column or stays as it is, in front.
+ * It is an ordinary column, unlike the hidden row id that such a table has otherwise
+ * (row/table/table.h). No flag marks it. We recognize it by its name, type and position, which also
+ * works after a dump is loaded.
+ *
+ *   (INVISIBLE-KEY-1) While the variable is on, ALTER TABLE may drop a primary key only if it adds
+ *       another. Whether it is on or off, a generated key must either be dropped together with its
+ *       column, or stay unchanged as the first column.
  */
 #include "sql/ddl/ddl.h"
 #include "sql/session/settings.h"
@@ -68,7 +70,7 @@ bool ddl_invisible_key_is_guarded(const struct ddl_alter *alter) {
     return had_key(alter->old) && alter->sources[0] == 0;
 }
 
-/* INVISIBLE-KEY-1 */
+/* Enforces INVISIBLE-KEY-1. */
 enum status ddl_invisible_key_check(const struct ddl_alter *alter) {
     const struct ddl_table *table = &alter->table;
     if (table->primary.part_count == 0 && table_row_id_column(alter->old) < 0 &&

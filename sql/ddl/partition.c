@@ -1,17 +1,20 @@
-/* ddl/partition.c: PARTITION BY: by what are a table's rows divided, and may they be?
+/* partition.c: validates PARTITION BY and builds a table's partitioning rule.
  *
- *   PARTITION BY RANGE (YEAR(d))         a hidden generated column, `year(d)`
- *                RANGE COLUMNS (a, b)    columns
- *                HASH (a), LIST (a)      a column: an expression that is one
- *                KEY (a, b), KEY ()      columns; the primary key's
- *   SUBPARTITION BY HASH, KEY            the same once more, below RANGE and LIST
+ *     clause                               the partition is chosen by
+ *     RANGE (YEAR(d))                      a hidden generated column for year(d)
+ *     RANGE COLUMNS (a, b), KEY (a, b)     the named columns
+ *     HASH (a), LIST (a)                   the column itself
+ *     KEY ()                               the columns of the primary key
+ *     SUBPARTITION BY HASH or KEY          a second rule, below RANGE or LIST
  *
- * So a partition is always chosen by columns (row/table/partition.h), and who writes a row has
- * computed what an expression gives (See NOTES: Partitions).
- *   (DDL-PARTITION-1) Each unique key has all columns that choose the partition: then rows with the
- *       same key are in one partition, and what is unique there is unique.
- *   (DDL-PARTITION-2) KEY by the first columns of the primary key says in which shard a row stands,
- *       too: rows that have them in common stand together. */
+ * A partition is thus always chosen by columns (row/table/partition.h), and cluster/ never
+ * evaluates an expression. See "Partitions" in sql/ddl/README.md.
+ *
+ *   (DDL-PARTITION-1) Every unique key includes all columns that choose the partition. Rows with
+ *       equal keys are then in the same partition, so uniqueness within each partition is enough.
+ *   (DDL-PARTITION-2) PARTITION BY KEY on a prefix of the primary key also makes that prefix the
+ *       shard key, so rows that share it are stored in the same shard.
+ */
 #include "sql/ddl/ddl.h"
 
 #include "sql/parse/ast_print.h"
@@ -25,8 +28,9 @@ static enum status refuse(const struct ddl_table *table, enum mysql_error error)
 #define OF_DATES (1u << COLUMN_DATE | 1u << COLUMN_DATETIME)
 #define OF_TIMES (1u << COLUMN_TIME | 1u << COLUMN_DATETIME)
 
-/* `kinds` of the columns that it may be about; 0: any. A text means another day with another
- * sql_mode, and the hour of a DATE is none. */
+/* A function that a partitioning expression may call. `kinds` is a bit set of column types, one of
+ * which an argument must have. 0 allows any argument. A string is not accepted as a date, because
+ * its meaning depends on the sql_mode. */
 struct allowed_function {
     const char *name;
     uint32_t kinds;
@@ -64,7 +68,7 @@ static const struct allowed_function *allowed_function(const struct ast_expr *ca
     return NULL;
 }
 
-/* EXTRACT(unit FROM ..): as the functions are. */
+/* Returns the column types that EXTRACT(unit FROM ..) accepts, as a bit set. */
 static uint32_t kinds_of_unit(uint8_t unit) {
     switch ((enum ast_interval_unit)unit) {
     case AST_UNIT_YEAR:
@@ -86,7 +90,8 @@ static uint32_t kinds_of_unit(uint8_t unit) {
     case AST_UNIT_MINUTE_SECOND:
     case AST_UNIT_MINUTE_MICROSECOND:
     case AST_UNIT_SECOND_MICROSECOND: return OF_TIMES;
-    case AST_UNIT_WEEK: return 1u << COLUMN_NULL; /* default_week_format is the session's: none */
+    /* No column type is accepted, because a week depends on the session's default_week_format. */
+    case AST_UNIT_WEEK: return 1u << COLUMN_NULL;
     }
     UNREACHABLE();
 }
@@ -97,8 +102,8 @@ static const struct column_definition *column_named(const struct ddl_table *tabl
     return place < 0 ? NULL : &table->columns[place];
 }
 
-/* UNIX_TIMESTAMP is the one function of a TIMESTAMP that no time zone changes, and of others it is
- * worth something else in each. */
+/* Accepts UNIX_TIMESTAMP only on a TIMESTAMP column. On any other argument its result depends on
+ * the time zone, as does every other function of a TIMESTAMP. */
 static enum status check_zone(const struct ddl_table *table, const struct ast_expr *call) {
     const struct ast_expr *arg = call->arg_count == 1 ? call->args[0] : NULL;
     const struct column_definition *column =
@@ -113,13 +118,13 @@ static enum status check_named(const struct ddl_table *table, const struct ast_e
     return is_zoned ? refuse(table, ER_WRONG_EXPR_IN_PARTITION_FUNC_ERROR) : STATUS_OK;
 }
 
-/* One of the arguments is a column of these kinds. */
+/* Checks that at least one argument is a column with a type in `kinds`. */
 static enum status check_kinds(const struct ddl_table *table, const struct ast_expr *expr,
                                uint32_t kinds) {
     for (uint32_t i = 0; i < expr->arg_count; i++) {
         if (expr->args[i]->kind != AST_EXPR_COLUMN) continue;
         const struct column_definition *column = column_named(table, expr->args[i]);
-        bool is_unknown = column == NULL; /* the binder will say so */
+        bool is_unknown = column == NULL; /* The binder reports an unknown column. */
         if (is_unknown || (kinds >> column->type.kind & 1) != 0) return STATUS_OK;
     }
     return refuse(table, ER_WRONG_EXPR_IN_PARTITION_FUNC_ERROR);
@@ -162,7 +167,8 @@ static enum status check_expression(const struct ddl_table *table, const struct 
     return status;
 }
 
-/* Functions are shown in small letters; names stand in quotes, and no text stands beside them. */
+/* Converts the expression's text to lower case outside backticks, because MySQL shows function
+ * names in lower case. It does not treat string literals specially. */
 static struct slice lower_text(struct buffer *text) {
     bool is_quoted = false;
     for (size_t i = 0; i < text->size; i++) {
@@ -184,7 +190,7 @@ static bool is_counted(const struct column_type *type) {
     return column_kind_is_integer(type->kind) || type->kind == COLUMN_YEAR;
 }
 
-/* What the expression gives, with the columns as they are. */
+/* Computes the expression's type from the current columns. It must be an integer. */
 static enum status type_expression(struct ddl_table *table, struct ddl_partitioning *partitioning) {
     enum status status = ddl_text_type(table, partitioning->expression, &partitioning->type);
     if (status != STATUS_OK) return status;
@@ -256,7 +262,7 @@ static enum status by_names(struct ddl_table *table, const struct ast_identifier
     return STATUS_OK;
 }
 
-/* KEY (). */
+/* Handles PARTITION BY KEY (), which uses the columns of the primary key. */
 static enum status by_primary(struct ddl_table *table, struct ddl_partitioning *out) {
     const struct index_definition *key = &table->primary;
     if (key->part_count == 0) return refuse(table, ER_FIELD_NOT_FOUND_PART_ERROR);
@@ -291,14 +297,15 @@ static enum status by_method(struct ddl_table *table, const struct ast_partition
 
 /* ---- partitions ---- */
 
-/* MySQL finds it while it parses. */
+/* Reports a wrong number of partitions as a syntax error, because MySQL detects it in its parser.
+ */
 static enum status refuse_count(const struct ddl_table *table, const char *what) {
     return diagnostics_error_text(table->diagnostics, ER_PARSE_ERROR,
                                   "Wrong number of %s defined, mismatch with previous setting",
                                   what);
 }
 
-/* PARTITIONS n: p0, p1 .. */
+/* Creates the partitions p0, p1, .. for PARTITIONS n. */
 static void make_counted(struct ddl_table *table, uint32_t count, struct ddl_partitioning *out) {
     struct partition_definition *items =
         arena_array(table->arena, struct partition_definition, count);
@@ -331,7 +338,8 @@ static enum status make_partitions(struct ddl_table *table, const struct ast_par
     return status == STATUS_OK ? ddl_partitions_check(table, out) : status;
 }
 
-/* How many each partition has: what SUBPARTITIONS says, and what all of them list or none. */
+/* Determines the number of subpartitions per partition. Either all partitions list the same number
+ * or none lists any, and a SUBPARTITIONS clause must agree. */
 static enum status count_subpartitions(struct ddl_table *table, const struct ast_partitioning *ast,
                                        struct partitioning *sub) {
     uint64_t wanted = ast->sub->count;
@@ -400,12 +408,14 @@ void ddl_partitions_of(struct ddl_table *table, const struct table_definition *d
     own->made.sub = &own->sub->made;
 }
 
-/* ---- the whole ---- */
+/* ---- finishing the definition ---- */
 
-/* The name of a column that was there before stays, and so what rows have of it. */
+/* Finds or adds the hidden column for one level's expression. An existing column with the same
+ * expression and type is reused, so that stored rows stay valid. */
 static enum status express_level(struct ddl_table *table, struct ddl_partitioning *own) {
     if (own->expression.size == 0) return STATUS_OK;
-    enum status status = type_expression(table, own); /* an ALTER may have changed what it reads */
+    /* An ALTER may have changed the types of the columns that it reads. */
+    enum status status = type_expression(table, own);
     if (status != STATUS_OK) return status;
     for (uint32_t i = 0; i < table->expression_count; i++) {
         const struct column_definition *column = &table->expressions[i];
@@ -453,7 +463,7 @@ static bool key_has_column(const struct index_definition *index, uint32_t column
     return false;
 }
 
-/* DDL-PARTITION-1 */
+/* Checks that unique index `place` includes all partitioning columns in full (DDL-PARTITION-1). */
 static enum status check_unique(const struct ddl_table *table,
                                 const struct table_definition *definition, uint32_t place) {
     const struct index_definition *index = &definition->indexes[place];
@@ -464,7 +474,8 @@ static enum status check_unique(const struct ddl_table *table,
                              place == 0 ? "PRIMARY KEY" : "UNIQUE INDEX");
 }
 
-/* DDL-PARTITION-2 */
+/* Makes the columns of PARTITION BY KEY the shard key, if they are a prefix of the primary key
+ * (DDL-PARTITION-2). */
 static void choose_shards(const struct partitioning *partitioning,
                           struct table_definition *definition) {
     const struct index_definition *primary = &definition->indexes[0];
@@ -484,8 +495,9 @@ static bool is_referred_to(const struct ddl_table *table) {
                              table->definition.name, table->arena, &child_keys) > 0;
 }
 
-/* Numbers of tables with unique keys are by the keys' places: with other keys meta gives them
- * anew. */
+/* Copies the list of partitions. A partition stores the ids of its index tables by index position,
+ * so they are cleared if the number of indexes has changed. The controller then assigns them again.
+ */
 static const struct partition_definition *items_of(const struct ddl_table *table,
                                                    const struct table_definition *definition) {
     const struct partitioning *made = &table->partitioning->made;
@@ -499,7 +511,7 @@ static const struct partition_definition *items_of(const struct ddl_table *table
     return items;
 }
 
-/* The columns may be others than when they were named. */
+/* Checks the partitioning columns again, because an ALTER may have changed them. */
 static enum status check_columns(struct ddl_table *table, struct ddl_partitioning *own) {
     enum status status = STATUS_OK;
     if (own->expression.size > 0) return STATUS_OK;
@@ -510,7 +522,7 @@ static enum status check_columns(struct ddl_table *table, struct ddl_partitionin
     return status == STATUS_OK && has_values ? ddl_partitions_check(table, own) : status;
 }
 
-/* With its columns by their places. */
+/* Returns the finished rule of one level, with column positions in place of names. */
 static struct partitioning *finish_level(const struct ddl_table *table,
                                          const struct ddl_partitioning *own) {
     struct partitioning *made = arena_new(table->arena, struct partitioning);

@@ -1,12 +1,12 @@
-/* ddl/partition_alter.c: ALTER TABLE .. PARTITION: which partitions does the definition have then?
+/* partition_alter.c: the ALTER TABLE actions that add, drop and reorganize partitions.
  *
- *   DROP, TRUNCATE, ADD (RANGE, LIST)    others keep their rows where they are: a change of the
- *                                        dictionary, however many rows there are
- *   PARTITION BY, REMOVE, REORGANIZE,    rows move: by copy (See NOTES: ALTER by copy)
- *   COALESCE, ADD (HASH, KEY)
+ * DROP, TRUNCATE, and ADD for RANGE or LIST only change the dictionary, so their cost does not
+ * depend on the number of rows. PARTITION BY, REMOVE PARTITIONING, REORGANIZE, COALESCE, and ADD
+ * for HASH or KEY move rows between partitions, and copy the whole table.
  *
- * A partition whose table_id is 0 is a new one to meta: so TRUNCATE is a DROP and an ADD at once.
- * Subpartitions come and go with their partition; TRUNCATE and REBUILD may name single ones.
+ * The controller treats a partition whose table_id is 0 as new, so TRUNCATE just clears that id.
+ * Subpartitions are added and dropped with their partition. TRUNCATE and REBUILD may also name
+ * single subpartitions.
  */
 #include "sql/ddl/ddl.h"
 
@@ -18,7 +18,7 @@ static bool is_hashed(const struct partitioning *partitioning) {
     return partitioning->kind < PARTITION_BY_RANGE;
 }
 
-/* The list as one that can be changed, with room for `more`. */
+/* Replaces the list of partitions by a writable copy with room for `more` entries. */
 static struct partition_definition *items_copy(struct ddl_alter *alter, uint32_t more) {
     struct partitioning *made = &alter->table.partitioning->made;
     struct partition_definition *items =
@@ -28,8 +28,8 @@ static struct partition_definition *items_copy(struct ddl_alter *alter, uint32_t
     return items;
 }
 
-/* Marks the partitions and subpartitions of these names, ALL for none; the first name that is
- * unknown, or an empty one. */
+/* Marks the named partitions and subpartitions, or all of them if the list is empty. Returns the
+ * first unknown name, or an empty slice. */
 static struct slice mark_named(const struct ddl_alter *alter, const struct ast_identifiers *names,
                                uint8_t *marks) {
     const struct partitioning *made = &alter->table.partitioning->made;
@@ -39,7 +39,8 @@ static struct slice mark_named(const struct ddl_alter *alter, const struct ast_i
     return SLICE_EMPTY;
 }
 
-/* Whole partitions, each named once. `verb`: for the error. */
+/* Marks the named partitions with all their subpartitions. Fails if a name is unknown or repeated.
+ * `verb` names the action in the error message. */
 static enum status mark_whole(const struct ddl_alter *alter, const struct ast_identifiers *names,
                               const char *verb, uint8_t *marks) {
     const struct partitioning *made = &alter->table.partitioning->made;
@@ -53,7 +54,7 @@ static enum status mark_whole(const struct ddl_alter *alter, const struct ast_id
     return STATUS_OK;
 }
 
-/* ---- partitions that come and go alone ---- */
+/* ---- adding and dropping single partitions ---- */
 
 static enum status drop_partitions(struct ddl_alter *alter, const struct ast_alter *action) {
     struct partitioning *made = &alter->table.partitioning->made;
@@ -85,7 +86,7 @@ static enum status truncate_partitions(struct ddl_alter *alter, const struct ast
     return STATUS_OK;
 }
 
-/* `at`: before which of those that are there. */
+/* Inserts new partitions before entry `at` of the list, and checks the resulting list. */
 static enum status insert_partitions(struct ddl_alter *alter, const struct ast_partitions *ast,
                                      uint32_t at) {
     struct ddl_partitioning *own = alter->table.partitioning;
@@ -101,9 +102,9 @@ static enum status insert_partitions(struct ddl_alter *alter, const struct ast_p
     return ddl_partitions_check(&alter->table, own);
 }
 
-/* ---- HASH and KEY: the count says where each row is ---- */
+/* ---- HASH and KEY, where the number of partitions determines each row's partition ---- */
 
-/* p4, p5 ..: the first numbers that are free. */
+/* Appends `count` partitions with generated names such as p4 and p5, skipping names that exist. */
 static enum status add_counted(struct ddl_alter *alter, uint64_t count) {
     struct partitioning *made = &alter->table.partitioning->made;
     if (count > (uint64_t)(PARTITION_COUNT_MAX - made->count))
@@ -185,7 +186,8 @@ static enum status reorganize(struct ddl_alter *alter, const struct ast_alter *a
     return is_kept ? STATUS_OK : refuse(alter, ER_REORG_OUTSIDE_RANGE);
 }
 
-/* REBUILD: nothing is out of order that it would put right. */
+/* Runs REBUILD PARTITION. It only checks the names, because a rebuild would not improve the
+ * storage. */
 static enum status rebuild_partitions(struct ddl_alter *alter, const struct ast_alter *action) {
     uint8_t *marks = arena_alloc_zeroed(alter->table.arena, alter->table.partitioning->made.count);
     if (mark_named(alter, &action->names, marks).size == 0) return STATUS_OK;

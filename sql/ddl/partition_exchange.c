@@ -1,13 +1,17 @@
-/* ddl/partition_exchange.c: ALTER TABLE .. EXCHANGE PARTITION: may a partition and a table have
- * each other's rows, and what is the SQL daemon's part in it? Meta's is meta/exchange.c.
+/* partition_exchange.c: the SQL daemon's part of ALTER TABLE .. EXCHANGE PARTITION. The
+ * controller's part is in meta/exchange.c.
  *
- *   same columns and keys? --> meta freezes both --> (stored differently: rows are copied)
- *       --> do the table's rows belong in the partition? --> counters --> meta switches
+ *   1. We check that both tables have the same columns and keys.
+ *   2. The controller freezes both tables.
+ *   3. If their storage layouts differ, we copy the rows of each side into a new table.
+ *   4. We check that the incoming rows belong in the partition, and raise the counters.
+ *   5. The controller switches the two sides.
  *
- *   (PARTITION-EXCHANGE-1) No row is ever in a wrong partition: a write finds the partition by the
- *       row's values, and unique keys are unique by it (DDL-PARTITION-1). So the rows are checked
- *       WITHOUT VALIDATION, too.
- *   (PARTITION-EXCHANGE-2) Afterwards both AUTO_INCREMENT counters are above all that either gave.
+ *   (PARTITION-EXCHANGE-1) A row must never be in the wrong partition, because a write finds the
+ *       partition from the row's values, and unique keys rely on that (DDL-PARTITION-1). So the
+ *       rows are checked even if the statement says WITHOUT VALIDATION.
+ *   (PARTITION-EXCHANGE-2) Afterwards both AUTO_INCREMENT counters are above every value that
+ *       either table has handed out.
  */
 #include "sql/catalog/privilege.h"
 #include "sql/ddl/ddl.h"
@@ -17,9 +21,9 @@ struct exchange {
     struct session *session;
     struct arena *arena;
     struct diagnostics *diagnostics;
-    const struct ast_name *name; /* of the partitioned table */
+    const struct ast_name *name; /* The name of the partitioned table. */
     const struct ast_alter *action;
-    /* of one version of the dictionary */
+    /* Both tables come from the same dictionary version. */
     const struct table *partitioned, *table;
     uint16_t place;
 };
@@ -28,12 +32,14 @@ struct exchange {
 
 static struct slice type_bytes(struct column_type type, struct arena *arena) {
     struct buffer bytes = buffer_of(arena);
-    if (column_kind_is_integer(type.kind)) type.length = 0; /* a display width */
+    /* The display width of an integer may differ. */
+    if (column_kind_is_integer(type.kind)) type.length = 0;
     column_type_encode(&type, &bytes);
     return buffer_slice(&bytes);
 }
 
-/* Defaults and comments may differ, and the names of expressions in keys. */
+/* Returns whether two columns are alike for an exchange. Their defaults and comments may differ,
+ * and so may the names of hidden columns. */
 static bool columns_match(const struct column_definition *a, const struct column_definition *b,
                           struct arena *arena) {
     const uint8_t compared = COLUMN_AUTO_INCREMENT | COLUMN_GENERATED | COLUMN_HIDDEN;
@@ -44,7 +50,8 @@ static bool columns_match(const struct column_definition *a, const struct column
     return slice_equal(type_bytes(a->type, arena), type_bytes(b->type, arena));
 }
 
-/* Has `b` this index of `a`, wherever it stands? */
+/* Returns whether `b` has an index with the same name and definition as `index` of `a`, at any
+ * position. */
 static bool index_matches(const struct table_definition *a, const struct index_definition *index,
                           const struct table_definition *b, struct arena *arena) {
     int32_t place = table_find_index(b, index->name);
@@ -117,7 +124,8 @@ static enum status find_table(struct session *session, const struct ast_name *na
     return catalog_base_table(session, name, table_out);
 }
 
-/* In the version that the session holds. */
+/* Finds both tables and the partition in the session's dictionary version, and checks that they can
+ * be exchanged. */
 static enum status exchange_find(struct exchange *exchange) {
     enum status status = find_table(exchange->session, exchange->name, &exchange->partitioned);
     if (status == STATUS_OK)
@@ -127,9 +135,10 @@ static enum status exchange_find(struct exchange *exchange) {
     return status == STATUS_OK ? check_definitions(exchange) : status;
 }
 
-/* ---- while both are frozen ---- */
+/* ---- while both tables are frozen ---- */
 
-/* END: all belong in the partition. OK: one does not. */
+/* Searches for a row that does not belong in the partition. Returns OK if it finds one, and END
+ * otherwise. */
 static enum status find_stray_row(const struct exchange *exchange, struct scan *scan) {
     struct scan_batch batch;
     enum status status;
@@ -144,7 +153,8 @@ static enum status find_stray_row(const struct exchange *exchange, struct scan *
     return status;
 }
 
-/* (PARTITION-EXCHANGE-1) `incoming` is what becomes the partition, so its rows have that layout. */
+/* Checks that all rows of `incoming` belong in the partition (PARTITION-EXCHANGE-1). That table is
+ * about to become the partition, so its rows have the partitioned table's layout. */
 static enum status check_rows(const struct exchange *exchange, const struct table *incoming) {
     struct session *session = exchange->session;
     const struct txn_options options = {.isolation = ISOLATION_REPEATABLE_READ,
@@ -172,7 +182,8 @@ static enum status check_rows(const struct exchange *exchange, const struct tabl
     return status == STATUS_END ? STATUS_OK : diagnostics_status(exchange->diagnostics, status);
 }
 
-/* (PARTITION-EXCHANGE-2) A counter goes by its table's id, and the table gets another one. */
+/* Raises both AUTO_INCREMENT counters (PARTITION-EXCHANGE-2). A counter is keyed by table id, and
+ * the unpartitioned table will have the id `successor_id`. */
 static enum status raise_counters(const struct exchange *exchange, uint32_t successor_id) {
     struct cluster *cluster = session_cluster(exchange->session);
     struct waiter *waiter = exchange->session->waiter;
@@ -185,7 +196,8 @@ static enum status raise_counters(const struct exchange *exchange, uint32_t succ
     enum status status = STATUS_OK;
     uint64_t used = 0, next;
     for (size_t i = 0; i < ARRAY_COUNT(before) && status == STATUS_OK; i++) {
-        cluster_sequence_forget(cluster, before[i]); /* other daemons may have later ranges */
+        /* Our cached range is dropped, because other SQL daemons may have drawn later ones. */
+        cluster_sequence_forget(cluster, before[i]);
         status = cluster_sequence_peek(cluster, waiter, before[i], &next);
         used = MAX(used, next - 1);
     }
@@ -194,7 +206,8 @@ static enum status raise_counters(const struct exchange *exchange, uint32_t succ
     return status == STATUS_OK ? STATUS_OK : diagnostics_status(exchange->diagnostics, status);
 }
 
-/* The side that may be refused comes first. */
+/* Copies both sides into their new tables. The incoming side goes first, because its rows may be
+ * refused. */
 static enum status copy_rows(const struct exchange *exchange, uint32_t successor_id) {
     struct session *session = exchange->session;
     const struct table *outgoing = schema_table_by_id(session->schema, successor_id);
@@ -209,7 +222,8 @@ static enum status copy_rows(const struct exchange *exchange, uint32_t successor
                           exchange->action->table.object);
 }
 
-/* All is looked at again: a foreign key that has come meanwhile changed neither definition. */
+/* Does the work between the freeze and the switch. It repeats all checks, because another table may
+ * have added a foreign key to one of the two without changing their definitions. */
 static enum status exchange_prepare(struct exchange *exchange, uint32_t successor_id) {
     enum status status = exchange_find(exchange);
     if (status != STATUS_OK) return status;
@@ -248,7 +262,9 @@ enum status ddl_partition_exchange(struct session *session, const struct ast_nam
     status = table_lock_change(session, &lock, &change);
     if (status == STATUS_OLD_SCHEMA) return status;
     if (status != STATUS_BUSY) return ddl_refused(session, status);
-    struct schema *held = schema_hold(cluster); /* the session's, which a copy may let go */
+    /* Pins the session's dictionary version, because a copy may release it while we use its tables.
+     */
+    struct schema *held = schema_hold(cluster);
     status = exchange_prepare(&exchange, copying.copy_id);
     schema_release(cluster, held);
     enum status switched = dictionary_copied(session, &copying, status);

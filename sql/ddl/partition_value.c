@@ -1,21 +1,21 @@
-/* ddl/partition_value.c: the partitions of a list: their names, and which values each has.
+/* partition_value.c: builds a list of partitions with their names, bounds and values.
  *
- *   VALUES LESS THAN (n) | MAXVALUE           a number: what the expression gives
- *   VALUES IN (n, NULL, ..)
- *   .. COLUMNS: (v, ..), (MAXVALUE, ..)       values of the columns' types, one a column
+ *     VALUES LESS THAN (n), MAXVALUE         integers, compared with the expression's result
+ *     VALUES IN (n, NULL, ..)
+ *     with COLUMNS: (v, ..), (MAXVALUE, ..)  one value for each column, of that column's type
  *
- * Numbers are kept as they are, whatever the column can hold; text for a date as it was written,
- * because SHOW CREATE TABLE shows it. Order and equality are those of the keys that rows are placed
- * by (row/table/partition.c), collations included.
+ * Without COLUMNS, an integer is stored as written, even if the column cannot hold it. A date is
+ * stored as its original string, because SHOW CREATE TABLE shows that. Values are compared as the
+ * encoded keys that also route rows (row/table/partition.c), so collations apply.
  */
 #include "row/type/convert.h"
 #include "sql/ddl/ddl.h"
 
-/* One list at work. */
+/* The context for building one partition of a list. */
 struct listing {
     struct ddl_table *table;
     struct ddl_partitioning *partitioning;
-    const struct ast_partition *ast; /* the partition at hand */
+    const struct ast_partition *ast; /* The partition being built. */
     bool is_last;
 };
 
@@ -41,7 +41,7 @@ static const struct column_type *type_of(const struct listing *list, uint32_t co
 
 /* ---- one value ---- */
 
-/* The value of an expression: a number. */
+/* Checks a value for a partitioning without COLUMNS. It must be an integer or NULL. */
 static enum status take_number(const struct listing *list, struct value *value) {
     const struct ddl_table *table = list->table;
     bool is_number = value->kind == VALUE_INT || value->kind == VALUE_UINT;
@@ -54,13 +54,14 @@ static enum status take_number(const struct listing *list, struct value *value) 
     return is_below ? refuse(table, ER_PARTITION_CONST_DOMAIN_ERROR) : STATUS_OK;
 }
 
-/* A column's value: of its type, and not cut to it. */
+/* Checks a value for a COLUMNS partitioning. It must convert to the column's type without loss. */
 static enum status take_column_value(const struct listing *list, uint32_t column,
                                      struct value *value) {
     const struct column_type *type = type_of(list, column);
     struct convert_options options = {0};
     struct value converted;
-    bool is_text = value->kind == VALUE_STRING || value->kind == VALUE_BIT; /* 0xFF */
+    /* A hexadecimal literal counts as a string. */
+    bool is_text = value->kind == VALUE_STRING || value->kind == VALUE_BIT;
     bool is_number = value_is_number(value);
     bool is_of_kind = column_kind_is_integer(type->kind) ? is_number : is_text;
     if (value_is_null(value)) return STATUS_OK;
@@ -91,7 +92,8 @@ static enum status take_value(const struct listing *list, const struct ast_expr 
 
 /* ---- the values of a partition ---- */
 
-/* MAXVALUE is a missing item: what follows it does not matter. */
+/* Stores the bound of VALUES LESS THAN. The parser represents MAXVALUE as a NULL item. The bound is
+ * cut off there, because later columns cannot affect a comparison. */
 static enum status take_bound(const struct listing *list, const struct ast_exprs *row,
                               struct partition_definition *out) {
     uint32_t column_count = list->partitioning->made.column_count;
@@ -111,13 +113,13 @@ static enum status take_bound(const struct listing *list, const struct ast_exprs
     return is_early ? refuse(list->table, ER_PARTITION_MAXVALUE_ERROR) : STATUS_OK;
 }
 
-/* Where MySQL shows it. */
+/* Moves NULL to the front of a VALUES IN list, where MySQL shows it. */
 static void null_first(struct value *values, uint32_t count) {
     for (uint32_t i = 1; i < count; i++) {
         if (!value_is_null(&values[i])) continue;
         memmove(values + 1, values, i * sizeof *values);
         values[0] = value_null();
-        return; /* a second one is refused later */
+        return; /* A second NULL is refused later as a duplicate. */
     }
 }
 
@@ -170,7 +172,8 @@ static enum status take_option(const struct listing *list, const struct ast_opti
     case AST_OPTION_COMMENT: out->comment = arena_copy(list->table->arena, option->value); break;
     case AST_OPTION_ENGINE: return ddl_table_option(list->table, option);
     case AST_OPTION_TABLESPACE: return ddl_storage_check_tablespace(list->table, option->value);
-    case AST_OPTION_MAX_ROWS: /* hints for sizing and placing a partition, which the cluster does */
+    /* These options are hints for sizing and placement, which the cluster decides by itself. */
+    case AST_OPTION_MAX_ROWS:
     case AST_OPTION_MIN_ROWS:
     case AST_OPTION_NODEGROUP: break;
     default: return diagnostics_unsupported(list->table->diagnostics, "this partition option");
@@ -178,7 +181,7 @@ static enum status take_option(const struct listing *list, const struct ast_opti
     return STATUS_OK;
 }
 
-/* What partitions and subpartitions have alike: a name that has to be one, and options. */
+/* Checks the name and applies the options of a partition or subpartition. */
 static enum status take_head(const struct listing *list, const struct ast_partition *ast,
                              struct partition_definition *out) {
     struct ddl_table *table = list->table;
@@ -191,7 +194,8 @@ static enum status take_head(const struct listing *list, const struct ast_partit
     return status;
 }
 
-/* `item` is its partition so far. Those that are not listed are p0sp0, p0sp1 .. */
+/* Turns `item`, a copy of its partition, into subpartition `number`. Subpartitions that the
+ * statement does not list are named p0sp0, p0sp1 and so on. */
 static enum status take_subpartition(const struct listing *list, uint32_t number,
                                      struct partition_definition *item) {
     const struct ast_partitions *listed = &list->ast->subpartitions;
@@ -207,7 +211,7 @@ static enum status take_subpartition(const struct listing *list, uint32_t number
     return take_head(list, listed->items[number], item);
 }
 
-/* Into one item, or one for each subpartition. */
+/* Builds one partition. It fills one item, or one item for each subpartition. */
 static enum status take_partition(const struct listing *list, struct partition_definition *items) {
     const struct partitioning *sub = list->partitioning->made.sub;
     uint32_t listed = list->ast->subpartitions.count;
@@ -242,13 +246,13 @@ enum status ddl_partitions_make(struct ddl_table *table, const struct ast_partit
     return STATUS_OK;
 }
 
-/* ---- all of them ---- */
+/* ---- checking the whole list ---- */
 
 static enum status same_name(const struct ddl_table *table, struct slice name) {
     return diagnostics_error(table->diagnostics, ER_SAME_NAME_PARTITION, ddl_text(table, name));
 }
 
-/* Each name leads to its own partition or subpartition, and to no other. */
+/* Checks that no two partitions or subpartitions have the same name. */
 static enum status check_names(const struct ddl_table *table,
                                const struct partitioning *partitioning) {
     const struct partition_definition *items = partitioning->items;
@@ -262,7 +266,8 @@ static enum status check_names(const struct ddl_table *table,
     return STATUS_OK;
 }
 
-/* The rule that rows would be placed by, over a row of the partitioning columns alone. */
+/* Builds the routing rule for rows that consist of only the partitioning columns. It is used to
+ * compare the partitions' values. */
 static const struct partition_rule *rule_of(struct ddl_table *table,
                                             const struct ddl_partitioning *partitioning) {
     const struct listing list = {

@@ -1,11 +1,11 @@
-/* password.c: what happens to an account's passwords when it gets another one?
+/* password.c: changes an account's password, with dual passwords and a password history.
  *
  *   new --> stored --(RETAIN CURRENT PASSWORD)--> second --(DISCARD OLD PASSWORD)--> gone
  *              |
  *              +--> past: for PASSWORD HISTORY and REUSE INTERVAL
  *
- *   (PASSWORD-1) Comparing with a salted hash takes a millisecond, so the fiber gives way behind
- *       each, and no more than PASSWORD_PAST_MAX are kept.
+ *   (PASSWORD-1) A comparison with a salted hash takes about a millisecond, so the fiber yields
+ *       after each one, and an account keeps at most PASSWORD_PAST_MAX old passwords.
  */
 #include "base/wait.h"
 #include "sql/catalog/privilege.h"
@@ -16,7 +16,8 @@
 #define PASSWORD_PAST_MAX 256
 #define DAY_US            ((uint64_t)86400 * 1000000)
 
-/* 0 means the system variable, else the number and one. */
+/* Returns a password policy of the account. The account stores the value plus one, and 0 means that
+ * the global variable applies. */
 static uint64_t policy_of(const struct session *session, const struct account *account,
                           enum account_number number, enum variable variable) {
     uint64_t own = account->numbers[number];
@@ -78,7 +79,9 @@ static enum status retain(struct session *session, struct account *account,
 /* ---- PASSWORD HISTORY, PASSWORD REUSE INTERVAL ---- */
 
 struct history {
-    uint64_t count, since_us; /* the last ones, and those set since then */
+    /* A password may not be reused if it is among the last `count`, or was set at or after
+     * since_us. */
+    uint64_t count, since_us;
 };
 
 static struct history history_of(const struct session *session, const struct account *account) {
@@ -105,13 +108,15 @@ static enum status check_history(struct session *session, const struct account *
                                      ER_CREDENTIALS_CONTRADICT_TO_HISTORY, (int)account->user.size,
                                      (const char *)account->user.data, (int)account->host.size,
                                      (const char *)account->host.data);
-        if (waiter_wait(session->waiter, WAIT_YIELD) == WAIT_CANCELLED) /* PASSWORD-1 */
+        /* Hashing is slow (PASSWORD-1). */
+        if (waiter_wait(session->waiter, WAIT_YIELD) == WAIT_CANCELLED)
             return diagnostics_status(session->frame->diagnostics, STATUS_CANCELLED);
     }
     return STATUS_OK;
 }
 
-/* The one in use is the last. */
+/* Appends the current password to the history, and drops the entries that no policy needs any more.
+ */
 static void remember(struct session *session, struct account *account) {
     struct history history = history_of(session, account);
     uint32_t kept = 0, count = account->past_count;
@@ -127,7 +132,7 @@ static void remember(struct session *session, struct account *account) {
     account->past_count = kept;
 }
 
-/* ---- a new one ---- */
+/* ---- setting a password ---- */
 
 static enum status make(struct session *session, struct account *account, struct slice password) {
     const struct sql_server_options *options = &session->server->options;
@@ -142,8 +147,9 @@ static enum status make(struct session *session, struct account *account, struct
     return diagnostics_status(session->frame->diagnostics, status);
 }
 
-/* caching_sha2_password stores "$A$", the rounds, a salt and a digest in 70 bytes.
- * mysql_native_password stores "*" and a SHA-1 digest in hexadecimal. */
+/* Returns whether `hash` has the plugin's format. caching_sha2_password stores "$A$", the rounds, a
+ * salt and a digest in 70 bytes. mysql_native_password stores "*" and a SHA-1 digest in
+ * hexadecimal. */
 static bool is_hash_of(struct slice plugin, struct slice hash) {
     if (hash.size == 0) return true;
     if (slice_equal(plugin, PLUGIN_SHA2))
@@ -164,14 +170,16 @@ static enum status put_plugin(struct session *session, struct account *account,
     bool is_same = slice_equal(plugin, account->plugin);
     account->plugin = plugin;
     account->stored = account->second = SLICE_EMPTY;
-    if (!is_same) account->past_count = 0; /* nobody can compare with them any more */
+    /* The new plugin cannot compare a password with the old plugin's hashes. */
+    if (!is_same) account->past_count = 0;
     return STATUS_OK;
 }
 
 enum status password_put(struct session *session, struct account *account,
                          const struct ast_user_spec *spec, enum password_owner owner) {
     bool is_new = spec->password_kind != AST_PASSWORD_NONE;
-    bool is_replaced = is_new || spec->plugin.size > 0; /* another plugin empties it */
+    /* Naming a plugin without a password empties the password. */
+    bool is_replaced = is_new || spec->plugin.size > 0;
     enum status status = is_replaced ? check_replaced(session, account, spec, owner) : STATUS_OK;
     if (status == STATUS_OK) status = retain(session, account, spec);
     struct slice second = account->second;

@@ -1,8 +1,9 @@
-/* ddl/place.c: columns change their places in a definition, and keys follow them.
+/* place.c: moves and drops columns of a definition, and renumbers the keys that use them.
  *
- * Keys name columns by place, so whoever moves or drops a column says where each one went:
+ * Indexes and foreign keys refer to columns by position. A move or drop therefore builds a map from
+ * old positions to new ones, and applies it to all keys:
  *
- *   to_of | 0 | 2 | -1 | 1 |    column 1 is at place 2 now, column 2 is gone
+ *     to_of = | 0 | 2 | -1 | 1 |    column 1 moves to position 2, and column 2 is dropped
  */
 #include "sql/ddl/ddl.h"
 
@@ -23,12 +24,14 @@ static void parts_follow(struct ddl_table *table, struct index_definition *index
         parts[count] = index->parts[i];
         parts[count++].column = (uint16_t)to;
     }
-    if (count < index->part_count) index->id = 0, index->index_table_id = 0; /* another key */
+    /* An index that loses a column is a new index, so it needs new ids. */
+    if (count < index->part_count) index->id = 0, index->index_table_id = 0;
     index->parts = parts;
     index->part_count = count;
 }
 
-/* Its columns stay (ddl_foreign_key_check_drop). */
+/* Renumbers the columns of a foreign key. None of them was dropped, because
+ * ddl_foreign_key_check_drop refuses that. */
 static void foreign_key_follow(struct ddl_table *table, struct foreign_key_definition *foreign_key,
                                const int32_t *to_of) {
     uint16_t *columns = arena_array(table->arena, uint16_t, foreign_key->part_count);
@@ -47,7 +50,7 @@ static void keys_follow(struct ddl_table *table, const int32_t *to_of) {
     table->index_count = kept;
     for (uint32_t i = 0; i < table->foreign_key_count; i++)
         foreign_key_follow(table, &table->foreign_keys[i], to_of);
-    table->explicit_null = 0; /* by place */
+    table->explicit_null = 0; /* These bits are by position, so they are no longer valid. */
 }
 
 void ddl_place_move(struct ddl_alter *alter, uint32_t from, uint32_t to) {

@@ -1,11 +1,11 @@
-/* role.c: GRANT and REVOKE of roles, SET DEFAULT ROLE, SET ROLE.
+/* role.c: GRANT and REVOKE of roles, SET DEFAULT ROLE and SET ROLE.
  *
- * Which roles an account has, and which of them its sessions begin with, is part of the account's
- * entry: each account in a statement is one change of the dictionary. All are looked at before the
- * first is changed.
+ * An account's dictionary entry lists its granted and default roles, so each account in a statement
+ * is a separate dictionary change. GRANT and REVOKE check all accounts before they change the
+ * first.
  *
- *   (DDL-ROLE-1) Nobody has a role that is no account: what DROP forgets must not come back with
- *       the name.
+ *   (DDL-ROLE-1) No account holds a role that does not exist. Otherwise a new account with the name
+ *       of a dropped role would pass its privileges to the old role's holders.
  */
 #include "sql/catalog/role.h"
 #include "sql/ddl/user.h"
@@ -50,7 +50,8 @@ enum status role_refuse_not_granted(struct session *session, const struct ast_ac
 
 /* ---- GRANT, REVOKE ---- */
 
-/* Does the role reach the account? */
+/* Returns whether granting the role would create a cycle, because the role is the account or
+ * already includes it. */
 static bool makes_loop(struct session *session, const struct account *account,
                        const struct account *role) {
     const struct account *first[] = {role};
@@ -152,7 +153,7 @@ static const struct account *holder_of(struct session *session, struct slice use
     return NULL;
 }
 
-/* The list of accounts is made anew with each change, so one is looked for after the other. */
+/* Each change rebuilds the list of accounts, so we search again from the start for every holder. */
 enum status role_forget(struct session *session, struct slice user, struct slice host) {
     const struct account *holder;
     enum status status = STATUS_OK;
@@ -162,7 +163,9 @@ enum status role_forget(struct session *session, struct slice user, struct slice
         account_role_find(account, user, host)->flags = 0;
         status = user_store(session, account, USER_IS_CHANGED);
     }
-    return status == STATUS_OLD_SCHEMA ? STATUS_OK : status; /* the last one was dropped */
+    /* OLD_SCHEMA here means that the last holder changed concurrently and no longer has the role.
+     */
+    return status == STATUS_OLD_SCHEMA ? STATUS_OK : status;
 }
 
 bool role_is_granted(struct session *session, const struct account *role) {
@@ -171,7 +174,8 @@ bool role_is_granted(struct session *session, const struct account *role) {
 
 /* ---- default roles ---- */
 
-/* Those of `set` that the statement names, or all but those. */
+/* Filters `set` in place. It keeps the roles that the statement lists, or for ALL and ALL EXCEPT
+ * those that it does not list. */
 static struct role_set choose(struct session *session, const struct role_set *set,
                               const struct ast_set_role *ast) {
     struct account_list *list = session->server->accounts;
@@ -188,7 +192,7 @@ static struct role_set choose(struct session *session, const struct role_set *se
     return chosen;
 }
 
-/* Each of the named roles is among the account's. */
+/* Fails with ER_ROLE_NOT_GRANTED (3530) unless each named role is in `set`. */
 static enum status check_named(struct session *session, const struct account *account,
                                const struct role_set *set, const struct ast_accounts *names) {
     struct account_list *list = session->server->accounts;
@@ -256,7 +260,8 @@ enum status set_default_role_run(struct session *session, const struct ast_state
 
 /* ---- SET ROLE ---- */
 
-/* Default roles that the account has no longer, or that are no accounts, are an error here. */
+/* Reduces `set` to the default roles, for SET ROLE DEFAULT. Fails if a default role no longer
+ * exists or is no longer granted. */
 static enum status choose_default(struct session *session, const struct account *account,
                                   struct role_set *set) {
     uint32_t count = 0;
@@ -298,7 +303,8 @@ enum status set_role_run(struct session *session, const struct ast_statement *st
 
 /* ---- SHOW GRANTS .. USING ---- */
 
-/* The roles whose privileges are shown as the account's: those named, or what the client uses. */
+/* Collects the roles whose privileges SHOW GRANTS includes: those of the USING clause, or else the
+ * active roles if the session shows its own account. */
 static enum status used_by(struct session *session, const struct ast_show *show,
                            const struct account *found, struct holders *used) {
     struct arena *arena = session->frame->arena;
@@ -329,7 +335,8 @@ enum status role_show(struct session *session, const struct ast_show *show,
     if (status != STATUS_OK) return status;
     out->account = account_copy(found, arena);
     for (uint32_t i = 1; i < used.count; i++) account_add(out->account, used.items[i], arena);
-    out->account = account_copy(out->account, arena); /* the list may go while rows are sent */
+    /* A deep copy, because the list of accounts may be rebuilt while the rows are sent. */
+    out->account = account_copy(out->account, arena);
     out->plain = role_granted(session, found, arena);
     uint32_t count = 0;
     for (uint32_t i = 0; i < out->plain.count; i++) {

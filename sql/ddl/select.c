@@ -1,12 +1,12 @@
-/* ddl/select.c: CREATE TABLE .. SELECT: what columns does a query make, and how do its rows get
- * there?
+/* select.c: CREATE TABLE .. SELECT.
  *
- * The columns: those of the list that the query does not have, then the query's, a column of the
- * list giving its definition where the names are equal. Types are those of the result's metadata; a
- * plain column keeps its default.
+ * The table first gets the declared columns that the query lacks, and then the query's columns. A
+ * declared column with the name of a query column overrides that column's definition. Otherwise the
+ * type comes from the query's result, and a plain column reference keeps its default.
  *
- * The rows: INSERT .. SELECT of the same query, one transaction, after the table is public. If it
- * fails the table is dropped again; who looks in between sees an empty table.
+ * Once the table is public, an INSERT .. SELECT fills it in one transaction. If that fails, the
+ * table is dropped again. The statement is not atomic: other sessions can see the empty table in
+ * between.
  */
 #include "sql/ddl/ddl.h"
 #include "sql/parse/ast_make.h"
@@ -30,7 +30,8 @@ struct column_type ddl_stored_type(const struct column_type *given) {
     return type;
 }
 
-/* Of a NOT NULL expression: its type's zero; long values and times have none. */
+/* Gives a NOT NULL column its type's zero value as the default. BLOB, TEXT, JSON and temporal
+ * columns get no default. */
 static void give_zero(struct column_definition *column) {
     bool has_zero = !column_kind_is_blob(column->type.kind) && column->type.kind != COLUMN_JSON &&
                     !column_kind_is_temporal(column->type.kind);
@@ -56,7 +57,7 @@ static void give_default(struct ddl_table *table, const struct result_column *fr
     const struct column_definition *old = &origin->definition->columns[place];
     bool is_null = old->default_kind == DEFAULT_VALUE && value_is_null(&old->default_value);
     if (is_null && !is_nullable) return;
-    if (old->options & COLUMN_GENERATED) { /* its values stay, nobody computes them */
+    if (old->options & COLUMN_GENERATED) { /* A copy of a generated column is an ordinary column. */
         column->comment = arena_copy(table->arena, old->comment);
         return;
     }
@@ -153,7 +154,8 @@ static const struct ast_statement *insert_of(const struct ddl_table *table,
     return statement;
 }
 
-/* Drops the new table, but no other that has taken its name. The first error stays. */
+/* Drops the new table after a failed INSERT, unless another table has taken its name. The INSERT's
+ * error stays in the diagnostics. */
 static void take_back(struct session *session, const struct ast_name *name) {
     const struct table *made = temporary_find(session, name->schema, name->object);
     if (made != NULL && made->definition->id == name->table_id) {
@@ -171,14 +173,15 @@ static void take_back(struct session *session, const struct ast_name *name) {
 enum status ddl_select_rows(struct ddl_table *table, const struct ast_create_table *create,
                             const struct table *made) {
     struct session *session = table->session;
-    if (made == NULL) /* Another session has already dropped or renamed it. */
+    if (made == NULL) /* Another session has already dropped or renamed the new table. */
         return diagnostics_error(table->diagnostics, ER_NO_SUCH_TABLE,
                                  ddl_text(table, table->definition.database),
                                  ddl_text(table, table->definition.name));
     const struct ast_name name = catalog_name_of(made->definition, table->arena);
     frame_push(session)->filled = create->is_temporary ? made : NULL;
     enum status status = query_run_tree(session, insert_of(table, create, &name));
-    bool ends = !create->is_temporary; /* else whatever transaction is open goes on */
+    /* Creating a temporary table does not end the open transaction. */
+    bool ends = !create->is_temporary;
     if (ends && status == STATUS_OK)
         status = transaction_commit_implicitly(session);
     else if (ends)

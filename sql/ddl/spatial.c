@@ -1,4 +1,4 @@
-/* ddl/spatial.c: the rules for spatial columns and SPATIAL keys in CREATE and ALTER TABLE.
+/* spatial.c: the rules for spatial columns and SPATIAL keys in CREATE and ALTER TABLE.
  *
  * A SPATIAL key is checked as MySQL checks it and is kept in the definition, so that schemas and
  * dumps move between the two servers unchanged. No R-tree is built, and a warning says so.

@@ -1,14 +1,15 @@
-/* sql/ddl/storage_option.c: checking the options that describe how MySQL's engines store a table.
+/* storage_option.c: checks the table options that describe how MySQL's engines store a table.
  *
- * Dumps and the scripts that products ship for InnoDB and NDB carry these options. One that only
- * tunes an engine is checked as MySQL checks it and is kept (sql/catalog/storage_option.h). An
- * option that promises something which Tessera does not do, such as encryption, is refused.
+ * Dumps and the schemas that products ship for InnoDB and NDB carry these options. An option that
+ * only tunes an engine is checked as MySQL checks it, and is kept in the definition
+ * (sql/catalog/storage_option.h). An option that promises something which Tessera does not do, such
+ * as encryption, is refused.
  */
 #include "sql/catalog/storage_option.h"
 #include "base/text.h"
 #include "sql/ddl/ddl.h"
 
-/* Returns the listed spelling of the word, or NULL. The list ends with NULL. */
+/* Returns the entry of the NULL-terminated list `words` that equals `word` in any case, or NULL. */
 static const char *find_word(struct slice word, const char *const *words) {
     while (*words != NULL && !slice_equal_nocase(word, slice_of_text(*words))) words++;
     return *words;
@@ -30,21 +31,22 @@ static enum status report_illegal(struct ddl_table *table) {
                              ddl_text(table, table->definition.name));
 }
 
-/* 0 means that the option is not set. */
+/* Stores a numeric option. The value 0 removes it. */
 static enum status keep_number(struct ddl_table *table, enum storage_option option,
                                uint64_t number) {
     return keep(table, option,
                 number == 0 ? "" : arena_printf(table->arena, "%llu", (unsigned long long)number));
 }
 
-/* The value is 0, 1 or DEFAULT. */
+/* Stores an option whose value is 0, 1 or DEFAULT. */
 static enum status keep_switch(struct ddl_table *table, enum storage_option option,
                                const struct ast_option *ast) {
     if (ast->number > 1) return report_syntax(table, ast->value);
     return keep(table, option, ast->value.size == 0 ? "" : ast->number == 0 ? "0" : "1");
 }
 
-/* FIXED is a format of MyISAM. Such a table is shown as one of InnoDB, which would refuse it. */
+/* Stores ROW_FORMAT. FIXED is accepted but dropped: it is a MyISAM format, and SHOW CREATE TABLE
+ * presents every table as InnoDB, which would refuse it. */
 static enum status keep_row_format(struct ddl_table *table, struct slice name) {
     static const char *const kept[] = {"DYNAMIC", "COMPACT", "COMPRESSED", "REDUNDANT", NULL};
     static const char *const dropped[] = {"DEFAULT", "FIXED", NULL};
@@ -66,7 +68,7 @@ static enum status keep_storage(struct ddl_table *table, struct slice name) {
                            : keep(table, STORAGE_OPTION_STORAGE, storage);
 }
 
-/* The size is a number of bytes, with an optional K, M or G. */
+/* Stores AUTOEXTEND_SIZE, a number of bytes with an optional suffix K, M or G. */
 static enum status keep_autoextend_size(struct ddl_table *table, struct slice text) {
     static const char *const units[] = {"K", "M", "G"};
     struct slice digits = text;
@@ -83,7 +85,7 @@ static enum status keep_autoextend_size(struct ddl_table *table, struct slice te
     return keep_number(table, STORAGE_OPTION_AUTOEXTEND_SIZE, number << shift);
 }
 
-/* There is no CREATE TABLESPACE, so only the tablespaces that every MySQL has exist. */
+/* Tessera has no CREATE TABLESPACE, so only MySQL's built-in tablespaces are accepted. */
 enum status ddl_storage_check_tablespace(struct ddl_table *table, struct slice name) {
     if (slice_equal(name, SLICE_LITERAL("innodb_system")) ||
         slice_equal(name, SLICE_LITERAL("innodb_file_per_table")))
@@ -106,7 +108,7 @@ static enum status keep_tablespace(struct ddl_table *table, struct slice name) {
                                : status;
 }
 
-/* The errors are those of a MySQL without a keyring. */
+/* Refuses ENCRYPTION = 'Y' with the error of a MySQL server that has no keyring. */
 static enum status check_encryption(struct ddl_table *table, struct slice value) {
     if (value.size == 0 || slice_equal_nocase(value, SLICE_LITERAL("N"))) return STATUS_OK;
     bool is_wanted = slice_equal_nocase(value, SLICE_LITERAL("Y"));
@@ -114,7 +116,8 @@ static enum status check_encryption(struct ddl_table *table, struct slice value)
                                                            : ER_INVALID_ENCRYPTION_OPTION);
 }
 
-/* These options are accepted with the value that turns their feature off. */
+/* Accepts an option of an unsupported feature only with the value `off`, which disables that
+ * feature. */
 static enum status check_unused(struct ddl_table *table, const struct ast_option *option,
                                 const char *off) {
     if (option->tables.count == 0 && slice_equal_nocase(option->value, slice_of_text(off)))

@@ -1,9 +1,11 @@
-/* ddl/table.c: CREATE TABLE: from the tree to a definition that meta makes public.
+/* table.c: CREATE TABLE, and the final checks of any table definition.
  *
- *   columns -> keys of columns -> keys of the list -> options -> the whole is checked -> meta
+ * The statement applies the table options, then adds the columns, the keys, the CHECK constraints
+ * and the partitioning. ddl_table_finish checks the whole definition, and the controller publishes
+ * it.
  *
- * What MySQL would accept and we cannot do answers 1235. The options of MySQL's storage engines
- * are checked in storage_option.c.
+ * A feature that MySQL has and Tessera lacks fails with ER_NOT_SUPPORTED_YET (1235). The options of
+ * MySQL's storage engines are checked in storage_option.c.
  */
 #include "sql/catalog/privilege.h"
 #include "sql/common/primary_key.h"
@@ -26,7 +28,8 @@ void ddl_table_open(struct ddl_table *table, struct session *session, struct sli
     table->definition.created_epoch_s = (uint64_t)session->server->wall_us / 1000000;
 }
 
-/* The key's parts that are behind the named columns. */
+/* Renumbers the key parts that refer to hidden columns, which follow the `named` visible ones, to
+ * EXPRESSION_PLACE + index. */
 static void parts_to_expressions(struct ddl_table *table, uint32_t index, uint32_t named) {
     struct index_definition *key = &table->indexes[index];
     struct index_part *parts = arena_array(table->arena, struct index_part, key->part_count);
@@ -89,8 +92,9 @@ static bool is_engine_of(struct slice name, const char *const *engines, size_t c
     return false;
 }
 
-/* Every MySQL has MyISAM, MEMORY, ARCHIVE and CSV, so applications ask for them in any sql_mode.
- * They get this engine and warning 1266. Other engines are substituted as sql_mode says. */
+/* Handles the ENGINE option. Every MySQL has MyISAM, MEMORY, ARCHIVE and CSV, so these are accepted
+ * in any sql_mode, with ER_WARN_USING_OTHER_HANDLER (1266). An unknown engine is an error under
+ * NO_ENGINE_SUBSTITUTION. */
 static enum status option_engine(struct ddl_table *table, struct slice name) {
     static const char *const accepted[] = {"InnoDB", "innobase", "ndbcluster", "NDB", "Tessera"};
     static const char *const replaced[] = {"MyISAM", "MEMORY", "HEAP", "ARCHIVE", "CSV"};
@@ -166,7 +170,7 @@ enum status ddl_table_option(struct ddl_table *table, const struct ast_option *o
     UNREACHABLE();
 }
 
-/* ---- the whole ---- */
+/* ---- finishing the definition ---- */
 
 static bool leads_a_key(const struct ddl_table *table, uint32_t column) {
     if (table->primary.part_count > 0 && table->primary.parts[0].column == column) return true;
@@ -187,8 +191,9 @@ static enum status check_auto_increment(struct ddl_table *table) {
 
 enum { KEY_RANK_ORDINARY = 4, KEY_RANK_FULL_TEXT = 5 };
 
-/* Unique keys come first: those without NULL before the others, and within each of the two groups
- * those of whole columns before those with a prefix. */
+/* Returns the rank by which MySQL sorts keys. Unique keys come first, and among them those without
+ * nullable columns. Within each of these two groups, keys on whole columns precede those with a
+ * prefix. */
 static int key_rank(const struct ddl_table *table, const struct index_definition *index) {
     if (index->kind == INDEX_INVERTED) return KEY_RANK_FULL_TEXT;
     if (index->kind != INDEX_UNIQUE) return KEY_RANK_ORDINARY;
@@ -200,7 +205,8 @@ static int key_rank(const struct ddl_table *table, const struct index_definition
     return 2 * is_nullable + has_prefix;
 }
 
-/* In MySQL's order, stable within a rank; a key that exists keeps its id wherever it stands. */
+/* Returns the secondary indexes in MySQL's order, with entry 0 left free for the primary key. The
+ * sort is stable, and an existing index keeps its id when it moves. */
 static struct index_definition *sorted_indexes(const struct ddl_table *table) {
     struct index_definition *sorted =
         arena_array(table->arena, struct index_definition, table->index_count + 1);
@@ -212,8 +218,8 @@ static struct index_definition *sorted_indexes(const struct ddl_table *table) {
     return sorted;
 }
 
-/* Expressions that a key has get their places behind the named columns; then those that choose a
- * partition. */
+/* Appends the hidden columns of key expressions after the named columns, and then those of
+ * partitioning expressions. Unused expressions are left out. */
 static void place_expressions(const struct ddl_table *table, struct index_definition *indexes,
                               struct table_definition *definition) {
     uint32_t named = table->column_count, count = named;
@@ -297,7 +303,7 @@ enum status ddl_table_finish(struct ddl_table *table, struct table_definition **
     return STATUS_OK;
 }
 
-/* ---- names and refusals ---- */
+/* ---- names and errors ---- */
 
 enum status ddl_name(struct session *session, const struct ast_name *name, uint64_t privileges,
                      struct slice *database_out) {
@@ -316,7 +322,8 @@ enum status ddl_change_locked(struct session *session, enum ddl_lock_kind kind, 
 }
 
 enum status ddl_refused(struct session *session, enum status status) {
-    if (session->frame->diagnostics->error.number != 0) return status; /* of a table lock */
+    /* The wait for a table lock has already reported its error. */
+    if (session->frame->diagnostics->error.number != 0) return status;
     if (status == STATUS_UNAVAILABLE)
         return diagnostics_error_text(
             session->frame->diagnostics, ER_LOCK_WAIT_TIMEOUT,
@@ -362,7 +369,8 @@ static enum status create_definition(struct ddl_table *table,
     return ddl_partition_by(table, create->partitioning);
 }
 
-/* LIKE: the same columns, keys and conditions under new ids and names. */
+/* Implements CREATE TABLE .. LIKE. It copies the columns, indexes and CHECK constraints, clears
+ * their ids, and gives the constraints generated names. */
 static enum status copy_definition(struct ddl_table *table, const struct ast_create_table *create) {
     const struct table *like;
     struct slice database = table->definition.database, name = table->definition.name;
@@ -379,7 +387,8 @@ static enum status copy_definition(struct ddl_table *table, const struct ast_cre
         table->columns[i].absent_value = value_null();
     for (uint32_t i = 0; i < table->index_count; i++)
         table->indexes[i].id = 0, table->indexes[i].index_table_id = 0;
-    table->foreign_key_count = table->kept_foreign_key_count = 0; /* as MySQL */
+    /* As in MySQL, LIKE does not copy foreign keys. */
+    table->foreign_key_count = table->kept_foreign_key_count = 0;
     const struct check_definition **sorted = table_checks_by_name(&shown, table->arena);
     for (uint32_t i = 0; i < table->check_count; i++) {
         table->checks[i] = *sorted[i];
@@ -391,7 +400,7 @@ static enum status copy_definition(struct ddl_table *table, const struct ast_cre
 
 static enum status table_exists(struct session *session, const struct ast_create_table *create) {
     const char *name = arena_text(session->frame->arena, create->table.object);
-    /* As in MySQL, a fault in the query is reported before the existing table. */
+    /* As in MySQL, an error in the query is reported before the existing table. */
     enum status status = ddl_select_check(session, create);
     if (status != STATUS_OK) return status;
     if (!create->if_not_exists)
@@ -413,7 +422,7 @@ enum status ddl_check_table_name(struct session *session, struct slice name) {
     return ddl_name_fits(session, name);
 }
 
-/* Nobody is asked for it: the dictionary, and with it all other sessions, know nothing of it. */
+/* Creates a temporary table. It exists only in this session, so the controller is not involved. */
 static enum status create_temporary(struct session *session, const struct ast_create_table *create,
                                     struct slice database) {
     struct ddl_table table;
@@ -450,7 +459,8 @@ enum status ddl_create_table_run(struct session *session, const struct ast_state
     bool is_there = schema_table(session->schema, database, create->table.object) != NULL ||
                     catalog_view(session, database, create->table.object, &ignored);
     if (is_there) return table_exists(session, create);
-    /* First: it lets the dictionary's version go, and with it what LIKE names. */
+    /* Removes leftover triggers under this name. This must come first, because it can release the
+     * dictionary version that the definition of a LIKE table points into. */
     status = ddl_triggers_drop(session, database, create->table.object);
     if (status != STATUS_OK) return status;
     ddl_table_open(&table, session, database, create->table.object);

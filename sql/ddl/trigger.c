@@ -1,11 +1,13 @@
-/* ddl/trigger.c: what becomes of a table's triggers when the table goes, or gets another name.
+/* trigger.c: keeps a table's triggers in step with DROP TABLE and RENAME TABLE.
  *
- * They are an object of their own (catalog/routine.h). With a new name it goes in the same change:
- * nobody meets the new table of the old name with triggers that were another's. The change also
- * names what has none: meta refuses it when somebody has made some since. DROP TABLE removes
- * the object in the same change as the table. An object can still be left without a table, by a
- * CREATE TRIGGER that ran beside a DROP or by an older version. CREATE TABLE and RENAME TABLE
- * remove it before they give the name to another table.
+ * The triggers of a table are one dictionary object, stored under the table's name
+ * (catalog/routine.h). RENAME TABLE moves that object in the same change as the table, so no
+ * statement can see a table with another table's triggers. The change also lists the tables that
+ * have no triggers, and the controller refuses it if one has got some meanwhile.
+ *
+ * DROP TABLE removes the object in the same change as the table. An object can still be left
+ * without a table, by a CREATE TRIGGER that ran concurrently with a DROP or by an older release.
+ * CREATE TABLE and RENAME TABLE remove such an object before they reuse its name.
  */
 #include "sql/catalog/routine.h"
 #include "sql/ddl/ddl.h"

@@ -1,8 +1,8 @@
-/* user.c: CREATE, ALTER, DROP and RENAME USER, SET PASSWORD: accounts as entries of the dictionary.
+/* user.c: CREATE, ALTER, DROP and RENAME USER, and SET PASSWORD.
  *
- * Each account is one change of the dictionary, which returns when every SQL daemon plans with it
- * (NOTES: Accounts). Several in one statement are looked at first, so that it fails before the
- * first is changed.
+ * An account is an entry of the dictionary. Each account in a statement is a separate dictionary
+ * change, which returns once every SQL daemon uses it. A statement first checks that all its
+ * accounts exist, or do not exist, so that it normally fails before it changes any.
  */
 #include "sql/ddl/user.h"
 #include "row/text/collation.h"
@@ -59,9 +59,10 @@ static enum status user_remove(struct session *session, struct slice user, struc
     return status == STATUS_OK ? STATUS_OK : ddl_refused(session, status);
 }
 
-/* ---- what CREATE and ALTER USER say ---- */
+/* ---- the clauses of CREATE USER and ALTER USER ---- */
 
-/* The number that an option sets; ACCOUNT_NUMBER_COUNT: none. */
+/* Returns the numeric field of the account that an option sets, or ACCOUNT_NUMBER_COUNT if there is
+ * none. */
 static enum account_number number_of(enum ast_user_option_kind kind) {
     switch ((int)kind) {
     case AST_USER_MAX_QUERIES: return ACCOUNT_QUERIES;
@@ -81,7 +82,9 @@ static enum account_number number_of(enum ast_user_option_kind kind) {
 static enum status put_number(struct session *session, struct account *account,
                               const struct ast_user_option *option) {
     enum account_number number = number_of(option->kind);
-    bool is_policy = number >= ACCOUNT_LIFETIME_DAYS; /* 0 is the variable's */
+    /* A policy is stored as its value plus one, because 0 means that the global variable applies.
+     */
+    bool is_policy = number >= ACCOUNT_LIFETIME_DAYS;
     bool is_attempts = number == ACCOUNT_FAILED_LOGINS || number == ACCOUNT_LOCK_DAYS;
     uint64_t max = is_policy ? 65535 : is_attempts ? 32767 : UINT32_MAX;
     bool is_endless = number == ACCOUNT_LOCK_DAYS && option->number == UINT64_MAX;
@@ -94,7 +97,8 @@ static enum status put_number(struct session *session, struct account *account,
     return STATUS_OK;
 }
 
-/* Of JSON functions over texts; NULL is empty. */
+/* Runs the query `format`, with the two strings inserted as hexadecimal literals, and returns its
+ * one value. NULL becomes the empty string. */
 static enum status compute_json(struct session *session, const char *format, struct slice one,
                                 struct slice other, struct slice *out) {
     struct arena *arena = session->frame->arena;
@@ -113,7 +117,8 @@ static enum status compute_json(struct session *session, const char *format, str
     return STATUS_OK;
 }
 
-/* A comment is the attribute's member of that name. */
+/* Merges ATTRIBUTE or COMMENT into the account's JSON attributes. A comment is stored as the member
+ * "comment". */
 static enum status put_attribute(struct session *session, struct account *account,
                                  const struct ast_user_option *option) {
     struct slice kind, patch = option->text;
@@ -179,7 +184,8 @@ static enum status refuse_long_password(struct session *session, const char *ope
                              user_text(session, &name));
 }
 
-/* The emptied password also expires, so that it does not leave an existing account open. */
+/* Returns whether the clause names a plugin but no password, which empties the password. An emptied
+ * password also expires, so that it does not leave an existing account open. */
 static bool empties_password(const struct ast_user_spec *spec) {
     return spec->plugin.size > 0 && spec->password_kind == AST_PASSWORD_NONE;
 }
@@ -190,7 +196,8 @@ static bool has_password_expire(const struct ast_user *ast) {
     return false;
 }
 
-/* A policy counts for the password that comes with it. */
+/* Applies the options and the password to *account. The options come first, so that a new password
+ * policy already applies to the new password. */
 static enum status apply(struct session *session, struct account *account,
                          const struct ast_user *ast, const struct ast_user_spec *spec) {
     const struct ast_account self = {.is_current = true};
@@ -241,7 +248,8 @@ enum status user_check_lengths(struct session *session, const struct ast_account
 enum user_presence { USER_ABSENT, USER_THERE };
 enum user_kind { USER_IS_USER, USER_IS_ROLE };
 
-/* Which of the accounts are not as the statement needs them: there already, or not there. */
+/* Fails with ER_CANNOT_USER (1396), listing the accounts whose existence differs from `wanted`.
+ * With IF EXISTS or IF NOT EXISTS it only checks the lengths of the names. */
 static enum status check_all(struct session *session, const struct ast_user *ast,
                              enum user_presence wanted, const char *operation) {
     struct buffer names = buffer_of(session->frame->arena);
@@ -256,7 +264,7 @@ static enum status check_all(struct session *session, const struct ast_user *ast
     return tell_failed(session, operation, &names);
 }
 
-/* DEFAULT ROLE; `found`: in the list, NULL for an account that is made. */
+/* Applies the DEFAULT ROLE clause. `found` is the existing account, or NULL for a new one. */
 static enum status apply_roles(struct session *session, const struct ast_user *ast,
                                const struct account *found, struct account *account) {
     struct ast_set_role choice = {.choice = AST_ROLES_LISTED, .roles = ast->default_roles};
@@ -267,7 +275,7 @@ static enum status apply_roles(struct session *session, const struct ast_user *a
                          : role_put_default(session, found, &choice, account);
 }
 
-/* Host names are stored in lower case, as in MySQL. */
+/* Sets the account's name. Host names are stored in lower case, as in MySQL. */
 static void name_account(struct session *session, const struct ast_account *ast,
                          struct account *account) {
     user_name(session, ast, &account->user, &account->host);
@@ -290,8 +298,9 @@ static enum status create_once(struct session *session, const struct ast_user *a
         return STATUS_OK;
     }
     enum status status = apply(session, &account, ast, spec);
+    /* A GRANT that raced with DROP ROLE may have left this name in other accounts (DDL-ROLE-1). */
     if (status == STATUS_OK && account_list_has_lost_roles(session->server->accounts))
-        status = role_forget(session, account.user, account.host); /* DDL-ROLE-1 */
+        status = role_forget(session, account.user, account.host);
     if (status == STATUS_OK) status = apply_roles(session, ast, NULL, &account);
     return status == STATUS_OK ? user_store(session, &account, USER_IS_MADE) : status;
 }
@@ -300,7 +309,8 @@ static enum status create_one(struct session *session, const struct ast_user *as
                               const struct ast_user_spec *spec, enum user_kind kind) {
     enum status status;
     do status = create_once(session, ast, spec, kind);
-    while (status == STATUS_OLD_SCHEMA && ast->if_exists); /* another session was faster */
+    /* Another session created it first. The next try adds the note. */
+    while (status == STATUS_OLD_SCHEMA && ast->if_exists);
     if (status != STATUS_OLD_SCHEMA) return status;
     struct buffer names = buffer_of(session->frame->arena);
     append_name(&names, user_text(session, &spec->account));
@@ -321,7 +331,8 @@ static enum status alter_once(struct session *session, const struct ast_user *as
     }
     struct account *account = account_copy(found, session->frame->arena);
     enum status status = apply(session, account, ast, spec);
-    found = user_find(session, &spec->account); /* the list may be a new one */
+    /* Hashing a password may yield, so the list of accounts may have been rebuilt. */
+    found = user_find(session, &spec->account);
     if (status == STATUS_OK) status = apply_roles(session, ast, found, account);
     if (status == STATUS_OK) status = user_store(session, account, USER_IS_CHANGED);
     const struct ast_account self = {.is_current = true};
@@ -403,12 +414,12 @@ enum status rename_user_run(struct session *session, const struct ast_statement 
     if (names.size > 0) return tell_failed(session, "RENAME USER", &names);
     for (uint32_t i = 0; i < rename->from.count && status == STATUS_OK; i++) {
         const struct account *found = user_find(session, &rename->from.items[i]);
-        if (found == NULL) continue; /* another daemon was faster */
+        if (found == NULL) continue; /* Another session has dropped or renamed it. */
         struct account *account = account_copy(found, session->frame->arena);
         struct slice user = account->user, host = account->host;
         name_account(session, &rename->to.items[i], account);
         status = user_store(session, account, USER_IS_MADE);
-        if (status == STATUS_OLD_SCHEMA) { /* another session has made it meanwhile */
+        if (status == STATUS_OLD_SCHEMA) { /* Another session has created the new name meanwhile. */
             append_name(&names, user_text(session, &rename->from.items[i]));
             return tell_failed(session, "RENAME USER", &names);
         }
@@ -417,8 +428,8 @@ enum status rename_user_run(struct session *session, const struct ast_statement 
     return status;
 }
 
-/* As in MySQL, SET PASSWORD without FOR means the client's account even in a definer's program. The
- * definer then needs the privilege to change it. */
+/* As in MySQL, SET PASSWORD without FOR means the client's account, even in a stored program that
+ * runs as its definer. The definer then needs the privilege to change that password. */
 static enum status set_password_once(struct session *session, const struct ast_set_password *set) {
     const struct ast_account self = {.is_current = true};
     const struct ast_user_spec spec = {.password_kind =

@@ -1,14 +1,16 @@
-/* sql/ddl/validation.c: do the rows that are there meet a new CHECK or FOREIGN KEY?
+/* validation.c: checks a table's existing rows against a new CHECK or FOREIGN KEY constraint.
  *
- * Meta asks when every writer keeps to it, and the transactions that did not have ended (See NOTES:
- * A constraint that comes). From then on nothing breaks it anew, so one look is enough:
+ * The controller lets the validation begin once every writer enforces the constraint, and all
+ * transactions that did not enforce it have ended. No new violation can arise after that, so one
+ * scan is enough. See "Adding a constraint online" in sql/ddl/README.md.
  *
- *   the table, batch by batch --+--> each condition, row by row                 3819
- *                               '--> each key's parents, by the writers' code   1452
+ * The scan evaluates each CHECK constraint row by row. It looks up the parents of each foreign key
+ * in batches, with the same code that INSERT uses.
  *
- *   (VALIDATION-1) No lock is taken: nobody waits for the proof.
- *   (VALIDATION-2) All is read at one snapshot. A row that breaks the constraint may still get
- *       another primary key, and would slip from one snapshot's part into another's.
+ *   (VALIDATION-1) The scan takes no locks, so no writer waits for it.
+ *   (VALIDATION-2) The whole scan reads at one snapshot. A violating row may still get a new
+ *       primary key, so with several snapshots it could move into the part that was already
+ *       scanned.
  */
 #include "sql/ddl/ddl.h"
 #include "sql/dml/foreign_key.h"
@@ -16,7 +18,7 @@
 
 #define YIELD_ROWS 64
 
-/* ---- which constraints are new, and how do they come? ---- */
+/* ---- the initial state of new constraints ---- */
 
 static struct check_definition check_wanted(const struct table_definition *old,
                                             const struct check_definition *wanted) {
@@ -33,6 +35,8 @@ static struct check_definition check_wanted(const struct table_definition *old,
     return check;
 }
 
+/* Returns the initial state of a new foreign key. It needs no validation if foreign_key_checks is
+ * off, or if it includes a new column that is NULL in all existing rows. */
 static uint8_t foreign_key_state(const struct ddl_alter *alter,
                                  const struct table_definition *wanted,
                                  const struct foreign_key_definition *foreign_key) {
@@ -65,15 +69,16 @@ struct table_definition ddl_needs_validation(const struct ddl_alter *alter,
     return coming;
 }
 
-/* ---- the rows ---- */
+/* ---- scanning the rows ---- */
 
 struct validation {
     struct session *session;
     const struct table *table;
     struct txn *txn;
     struct arena batch_arena;
-    struct eval_context eval; /* its slots are the columns of a row */
-    struct expr **conditions; /* by check; NULL: it is not asked */
+    struct eval_context eval; /* Its slots hold the columns of the current row. */
+    /* For each CHECK constraint, its bound condition. NULL if it needs no validation. */
+    struct expr **conditions;
     uint64_t row_count;
 };
 
@@ -102,8 +107,8 @@ static enum status conditions_bind(struct validation *validation) {
     return status;
 }
 
-/* As for a row that is written: an unknown answer is no refusal, and what strict mode does not
- * bear is one. */
+/* Evaluates one CHECK constraint on one row, as INSERT would. A result of NULL passes, and an error
+ * that strict mode raises during the evaluation fails. */
 static enum status condition_prove(struct validation *validation, uint32_t place,
                                    struct slice row) {
     struct diagnostics *diagnostics = validation->eval.diagnostics;
@@ -145,8 +150,10 @@ static enum status foreign_key_validate(struct validation *validation, uint32_t 
         .table = validation->table, .writes = rows, .count = batch->count};
     struct resolved_foreign_key relation;
     if (!foreign_key_resolve_tables(validation->session->schema, validation->table, place,
+                                    /* The parent was dropped after the ALTER checked it, so no row
+                                     * has a parent. */
                                     &relation))
-        relation.parent = NULL; /* it has gone since the statement looked: no row has one */
+        relation.parent = NULL;
     enum status status =
         dml_parents_find(validation->txn, &relation, &spec, &validation->batch_arena);
     arena_reset(&validation->batch_arena);

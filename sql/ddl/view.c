@@ -1,9 +1,8 @@
-/* ddl/view.c: CREATE, ALTER and DROP VIEW, and what is kept of a view.
+/* view.c: CREATE, ALTER and DROP VIEW.
  *
- * A view is an object of the dictionary, "view/NAME": its query as text in our own spelling, and
- * the database that names without one meant. Whoever reads it binds the text like a derived table
- * (bind/from.c). `*` is kept as written, so a view shows columns that its tables get later; MySQL
- * keeps the list of the first day.
+ * A view is the dictionary object "view/NAME". It holds the query as printed from its parse tree,
+ * and the default database for unqualified names. A statement that reads the view binds this text
+ * like a derived table (bind/from.c).
  */
 #include "sql/catalog/account.h"
 #include "sql/catalog/privilege.h"
@@ -48,7 +47,8 @@ static enum status check_other_definer(struct session *session, struct slice use
     return status == STATUS_OK ? privilege_check_system_definer(session, user, host) : status;
 }
 
-/* Naming another account as the definer lends its privileges to the object. */
+/* Naming another account as the definer lends that account's privileges to the object, so it needs
+ * SET_ANY_DEFINER or SUPER. */
 enum status ddl_check_definer(struct session *session, const struct ast_account *definer) {
     struct slice user, host;
     user_name(session, definer, &user, &host);
@@ -64,7 +64,8 @@ enum status ddl_check_definer(struct session *session, const struct ast_account 
     return status;
 }
 
-/* A variable of the stored program that makes the view is printed as a parameter. */
+/* Refuses a view that uses a variable of the stored program that creates it. Such a variable was
+ * printed as `?`, so the text does not parse without parameters. */
 static enum status check_no_variable(struct session *session, struct slice text) {
     struct parse_input input = {
         .text = text, .mode = PARSE_NO_PARAMETERS, .waiter = session->waiter};
@@ -89,7 +90,8 @@ static enum status check_names(struct session *session, const struct ast_identif
     return STATUS_OK;
 }
 
-/* The query must be one now: names, privileges, as many columns as names, all of them different. */
+/* Checks that the view's query is valid now: its names resolve, the session has the privileges, and
+ * its column names are distinct and match the column list in number. */
 static enum status check_query(struct session *session, const struct view *view) {
     const struct query query = {.text = view->text, .purpose = QUERY_TO_DEFINE_VIEW};
     const struct result_column *columns;
@@ -107,7 +109,8 @@ static enum status check_query(struct session *session, const struct view *view)
     return check_names(session, &names);
 }
 
-/* Can rows be changed through it? Then it may have a CHECK OPTION. */
+/* Determines whether the view is updatable, which WITH CHECK OPTION requires. ALGORITHM = MERGE is
+ * dropped with a warning if the view cannot be merged. */
 static enum status check_use(struct session *session, const struct ast_name *made,
                              struct view *view) {
     struct diagnostics *diagnostics = session->frame->diagnostics;
@@ -150,7 +153,7 @@ static enum status not_a_view(struct session *session, struct slice database, st
                              arena_text(arena, database), arena_text(arena, name), "VIEW");
 }
 
-/* What has the name already. */
+/* Checks the view's name against existing tables and views. */
 static enum status check_name(struct session *session, const struct ast_statement *statement,
                               struct slice database) {
     const struct ast_create_view *ast = statement->create_view;
@@ -216,7 +219,7 @@ static enum status create_view(struct session *session, const struct ast_stateme
     if (statement->kind == AST_ALTER_VIEW) keep_unnamed(session, ast, database, &view);
     const struct ast_name made = {.schema = database, .object = ast->name.object};
     if (check_name(session, statement, database) != STATUS_OK) {
-        /* As in MySQL, a fault of the query is reported before a fault of the name. */
+        /* As in MySQL, an error in the query is reported before an error in the name. */
         diagnostics_clear(session->frame->diagnostics);
         status = check_query(session, &view);
         return status == STATUS_OK ? check_name(session, statement, database) : status;
@@ -235,13 +238,14 @@ static enum status create_view(struct session *session, const struct ast_stateme
 enum status ddl_create_view_run(struct session *session, const struct ast_statement *statement) {
     enum status status;
     do status = create_view(session, statement);
-    while (status == STATUS_OLD_SCHEMA); /* another session was faster: now it is there */
+    /* Another session created it first. The next try finds it. */
+    while (status == STATUS_OLD_SCHEMA);
     return status;
 }
 
 /* ---- DROP ---- */
 
-/* Adds the name to *missing if there is no such view. */
+/* Checks one name of a DROP VIEW, and adds it to *missing if there is no such view. */
 static enum status check_dropped(struct session *session, const struct ast_name *name,
                                  struct buffer *missing) {
     struct slice database;
