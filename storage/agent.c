@@ -48,11 +48,11 @@ static struct slice agent_describe_logs(const struct store *store, struct arena 
     struct buffer logs = buffer_of(arena);
     for (uint32_t i = 0; i < store->shard_count; i++) {
         const struct shard *shard = store->shards[i];
-        bool is_hollow = !backup_is_whole(shard);
+        bool is_incomplete = !backup_is_complete(shard);
         uint8_t entry[14];
         store_le16(entry, shard->id);
-        store_le32(entry + 2, is_hollow ? 0 : shard_log_term(shard, shard->log.appended));
-        store_le64(entry + 6, is_hollow ? 0 : shard->log.appended);
+        store_le32(entry + 2, is_incomplete ? 0 : shard_log_term(shard, shard->log.appended));
+        store_le64(entry + 6, is_incomplete ? 0 : shard->log.appended);
         buffer_append(&logs, slice_of(entry, sizeof entry));
     }
     CHECK(logs.size == 14 * (size_t)store->shard_count);

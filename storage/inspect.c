@@ -297,9 +297,9 @@ bool inspect_store(const struct store *store, struct inspect_store *store_out) {
 
 enum inspect_copy inspect_copy_of(const struct store *store) {
     static const enum inspect_copy seen[] = {
-        [COPY_WHOLE] = INSPECT_NONE,      [COPY_LEAVING] = INSPECT_NONE,
-        [COPY_HOLLOW] = INSPECT_NONE,     [COPY_TAKING] = INSPECT_TAKING,
-        [COPY_FILLING] = INSPECT_FILLING, [COPY_KEEPING] = INSPECT_KEEPING};
+        [COPY_COMPLETE] = INSPECT_NONE,     [COPY_DISCARDING] = INSPECT_NONE,
+        [COPY_EMPTY] = INSPECT_NONE,        [COPY_RECEIVING] = INSPECT_TAKING,
+        [COPY_REPLAYING] = INSPECT_FILLING, [COPY_CHECKPOINTING] = INSPECT_KEEPING};
     enum inspect_copy furthest = INSPECT_NONE;
     for (uint32_t i = 0; i < store->shard_count; i++)
         furthest = MAX(furthest, seen[backup_copy_stage(store->shards[i])]);
@@ -320,7 +320,7 @@ static uint64_t shard_digest(const struct shard_schema *schema) {
 }
 
 static bool shard_is_whole(const struct shard *shard) {
-    return backup_is_whole(shard) || backup_copy_stage(shard) == COPY_KEEPING;
+    return backup_is_complete(shard) || backup_copy_stage(shard) == COPY_CHECKPOINTING;
 }
 
 bool inspect_shard_at(const struct store *store, uint32_t place, struct arena *scratch,

@@ -119,7 +119,7 @@ void shard_settle(struct shard *shard, struct effects *out) {
         backup_read_on_applied(shard);
     }
     if (!shard_leads(shard)) return;
-    leader_check_send_proven(shard, out);
+    leader_check_send_confirmed(shard, out);
     participant_on_round(shard, out);
 }
 
@@ -171,7 +171,7 @@ void shard_on_request(struct shard *shard, const struct message *message, struct
     case MESSAGE_BRANCH_TABLES: branch_on_tables(shard, message, out); return;
     case MESSAGE_BRANCHES: branch_on_list(shard, message, out); return;
     case MESSAGE_DECIDE: branch_on_decide(shard, message, out); return;
-    case MESSAGE_QUERY_OUTCOME: coordinator_on_query_outcome(shard, message, out); return;
+    case MESSAGE_QUERY_OUTCOME: orphan_resolver_on_query_outcome(shard, message, out); return;
     case MESSAGE_INQUIRE: orphan_resolver_on_inquire(shard, message, out); return;
     case MESSAGE_SNAPSHOT:
     case MESSAGE_SEQUENCE:
@@ -277,7 +277,7 @@ void shard_turn_end(struct shard *shard, struct effects *out) {
     backup_on_applied(shard);
     if (!shard_leads(shard) && shard->role.state != SHARD_IDLE) backup_on_kept(shard, out);
     participant_leave(shard);
-    participant_rest(shard);
+    participant_renew_budget(shard);
     backup_read_work(shard, out);
     if (shard_leads(shard)) {
         participant_run(shard, out);
@@ -287,7 +287,7 @@ void shard_turn_end(struct shard *shard, struct effects *out) {
             shard_end_incarnations(shard, shard->store->configuration, out);
     }
     shard_work(shard, out);
-    if (backup_copy_stage(shard) == COPY_LEAVING) shard_leave(shard, out);
+    if (backup_copy_stage(shard) == COPY_DISCARDING) shard_discard_data(shard, out);
     if (!shard_leads(shard)) return;
     shard_read_copies(shard, out);
     replica_turn_end(shard, out);

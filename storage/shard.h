@@ -120,7 +120,7 @@ MUST_USE enum status shard_apply_item(struct shard *shard, const struct item *it
 void shard_read_copies(struct shard *shard, struct effects *out);
 /* Discards some of this replica's data in each turn, until it is empty and can request a copy
  * (BACKUP-6). */
-void shard_leave(struct shard *shard, struct effects *out);
+void shard_discard_data(struct shard *shard, struct effects *out);
 /* Applies one part of a copy from the primary. The first part replaces the replica's state. */
 MUST_USE enum status shard_take_part(struct shard *shard, const struct copy *copy,
                                      struct effects *out);

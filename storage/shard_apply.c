@@ -46,7 +46,7 @@ static enum status apply_complete(struct shard *shard, const struct record *reco
         if (status != STATUS_OK) return status;
     }
     /* needed even without `txn`, whose rows may have come from a checkpoint */
-    times_raise_decided(&shard->times, complete->timestamp);
+    times_raise_max_commit(&shard->times, complete->timestamp);
     return apply_outcome(shard, (struct outcome_entry){.id = id,
                                                        .timestamp = complete->timestamp,
                                                        .position = record->position});
@@ -56,7 +56,7 @@ static enum status apply_term(struct shard *shard, const struct record *record) 
     CHECK(record->kind == RECORD_TERM);
     shard_log_begin_term(shard, record->term, record->position);
     chains_begin_term(shard->chains);
-    times_hear_fence(&shard->times, record->term_begin.fence);
+    times_raise_fence(&shard->times, record->term_begin.fence);
     return STATUS_OK;
 }
 

@@ -15,7 +15,7 @@
  *       The rows are scanned later and contain its writes, so replaying its COMPLETE record changes
  *       nothing. The same holds for a long transaction, and a void PART item then cancels its parts
  *       that were already emitted.
- *   (SHARD-ITEMS-3) Only a replica that has discarded its data (COPY_HOLLOW) has a log position
+ *   (SHARD-ITEMS-3) Only a replica that has discarded its data (COPY_EMPTY) has a log position
  *       without a term. A replica that loads such a checkpoint therefore knows that it needs a
  *       copy.
  */
@@ -128,8 +128,8 @@ static void items_take_head(struct shard_items *scan) {
                         .shard = {.shard = shard->id,
                                   .term = shard_log_term(shard, log->applied),
                                   .position = log->applied,
-                                  .decided = shard->times.decided_max,
-                                  .history = shard->times.history_from,
+                                  .decided = shard->times.max_commit_timestamp,
+                                  .history = shard->times.history_start,
                                   .durability = shard->configured.durability}};
     item_append(items, &item);
     for (uint32_t i = 0; i < log->term_count; i++) {
@@ -295,7 +295,7 @@ static enum status apply_row_item(struct shard *shard, const struct item_row *ro
                                    .row = row->row,
                                    .timestamp = row->timestamp,
                                    .position = row->position};
-    times_raise_decided(&shard->times, row->timestamp);
+    times_raise_max_commit(&shard->times, row->timestamp);
     shard->log.reach = MAX(shard->log.reach, row->position);
     times_raise_history(&shard->times, row->timestamp); /* items contain no older versions */
     return fragment_apply(table->fragment, &image);
@@ -303,7 +303,7 @@ static enum status apply_row_item(struct shard *shard, const struct item_row *ro
 
 static enum status apply_shard_item(struct shard *shard, const struct item_shard *item) {
     if (item->shard != shard->id || item->durability > DURABILITY_REPLICATED) return STATUS_CORRUPT;
-    times_raise_decided(&shard->times, item->decided);
+    times_raise_max_commit(&shard->times, item->decided);
     times_raise_history(&shard->times, MAX(item->history, item->decided));
     shard_log_begin_at(shard, item->position);
     return STATUS_OK;
@@ -386,8 +386,8 @@ void shard_read_copies(struct shard *shard, struct effects *out) {
 
 /* The log on disk is reset last, so that a crash before that point leaves the replica's old data
  * intact. */
-void shard_leave(struct shard *shard, struct effects *out) {
-    CHECK(backup_copy_stage(shard) == COPY_LEAVING);
+void shard_discard_data(struct shard *shard, struct effects *out) {
+    CHECK(backup_copy_stage(shard) == COPY_DISCARDING);
     struct redo *redo = shard->store->redo;
     uint64_t position = redo_appended_position(redo, shard->id);
     store_abandon_checkpoint(shard->store, out);
@@ -405,7 +405,7 @@ void shard_leave(struct shard *shard, struct effects *out) {
 /* Discards the replica's state and restarts its log at the copy's position. `item` must be the
  * SHARD item that begins the copy (BACKUP-4). */
 static enum status copy_begin(struct shard *shard, const struct item *item, struct effects *out) {
-    CHECK(backup_copy_stage(shard) == COPY_TAKING);
+    CHECK(backup_copy_stage(shard) == COPY_RECEIVING);
     if (item->kind != ITEM_SHARD || item->shard.shard != shard->id) return STATUS_CORRUPT;
     store_abandon_checkpoint(shard->store, out);
     shard_forget(shard);

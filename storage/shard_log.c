@@ -112,7 +112,7 @@ bool shard_log_apply(struct shard *shard, struct effects *out) {
     log_tail_trim(&log->tail, MIN(log->applied, log->kept), /* REPLICA-GAP-1 */
                   has_peers ? tail_bytes(shard) : 0);
     /* A long transaction may now log its next part (PARTICIPANT-COMMIT-5). */
-    if (bytes > 0 && !list_is_empty(&shard->participants->log_room))
+    if (bytes > 0 && !list_is_empty(&shard->participants->awaiting_log))
         store_want_turn_end(shard->store);
     if (log->applied == until || shard->store->stop_reason != NULL) return true;
     store_want_turn_end(shard->store);

@@ -27,14 +27,14 @@
 
 /* When restoring runs out of memory, the shard first frees all garbage over several turns, and then
  * tries once more. */
-enum takeover_room { ROOM_NOT_WANTED, ROOM_IN_THE_MAKING, ROOM_MADE };
+enum failover_reclaim { RECLAIM_NONE, RECLAIM_RUNNING, RECLAIM_DONE };
 
-struct takeover {
+struct failover {
     struct list waiting; /* requests that wait for the end of the failover (STORAGE-STATE-1) */
     struct log_waiter term_waiter;
     uint64_t fence_asked_us; /* when FENCE was last sent, or 0 if none is outstanding */
     uint64_t full_us;        /* when restoring last failed for lack of memory, or 0 */
-    enum takeover_room room;
+    enum failover_reclaim room;
 };
 
 static const struct machine_state states[] = {
@@ -50,8 +50,8 @@ static const struct machine_state states[] = {
 void shard_role_open(struct shard *shard) {
     machine_open(&shard->role, states, SHARD_IDLE);
     machine_trace(&shard->role, shard->store->trace, "shard", shard->id);
-    shard->takeover = arena_new(&shard->store->store_arena, struct takeover);
-    list_open(&shard->takeover->waiting);
+    shard->failover = arena_new(&shard->store->store_arena, struct failover);
+    list_open(&shard->failover->waiting);
 }
 
 /* ---- failover ---- */
@@ -59,19 +59,19 @@ void shard_role_open(struct shard *shard) {
 static void shard_step_down(struct shard *shard, struct effects *out) {
     CHECK(shard_leads(shard));
     /* participant_step_down refuses them */
-    LIST_EACH(link, &shard->takeover->waiting) list_remove(link);
+    LIST_EACH(link, &shard->failover->waiting) list_remove(link);
     leader_check_step_down(shard, out);
     orphan_resolver_step_down(shard);
     system_step_down(shard, out);
     participant_step_down(shard, out);
     shard_service_step_down(shard, out);
     replica_step_down(shard);
-    if (list_holds(&shard->takeover->term_waiter.link))
-        list_remove(&shard->takeover->term_waiter.link);
+    if (list_holds(&shard->failover->term_waiter.link))
+        list_remove(&shard->failover->term_waiter.link);
     CHECK(list_is_empty(&shard->log.waiters)); /* each module has removed its own waiters */
     shard->term_position = 0;
-    shard->takeover->fence_asked_us = shard->takeover->full_us = 0;
-    shard->takeover->room = ROOM_NOT_WANTED;
+    shard->failover->fence_asked_us = shard->failover->full_us = 0;
+    shard->failover->room = RECLAIM_NONE;
     machine_move(&shard->role, SHARD_IDLE);
 }
 
@@ -84,7 +84,7 @@ static void shard_take_over(struct shard *shard, struct effects *out) {
         .kind = RECORD_TERM,
         .term_begin = {shard->store->options.node, shard->store->incarnation, 0, 0}};
     shard->term_position = replica_append(shard, &record, out);
-    shard_wait_for_log(shard, &shard->takeover->term_waiter, WAITER_TERM);
+    shard_wait_for_log(shard, &shard->failover->term_waiter, WAITER_TERM);
     replica_on_configuration(shard, out);
     shard_settle(shard, out);
 }
@@ -92,7 +92,7 @@ static void shard_take_over(struct shard *shard, struct effects *out) {
 static void shard_ask_fence(struct shard *shard, struct effects *out) {
     CHECK(shard->role.state == SHARD_FENCING && shard->system == NULL);
     uint64_t now_us = shard->store->now_us;
-    shard->takeover->fence_asked_us = MAX(now_us, (uint64_t)1);
+    shard->failover->fence_asked_us = MAX(now_us, (uint64_t)1);
     uint16_t node = store_primary_of(shard->store, SHARD_SYSTEM);
     if (node == 0) return;
     struct message *message = shard_message(shard, MESSAGE_FENCE, node, SHARD_SYSTEM, out);
@@ -112,23 +112,23 @@ static void shard_fence(struct shard *shard, struct effects *out) {
  * time limit, because it cannot serve rows whose locks are missing. */
 static void shard_restore(struct shard *shard, struct effects *out) {
     CHECK(shard->role.state == SHARD_RESTORING);
-    struct takeover *takeover = shard->takeover;
-    if (takeover->room == ROOM_IN_THE_MAKING && !shard_make_room(shard)) takeover->room = ROOM_MADE;
-    bool makes_room = takeover->room == ROOM_IN_THE_MAKING;
+    struct failover *failover = shard->failover;
+    if (failover->room == RECLAIM_RUNNING && !shard_make_room(shard)) failover->room = RECLAIM_DONE;
+    bool makes_room = failover->room == RECLAIM_RUNNING;
     enum status status = makes_room ? STATUS_END : participant_take_over(shard);
-    if (status == STATUS_FULL && takeover->room == ROOM_NOT_WANTED) {
-        takeover->room = ROOM_IN_THE_MAKING;
+    if (status == STATUS_FULL && failover->room == RECLAIM_NONE) {
+        failover->room = RECLAIM_RUNNING;
         status = STATUS_END;
     }
-    takeover->full_us = 0;
+    failover->full_us = 0;
     if (status == STATUS_OK) {
-        takeover->room = ROOM_NOT_WANTED;
+        failover->room = RECLAIM_NONE;
         shard_fence(shard, out);
     } else if (status == STATUS_END) {
         store_want_turn_end(shard->store);
     } else if (status == STATUS_FULL || status == STATUS_BUSY) {
-        takeover->full_us = MAX(shard->store->now_us, (uint64_t)1);
-        takeover->room = ROOM_NOT_WANTED;
+        failover->full_us = MAX(shard->store->now_us, (uint64_t)1);
+        failover->room = RECLAIM_NONE;
         store_want_turn_end(shard->store); /* frees the memory of the failed attempt */
     } else {
         shard->store->stop_reason =
@@ -138,14 +138,14 @@ static void shard_restore(struct shard *shard, struct effects *out) {
 }
 
 void shard_role_turn_end(struct shard *shard, struct effects *out) {
-    if (shard->role.state == SHARD_RESTORING && shard->takeover->full_us == 0)
+    if (shard->role.state == SHARD_RESTORING && shard->failover->full_us == 0)
         shard_restore(shard, out);
 }
 
 uint64_t shard_role_deadline(const struct shard *shard) {
-    const struct takeover *takeover = shard->takeover;
-    if (takeover->full_us != 0) return takeover->full_us + FULL_RETRY_US;
-    return takeover->fence_asked_us == 0 ? UINT64_MAX : takeover->fence_asked_us + FENCE_RETRY_US;
+    const struct failover *failover = shard->failover;
+    if (failover->full_us != 0) return failover->full_us + FULL_RETRY_US;
+    return failover->fence_asked_us == 0 ? UINT64_MAX : failover->fence_asked_us + FENCE_RETRY_US;
 }
 
 void shard_role_on_deadline(struct shard *shard, struct effects *out) {
@@ -169,7 +169,7 @@ static void shard_serve(struct shard *shard, struct effects *out) {
     machine_move(&shard->role, SHARD_PRIMARY);
     struct request_queue *requests = &shard->participants->requests;
     struct list_link *link;
-    while ((link = list_pop_first(&shard->takeover->waiting)) != NULL) {
+    while ((link = list_pop_first(&shard->failover->waiting)) != NULL) {
         struct request *request = CONTAINER_OF(link, struct request, link);
         shard_on_request(shard, request->message, out);
         request_give(requests, request);
@@ -191,9 +191,9 @@ void shard_on_fenced(struct shard *shard, const struct message *message, struct 
     if (fenced->counter > TIMESTAMP_MAX) return;
     bool is_fence = message->header.request_id % 2 == 1;
     if (is_fence && shard->role.state == SHARD_FENCING) { /* T9 */
-        times_raise_snapshot(&shard->times, fenced->counter);
-        times_hear_fence(&shard->times, fenced->fence);
-        shard->takeover->fence_asked_us = 0;
+        times_raise_max_read(&shard->times, fenced->counter);
+        times_raise_fence(&shard->times, fenced->fence);
+        shard->failover->fence_asked_us = 0;
         shard_serve(shard, out);
     } else if (!is_fence) {
         participant_on_floor(shard, message, out);
@@ -206,7 +206,7 @@ void shard_wait_for_role(struct shard *shard, const struct message *message, str
     if (request == NULL)
         shard_refuse(shard, message, STATUS_BUSY, out);
     else
-        request_wait_in(&shard->takeover->waiting, request, REQUEST_ROLE);
+        request_wait_in(&shard->failover->waiting, request, REQUEST_ROLE);
 }
 
 /* ---- configuration ---- */

@@ -194,7 +194,7 @@ static void schema_waits_check(struct shard *shard, struct effects *out) {
 
 struct fragment_horizon shard_horizon(const struct shard *shard) {
     struct fragment_horizon horizon = shard->horizon;
-    while (horizon.snapshot_count > 0 && horizon.snapshots[0] < shard->times.history_from) {
+    while (horizon.snapshot_count > 0 && horizon.snapshots[0] < shard->times.history_start) {
         horizon.snapshots++;
         horizon.snapshot_count--;
     }
@@ -239,8 +239,8 @@ bool shard_make_room(struct shard *shard) {
     bool has_more = schema_make_room(&shard->schema, budget);
     struct fragment_horizon horizon = shard_horizon(shard);
     if (!shard_is_primary(shard)) {
-        horizon = (struct fragment_horizon){.complete_below = shard->times.decided_max};
-        times_raise_history(&shard->times, shard->times.decided_max);
+        horizon = (struct fragment_horizon){.complete_below = shard->times.max_commit_timestamp};
+        times_raise_history(&shard->times, shard->times.max_commit_timestamp);
     }
     has_more |= !fragment_collect(shard->fragments, &horizon, budget);
     has_more |= !fragments_step_end(shard->fragments, budget);

@@ -205,7 +205,8 @@ static enum status checkpoint_next(void *context, struct buffer *items, size_t b
 static bool store_has_copy_under_way(const struct store *store) {
     for (uint32_t i = 0; i < store->shard_count; i++) {
         enum copy_stage stage = backup_copy_stage(store->shards[i]);
-        if (stage == COPY_LEAVING || stage == COPY_TAKING || stage == COPY_FILLING) return true;
+        if (stage == COPY_DISCARDING || stage == COPY_RECEIVING || stage == COPY_REPLAYING)
+            return true;
     }
     return false;
 }
@@ -433,8 +434,8 @@ static void shard_describe(const struct shard *shard, struct json_builder *shard
     json_add_number(&json, "synced", log->synced);
     json_add_number(&json, "confirmed", log->confirmed);
     json_add_number(&json, "applied", log->applied);
-    json_add_number(&json, "max_read_timestamp", shard->times.snapshot_max);
-    json_add_number(&json, "max_commit_timestamp", shard->times.decided_max);
+    json_add_number(&json, "max_read_timestamp", shard->times.max_read_timestamp);
+    json_add_number(&json, "max_commit_timestamp", shard->times.max_commit_timestamp);
     json_add_number(&json, "gc_horizon", shard->horizon.complete_below);
     json_add_number(&json, "transactions", shard->participants->pool.count);
     json_add_number(&json, "commits", shard->participants->commit_count);

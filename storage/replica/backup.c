@@ -13,7 +13,7 @@
 
 struct following *backup_open(struct shard *shard) {
     struct following *following = arena_new(&shard->store->store_arena, struct following);
-    CHECK(following->copy_stage == COPY_WHOLE);
+    CHECK(following->copy_stage == COPY_COMPLETE);
     return following;
 }
 
@@ -24,8 +24,8 @@ void backup_take_over(struct shard *shard) {
     backup_forget(shard);
 }
 
-bool backup_is_whole(const struct shard *shard) {
-    return shard->following->copy_stage == COPY_WHOLE;
+bool backup_is_complete(const struct shard *shard) {
+    return shard->following->copy_stage == COPY_COMPLETE;
 }
 
 enum copy_stage backup_copy_stage(const struct shard *shard) {
@@ -34,25 +34,25 @@ enum copy_stage backup_copy_stage(const struct shard *shard) {
 
 bool backup_follows_log(const struct shard *shard) {
     switch (shard->following->copy_stage) {
-    case COPY_WHOLE:
-    case COPY_FILLING:
-    case COPY_KEEPING: return true;
-    case COPY_LEAVING:
-    case COPY_HOLLOW:
-    case COPY_TAKING: return false;
+    case COPY_COMPLETE:
+    case COPY_REPLAYING:
+    case COPY_CHECKPOINTING: return true;
+    case COPY_DISCARDING:
+    case COPY_EMPTY:
+    case COPY_RECEIVING: return false;
     }
     UNREACHABLE();
 }
 
 void backup_give_up(struct shard *shard) {
-    shard->following->copy_stage = COPY_LEAVING;
+    shard->following->copy_stage = COPY_DISCARDING;
     store_want_turn_end(shard->store);
     backup_join_anew(shard);
 }
 
 void backup_on_emptied(struct shard *shard) {
-    CHECK(shard->following->copy_stage == COPY_LEAVING);
-    shard->following->copy_stage = COPY_HOLLOW;
+    CHECK(shard->following->copy_stage == COPY_DISCARDING);
+    shard->following->copy_stage = COPY_EMPTY;
 }
 
 void backup_join_anew(struct shard *shard) { shard->following->join_sent_us = 0; }
@@ -91,7 +91,7 @@ static uint64_t backup_held(const struct shard *shard) {
 static void backup_confirm(struct shard *shard, uint64_t held, struct effects *out) {
     struct following *following = shard->following;
     struct confirm *confirm = backup_answer(shard, STATUS_OK, out);
-    confirm->position = backup_is_whole(shard) ? held : 0; /* BACKUP-4 */
+    confirm->position = backup_is_complete(shard) ? held : 0; /* BACKUP-4 */
     confirm->held_position = held;
     following->confirm_sent = MAX(following->confirm_sent, held);
     following->is_confirm_owed = held < following->matched;
@@ -164,8 +164,8 @@ static void backup_follow(struct shard *shard, const struct message *message) {
  * save them. */
 void backup_on_applied(struct shard *shard) {
     struct following *following = shard->following;
-    if (following->copy_stage != COPY_FILLING || shard->log.applied < shard->log.reach) return;
-    following->copy_stage = COPY_KEEPING;
+    if (following->copy_stage != COPY_REPLAYING || shard->log.applied < shard->log.reach) return;
+    following->copy_stage = COPY_CHECKPOINTING;
     store_want_checkpoint(shard->store);
     following->copy_checkpoint = store_checkpoint_next(shard->store);
 }
@@ -227,8 +227,9 @@ void backup_join(struct shard *shard, struct effects *out) {
     following->join_sent_us = MAX(shard->store->now_us, (uint64_t)1);
     if (primary == 0 || primary == shard->store->options.node) return;
     struct message *message = shard_message(shard, MESSAGE_JOIN, primary, shard->id, out);
-    message->join.last_position = backup_is_whole(shard) ? shard->log.appended : JOIN_NOTHING;
-    if (backup_is_whole(shard)) message->join.term_history = shard_log_history(shard, out->arena);
+    message->join.last_position = backup_is_complete(shard) ? shard->log.appended : JOIN_NOTHING;
+    if (backup_is_complete(shard))
+        message->join.term_history = shard_log_history(shard, out->arena);
     message->header.request_id = following->join_sent_us; /* BACKUP-5 */
 }
 
@@ -240,12 +241,12 @@ void backup_on_joined(struct shard *shard, const struct message *message) {
     following->joined_us = message->header.request_id;
     backup_follow(shard, message);
     following->heard_us = shard->store->now_us;
-    if (joined->copy && following->copy_stage != COPY_HOLLOW) { /* BACKUP-6 */
+    if (joined->copy && following->copy_stage != COPY_EMPTY) { /* BACKUP-6 */
         backup_give_up(shard);
         return;
     }
     if (joined->copy) {
-        following->copy_stage = COPY_TAKING;
+        following->copy_stage = COPY_RECEIVING;
         following->matched = following->confirm_sent = 0;
         following->copy_part = 0;
         return;
@@ -273,7 +274,7 @@ bool backup_wants_part(struct shard *shard, const struct message *message, struc
     CHECK(message->header.kind == MESSAGE_COPY);
     const struct copy *copy = &message->copy;
     struct following *following = shard->following;
-    if (shard->role.state != SHARD_LEARNER || following->copy_stage != COPY_TAKING) return false;
+    if (shard->role.state != SHARD_LEARNER || following->copy_stage != COPY_RECEIVING) return false;
     if (message->header.term != shard->term) return false;
     /* Ignore the parts of an earlier copy (BACKUP-5). */
     if (message->header.request_id != following->joined_us) return false;
@@ -287,7 +288,7 @@ bool backup_wants_part(struct shard *shard, const struct message *message, struc
 void backup_on_part(struct shard *shard, const struct message *message, enum status status,
                     struct effects *out) {
     struct following *following = shard->following;
-    CHECK(following->copy_stage == COPY_TAKING);
+    CHECK(following->copy_stage == COPY_RECEIVING);
     backup_answer_part(shard, message, status, out);
     if (status != STATUS_OK) {
         backup_give_up(shard);       /* starts over with a new copy */
@@ -299,7 +300,7 @@ void backup_on_part(struct shard *shard, const struct message *message, enum sta
     }
     following->copy_part = message->copy.part_number;
     if (!message->copy.last) return;
-    following->copy_stage = COPY_FILLING;
+    following->copy_stage = COPY_REPLAYING;
     following->matched = shard->log.appended;
     following->is_confirm_owed = true;
     backup_on_applied(shard);
@@ -309,13 +310,13 @@ void backup_on_part(struct shard *shard, const struct message *message, enum sta
 
 void backup_on_checkpoint(struct shard *shard, struct effects *out) {
     struct following *following = shard->following;
-    if (following->copy_stage != COPY_KEEPING) return;
+    if (following->copy_stage != COPY_CHECKPOINTING) return;
     if (store_checkpoint_count(shard->store) < following->copy_checkpoint) {
         /* the awaited checkpoint was abandoned for another shard's copy */
         store_want_checkpoint(shard->store);
         return;
     }
-    following->copy_stage = COPY_WHOLE; /* BACKUP-4 */
+    following->copy_stage = COPY_COMPLETE; /* BACKUP-4 */
     following->heard_us = shard->store->now_us;
     /* confirm everything again, because only now may the primary count it */
     following->confirm_sent = 0;
@@ -329,7 +330,7 @@ void backup_on_checkpoint(struct shard *shard, struct effects *out) {
 static uint64_t backup_join_at(const struct shard *shard) {
     const struct following *following = shard->following;
     if (shard->role.state != SHARD_LEARNER) return UINT64_MAX;
-    if (following->copy_stage == COPY_KEEPING || following->copy_stage == COPY_LEAVING)
+    if (following->copy_stage == COPY_CHECKPOINTING || following->copy_stage == COPY_DISCARDING)
         return UINT64_MAX;
     if (following->join_sent_us == 0) return 0;
     return MAX(following->join_sent_us, following->heard_us) + BACKUP_JOIN_US;

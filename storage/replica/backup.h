@@ -46,7 +46,7 @@ struct following {
     uint64_t joined_us; /* the request id of the last JOIN that was answered (BACKUP-5) */
     enum copy_stage copy_stage;
     uint64_t copy_part; /* the number of the last copy part that was applied */
-    /* in COPY_KEEPING, the count of published checkpoints that completes the copy */
+    /* in COPY_CHECKPOINTING, the count of published checkpoints that completes the copy */
     uint64_t copy_checkpoint;
 };
 
@@ -57,7 +57,7 @@ void backup_forget(struct shard *shard);
 void backup_take_over(struct shard *shard);
 /* Returns whether the replica's data is complete, which it is not at any stage of a copy
  * (BACKUP-4). */
-bool backup_is_whole(const struct shard *shard);
+bool backup_is_complete(const struct shard *shard);
 enum copy_stage backup_copy_stage(const struct shard *shard);
 /* Returns whether log records may be applied. They may not while the rows are being discarded or
  * copied. */
@@ -81,7 +81,7 @@ void backup_on_joined(struct shard *shard, const struct message *message);
 bool backup_wants_part(struct shard *shard, const struct message *message, struct effects *out);
 void backup_on_part(struct shard *shard, const struct message *message, enum status status,
                     struct effects *out);
-/* Advances a copy to COPY_KEEPING if enough of the log has been applied. */
+/* Advances a copy to COPY_CHECKPOINTING if enough of the log has been applied. */
 void backup_on_applied(struct shard *shard);
 /* Sends a CONFIRM to the primary if the local disk has stored more of the log. */
 void backup_on_kept(struct shard *shard, struct effects *out);

@@ -2,13 +2,13 @@
  *
  *     primary: enum replica_state                     learner: enum copy_stage
  *
- *                                                     LEAVING  discards its old data
- *                                    <-- JOIN --      HOLLOW   is empty
- *     COPYING   sends the rows and   -- COPY -->      TAKING   stores the rows
+ *                                                     DISCARDING     discards its old data
+ *                                    <-- JOIN --      EMPTY          is empty
+ *     COPYING   sends the rows and   -- COPY -->      RECEIVING      stores the rows
  *               retains its log      <-- COPIED --
- *     CATCHING  sends the log        -- APPEND -->    FILLING  applies the log up to log.reach
- *                                                     KEEPING  writes a checkpoint
- *     REQUIRED                       <-- CONFIRM --   WHOLE
+ *     CATCHING  sends the log        -- APPEND -->    REPLAYING      applies the log
+ *                                                     CHECKPOINTING  writes a checkpoint
+ *     REQUIRED                       <-- CONFIRM --   COMPLETE
  *
  * A copy is fuzzy, because commits continue while it is read. Its rows are consistent only when the
  * log has been applied up to the newest copied row. They are durable only when a checkpoint that
@@ -22,8 +22,15 @@
 #include "base/bytes.h"
 
 /* The learner's side of a copy, in the order of the stages. The replica's data is usable only in
- * COPY_WHOLE. */
-enum copy_stage { COPY_WHOLE, COPY_LEAVING, COPY_HOLLOW, COPY_TAKING, COPY_FILLING, COPY_KEEPING };
+ * COPY_COMPLETE. */
+enum copy_stage {
+    COPY_COMPLETE,
+    COPY_DISCARDING,
+    COPY_EMPTY,
+    COPY_RECEIVING,
+    COPY_REPLAYING,
+    COPY_CHECKPOINTING
+};
 
 struct shard_items;
 

@@ -43,7 +43,7 @@ void replica_take_over(struct shard *shard) {
     CHECK(shard->role.state == SHARD_EQUALISING);
     replication_close(shard);
     *shard->replication = (struct replication){.round = shard->replication->round,
-                                               .round_proven = shard->replication->round,
+                                               .round_checked = shard->replication->round,
                                                .gap_count = shard->replication->gap_count,
                                                .hold_count = shard->replication->hold_count};
     replica_add_in_sync(shard);

@@ -61,7 +61,7 @@ bool leader_check_is_trivial(struct shard *shard) {
     CHECK(shard_leads(shard));
     if (store_has_fault(shard->store, FAULT_SERVE_UNCONFIRMED)) return true;
     if (!replica_is_alone(shard)) return false;
-    times_prove_fence(&shard->times, shard->times.fence_known);
+    times_raise_fence_checked(&shard->times, shard->times.fence_known);
     return true;
 }
 
@@ -108,7 +108,8 @@ void leader_check_answer(struct shard *shard, const struct message *answer,
     bool caller_checks_leader =
         answer->header.caller_checks_leader && replica_requires_in_sync_only(shard);
     /* LEADER-CHECK-4 */
-    if (leader_check == ANSWER_PROVEN && !leader_check_is_trivial(shard) && !caller_checks_leader) {
+    if (leader_check == ANSWER_AFTER_CHECK && !leader_check_is_trivial(shard) &&
+        !caller_checks_leader) {
         leader_check_hold(shard, answer, out);
         return;
     }
@@ -177,7 +178,8 @@ void leader_check_on_round_begun(struct shard *shard, uint64_t round) {
     }
 }
 
-static void leader_check_let_go(struct leader_check *leader_check, struct leader_check_held *held) {
+static void leader_check_free_held(struct leader_check *leader_check,
+                                   struct leader_check_held *held) {
     CHECK(list_holds(&held->link) && leader_check->held_bytes >= held->bytes);
     leader_check->held_bytes -= held->bytes;
     list_remove(&held->link);
@@ -189,14 +191,14 @@ static void leader_check_send(struct leader_check *leader_check, struct leader_c
                               struct effects *out) {
     struct message *copy = message_copy(out->arena, held->answer);
     *effects_message(out, (enum message_kind)copy->header.kind) = *copy;
-    leader_check_let_go(leader_check, held);
+    leader_check_free_held(leader_check, held);
 }
 
-void leader_check_send_proven(struct shard *shard, struct effects *out) {
+void leader_check_send_confirmed(struct shard *shard, struct effects *out) {
     struct leader_check *leader_check = shard->leader_check;
-    uint64_t round = shard->replication->round_proven;
+    uint64_t round = shard->replication->round_checked;
     if (round >= leader_check->round_begun)
-        times_prove_fence(&shard->times, leader_check->round_fence);
+        times_raise_fence_checked(&shard->times, leader_check->round_fence);
     LIST_EACH(link, &leader_check->held) {
         struct leader_check_held *held = CONTAINER_OF(link, struct leader_check_held, link);
         if (held->round == 0 || held->round > round) break; /* LEADER-CHECK-1 */
@@ -204,11 +206,11 @@ void leader_check_send_proven(struct shard *shard, struct effects *out) {
     }
 }
 
-struct leader_check_waiter *leader_check_next_proven(struct shard *shard) {
+struct leader_check_waiter *leader_check_next_confirmed(struct shard *shard) {
     struct list_link *link = list_first(&shard->leader_check->waiters);
     if (link == NULL) return NULL;
     struct leader_check_waiter *waiter = CONTAINER_OF(link, struct leader_check_waiter, link);
-    if (waiter->round == 0 || waiter->round > shard->replication->round_proven) return NULL;
+    if (waiter->round == 0 || waiter->round > shard->replication->round_checked) return NULL;
     list_remove(link);
     return waiter;
 }
@@ -218,7 +220,7 @@ void leader_check_step_down(struct shard *shard, struct effects *out) {
     LIST_EACH(link, &leader_check->held) {
         struct leader_check_held *held = CONTAINER_OF(link, struct leader_check_held, link);
         leader_check_refuse(shard, &held->answer->header, STATUS_WRONG_PRIMARY, out);
-        leader_check_let_go(leader_check, held);
+        leader_check_free_held(leader_check, held);
     }
     /* participant_step_down ends their transactions */
     LIST_EACH(link, &leader_check->waiters) list_remove(link);

@@ -26,7 +26,7 @@ void leader_check_close(struct leader_check *leader_check);
 bool leader_check_is_trivial(struct shard *shard);
 /* Whether leader_check_answer sends a reply at once, or after the next successful leader check
  * (T10). */
-enum answer_check { ANSWER_NOW, ANSWER_PROVEN };
+enum answer_check { ANSWER_NOW, ANSWER_AFTER_CHECK };
 void leader_check_answer(struct shard *shard, const struct message *answer,
                          enum answer_check leader_check, struct effects *out);
 /* On a backup, answers a SQL daemon that performs the leader check itself
@@ -39,7 +39,7 @@ void leader_check_publish_term(struct shard *shard, struct effects *out);
 /* Marks a request to a shard's primary as already leader-checked, if this node is that shard's only
  * backup. No other replica could have become the primary. */
 void leader_check_confirm_own(const struct store_common *store, struct message *request);
-/* Queues the waiter for the next round. leader_check_next_proven returns it afterwards. */
+/* Queues the waiter for the next round. leader_check_next_confirmed returns it afterwards. */
 void leader_check_wait(struct shard *shard, struct leader_check_waiter *waiter);
 /* Returns whether a reply or a commit waits for a round that has not begun. */
 bool leader_check_wants_round(const struct shard *shard);
@@ -47,9 +47,9 @@ bool leader_check_wants_round(const struct shard *shard);
  * as checked when the round ends (T9). */
 void leader_check_on_round_begun(struct shard *shard, uint64_t round);
 /* Sends the held replies whose round all required replicas have confirmed. */
-void leader_check_send_proven(struct shard *shard, struct effects *out);
+void leader_check_send_confirmed(struct shard *shard, struct effects *out);
 /* Removes and returns the next waiter whose round is confirmed, or returns NULL. */
-struct leader_check_waiter *leader_check_next_proven(struct shard *shard);
+struct leader_check_waiter *leader_check_next_confirmed(struct shard *shard);
 /* Refuses all held replies with WRONG_PRIMARY. */
 void leader_check_step_down(struct shard *shard, struct effects *out);
 

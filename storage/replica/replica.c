@@ -114,7 +114,7 @@ bool replica_requires_in_sync_only(const struct shard *shard) {
     return true;
 }
 
-void replica_tell_soon(struct shard *shard) {
+void replica_announce_soon(struct shard *shard) {
     shard->replication->awaited = shard->log.appended;
     store_want_turn_end(shard->store);
 }
@@ -177,8 +177,8 @@ void replica_advance(struct shard *shard) {
             replication->tell_us = shard->store->now_us + REPLICA_TELL_US;
     }
     round = MIN(round, replication->round);
-    if (round > replication->round_proven && shard_leads(shard)) {
-        replication->round_proven = round;
+    if (round > replication->round_checked && shard_leads(shard)) {
+        replication->round_checked = round;
     }
 }
 

@@ -100,8 +100,8 @@ struct replica_peer {
 struct replication {
     struct replica_peer peers[REPLICA_PEERS_MAX];
     uint32_t peer_count;
-    uint64_t round;        /* the last leader check round that has begun */
-    uint64_t round_proven; /* the last round that all required replicas have confirmed */
+    uint64_t round;         /* the last leader check round that has begun */
+    uint64_t round_checked; /* the last round that all required replicas have confirmed */
     struct replica_pace pace;
     uint64_t gap_count, hold_count; /* statistics: disk reads for peers, and throttling delays */
     uint64_t tell_us;               /* when to announce the confirmed position to the peers, or 0 */
@@ -154,6 +154,6 @@ bool replica_is_alone(const struct shard *shard);
 /* Returns whether every required peer is in the current configuration's in-sync set. */
 bool replica_requires_in_sync_only(const struct shard *shard);
 /* Makes the primary announce without delay when the records appended so far are confirmed. */
-void replica_tell_soon(struct shard *shard);
+void replica_announce_soon(struct shard *shard);
 
 #endif

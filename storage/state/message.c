@@ -16,7 +16,7 @@ struct message_header shard_header(const struct shard *shard, enum message_kind 
                                    .from_incarnation = shard->store->incarnation,
                                    .term = is_own ? shard->term : 0,
                                    .config_version = is_own ? shard->version : 0,
-                                   .timestamp_seen = shard->times.decided_max,
+                                   .timestamp_seen = shard->times.max_commit_timestamp,
                                    .fence = shard->times.fence_known};
 }
 
@@ -35,7 +35,7 @@ struct message *shard_answer(struct shard *shard, const struct message *request,
     answer->header.term = shard->term;
     answer->header.config_version = shard->version;
     answer->header.schema_version = shard->schema.version_max;
-    answer->header.timestamp_seen = shard->times.decided_max;
+    answer->header.timestamp_seen = shard->times.max_commit_timestamp;
     answer->header.fence = shard->times.fence_known;
     answer->header.busy_percent = shard->store->busy_percent;
     return answer;
@@ -71,7 +71,7 @@ void shard_answer_open(const struct shard *shard, const struct message *request,
                                        .map_version = request->header.map_version,
                                        .schema_version = shard->schema.version_max,
                                        .request_id = request->header.request_id,
-                                       .timestamp_seen = shard->times.decided_max,
+                                       .timestamp_seen = shard->times.max_commit_timestamp,
                                        .fence = shard->times.fence_known,
                                        .caller_checks_leader = caller_checks_leader,
                                        .busy_percent = shard->store->busy_percent,

@@ -22,6 +22,6 @@ enum status shard_apply_ops(struct shard *shard, struct slice ops, uint64_t time
         enum status status = fragment_apply(table->fragment, &image);
         if (status != STATUS_OK) return status;
     }
-    times_raise_decided(&shard->times, timestamp);
+    times_raise_max_commit(&shard->times, timestamp);
     return STATUS_OK;
 }

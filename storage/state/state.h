@@ -32,7 +32,7 @@ struct replication;
 struct following;
 struct leader_check;
 struct participants;
-struct takeover;
+struct failover;
 struct service;
 struct orphan_resolver;
 struct system_shard;
@@ -73,7 +73,7 @@ struct shard {
     struct outcomes outcomes;
     struct participants *participants;
     struct chains *chains; /* the PART records of long transactions */
-    struct takeover *takeover;
+    struct failover *failover;
     struct service *service;
     struct replication *replication;
     struct following *following;

@@ -11,32 +11,33 @@
 #include "base/check.h"
 
 struct shard_times {
-    uint64_t snapshot_max; /* max read timestamp: the largest snapshot that was served */
-    uint64_t decided_max;  /* max commit timestamp: the largest timestamp that was committed */
-    uint64_t history_from; /* history start: snapshots below it may lack row versions */
+    uint64_t max_read_timestamp; /* max read timestamp: the largest snapshot that was served */
+    uint64_t
+        max_commit_timestamp; /* max commit timestamp: the largest timestamp that was committed */
+    uint64_t history_start;   /* history start: snapshots below it may lack row versions */
     uint64_t fence_known; /* the highest fence (count of failovers) that this shard has seen (T9) */
     /* the fence known at the start of the last successful leader check (T9) */
-    uint64_t fence_proven;
+    uint64_t fence_checked;
 };
 
-static inline void times_raise_snapshot(struct shard_times *times, uint64_t snapshot) {
-    times->snapshot_max = MAX(times->snapshot_max, snapshot);
+static inline void times_raise_max_read(struct shard_times *times, uint64_t snapshot) {
+    times->max_read_timestamp = MAX(times->max_read_timestamp, snapshot);
 }
-static inline void times_raise_decided(struct shard_times *times, uint64_t timestamp) {
-    times->decided_max = MAX(times->decided_max, timestamp);
+static inline void times_raise_max_commit(struct shard_times *times, uint64_t timestamp) {
+    times->max_commit_timestamp = MAX(times->max_commit_timestamp, timestamp);
 }
 /* Records that snapshots below `timestamp` can no longer be served. */
 static inline void times_raise_history(struct shard_times *times, uint64_t timestamp) {
-    times->history_from = MAX(times->history_from, timestamp);
+    times->history_start = MAX(times->history_start, timestamp);
 }
 /* Resets the history start when the rows are discarded. The next checkpoint or copy sets it again.
  */
-static inline void times_forget_history(struct shard_times *times) { times->history_from = 0; }
-static inline void times_hear_fence(struct shard_times *times, uint64_t fence) {
+static inline void times_forget_history(struct shard_times *times) { times->history_start = 0; }
+static inline void times_raise_fence(struct shard_times *times, uint64_t fence) {
     times->fence_known = MAX(times->fence_known, fence);
 }
-static inline void times_prove_fence(struct shard_times *times, uint64_t fence) {
-    times->fence_proven = MAX(times->fence_proven, fence);
+static inline void times_raise_fence_checked(struct shard_times *times, uint64_t fence) {
+    times->fence_checked = MAX(times->fence_checked, fence);
 }
 
 #endif

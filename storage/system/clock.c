@@ -92,8 +92,8 @@ uint64_t clock_floor(struct shard *shard, struct effects *out) {
 void clock_take_over(struct shard *shard, struct effects *out) {
     struct system_clock *clock = &shard->system->clock;
     CHECK(!clock->is_serving);
-    clock->counter = MAX(MAX(clock->reserved_below, shard->times.decided_max + 1),
-                         MAX(shard->times.snapshot_max + 1, (uint64_t)1));
+    clock->counter = MAX(MAX(clock->reserved_below, shard->times.max_commit_timestamp + 1),
+                         MAX(shard->times.max_read_timestamp + 1, (uint64_t)1));
     clock->fence_count = 0;
     clock_reserve(shard, out);
 }
@@ -126,7 +126,7 @@ static void clock_on_snapshot(struct shard *shard, const struct message *message
     answer.header.fence = clock_fence(shard);
     answer.header.timestamp_seen = MAX(answer.header.timestamp_seen, snapshot);
     horizon_note_given(shard, message, snapshot);
-    leader_check_answer(shard, &answer, ANSWER_PROVEN, out);
+    leader_check_answer(shard, &answer, ANSWER_AFTER_CHECK, out);
 }
 
 /* Answers another shard's FETCH or FENCE with the snapshot counter and the fence. */
@@ -144,8 +144,8 @@ static void clock_on_fence(struct shard *shard, const struct message *message,
      * for a snapshot. A floor may equal the counter. */
     uint64_t counter = is_fence ? clock->counter++ : clock_floor(shard, out);
     answer.fenced = (struct fenced){STATUS_OK, counter, clock_fence(shard)};
-    times_hear_fence(&shard->times, clock_fence(shard));
-    leader_check_answer(shard, &answer, ANSWER_PROVEN, out);
+    times_raise_fence(&shard->times, clock_fence(shard));
+    leader_check_answer(shard, &answer, ANSWER_AFTER_CHECK, out);
 }
 
 static void clock_give(struct shard *shard, const struct message *message, struct effects *out) {
@@ -157,7 +157,7 @@ static void clock_give(struct shard *shard, const struct message *message, struc
     horizon_on_time(shard);
 }
 
-void clock_on_ask(struct shard *shard, const struct message *message, struct effects *out) {
+void clock_on_request(struct shard *shard, const struct message *message, struct effects *out) {
     struct system_clock *clock = &shard->system->clock;
     bool has_range = clock_has_range(clock);
     clock_reserve_ahead(shard, out);
@@ -179,9 +179,9 @@ void clock_begin(struct shard *shard) {
     CHECK(!clock->is_serving);
     clock->is_serving = true;
     /* the system shard fences off its own predecessor's readers (T9) */
-    times_raise_snapshot(&shard->times, clock->counter);
-    clock->counter = shard->times.snapshot_max + 1;
-    times_hear_fence(&shard->times, clock_fence(shard));
+    times_raise_max_read(&shard->times, clock->counter);
+    clock->counter = shard->times.max_read_timestamp + 1;
+    times_raise_fence(&shard->times, clock_fence(shard));
 }
 
 void clock_serve_waiting(struct shard *shard, struct effects *out) {

@@ -290,15 +290,15 @@ static void on_get(struct shard *shard, struct named_request *request, const str
     struct named_request *earlier = waiter_find(named, request->from);
     if (earlier != NULL) waiter_end(named, earlier, STATUS_CANCELLED, ANSWER_NOW);
     if (lock == NULL) {
-        request_answer(named, request, STATUS_FULL, ANSWER_PROVEN);
+        request_answer(named, request, STATUS_FULL, ANSWER_AFTER_CHECK);
     } else if (!is_taken) {
         entry_set_holder(shard, lock, request->from, out);
         request_answer(named, request, STATUS_OK, ANSWER_NOW);
     } else if (holder_equal(lock->holder, request->from)) {
-        request_answer(named, request, STATUS_OK, ANSWER_PROVEN);
+        request_answer(named, request, STATUS_OK, ANSWER_AFTER_CHECK);
     } else {
         request_answer(named, request, ask->wait_ms == 0 ? STATUS_LOCK_TIMEOUT : STATUS_DEADLOCK,
-                       ANSWER_PROVEN);
+                       ANSWER_AFTER_CHECK);
     }
 }
 
@@ -311,7 +311,7 @@ static void on_release(struct shard *shard, struct named_request *request, struc
         waiter_end(named, waiter, STATUS_CANCELLED, ANSWER_NOW);
     bool is_holder = lock != NULL && holder_equal(lock->holder, request->from);
     if (is_holder) named_lock_pass_on(shard, lock, out);
-    request_answer(named, request, STATUS_OK, is_holder ? ANSWER_NOW : ANSWER_PROVEN);
+    request_answer(named, request, STATUS_OK, is_holder ? ANSWER_NOW : ANSWER_AFTER_CHECK);
 }
 
 static void on_is_used(struct named_locks *named, struct named_request *request,
@@ -319,7 +319,7 @@ static void on_is_used(struct named_locks *named, struct named_request *request,
     const struct named_lock_entry *lock = entry_find(named, name);
     bool is_used = lock != NULL && lock->holder.incarnation != 0;
     if (is_used) request->answer.timestamp = lock->holder.owner;
-    request_answer(named, request, is_used ? STATUS_OK : STATUS_NOT_FOUND, ANSWER_PROVEN);
+    request_answer(named, request, is_used ? STATUS_OK : STATUS_NOT_FOUND, ANSWER_AFTER_CHECK);
 }
 
 /* Returns OK if the request is to run, END if it is a duplicate of the last one, or a refusal. */
@@ -337,7 +337,8 @@ static enum status request_admit(struct shard *shard, const struct message *mess
     return STATUS_OK;
 }
 
-void named_lock_on_ask(struct shard *shard, const struct message *message, struct effects *out) {
+void named_lock_on_request(struct shard *shard, const struct message *message,
+                           struct effects *out) {
     struct named_locks *named = &shard->system->named;
     const struct named_lock *ask = &message->named_lock;
     enum status status = request_admit(shard, message);
@@ -373,7 +374,7 @@ void named_lock_on_deadline(struct shard *shard, struct effects *out) {
     struct deadline *deadline;
     while ((deadline = deadline_pop(&named->deadlines, shard->store->now_us)) != NULL)
         waiter_end(named, CONTAINER_OF(deadline, struct named_request, deadline),
-                   STATUS_LOCK_TIMEOUT, ANSWER_PROVEN);
+                   STATUS_LOCK_TIMEOUT, ANSWER_AFTER_CHECK);
     if (shard->store->now_us >= named->expel_at_us) named_lock_expel(shard, out);
     answers_send(shard, out);
 }

@@ -126,7 +126,7 @@ void clock_forget(struct system_clock *clock);
 void clock_take_over(struct shard *shard, struct effects *out);
 void clock_step_down(struct shard *shard, struct effects *out);
 /* Answers a SNAPSHOT, FETCH or FENCE request, or queues it until a range is reserved. */
-void clock_on_ask(struct shard *shard, const struct message *message, struct effects *out);
+void clock_on_request(struct shard *shard, const struct message *message, struct effects *out);
 /* Returns the snapshot counter for use as a commit timestamp floor (T4). */
 uint64_t clock_floor(struct shard *shard, struct effects *out);
 /* Starts to serve once this primary's first range is confirmed. */
@@ -170,7 +170,7 @@ void deadlock_on_deadline(struct shard *shard, struct effects *out);
 /* named_lock.c */
 void named_locks_open(struct named_locks *named, struct chunk_source *source);
 void named_locks_close(struct named_locks *named);
-void named_lock_on_ask(struct shard *shard, const struct message *message, struct effects *out);
+void named_lock_on_request(struct shard *shard, const struct message *message, struct effects *out);
 void named_lock_on_deadline(struct shard *shard, struct effects *out);
 uint64_t named_lock_deadline(const struct shard *shard);
 MUST_USE enum status named_lock_apply(struct shard *shard, struct slice name,

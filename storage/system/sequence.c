@@ -140,7 +140,7 @@ static void sequence_answer(struct shard *shard, const struct message_header *he
     struct message answer;
     shard_answer_open(shard, &request, MESSAGE_DRAWN, &answer);
     answer.drawn = (struct drawn){STATUS_OK, first, count};
-    leader_check_answer(shard, &answer, ANSWER_PROVEN, out); /* SYSTEM-SEQUENCE-1 */
+    leader_check_answer(shard, &answer, ANSWER_AFTER_CHECK, out); /* SYSTEM-SEQUENCE-1 */
 }
 
 /* Appends a record that raises the limit. The reserve doubles each time, so that a failover skips

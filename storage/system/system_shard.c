@@ -108,11 +108,11 @@ void system_on_message(struct shard *shard, const struct message *message, struc
     switch (message->header.kind) {
     case MESSAGE_SNAPSHOT:
     case MESSAGE_FETCH:
-    case MESSAGE_FENCE: clock_on_ask(shard, message, out); return;
+    case MESSAGE_FENCE: clock_on_request(shard, message, out); return;
     case MESSAGE_SEQUENCE: sequence_on_draw(shard, message, out); return;
     case MESSAGE_LIVE: horizon_on_live(shard, message, out); return;
     case MESSAGE_EDGES: deadlock_on_edges(shard, message); return;
-    case MESSAGE_NAMED_LOCK: named_lock_on_ask(shard, message, out); return;
+    case MESSAGE_NAMED_LOCK: named_lock_on_request(shard, message, out); return;
     }
     UNREACHABLE();
 }

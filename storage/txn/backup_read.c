@@ -59,7 +59,7 @@ uint64_t backup_read_count(const struct shard *shard) { return shard->backup_rea
 static bool backup_serves(const struct shard *shard, uint32_t term) {
     return shard->role.state == SHARD_BACKUP && shard->term == term &&
            shard->configured.term == term && shard->configured.primary != 0 &&
-           backup_is_whole(shard) && participant_has_left(shard);
+           backup_is_complete(shard) && participant_has_left(shard);
 }
 
 /* Returns the oldest undecided transaction that was prepared at or before `position`, or NULL. */
@@ -81,7 +81,7 @@ static bool read_is_of_one_key(const struct read *read) {
 
 /* Returns whether the rows are consistent enough for this read of the newest versions
  * (BACKUP-READ-3). */
-static bool rows_are_of_one_moment(const struct shard *shard, const struct read *read) {
+static bool rows_are_consistent(const struct shard *shard, const struct read *read) {
     return shard->log.applied >= MAX(shard->log.confirmed, shard->log.reach) &&
            (undecided_up_to(shard, UINT64_MAX) == NULL || read_is_of_one_key(read));
 }
@@ -90,7 +90,7 @@ static void read_run(struct shard *shard, const struct message *message, struct 
     struct run run = {.shard = shard, .message = message, .out = out};
     if (!backup_serves(shard, message->header.term)) {
         shard_refuse(shard, message, STATUS_WRONG_PRIMARY, out);
-    } else if (message->read.snapshot == 0 && !rows_are_of_one_moment(shard, &message->read)) {
+    } else if (message->read.snapshot == 0 && !rows_are_consistent(shard, &message->read)) {
         shard_refuse(shard, message, STATUS_TOO_LARGE, out);
     } else {
         struct run_end end = participant_read(&run);
@@ -165,11 +165,11 @@ static void batch_ask(struct shard *shard, struct effects *out) {
 void backup_read_on_cover(struct shard *shard, const struct message *message, struct effects *out) {
     struct message answer;
     if (message->read_index.snapshot > TIMESTAMP_MAX) return;
-    times_raise_snapshot(&shard->times, message->read_index.snapshot); /* T2 */
+    times_raise_max_read(&shard->times, message->read_index.snapshot); /* T2 */
     shard_answer_open(shard, message, MESSAGE_READ_INDEX_REPLY, &answer);
     answer.read_index_reply.position = shard->log.appended;
-    replica_tell_soon(shard);
-    leader_check_answer(shard, &answer, ANSWER_PROVEN, out);
+    replica_announce_soon(shard);
+    leader_check_answer(shard, &answer, ANSWER_AFTER_CHECK, out);
 }
 
 void backup_read_on_covered(struct shard *shard, const struct message *message) {

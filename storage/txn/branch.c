@@ -92,7 +92,7 @@ void branch_on_list(struct shard *shard, const struct message *message, struct e
     struct message answer;
     shard_answer_open(shard, message, MESSAGE_BRANCH_LIST, &answer);
     answer.branch_list = (struct branch_list){STATUS_OK, buffer_slice(&list)};
-    leader_check_answer(shard, &answer, ANSWER_PROVEN, out);
+    leader_check_answer(shard, &answer, ANSWER_AFTER_CHECK, out);
 }
 
 void branch_note_locked(struct shard *shard, struct shard_txn *txn, uint32_t table_id) {
@@ -123,7 +123,7 @@ void branch_on_tables(struct shard *shard, const struct message *message, struct
     struct message answer;
     shard_answer_open(shard, message, MESSAGE_BRANCH_LIST, &answer);
     answer.branch_list = (struct branch_list){STATUS_OK, buffer_slice(&list)};
-    leader_check_answer(shard, &answer, ANSWER_PROVEN, out);
+    leader_check_answer(shard, &answer, ANSWER_AFTER_CHECK, out);
 }
 
 /* ---- the decision ---- */
@@ -139,17 +139,17 @@ static void answer_ended(struct shard *shard, const struct message *message, str
     answer.done = (struct done){.status = is_known ? STATUS_OK : STATUS_NOT_FOUND,
                                 .txn_number = id.txn_number,
                                 .timestamp = is_known ? outcome->timestamp : 0};
-    leader_check_answer(shard, &answer, ANSWER_PROVEN, out);
+    leader_check_answer(shard, &answer, ANSWER_AFTER_CHECK, out);
 }
 
 static void branch_commit(struct shard *shard, struct shard_txn *txn, struct effects *out) {
-    orphan_resolver_decide(shard, txn, txn_draw_timestamp(shard, txn), out); /* T3 */
+    orphan_resolver_decide(shard, txn, txn_propose_timestamp(shard, txn), out); /* T3 */
 }
 
-void branch_on_whole(struct shard *shard, struct shard_txn *txn, struct effects *out) {
+void branch_on_all_prepared(struct shard *shard, struct shard_txn *txn, struct effects *out) {
     CHECK(txn->machine.state == TXN_PREPARED && txn->first_shard == shard->id);
     bool is_decided = txn->branch_state == BRANCH_DECIDED;
-    txn->branch_state = BRANCH_WHOLE;
+    txn->branch_state = BRANCH_ALL_PREPARED;
     if (is_decided) branch_commit(shard, txn, out);
 }
 
@@ -171,7 +171,7 @@ void branch_on_decide(struct shard *shard, const struct message *message, struct
     txn->floor = MAX(txn->floor, message->header.timestamp_seen); /* T4 */
     if (decide->is_commit == 0) {
         orphan_resolver_decide(shard, txn, 0, out);
-    } else if (txn->branch_state == BRANCH_WHOLE) {
+    } else if (txn->branch_state == BRANCH_ALL_PREPARED) {
         branch_commit(shard, txn, out);
     } else {
         txn->branch_state = BRANCH_DECIDED;
@@ -194,6 +194,6 @@ void branch_pass_readers(struct shard *shard, struct shard_txn *txn, uint64_t ti
 
 void branch_promise(struct shard *shard, struct shard_txn *txn, uint64_t snapshot) {
     if (snapshot >= TIMESTAMP_MAX) return; /* the value came from a damaged message */
-    times_raise_snapshot(&shard->times, snapshot);
-    branch_pass_readers(shard, txn, shard->times.snapshot_max + 1);
+    times_raise_max_read(&shard->times, snapshot);
+    branch_pass_readers(shard, txn, shard->times.max_read_timestamp + 1);
 }

@@ -1,7 +1,7 @@
 /* storage/txn/branch.h: XA branches, which are prepared transactions that an external transaction
  * manager decides (X13).
  *
- *     open --prepared in all shards--> whole --DECIDE--> completing (participant_commit.c)
+ *     open --prepared in all shards--> all prepared --DECIDE--> completing
  *       '----------DECIDE------------> decided --prepared in all shards--^
  *
  * These states apply in the branch's first shard, which alone logs the decision. In the other
@@ -57,7 +57,7 @@ void branch_take_name(struct shard_txn *txn, struct slice ops);
 struct slice branch_ops(const struct shard_txn *txn, struct slice ops, struct arena *arena);
 /* Records in the first shard that all participants have prepared. It commits the branch if XA
  * COMMIT is already waiting. */
-void branch_on_whole(struct shard *shard, struct shard_txn *txn, struct effects *out);
+void branch_on_all_prepared(struct shard *shard, struct shard_txn *txn, struct effects *out);
 /* Lets reads at snapshots below `timestamp` skip the branch's rows, as the first shard has promised
  * (BRANCH-3). */
 void branch_pass_readers(struct shard *shard, struct shard_txn *txn, uint64_t timestamp);

@@ -97,7 +97,7 @@ void orphan_resolver_step_down(struct shard *shard) {
 
 /* Returns whether the SQL daemon has probably failed, so that a missing PREPARE may be blocked by
  * an abort marker (X4). */
-static bool orphan_may_bury(const struct shard *shard, const struct shard_txn *txn) {
+static bool orphan_may_request_marker(const struct shard *shard, const struct shard_txn *txn) {
     CHECK(txn->machine.state == TXN_PREPARED);
     if (txn->is_daemon_gone) return true;
     return shard->store->now_us >= txn->prepared_us + ORPHAN_RESOLVER_ORPHAN_US;
@@ -112,8 +112,8 @@ static void orphan_inquire(struct shard *shard, const struct shard_txn *txn, uin
     message->inquire = (struct inquire){.incarnation = txn->id.incarnation,
                                         .txn_number = txn->id.txn_number,
                                         .requesting_shard = shard->id,
-                                        .place_abort_marker = orphan_may_bury(shard, txn),
-                                        .snapshot = shard->times.snapshot_max};
+                                        .place_abort_marker = orphan_may_request_marker(shard, txn),
+                                        .snapshot = shard->times.max_read_timestamp};
 }
 
 static void orphan_take_participants(struct orphan *orphan, struct slice packed) {
@@ -168,7 +168,7 @@ static void orphan_check(struct shard *shard, struct shard_txn *txn, struct effe
     bool is_decided = orphan->shard_count > 0 && orphan->unprepared_count == 0;
     if (!is_decided) return;
     if (transaction_is_branch(txn))
-        branch_on_whole(shard, txn, out);
+        branch_on_all_prepared(shard, txn, out);
     else
         orphan_decide(shard, txn, orphan->timestamp, out);
 }
@@ -209,8 +209,8 @@ void orphan_resolver_finish(struct shard *shard, struct shard_txn *txn, struct e
         return;
     }
     if (transaction_is_branch(txn)) {
-        branch_promise(shard, txn, shard->times.snapshot_max);
-        if (txn->branch_state == BRANCH_WHOLE) return;
+        branch_promise(shard, txn, shard->times.max_read_timestamp);
+        if (txn->branch_state == BRANCH_ALL_PREPARED) return;
     }
     struct orphan *orphan = orphan_of(shard, txn);
     if (orphan == NULL) return;
@@ -339,7 +339,7 @@ static struct verdict verdict_of(const struct shard *shard, struct writer_id id)
 static enum answer_check verdict_leader_check(const struct shard *shard,
                                               const struct verdict *verdict) {
     bool is_checked = verdict->is_promise && !store_has_fault(shard->store, FAULT_UNPROVEN_PROMISE);
-    return is_checked ? ANSWER_PROVEN : ANSWER_NOW;
+    return is_checked ? ANSWER_AFTER_CHECK : ANSWER_NOW;
 }
 
 static void verdict_send(struct shard *shard, const struct message *request,
@@ -410,13 +410,14 @@ static bool verdict_is_missing(const struct verdict *verdict) {
 }
 
 /* Whether an inquiry allows an abort marker if the PREPARE is missing (ORPHAN-RESOLVER-1). */
-enum burial { BURY_NOT, BURY_ABSENT };
-static enum burial burial_of(uint8_t place_abort_marker) {
-    return place_abort_marker != 0 ? BURY_ABSENT : BURY_NOT;
+enum marker_policy { MARKER_NEVER, MARKER_IF_MISSING };
+static enum marker_policy marker_policy_of(uint8_t place_abort_marker) {
+    return place_abort_marker != 0 ? MARKER_IF_MISSING : MARKER_NEVER;
 }
 
 static void orphan_resolver_answer(struct shard *shard, const struct message *message,
-                                   struct writer_id id, enum burial burial, struct effects *out) {
+                                   struct writer_id id, enum marker_policy marker_policy,
+                                   struct effects *out) {
     CHECK(id.txn_number != 0);
     struct verdict verdict = verdict_of(shard, id);
     bool is_unknown = !verdict.must_wait && verdict.state == OUTCOME_UNKNOWN;
@@ -425,7 +426,7 @@ static void orphan_resolver_answer(struct shard *shard, const struct message *me
         if (!outcome_is_presumed_aborted(&shard->outcomes, id)) return;
         verdict.state = OUTCOME_ABORTED; /* OUTCOME-2 */
     }
-    if (verdict_is_missing(&verdict) && burial == BURY_ABSENT) {
+    if (verdict_is_missing(&verdict) && marker_policy == MARKER_IF_MISSING) {
         abort_marker_place(shard, id, out);
         verdict.must_wait = true;
     }
@@ -445,16 +446,16 @@ void orphan_resolver_on_inquire(struct shard *shard, const struct message *messa
     bool is_held = txn != NULL && txn->machine.state == TXN_PREPARED && txn->slot != WRITER_NONE &&
                    branch_is_decided_here(shard, txn);
     if (is_held) branch_promise(shard, txn, inquire->snapshot); /* BRANCH-3 */
-    orphan_resolver_answer(shard, message, id, burial_of(inquire->place_abort_marker), out);
+    orphan_resolver_answer(shard, message, id, marker_policy_of(inquire->place_abort_marker), out);
 }
 
-void coordinator_on_query_outcome(struct shard *shard, const struct message *message,
-                                  struct effects *out) {
+void orphan_resolver_on_query_outcome(struct shard *shard, const struct message *message,
+                                      struct effects *out) {
     CHECK(message->header.kind == MESSAGE_QUERY_OUTCOME);
     const struct query_outcome *ask = &message->query_outcome;
     struct writer_id id = {ask->incarnation, ask->txn_number};
     if (id.txn_number == 0) return;
-    orphan_resolver_answer(shard, message, id, burial_of(ask->place_abort_marker), out);
+    orphan_resolver_answer(shard, message, id, marker_policy_of(ask->place_abort_marker), out);
 }
 
 /* Answers the waiting inquiries about a transaction whose record has been confirmed. */

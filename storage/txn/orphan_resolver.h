@@ -52,8 +52,8 @@ void orphan_resolver_on_inquire(struct shard *shard, const struct message *messa
                                 struct effects *out);
 void orphan_resolver_on_inquired(struct shard *shard, const struct message *message,
                                  struct effects *out);
-void coordinator_on_query_outcome(struct shard *shard, const struct message *message,
-                                  struct effects *out);
+void orphan_resolver_on_query_outcome(struct shard *shard, const struct message *message,
+                                      struct effects *out);
 /* Answers the inquiries that waited for an abort marker, which is now confirmed. */
 void orphan_resolver_on_confirmed(struct shard *shard, struct log_waiter *waiter,
                                   struct effects *out);

@@ -143,7 +143,7 @@ static uint64_t txn_lock_ending_us(const struct shard *shard, const struct lock_
     return wait_us;
 }
 
-static uint64_t patience_us(uint32_t lock_wait_ms) {
+static uint64_t lock_timeout_us(uint32_t lock_wait_ms) {
     return (uint64_t)(lock_wait_ms == 0 ? TXN_LOCK_WAIT_MS : lock_wait_ms) * 1000;
 }
 
@@ -157,12 +157,12 @@ static uint32_t message_weight(const struct message *message) {
 }
 
 /* Returns the request's lock wait timeout. */
-static uint64_t run_patience_us(const struct message *message) {
+static uint64_t run_lock_timeout_us(const struct message *message) {
     switch (message->header.kind) {
-    case MESSAGE_READ: return patience_us(message->read.lock_wait_ms);
-    case MESSAGE_WRITE: return patience_us(message->write.lock_wait_ms);
-    case MESSAGE_CHANGE: return patience_us(message->change.lock_wait_ms);
-    default: return patience_us(0);
+    case MESSAGE_READ: return lock_timeout_us(message->read.lock_wait_ms);
+    case MESSAGE_WRITE: return lock_timeout_us(message->write.lock_wait_ms);
+    case MESSAGE_CHANGE: return lock_timeout_us(message->change.lock_wait_ms);
+    default: return lock_timeout_us(0);
     }
 }
 
@@ -175,7 +175,7 @@ enum lock_outcome txn_lock(struct run *run, const struct txn_lock *lock) {
         .mode = lock->mode,
         .policy = (enum wait_policy)lock->wait_policy,
         .now_us = shard->store->now_us,
-        .deadline_us = shard->store->now_us + patience_us(lock->wait_ms),
+        .deadline_us = shard->store->now_us + lock_timeout_us(lock->wait_ms),
         .cookie = run->txn->slot,
         .weight = message_weight(run->message),
     };
@@ -413,7 +413,7 @@ static void run_suspend(struct run *run, const struct run_end *end) {
         CHECK(other != NULL && other != run->txn);
         request_wait_in(&other->waiters, request, REQUEST_OUTCOME);
         request_wait_until(&participants->requests, request,
-                           run->shard->store->now_us + run_patience_us(run->message));
+                           run->shard->store->now_us + run_lock_timeout_us(run->message));
         if (other->machine.state == TXN_PREPARED)
             participant_finish_by(run->shard, other,
                                   run->shard->store->now_us + ORPHAN_RESOLVER_ASK_US);
@@ -473,15 +473,15 @@ void participant_on_request(struct shard *shard, const struct message *message,
     CHECK(shard_leads(shard));
     shard->participants->work_left = shard->store->options.step_rows;
     run_request(shard, message, NULL, out);
-    shard->participants->is_tired = shard->participants->work_left == 0;
+    shard->participants->is_budget_spent = shard->participants->work_left == 0;
 }
 
 void participant_begin_step(struct shard *shard) {
     shard->participants->work_left = shard->store->step_rows;
 }
 
-void participant_rest(struct shard *shard) {
-    shard->participants->is_tired = false;
+void participant_renew_budget(struct shard *shard) {
+    shard->participants->is_budget_spent = false;
     participant_begin_step(shard);
 }
 
@@ -512,7 +512,7 @@ static void run_stamping(struct shard *shard) {
 void participant_run(struct shard *shard, struct effects *out) {
     CHECK(shard_leads(shard));
     struct participants *participants = shard->participants;
-    if (participants->is_tired) {
+    if (participants->is_budget_spent) {
         store_want_turn_end(shard->store);
         return;
     }
@@ -526,7 +526,7 @@ void participant_run(struct shard *shard, struct effects *out) {
         run_request(shard, request->message, request, out);
         participant_take_grants(shard);
     }
-    participants->is_tired = participants->work_left == 0;
+    participants->is_budget_spent = participants->work_left == 0;
     participant_log_waiting(shard, out);
     if (!list_is_empty(&participants->requests.ready) || !list_is_empty(&participants->stamping))
         store_want_turn_end(shard->store);

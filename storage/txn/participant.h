@@ -124,7 +124,7 @@ struct shard_txn {
 };
 
 /* The state of an XA branch in its first shard. branch.h shows the transitions. */
-enum branch_state { BRANCH_OPEN, BRANCH_WHOLE, BRANCH_DECIDED };
+enum branch_state { BRANCH_OPEN, BRANCH_ALL_PREPARED, BRANCH_DECIDED };
 
 /* The progress of this shard's reports to the deadlock detector (wait_report.h). */
 struct wait_report {
@@ -145,9 +145,9 @@ struct participants {
     struct list transactions;
     /* Transactions in TXN_AWAIT_TIMESTAMP: those of the FETCH in flight, and those for the next
      * one. */
-    struct list floor_asked, floor_next;
+    struct list floor_requested, floor_next;
     /* Transactions in TXN_AWAIT_LOG_SPACE, TXN_AWAIT_NEXT_TURN or TXN_AWAIT_BACKUPS. */
-    struct list log_room;
+    struct list awaiting_log;
     struct list stamping;       /* transactions in TXN_STAMPING that need more steps */
     struct list memory_waiting; /* requests that wait for memory which is being freed */
     uint64_t memory_used_bytes; /* those requests retry when the used memory falls below this */
@@ -158,9 +158,10 @@ struct participants {
     uint32_t leaving_first;
     uint32_t leaving_committed; /* how many of those slots are committed (PARTICIPANT-REPLICA-2) */
     uint32_t work_left;         /* the rest of this step's work budget, in rows */
-    bool is_tired; /* the work budget is spent, so further work waits for the end of the turn */
-    uint64_t floor_asked_us; /* when the outstanding FETCH was sent, or 0 */
-    uint64_t floor_ask_id;
+    bool
+        is_budget_spent; /* the work budget is spent, so further work waits for the end of the turn */
+    uint64_t floor_requested_us; /* when the outstanding FETCH was sent, or 0 */
+    uint64_t floor_request_id;
     struct wait_report report;
     bool is_daemon_over; /* set when a transaction of a dead or disconnected daemon is freed */
     uint64_t commit_count, abort_count, wait_count; /* statistics for store_describe */
@@ -178,7 +179,7 @@ void participant_on_request(struct shard *shard, const struct message *message,
 /* Resets the work budget for a new step. */
 void participant_begin_step(struct shard *shard);
 /* Resets the work budget at the end of a turn, so that postponed work can continue. */
-void participant_rest(struct shard *shard);
+void participant_renew_budget(struct shard *shard);
 /* Continues decided transactions, ready requests and commits that wait for the log, as far as the
  * work budget allows. */
 void participant_run(struct shard *shard, struct effects *out);
@@ -189,7 +190,7 @@ void participant_on_confirmed(struct shard *shard, struct log_waiter *waiter, st
 /* Handles the system shard's reply to FETCH, and logs the commits that waited for it as their
  * timestamp floor (T4). */
 void participant_on_floor(struct shard *shard, const struct message *message, struct effects *out);
-/* Retries the commits in participants->log_room while the redo buffer has space. */
+/* Retries the commits in participants->awaiting_log while the redo buffer has space. */
 void participant_log_waiting(struct shard *shard, struct effects *out);
 /* Finishes the commits that wrote nothing and whose leader check has succeeded (X6). */
 void participant_on_round(struct shard *shard, struct effects *out);

@@ -162,9 +162,10 @@ void txn_void_chain(struct shard *shard, struct shard_txn *txn, struct effects *
     txn->chain_first = 0;
 }
 
-uint64_t txn_draw_timestamp(struct shard *shard, const struct shard_txn *txn) {
-    uint64_t timestamp = MAX(MAX(shard->times.snapshot_max + 1, shard->times.decided_max),
-                             MAX(txn->floor, (uint64_t)1));
+uint64_t txn_propose_timestamp(struct shard *shard, const struct shard_txn *txn) {
+    uint64_t timestamp =
+        MAX(MAX(shard->times.max_read_timestamp + 1, shard->times.max_commit_timestamp),
+            MAX(txn->floor, (uint64_t)1));
     /* only a damaged message can exceed the limit (CLOCK-2) */
     return MIN(timestamp, TIMESTAMP_MAX);
 }
@@ -211,7 +212,7 @@ static void txn_wait_for_log(struct shard *shard, struct shard_txn *txn,
                              enum transaction_state wait) {
     if (txn->machine.state != wait) machine_move(&txn->machine, (uint8_t)wait);
     CHECK(!list_holds(&txn->work_link));
-    list_push_last(&shard->participants->log_room, &txn->work_link);
+    list_push_last(&shard->participants->awaiting_log, &txn->work_link);
 }
 
 /* Returns whether a long transaction must wait for the replicas (PARTICIPANT-COMMIT-5). It waits
@@ -247,7 +248,7 @@ static void txn_log(struct shard *shard, struct shard_txn *txn, struct effects *
         store_want_turn_end(shard->store);
         return;
     }
-    txn->timestamp = txn_draw_timestamp(shard, txn);
+    txn->timestamp = txn_propose_timestamp(shard, txn);
     writer_prepare(shard->writers, txn->slot, txn->timestamp); /* PARTICIPANT-COMMIT-3 */
     if (txn->chain_first != 0) {
         part.state = PART_LAST;
@@ -262,7 +263,7 @@ static void txn_log(struct shard *shard, struct shard_txn *txn, struct effects *
 /* Each waiting commit gets one attempt, and a long transaction then returns to the end of the
  * queue. */
 void participant_log_waiting(struct shard *shard, struct effects *out) {
-    struct list *waiting = &shard->participants->log_room;
+    struct list *waiting = &shard->participants->awaiting_log;
     const struct list_link *last = list_last(waiting), *link = NULL;
     while (link != last && shard->log.fed == shard->log.appended) {
         struct shard_txn *txn = CONTAINER_OF(list_pop_first(waiting), struct shard_txn, work_link);
@@ -304,9 +305,9 @@ static void txn_log_with_floor(struct shard *shard, struct shard_txn *txn, struc
 void participant_on_floor(struct shard *shard, const struct message *message, struct effects *out) {
     struct participants *participants = shard->participants;
     CHECK(message->header.kind == MESSAGE_FENCED);
-    if (message->header.request_id != participants->floor_ask_id) return;
-    participants->floor_asked_us = 0;
-    LIST_EACH(link, &participants->floor_asked) {
+    if (message->header.request_id != participants->floor_request_id) return;
+    participants->floor_requested_us = 0;
+    LIST_EACH(link, &participants->floor_requested) {
         struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, work_link);
         CHECK(txn->machine.state == TXN_AWAIT_TIMESTAMP);
         list_remove(&txn->work_link);
@@ -318,7 +319,7 @@ void participant_on_floor(struct shard *shard, const struct message *message, st
 
 /* ---- requests ---- */
 
-static void txn_on_proven(struct shard *shard, struct shard_txn *txn, struct effects *out) {
+static void txn_on_leader_checked(struct shard *shard, struct shard_txn *txn, struct effects *out) {
     CHECK(txn->machine.state == TXN_AWAIT_LEADER_CHECK);
     txn_reply(shard, txn, STATUS_OK, out);
     txn_note_outcome(shard, txn, OUTCOME_KIND_ENDED, 0);
@@ -329,19 +330,20 @@ static void txn_on_proven(struct shard *shard, struct shard_txn *txn, struct eff
 
 /* Commits a transaction that wrote nothing in any shard. It needs no log record, only a leader
  * check to show that its locks were still valid (X6). */
-static void txn_prove(struct shard *shard, struct shard_txn *txn, struct effects *out) {
+static void txn_commit_without_writes(struct shard *shard, struct shard_txn *txn,
+                                      struct effects *out) {
     CHECK(writer_at(shard->writers, txn->slot)->write_count == 0);
     machine_move(&txn->machine, TXN_AWAIT_LEADER_CHECK);
     if (leader_check_is_trivial(shard))
-        txn_on_proven(shard, txn, out);
+        txn_on_leader_checked(shard, txn, out);
     else
         leader_check_wait(shard, &txn->leader_check);
 }
 
 void participant_on_round(struct shard *shard, struct effects *out) {
     struct leader_check_waiter *waiter;
-    while ((waiter = leader_check_next_proven(shard)) != NULL)
-        txn_on_proven(shard, CONTAINER_OF(waiter, struct shard_txn, leader_check), out);
+    while ((waiter = leader_check_next_confirmed(shard)) != NULL)
+        txn_on_leader_checked(shard, CONTAINER_OF(waiter, struct shard_txn, leader_check), out);
 }
 
 void participant_commit(struct run *run) {
@@ -350,7 +352,7 @@ void participant_commit(struct run *run) {
     txn->reply = run->message->header;
     txn->is_for_prepare = false;
     if (writer_at(run->shard->writers, txn->slot)->write_count == 0)
-        txn_prove(run->shard, txn, run->out);
+        txn_commit_without_writes(run->shard, txn, run->out);
     else
         txn_log_with_floor(run->shard, txn, run->out);
 }
@@ -487,9 +489,9 @@ struct run_end participant_on_complete(struct run *run) {
 static void on_commit_confirmed(struct shard *shard, struct shard_txn *txn, struct effects *out) {
     CHECK(txn->machine.state == TXN_COMMITTING && txn->timestamp > 0);
     uint64_t position = txn->waiter.position;
-    times_raise_decided(&shard->times, txn->timestamp); /* PARTICIPANT-END-1 */
+    times_raise_max_commit(&shard->times, txn->timestamp); /* PARTICIPANT-END-1 */
     if (store_has_fault(shard->store, FAULT_RAISE_TO_COMMIT))
-        times_raise_snapshot(&shard->times, txn->timestamp);
+        times_raise_max_read(&shard->times, txn->timestamp);
     writer_decide_commit(shard->writers, txn->slot, txn->timestamp, position);
     txn_note_outcome(shard, txn, OUTCOME_KIND_COMMITTED, txn->timestamp);
     txn_reply(shard, txn, STATUS_OK, out);
@@ -514,7 +516,7 @@ static void on_complete_confirmed(struct shard *shard, struct shard_txn *txn, st
     CHECK(txn->machine.state == TXN_COMPLETING && txn->slot != WRITER_NONE);
     uint64_t position = txn->waiter.position;
     if (txn->timestamp != 0) {
-        times_raise_decided(&shard->times, txn->timestamp);
+        times_raise_max_commit(&shard->times, txn->timestamp);
         writer_decide_commit(shard->writers, txn->slot, txn->timestamp, position);
         shard->participants->commit_count++;
     } else {

@@ -37,8 +37,8 @@ static uint32_t index_id_of(const struct table_definition *definition, uint32_t 
     return ordinal == 0 ? 0 : definition->indexes[ordinal].id;
 }
 
-enum status position_scan_close_range(struct position_scan *scan, const struct pack_range *range,
-                                      enum scan_stop stop) {
+enum status position_scan_lock_range(struct position_scan *scan, const struct pack_range *range,
+                                     enum scan_stop stop) {
     CHECK(scan->lock_mode != LOCK_NONE && scan->run->txn != NULL);
     /* the request will restart or fail */
     if (stop == SCAN_STOP_LOCK || stop == SCAN_STOP_FAILED) return STATUS_OK;
@@ -91,8 +91,8 @@ static enum lock_outcome txn_wait_for_gate(struct run *run, struct lock_name gat
 
 /* Returns whether the write creates an entry of this index inside another transaction's locked
  * range. */
-static bool arrival_is_barred(const struct run *run, const struct txn_arrival *arrival,
-                              uint32_t ordinal, struct lock_name *gate_out) {
+static bool arrival_is_blocked(const struct run *run, const struct txn_arrival *arrival,
+                               uint32_t ordinal, struct lock_name *gate_out) {
     const struct fragment *fragment = arrival->table->fragment;
     struct range_entry entry = {
         .place = {arrival->table->table_id,
@@ -118,7 +118,7 @@ enum lock_outcome txn_pass_ranges(struct run *run, const struct txn_arrival *arr
     uint32_t index_count = fragment_schema_of(arrival->table->fragment)->definition->index_count;
     struct lock_name gate;
     for (uint32_t i = 0; i < index_count; i++) {
-        if (!arrival_is_barred(run, arrival, i, &gate)) continue;
+        if (!arrival_is_blocked(run, arrival, i, &gate)) continue;
         run->txn->met_range = i == 0 ? MET_RANGE_PRIMARY : MET_RANGE_OTHER;
         return txn_wait_for_gate(run, gate, arrival->wait_policy, arrival->wait_ms);
     }

@@ -52,7 +52,7 @@ static void read_refuse(struct run *run, enum status status, uint32_t detail) {
 static enum status read_check_snapshot(const struct shard *shard, uint64_t snapshot) {
     CHECK(snapshot != 0);
     if (snapshot > TIMESTAMP_MAX) return STATUS_INVALID;
-    if (snapshot < shard->times.history_from) return STATUS_SNAPSHOT_ENDED;
+    if (snapshot < shard->times.history_start) return STATUS_SNAPSHOT_ENDED;
     if (snapshot >= shard->horizon.complete_below) return STATUS_OK;
     for (uint32_t i = 0; i < shard->horizon.snapshot_count; i++)
         if (shard->horizon.snapshots[i] == snapshot) return STATUS_OK;
@@ -96,8 +96,8 @@ static enum status read_view_plain(struct run *run, struct version_view *view_ou
     enum status status = read_check_snapshot(shard, read->snapshot);
     if (status != STATUS_OK) return status;
     view_out->snapshot = read->snapshot;
-    times_raise_snapshot(&shard->times, read->snapshot); /* PARTICIPANT-READ-1 */
-    times_hear_fence(&shard->times, run->message->header.fence);
+    times_raise_max_read(&shard->times, read->snapshot); /* PARTICIPANT-READ-1 */
+    times_raise_fence(&shard->times, run->message->header.fence);
     return STATUS_OK;
 }
 
@@ -232,7 +232,7 @@ static bool read_is_full(const struct position_scan *scan, size_t row_size) {
 static enum scan_stop read_accept(struct position_scan *scan, struct slice key, struct slice row) {
     struct read_answer *answer = scan->context;
     if (read_is_full(scan, row.size)) return SCAN_STOP_FULL;
-    if (scan->is_unjudged || (row_is_stub(row) && read_needs_parts(scan, row)))
+    if (scan->is_unfiltered || (row_is_stub(row) && read_needs_parts(scan, row)))
         return read_put_stub(scan, key, row);
     enum status status =
         answer->is_collected ? program_collect(scan->program_run, row) : read_put(scan, key, row);
@@ -274,8 +274,9 @@ static enum answer_check read_leader_check(const struct run *run) {
     const struct read *read = &run->message->read;
     if (read->lock_mode != LOCK_NONE) return ANSWER_NOW; /* the commit verifies the term */
     if (read->flags & READ_AT_BACKUP) return ANSWER_NOW; /* the read index had a leader check */
-    if (read->snapshot == 0) return ANSWER_PROVEN;
-    return run->message->header.fence > run->shard->times.fence_proven ? ANSWER_PROVEN : ANSWER_NOW;
+    if (read->snapshot == 0) return ANSWER_AFTER_CHECK;
+    return run->message->header.fence > run->shard->times.fence_checked ? ANSWER_AFTER_CHECK
+                                                                        : ANSWER_NOW;
 }
 
 static enum rows_more read_more(struct position_scan *scan, enum scan_stop stop) {

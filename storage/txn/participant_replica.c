@@ -187,12 +187,12 @@ void participant_step_down(struct shard *shard, struct effects *out) {
     }
     LIST_EACH(link, &participants->transactions)
     txn_step_down(shard, CONTAINER_OF(link, struct shard_txn, link));
-    participants->floor_asked_us = 0;
+    participants->floor_requested_us = 0;
     participants->report.at_us = UINT64_MAX;
     outcome_forget_ended(&shard->outcomes);
     participant_leave(shard);
     CHECK(list_is_empty(&participants->memory_waiting));
-    CHECK(list_is_empty(&participants->stamping) && list_is_empty(&participants->floor_asked));
+    CHECK(list_is_empty(&participants->stamping) && list_is_empty(&participants->floor_requested));
 }
 
 static enum status restore_lock(struct shard *shard, const struct shard_txn *txn,
@@ -395,7 +395,7 @@ void participant_finish_by(struct shard *shard, struct shard_txn *txn, uint64_t 
 
 /* Returns whether the request has NOWAIT or SKIP LOCKED. Such a request waits only for lock holders
  * that are already ending. */
-static bool request_is_impatient(const struct message *message) {
+static bool request_is_nowait(const struct message *message) {
     switch (message->header.kind) {
     case MESSAGE_READ: return message->read.wait_policy != WAIT_TIMEOUT;
     case MESSAGE_WRITE: return message->write.wait_policy != WAIT_TIMEOUT;
@@ -429,7 +429,7 @@ static void participant_expire_locks(struct shard *shard, struct effects *out) {
         struct request *request = txn->suspended;
         if (request == NULL || request->wait != REQUEST_LOCK) continue;
         /* It runs once more, and then fails or skips the row. */
-        if (request_is_impatient(request->message)) {
+        if (request_is_nowait(request->message)) {
             request->is_last_try = true;
             request_make_ready(&participants->requests, request);
             continue;
@@ -472,10 +472,10 @@ void participant_on_deadline(struct shard *shard, struct effects *out) {
         if (txn->machine.state == TXN_PREPARED && shard_leads(shard))
             orphan_resolver_finish(shard, txn, out);
     }
-    if (participants->floor_asked_us != 0 &&
-        now_us >= participants->floor_asked_us + FLOOR_RETRY_US) {
+    if (participants->floor_requested_us != 0 &&
+        now_us >= participants->floor_requested_us + FLOOR_RETRY_US) {
         /* resend: the FETCH was lost, or the system shard failed over */
-        participants->floor_asked_us = 0;
+        participants->floor_requested_us = 0;
         store_want_turn_end(shard->store);
     }
 }
@@ -486,27 +486,27 @@ uint64_t participant_deadline(const struct shard *shard) {
                                      deadline_earliest_us(&participants->finish_deadlines));
     earliest = deadline_min(earliest, memory_deadline(participants));
     earliest = deadline_min(earliest, deadline_earliest_us(&participants->requests.timeout));
-    if (participants->floor_asked_us != 0)
-        earliest = deadline_min(earliest, participants->floor_asked_us + FLOOR_RETRY_US);
+    if (participants->floor_requested_us != 0)
+        earliest = deadline_min(earliest, participants->floor_requested_us + FLOOR_RETRY_US);
     return earliest;
 }
 
 void participant_turn_end(struct shard *shard, struct effects *out) {
     struct participants *participants = shard->participants;
-    if (participants->floor_asked_us != 0) return; /* only one FETCH is in flight at a time */
+    if (participants->floor_requested_us != 0) return; /* only one FETCH is in flight at a time */
     /* A repeated FETCH keeps its id and its batch, so that a slow reply to the first one still
      * counts. */
-    if (list_is_empty(&participants->floor_asked)) {
+    if (list_is_empty(&participants->floor_requested)) {
         if (list_is_empty(&participants->floor_next)) return;
-        list_append(&participants->floor_asked, &participants->floor_next);
-        participants->floor_ask_id += 2; /* even ids mark a FETCH, and odd ids a FENCE */
+        list_append(&participants->floor_requested, &participants->floor_next);
+        participants->floor_request_id += 2; /* even ids mark a FETCH, and odd ids a FENCE */
     }
     CHECK(shard->id != SHARD_SYSTEM);
     uint16_t node = store_primary_of(shard->store, SHARD_SYSTEM);
-    participants->floor_asked_us = MAX(shard->store->now_us, (uint64_t)1);
+    participants->floor_requested_us = MAX(shard->store->now_us, (uint64_t)1);
     if (node == 0) return;
     struct message *fetch = shard_message(shard, MESSAGE_FETCH, node, SHARD_SYSTEM, out);
-    fetch->header.request_id = participants->floor_ask_id;
+    fetch->header.request_id = participants->floor_request_id;
     fetch->fetch.from_shard = shard->id;
     leader_check_confirm_own(shard->store, fetch);
 }

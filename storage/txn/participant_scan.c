@@ -110,13 +110,13 @@ static enum scan_stop scan_wait_outcome(struct position_scan *scan, uint32_t wri
     return SCAN_STOP_OUTCOME;
 }
 
-static inline bool scan_has_toiled(const struct position_scan *scan) {
+static inline bool scan_is_over_work_budget(const struct position_scan *scan) {
     return scan->work_budget != NULL && scan->work_budget->spent >= scan->work_budget->limit / 2;
 }
 
 /* Charges one row to the step's budget. Returns whether the scan must stop before that row. */
 static bool scan_is_spent(struct position_scan *scan) {
-    if (scan_has_toiled(scan)) return true;
+    if (scan_is_over_work_budget(scan)) return true;
     scan->examined++;
     uint32_t *left = &scan->run->shard->participants->work_left;
     if (*left > 0) {
@@ -127,22 +127,22 @@ static bool scan_is_spent(struct position_scan *scan) {
 }
 
 /* Returns whether the filter needs a long value of which the row's stub has only a prefix. */
-static inline bool scan_cannot_judge(const struct position_scan *scan, struct slice row) {
+static inline bool scan_cannot_filter(const struct position_scan *scan, struct slice row) {
     return row_is_stub(row) && stub_lacks_used_value(row, scan->program, SECTION_FILTER);
 }
 
 /* Applies the filter to a visible row, and passes the row to `accept` if it qualifies. A row that
  * the filter cannot evaluate is passed on too, but does not count towards the row limit. */
-static inline enum scan_stop scan_judge(struct position_scan *scan, struct slice key,
-                                        struct slice row, bool *kept_out) {
+static inline enum scan_stop scan_filter_row(struct position_scan *scan, struct slice key,
+                                             struct slice row, bool *kept_out) {
     CHECK(key.size > 0);
     *kept_out = true;
     if (scan->has_filter) {
-        enum status status = scan_cannot_judge(scan, row)
+        enum status status = scan_cannot_filter(scan, row)
                                  ? STATUS_BUSY
                                  : program_accepts(scan->program_run, row, kept_out);
-        scan->is_unjudged = status == STATUS_BUSY;
-        if (scan->is_unjudged) return scan->accept(scan, key, row);
+        scan->is_unfiltered = status == STATUS_BUSY;
+        if (scan->is_unfiltered) return scan->accept(scan, key, row);
         if (status != STATUS_OK) return scan_fail(scan, status);
         if (!*kept_out) return SCAN_STOP_NONE;
     }
@@ -189,7 +189,7 @@ static bool scan_passes_held(struct position_scan *scan, const struct fragment_k
     case VERSION_VISIBLE: break;
     }
     const struct slice row = version_row(read.version);
-    if (row_is_part(row) || (scan->has_filter && scan_cannot_judge(scan, row))) return false;
+    if (row_is_part(row) || (scan->has_filter && scan_cannot_filter(scan, row))) return false;
     if (scan->has_filter && program_accepts(scan->program_run, row, &accepts) != STATUS_OK)
         return false;
     if (accepts && !row_is_stub(row)) scan->locked_row = row;
@@ -299,7 +299,7 @@ static enum scan_stop scan_locked_key(struct position_scan *scan, struct slice k
             .key = key.bytes, .row = version_row(read.version), .entry = entry};
         scan->has_met = true;
         kept = scan_leaves_for_later(scan, &row);
-        if (!kept) stop = scan_judge(scan, key.bytes, row.row, &kept);
+        if (!kept) stop = scan_filter_row(scan, key.bytes, row.row, &kept);
         break;
     }
     /* A row that did not fit into the reply lies after the resume cursor, so its lock must be
@@ -326,7 +326,7 @@ static enum scan_stop scan_point(struct position_scan *scan, struct slice key_by
     }
     const struct slice row = version_row(read.version);
     if (scan->program != NULL && row_is_part(row)) return scan_fail(scan, STATUS_INVALID);
-    return scan_judge(scan, key.bytes, row, &kept);
+    return scan_filter_row(scan, key.bytes, row, &kept);
 }
 
 /* Prefetches the hash buckets and rows of the next keys. Each lookup has two cache misses, and
@@ -397,12 +397,12 @@ static enum scan_stop scan_batch_rows(struct position_scan *scan,
         const struct fragment_row *row = &batch->rows[i];
         bool kept, is_locking = scan->lock_mode != LOCK_NONE;
         enum scan_stop stop = SCAN_STOP_NONE;
-        if (scan_has_toiled(scan))
+        if (scan_is_over_work_budget(scan))
             stop = SCAN_STOP_FULL;
         else if (is_locking)
             stop = scan_locked_key(scan, row->key, row->entry);
         else if (!scan->is_inverted || !scan_leaves_for_later(scan, row))
-            stop = scan_judge(scan, row->key, row->row, &kept);
+            stop = scan_filter_row(scan, row->key, row->row, &kept);
         if (stop == SCAN_STOP_NONE && scan->has_enough) return SCAN_STOP_NONE;
         if (stop != SCAN_STOP_NONE) {
             /* Resume after the previous row. A locking scan that reached its limit, or that reports
@@ -516,7 +516,7 @@ static enum scan_stop scan_range(struct position_scan *scan, const struct pack_r
 
 /* Returns whether the scan must lock the range that it has passed (X12). A lookup of a unique key
  * that found its row needs no range, because no second row can have that key. */
-static bool scan_closes_range(const struct position_scan *scan) {
+static bool scan_locks_range(const struct position_scan *scan) {
     if (store_has_fault(scan->run->shard->store, FAULT_OPEN_RANGES)) return false;
     bool is_asked = scan->lock_mode != LOCK_NONE && (scan->flags & READ_LOCK_RANGES) != 0 &&
                     !scan_is_probe(scan);
@@ -556,8 +556,8 @@ static enum scan_stop scan_ranges(struct position_scan *scan) {
         if (is_point && range.lower.size == 0) return scan_fail(scan, STATUS_INVALID);
         if (scan->lock_mode != LOCK_NONE && !scan_narrow_range(scan, &range)) break;
         enum scan_stop stop = scan_range(scan, &range, begin);
-        if (scan_closes_range(scan)) {
-            enum status status = position_scan_close_range(scan, &range, stop);
+        if (scan_locks_range(scan)) {
+            enum status status = position_scan_lock_range(scan, &range, stop);
             if (status != STATUS_OK) return scan_fail(scan, status);
         }
         if (stop != SCAN_STOP_NONE) return stop;
@@ -573,7 +573,7 @@ static enum scan_stop scan_ranges(struct position_scan *scan) {
  * holds many locks. */
 static bool scan_escalates(const struct position_scan *scan) {
     return scan->lock_mode == LOCK_SHARED && scan->position_kind == POSITION_RANGES &&
-           !scan->is_inverted && scan_closes_range(scan) &&
+           !scan->is_inverted && scan_locks_range(scan) &&
            lock_count_of(scan->run->shard->locks, scan->run->txn->slot) >=
                ESCALATION_STEPS * (uint64_t)scan->run->shard->store->step_rows;
 }
@@ -591,7 +591,7 @@ static enum scan_stop scan_shared_points(struct position_scan *scan) {
     scan->covers_rows = MIN(txn->lookup_lock_count, count_before) >= count_max;
     if (scan->covers_rows) {
         const struct pack_range all = {.flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE};
-        enum status status = position_scan_close_range(scan, &all, SCAN_STOP_NONE);
+        enum status status = position_scan_lock_range(scan, &all, SCAN_STOP_NONE);
         if (status != STATUS_OK) return scan_fail(scan, status);
     }
     enum scan_stop stop = scan_points(scan);
@@ -602,7 +602,7 @@ static enum scan_stop scan_shared_points(struct position_scan *scan) {
 
 static enum scan_stop scan_positions(struct position_scan *scan) {
     if (scan->position_kind != POSITION_POINTS || scan->ordinal != 0) return scan_ranges(scan);
-    bool may_escalate = scan->lock_mode == LOCK_SHARED && scan_closes_range(scan);
+    bool may_escalate = scan->lock_mode == LOCK_SHARED && scan_locks_range(scan);
     return may_escalate ? scan_shared_points(scan) : scan_points(scan);
 }
 

@@ -48,7 +48,7 @@ struct position_scan {
     bool only_counts; /* rows of ranges go to program_count, not to `accept` */
 
     /* Called for each row that passes the filter: READ returns the row and CHANGE writes it. It is
-     * also called, with `is_unjudged` set, for a row on which the filter could not be evaluated. */
+     * also called, with `is_unfiltered` set, for a row on which the filter could not be evaluated. */
     enum scan_stop (*accept)(struct position_scan *scan, struct slice key, struct slice row);
     void *context;
 
@@ -60,7 +60,7 @@ struct position_scan {
     struct pack_range range;      /* the current range */
     bool is_inverted; /* whether the index has several entries for a row (FRAGMENT-INVERTED-2) */
     uint32_t accepted, examined;
-    bool is_unjudged; /* the filter needs a long value of this row, or exceeded its work budget */
+    bool is_unfiltered; /* the filter needs a long value of this row, or exceeded its work budget */
     bool has_met;    /* whether the current position had a row, even one that the filter rejected */
     bool has_enough; /* whether READ_ONE_OF_EACH has its row for the current position */
     bool has_progress; /* whether the scan has advanced in this request */
@@ -93,8 +93,8 @@ enum scan_stop position_scan_locked(struct position_scan *scan, enum lock_outcom
                                     bool *skip_out);
 /* Locks the part of `range` that the scan has passed, which is all of it if `stop` is
  * SCAN_STOP_NONE. Returns FULL if memory is lacking. It is defined in participant_range.c. */
-MUST_USE enum status position_scan_close_range(struct position_scan *scan,
-                                               const struct pack_range *range, enum scan_stop stop);
+MUST_USE enum status position_scan_lock_range(struct position_scan *scan,
+                                              const struct pack_range *range, enum scan_stop stop);
 /* Returns the cursor at which the scan stopped, allocated in the effects' arena
  * (PARTICIPANT-SCAN-1). */
 struct slice position_scan_resume(const struct position_scan *scan);

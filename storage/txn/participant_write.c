@@ -354,7 +354,7 @@ static enum scan_stop change_accept(struct position_scan *scan, struct slice key
         .writer = scan->run->txn->slot,
         .statement = change->request_number,
     };
-    if (scan->is_unjudged) return change_refuse(scan);
+    if (scan->is_unfiltered) return change_refuse(scan);
     enum scan_stop stop = row_is_stub(row) ? change_meet_stub(scan, row) : SCAN_STOP_NONE;
     if (stop == SCAN_STOP_NONE && write.kind == WRITE_UPDATE)
         stop = change_assign(scan, row, &write);

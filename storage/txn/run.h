@@ -45,7 +45,7 @@ static inline struct run_end run_done(void) { return (struct run_end){RUN_DONE, 
 
 /* Returns this shard's proposal for the commit timestamp (T3). The caller must append the record in
  * the same step (T7). */
-uint64_t txn_draw_timestamp(struct shard *shard, const struct shard_txn *txn);
+uint64_t txn_propose_timestamp(struct shard *shard, const struct shard_txn *txn);
 
 /* Returns whether a COMMIT or PREPARE was accepted, but its record is not appended yet. */
 static inline bool txn_awaits_append(const struct shard_txn *txn) {

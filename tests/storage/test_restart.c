@@ -125,7 +125,7 @@ Test(restart, what_is_decided_while_a_copy_is_taken_is_whole_in_it) {
 
 static void tell_horizon(struct world *world) {
     struct message *message = world_request(world, MESSAGE_HORIZON, 1);
-    message->horizon.complete_below = world_shard(world, 0, 1)->times.decided_max;
+    message->horizon.complete_below = world_shard(world, 0, 1)->times.max_commit_timestamp;
     world_send(world, message);
     world_run(world);
 }

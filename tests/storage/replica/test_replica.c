@@ -288,12 +288,12 @@ Test(replica, nobody_gives_up_his_log_for_a_copy_while_he_is_listed) {
     world_start(world, 1);
     world_run_for(world, 1000000);
     cr_assert_eq(world->shards[0].replica_count, 2);
-    cr_assert(backup_is_whole(world_shard(world, 1, 1)));
+    cr_assert(backup_is_complete(world_shard(world, 1, 1)));
     cr_assert_geq(world_shard(world, 1, 1)->log.appended, 100);
     world->drops = NULL;
     world_run_for(world, 4000000);
     cr_assert_eq(world->shards[0].replica_count, 2);
-    cr_assert(backup_is_whole(world_shard(world, 1, 1)));
+    cr_assert(backup_is_complete(world_shard(world, 1, 1)));
     cr_assert_eq(digest(world, 0), digest(world, 1));
     world_close(world);
 }
@@ -506,11 +506,11 @@ Test(replica, rows_of_a_dropped_table_are_freed_on_idle_backups_too) {
 Test(replica, a_copy_is_not_asked_for_again_while_its_checkpoint_is_made) {
     struct world *world = world_with_table(2);
     struct shard learner = *world_shard(world, 1, 1);
-    struct following following = {.join_sent_us = 1, .copy_stage = COPY_KEEPING};
+    struct following following = {.join_sent_us = 1, .copy_stage = COPY_CHECKPOINTING};
     learner.role.state = SHARD_LEARNER;
     learner.following = &following;
     cr_assert_eq(backup_deadline(&learner), UINT64_MAX);
-    following.copy_stage = COPY_WHOLE;
+    following.copy_stage = COPY_COMPLETE;
     cr_assert_neq(backup_deadline(&learner), UINT64_MAX);
     world_close(world);
 }
@@ -521,7 +521,7 @@ Test(replica, a_copy_whose_checkpoint_was_abandoned_asks_for_another) {
     struct world *world = world_with_table(1);
     struct shard *shard = world_shard(world, 0, 1);
     struct following *before = shard->following;
-    struct following following = {.copy_stage = COPY_KEEPING};
+    struct following following = {.copy_stage = COPY_CHECKPOINTING};
     following.copy_checkpoint = store_checkpoint_count(shard->store) + 1;
     shard->following = &following;
     struct arena arena;
@@ -530,7 +530,7 @@ Test(replica, a_copy_whose_checkpoint_was_abandoned_asks_for_another) {
     effects_open(&effects, &arena);
     backup_on_checkpoint(shard, &effects);
     cr_assert(shard->store->is_checkpoint_wanted);
-    cr_assert_eq(backup_copy_stage(shard), COPY_KEEPING);
+    cr_assert_eq(backup_copy_stage(shard), COPY_CHECKPOINTING);
     shard->following = before;
     arena_close(&arena);
     world_close(world);

@@ -44,7 +44,7 @@ struct model {
     uint64_t live[SNAPSHOT_COUNT]; /* live snapshots, in ascending order */
     uint32_t live_count;
     /* snapshot counter, max read and max commit timestamp, log position */
-    uint64_t clock, snapshot_max, decided_max, position;
+    uint64_t clock, max_read_timestamp, max_commit_timestamp, position;
     uint64_t txn_number, full_count, wait_count, scan_count, commit_count, collect_count;
 };
 
@@ -146,7 +146,7 @@ static void do_undo(struct model *model, uint32_t txn_index) {
 }
 
 static void do_prepare(struct model *model, struct model_txn *txn) {
-    txn->timestamp = MAX(model->snapshot_max + 1, model->decided_max);
+    txn->timestamp = MAX(model->max_read_timestamp + 1, model->max_commit_timestamp);
     writer_prepare(fragments_writers(model->table.fragments), txn->slot, txn->timestamp);
     txn->is_prepared = true;
 }
@@ -183,13 +183,13 @@ static void do_finish(struct model *model, uint32_t txn_index, enum ending endin
     uint64_t timestamp = txn->timestamp;
     check_written(model, txn_index);
     if (!txn->is_prepared)
-        timestamp = MAX(model->snapshot_max + 1, model->decided_max);
+        timestamp = MAX(model->max_read_timestamp + 1, model->max_commit_timestamp);
     else if (random_chance(&model->random, 0.3))
         timestamp = MAX(timestamp, model->clock); /* another shard proposed a higher timestamp */
     if (ending == ENDING_COMMIT) {
         model->position++;
         model->commit_count++;
-        model->decided_max = MAX(model->decided_max, timestamp);
+        model->max_commit_timestamp = MAX(model->max_commit_timestamp, timestamp);
         model->clock = MAX(model->clock, timestamp);
         test_commit(&model->table, txn->slot, timestamp, model->position);
     } else {
@@ -235,7 +235,7 @@ static void do_apply(struct model *model) {
     if (row->holder >= 0) return;
     struct image image = random_image(&model->random);
     if (random_chance(&model->random, 0.3)) image = (struct image){0};
-    uint64_t timestamp = MAX(model->snapshot_max + 1, model->decided_max);
+    uint64_t timestamp = MAX(model->max_read_timestamp + 1, model->max_commit_timestamp);
     struct fragment_image put = {.key = test_key(&model->table, id),
                                  .is_delete = !image.exists,
                                  .timestamp = timestamp,
@@ -252,7 +252,7 @@ static void do_apply(struct model *model) {
     if (status == STATUS_FULL) return;
     cr_assert_eq(status, STATUS_OK);
     model->position++;
-    model->decided_max = timestamp;
+    model->max_commit_timestamp = timestamp;
     model->clock = MAX(model->clock, timestamp);
     model_push(row, timestamp, image);
 }
@@ -267,12 +267,12 @@ static void do_snapshot(struct model *model) {
                 (model->live_count - at) * sizeof(uint64_t));
         return;
     }
-    model->snapshot_max = model->clock++;
-    model->live[model->live_count++] = model->snapshot_max;
+    model->max_read_timestamp = model->clock++;
+    model->live[model->live_count++] = model->max_read_timestamp;
 }
 
 static void do_collect(struct model *model) {
-    struct fragment_horizon horizon = {model->snapshot_max, model->live, model->live_count};
+    struct fragment_horizon horizon = {model->max_read_timestamp, model->live, model->live_count};
     if (random_chance(&model->random, 0.2)) horizon.complete_below /= 2;
     fragment_collect(model->table.fragments, &horizon,
                      (uint32_t)random_range(&model->random, 1, 40));

@@ -144,7 +144,7 @@ Test(chain, a_checkpoint_holds_what_is_logged_and_not_decided) {
                                     .mode = COMMIT_AFTER};
         cr_assert_eq(world_write(world, &write), STATUS_OK);
         struct message *horizon = world_request(world, MESSAGE_HORIZON, 1);
-        horizon->horizon.complete_below = world_shard(world, 0, 1)->times.decided_max;
+        horizon->horizon.complete_below = world_shard(world, 0, 1)->times.max_commit_timestamp;
         world_send(world, horizon);
     }
     cr_assert_gt(store_checkpoint_count(&world->nodes[0].store->common), 2);

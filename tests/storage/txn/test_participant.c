@@ -380,9 +380,9 @@ Test(participant, commits_that_wait_for_the_log_end_with_the_term) {
     }
     uint32_t primary = (uint32_t)world_primary(world, 1);
     const struct shard *shard = world_shard(world, primary, 1);
-    for (uint32_t i = 0; i < 1000 && list_is_empty(&shard->participants->log_room); i++)
+    for (uint32_t i = 0; i < 1000 && list_is_empty(&shard->participants->awaiting_log); i++)
         world_run_messages(world, 1);
-    cr_assert(!list_is_empty(&shard->participants->log_room), "the test sends too little");
+    cr_assert(!list_is_empty(&shard->participants->awaiting_log), "the test sends too little");
     world_depose(world, 1);
     world_run_for(world, 2000000);
     cr_assert_neq(world_primary(world, 1), (int)primary);
