@@ -59,7 +59,7 @@ static enum status drop_index(struct ddl_alter *alter, struct slice name) {
     if (slice_equal_nocase(name, SLICE_LITERAL("PRIMARY"))) return drop_primary(alter);
     if (place < 0) return no_such(alter, name);
     if (table->indexes[place].kind == INDEX_INVERTED)
-        alter->changes_words = true;
+        alter->changes_full_text = true;
     else if (ddl_index_has_expression(&table->indexes[place]))
         alter->needs_copy = true;
     for (uint32_t i = (uint32_t)place + 1; i < table->index_count; i++)
@@ -70,7 +70,7 @@ static enum status drop_index(struct ddl_alter *alter, struct slice name) {
 
 static enum status add_index(struct ddl_alter *alter, const struct ast_key *key) {
     if (key->kind == AST_KEY_PRIMARY) alter->needs_copy = true;
-    if (key->kind == AST_KEY_FULLTEXT) alter->changes_words = true;
+    if (key->kind == AST_KEY_FULLTEXT) alter->changes_full_text = true;
     alter->adds_foreign_key |=
         key->kind == AST_KEY_FOREIGN && alter->table.session->settings->checks_foreign_keys;
     for (uint32_t i = 0; i < key->parts.count; i++)
@@ -107,15 +107,15 @@ static enum status drop_constraint(struct ddl_alter *alter, struct slice name) {
     bool is_primary = slice_equal_nocase(name, SLICE_LITERAL("PRIMARY"));
     int32_t index = find_index(alter, name);
     uint32_t count = index >= 0 && table->indexes[index].kind == INDEX_UNIQUE ? 1 : 0;
-    bool is_check = false, is_reference = ddl_foreign_key_find(table, name) >= 0;
+    bool is_check = false, is_foreign_key = ddl_foreign_key_find(table, name) >= 0;
     for (uint32_t i = 0; i < table->check_count; i++)
         is_check |= slice_equal_nocase(table->checks[i].name, name);
-    if (count + is_check + is_reference > 1)
+    if (count + is_check + is_foreign_key > 1)
         return diagnostics_error(table->diagnostics, ER_MULTIPLE_CONSTRAINTS_WITH_SAME_NAME,
                                  ddl_text(table, name));
     if (is_primary || count > 0) return drop_index(alter, name);
     if (is_check) return ddl_check_drop(table, name);
-    if (is_reference) return ddl_foreign_key_drop(table, name);
+    if (is_foreign_key) return ddl_foreign_key_drop(table, name);
     return diagnostics_error(table->diagnostics, ER_CONSTRAINT_NOT_FOUND, ddl_text(table, name));
 }
 
@@ -199,12 +199,12 @@ static enum status alter_apply(struct ddl_alter *alter, const struct ast_alter *
 
 /* ---- the statement ---- */
 
-enum alter_way { WAY_DEFAULT, WAY_INSTANT, WAY_INPLACE, WAY_COPY };
+enum alter_algorithm { ALTER_DEFAULT, ALTER_INSTANT, ALTER_INPLACE, ALTER_COPY };
 
 /* The statement's ALGORITHM and LOCK clauses. */
-struct alter_wish {
-    enum alter_way way;
-    bool wants_writers; /* LOCK = NONE: concurrent writes must remain possible. */
+struct alter_clauses {
+    enum alter_algorithm algorithm_kind;
+    bool is_lock_none; /* LOCK = NONE: concurrent writes must remain possible. */
 };
 
 static int32_t word_of(struct slice word, const char *const *words, uint32_t count) {
@@ -214,19 +214,19 @@ static int32_t word_of(struct slice word, const char *const *words, uint32_t cou
     return -1;
 }
 
-static enum status wish_of(struct session *session, struct slice algorithm, struct slice lock,
-                           struct alter_wish *wish_out) {
-    static const char *const ways[] = {"DEFAULT", "INSTANT", "INPLACE", "COPY"};
+static enum status clauses_of(struct session *session, struct slice algorithm, struct slice lock,
+                              struct alter_clauses *clauses_out) {
+    static const char *const algorithms[] = {"DEFAULT", "INSTANT", "INPLACE", "COPY"};
     static const char *const locks[] = {"DEFAULT", "NONE", "SHARED", "EXCLUSIVE"};
-    int32_t way = word_of(algorithm, ways, ARRAY_COUNT(ways));
+    int32_t algorithm_kind = word_of(algorithm, algorithms, ARRAY_COUNT(algorithms));
     int32_t kept = word_of(lock, locks, ARRAY_COUNT(locks));
-    const char *text = arena_text(session->frame->arena, way < 0 ? algorithm : lock);
-    if (way < 0)
+    const char *text = arena_text(session->frame->arena, algorithm_kind < 0 ? algorithm : lock);
+    if (algorithm_kind < 0)
         return diagnostics_error(session->frame->diagnostics, ER_UNKNOWN_ALTER_ALGORITHM, text);
     if (kept < 0)
         return diagnostics_error(session->frame->diagnostics, ER_UNKNOWN_ALTER_LOCK, text);
-    *wish_out = (struct alter_wish){(enum alter_way)way, kept == 1};
-    if (way != WAY_COPY || kept != 1) return STATUS_OK;
+    *clauses_out = (struct alter_clauses){(enum alter_algorithm)algorithm_kind, kept == 1};
+    if (algorithm_kind != ALTER_COPY || kept != 1) return STATUS_OK;
     return diagnostics_error(session->frame->diagnostics, ER_ALTER_OPERATION_NOT_SUPPORTED_REASON,
                              "LOCK=NONE", "COPY algorithm requires a lock", "LOCK=SHARED");
 }
@@ -234,30 +234,32 @@ static enum status wish_of(struct session *session, struct slice algorithm, stru
 /* Refuses a copy that renames a column which a foreign key references. The controller follows such
  * a rename by the column's position (meta/foreign_key.c), and a copy may change that. */
 static enum status check_renames(const struct ddl_alter *alter) {
-    if (!alter->renames_referred) return STATUS_OK;
+    if (!alter->renames_parent_column) return STATUS_OK;
     return diagnostics_unsupported(alter->table.diagnostics,
                                    "renaming a column that a FOREIGN KEY refers to, with changes "
                                    "that need a copy of the rows");
 }
 
 /* Fails if the ALGORITHM or LOCK clause rules out the copy that this change needs. */
-static enum status check_copy(const struct ddl_alter *alter, const struct alter_wish *wish) {
+static enum status check_copy(const struct ddl_alter *alter, const struct alter_clauses *clauses) {
     struct session *session = alter->table.session;
     /* MySQL accepts ALGORITHM=INPLACE for FULLTEXT keys and AUTO_INCREMENT, so we do too, although
      * we copy the table. */
-    bool is_in_place = (alter->changes_words || alter->lowers_counter) && !alter->needs_copy &&
-                       wish->way == WAY_INPLACE;
-    bool is_refused = !is_in_place && (wish->way == WAY_INSTANT || wish->way == WAY_INPLACE);
-    if (wish->way == WAY_INPLACE && alter->adds_foreign_key)
+    bool is_in_place = (alter->changes_full_text || alter->lowers_counter) && !alter->needs_copy &&
+                       clauses->algorithm_kind == ALTER_INPLACE;
+    bool is_refused = !is_in_place && (clauses->algorithm_kind == ALTER_INSTANT ||
+                                       clauses->algorithm_kind == ALTER_INPLACE);
+    if (clauses->algorithm_kind == ALTER_INPLACE && alter->adds_foreign_key)
         return diagnostics_error(session->frame->diagnostics,
                                  ER_ALTER_OPERATION_NOT_SUPPORTED_REASON, "ALGORITHM=INPLACE",
                                  "Adding foreign keys needs foreign_key_checks=OFF",
                                  "ALGORITHM=COPY");
     if (is_refused)
-        return diagnostics_error(
-            session->frame->diagnostics, ER_ALTER_OPERATION_NOT_SUPPORTED,
-            wish->way == WAY_INSTANT ? "ALGORITHM=INSTANT" : "ALGORITHM=INPLACE", "ALGORITHM=COPY");
-    if (!wish->wants_writers) return STATUS_OK;
+        return diagnostics_error(session->frame->diagnostics, ER_ALTER_OPERATION_NOT_SUPPORTED,
+                                 clauses->algorithm_kind == ALTER_INSTANT ? "ALGORITHM=INSTANT"
+                                                                          : "ALGORITHM=INPLACE",
+                                 "ALGORITHM=COPY");
+    if (!clauses->is_lock_none) return STATUS_OK;
     return diagnostics_error(session->frame->diagnostics, ER_ALTER_OPERATION_NOT_SUPPORTED,
                              "LOCK=NONE", "LOCK=SHARED");
 }
@@ -359,8 +361,8 @@ static bool adds_index(const struct table_definition *wanted) {
 static void note_leftovers(const struct ddl_alter *alter, const struct table_definition *wanted) {
     struct session *session = alter->table.session;
     const struct table *table = schema_table_by_id(session->schema, alter->old->id);
-    bool has_coming = adds_index(wanted) || table_has_pending_constraints(wanted);
-    if (table == NULL || !has_coming || !has_other_changes(alter, wanted)) return;
+    bool has_pending = adds_index(wanted) || table_has_pending_constraints(wanted);
+    if (table == NULL || !has_pending || !has_other_changes(alter, wanted)) return;
     if (has_other_changes(alter, table->definition))
         session->frame->answer->has_changed_dictionary = 1;
 }
@@ -399,17 +401,17 @@ static enum status alter_by_copy(struct ddl_alter *alter, struct table_definitio
  * we report a failure. If the validation itself did not fail, that means that the statement was
  * killed. */
 static enum status alter_with_validation(struct ddl_alter *alter,
-                                         const struct table_definition *coming) {
+                                         const struct table_definition *pending) {
     struct session *session = alter->table.session;
-    struct ddl_copying proving;
-    struct ddl_change change = change_of(alter, DDL_ALTER_TABLE, coming);
-    change.copying = &proving;
+    struct ddl_copying validating;
+    struct ddl_change change = change_of(alter, DDL_ALTER_TABLE, pending);
+    change.copying = &validating;
     enum status status = alter_change(alter, &change);
     if (status == STATUS_DUPLICATE) status = STATUS_CANCELLED;
     if (status != STATUS_BUSY) return alter_refused(session, &change, status);
-    status = ddl_validation_run(session, schema_table_by_id(session->schema, proving.copy_id),
+    status = ddl_validation_run(session, schema_table_by_id(session->schema, validating.copy_id),
                                 &session->frame->answer->affected_rows);
-    enum status ended = dictionary_copied(session, &proving, status);
+    enum status ended = dictionary_copied(session, &validating, status);
     if (ended == STATUS_DUPLICATE) ended = STATUS_CANCELLED;
     return status != STATUS_OK ? status : alter_refused(session, &change, ended);
 }
@@ -451,7 +453,7 @@ static enum status note_lowered_counter(struct ddl_alter *alter) {
 }
 
 /* Finishes the new definition and installs it, online if possible and otherwise by copy. */
-static enum status alter_send(struct ddl_alter *alter, const struct alter_wish *wish) {
+static enum status alter_send(struct ddl_alter *alter, const struct alter_clauses *clauses) {
     struct session *session = alter->table.session;
     struct table_definition *definition;
     enum status status = alter->needs_copy ? check_renames(alter) : STATUS_OK;
@@ -464,21 +466,23 @@ static enum status alter_send(struct ddl_alter *alter, const struct alter_wish *
     if (is_same(alter, definition) && !alter->lowers_counter && alter->order == NULL)
         return STATUS_OK;
     if (ddl_is_temporary(alter->old)) return alter_temporary(alter, definition);
-    const struct table_definition coming = ddl_needs_validation(alter, definition);
-    bool needs_validation = table_has_constraint(&coming, CONSTRAINT_UNPROVEN);
-    bool is_too_slow = wish->way == WAY_INSTANT && (needs_validation || alter->adds_foreign_key);
-    bool is_copy = alter->needs_copy || alter->changes_words || wish->way == WAY_COPY ||
-                   alter->lowers_counter || is_too_slow || is_mixed(alter, &coming);
-    if (!is_copy && needs_validation) return alter_with_validation(alter, &coming);
+    const struct table_definition pending = ddl_with_pending_constraints(alter, definition);
+    bool needs_validation = table_has_constraint(&pending, CONSTRAINT_UNPROVEN);
+    bool is_too_slow =
+        clauses->algorithm_kind == ALTER_INSTANT && (needs_validation || alter->adds_foreign_key);
+    bool is_copy = alter->needs_copy || alter->changes_full_text ||
+                   clauses->algorithm_kind == ALTER_COPY || alter->lowers_counter || is_too_slow ||
+                   is_mixed(alter, &pending);
+    if (!is_copy && needs_validation) return alter_with_validation(alter, &pending);
     if (!is_copy) {
-        struct ddl_change change = change_of(alter, DDL_ALTER_TABLE, &coming);
+        struct ddl_change change = change_of(alter, DDL_ALTER_TABLE, &pending);
         status = alter_change(alter, &change);
-        if (status == STATUS_CANCELLED || status == STATUS_TIMEOUT) note_leftovers(alter, &coming);
+        if (status == STATUS_CANCELLED || status == STATUS_TIMEOUT) note_leftovers(alter, &pending);
         /* A key that failed online is tried by copy (ALTER-2). */
         bool is_copied = status == STATUS_UNSUPPORTED || status == STATUS_DUPLICATE;
         if (!is_copied) return alter_refused(session, &change, status);
     }
-    status = status == STATUS_DUPLICATE ? STATUS_OK : check_copy(alter, wish);
+    status = status == STATUS_DUPLICATE ? STATUS_OK : check_copy(alter, clauses);
     if (status == STATUS_OK) status = check_renames(alter);
     return status == STATUS_OK ? alter_by_copy(alter, definition) : status;
 }
@@ -574,20 +578,21 @@ static enum status alter_actions(struct ddl_alter *alter, const struct ast_alter
 
 static enum status alter_try(struct session *session, const struct ast_alter_table *ast) {
     struct ddl_alter alter;
-    struct alter_wish wish = {0};
-    enum status status = wish_of(session, ast->algorithm, ast->lock, &wish);
+    struct alter_clauses clauses = {0};
+    enum status status = clauses_of(session, ast->algorithm, ast->lock, &clauses);
     if (status == STATUS_OK) status = alter_open(&alter, session, &ast->table);
     if (status != STATUS_OK) return status;
     if (ast->actions.count == 1 && ast->actions.items[0].kind == AST_ALTER_EXCHANGE_PARTITION) {
-        status = check_copy(&alter, &wish);
+        status = check_copy(&alter, &clauses);
         if (status != STATUS_OK) return status;
         return ddl_partition_exchange(session, &ast->table, &ast->actions.items[0]);
     }
     ddl_place_open(&alter, ast->actions.count);
     status = alter_actions(&alter, &ast->actions);
     if (status == STATUS_OK) status = check_new_name(&alter);
-    if (status == STATUS_OK) status = alter_send(&alter, &wish);
-    bool is_mysql_copy = alter.needs_copy || wish.way == WAY_COPY || ddl_is_temporary(alter.old);
+    if (status == STATUS_OK) status = alter_send(&alter, &clauses);
+    bool is_mysql_copy =
+        alter.needs_copy || clauses.algorithm_kind == ALTER_COPY || ddl_is_temporary(alter.old);
     if (alter.lowers_counter && !is_mysql_copy) session->frame->answer->affected_rows = 0;
     if (status == STATUS_OK && alter.rename_to != NULL) status = alter_rename(&alter, &ast->table);
     return status;

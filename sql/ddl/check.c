@@ -98,7 +98,7 @@ static enum status check_column(const struct condition_check *check, struct slic
 }
 
 static enum status check_call(const struct condition_check *check, const struct ast_expr *expr) {
-    if (ddl_call_is_steady(expr)) return STATUS_OK;
+    if (ddl_call_is_deterministic(expr)) return STATUS_OK;
     return diagnostics_error(check->table->diagnostics,
                              ER_CHECK_CONSTRAINT_NAMED_FUNCTION_IS_NOT_ALLOWED, check->name,
                              ddl_call_name(expr, check->table->arena));
@@ -140,7 +140,7 @@ static void name_charsets(struct ast_expr *expr) {
     for (uint32_t i = 0; i < expr->arg_count; i++) name_charsets(expr->args[i]);
 }
 
-static enum status tell_many(struct ddl_table *table) {
+static enum status report_too_many(struct ddl_table *table) {
     return diagnostics_unsupported_count(table->diagnostics, TABLE_CHECK_COUNT_MAX,
                                          "CHECK constraints in one table");
 }
@@ -148,7 +148,7 @@ static enum status tell_many(struct ddl_table *table) {
 enum status ddl_check_add(struct ddl_table *table, const struct ast_check *ast,
                           struct slice owner) {
     struct check_definition made = {.is_enforced = ast->enforced != AST_NO};
-    if (table->check_count == TABLE_CHECK_COUNT_MAX) return tell_many(table);
+    if (table->check_count == TABLE_CHECK_COUNT_MAX) return report_too_many(table);
     enum status status = name_check(table, ast->name, &made);
     if (status != STATUS_OK) return status;
     const struct condition_check check = {table, ddl_text(table, made.name), owner};
@@ -187,7 +187,7 @@ enum status ddl_checks_create(struct ddl_table *table, const struct ast_table_el
     uint32_t count = elements->checks.count;
     for (uint32_t i = 0; i < elements->columns.count; i++)
         count += elements->columns.items[i]->checks.count;
-    if (count > TABLE_CHECK_COUNT_MAX) return tell_many(table);
+    if (count > TABLE_CHECK_COUNT_MAX) return report_too_many(table);
     for (uint32_t offset = 0; status == STATUS_OK;) {
         struct next_check next = {0};
         take_next(&next, &elements->checks, SLICE_EMPTY, offset);
@@ -205,32 +205,32 @@ enum status ddl_checks_create(struct ddl_table *table, const struct ast_table_el
 /* ---- existing constraints ---- */
 
 /* Counts how many of a constraint's column references an ALTER keeps, drops and renames. */
-struct column_fates {
+struct column_changes {
     const struct ddl_alter *alter;
     struct slice gone; /* A column that was dropped or renamed, for the error message. */
     uint32_t stays, drops, renames;
 };
 
-static void follow_column(struct column_fates *fates, struct slice name) {
-    const struct ddl_alter *alter = fates->alter;
+static void follow_column(struct column_changes *changes, struct slice name) {
+    const struct ddl_alter *alter = changes->alter;
     int32_t before = table_find_column(alter->old, name);
     for (uint32_t i = 0; i < alter->table.column_count; i++) {
         if (alter->sources[i] != before) continue;
         bool has_name = names_equal(alter->table.columns[i].name, name);
         if (has_name)
-            fates->stays++;
+            changes->stays++;
         else
-            fates->renames++;
-        if (!has_name) fates->gone = name;
+            changes->renames++;
+        if (!has_name) changes->gone = name;
         return;
     }
-    fates->drops++;
-    fates->gone = name;
+    changes->drops++;
+    changes->gone = name;
 }
 
-static void follow_columns(struct column_fates *fates, const struct ast_expr *expr) {
-    if (expr->kind == AST_EXPR_COLUMN) follow_column(fates, expr->column.column);
-    for (uint32_t i = 0; i < expr->arg_count; i++) follow_columns(fates, expr->args[i]);
+static void follow_columns(struct column_changes *changes, const struct ast_expr *expr) {
+    if (expr->kind == AST_EXPR_COLUMN) follow_column(changes, expr->column.column);
+    for (uint32_t i = 0; i < expr->arg_count; i++) follow_columns(changes, expr->args[i]);
 }
 
 static int32_t named_column(const struct ddl_table *table, const struct ast_expr *expr,
@@ -242,7 +242,8 @@ static int32_t named_column(const struct ddl_table *table, const struct ast_expr
     return place;
 }
 
-int32_t ddl_text_names(const struct ddl_table *table, struct slice text, const uint8_t *columns) {
+int32_t ddl_text_find_column(const struct ddl_table *table, struct slice text,
+                             const uint8_t *columns) {
     struct parse_input input = {.text = text};
     struct parse_result result;
     if (parse_expression(table->arena, &input, &result) != STATUS_OK) return -1;
@@ -253,17 +254,17 @@ int32_t ddl_text_names(const struct ddl_table *table, struct slice text, const u
  * dropped, so that it is dropped too. */
 static enum status check_stays(const struct ddl_alter *alter,
                                const struct check_definition *check) {
-    struct column_fates fates = {.alter = alter};
+    struct column_changes changes = {.alter = alter};
     struct parse_input input = {.text = check->text};
     struct parse_result result;
     const struct ddl_table *table = &alter->table;
     enum status status = parse_expression(table->arena, &input, &result);
     if (status != STATUS_OK) return STATUS_OK; /* A later INSERT reports the parse error. */
-    follow_columns(&fates, result.expr);
-    if (fates.drops + fates.renames == 0) return STATUS_OK;
-    if (fates.stays + fates.renames == 0) return STATUS_END;
+    follow_columns(&changes, result.expr);
+    if (changes.drops + changes.renames == 0) return STATUS_OK;
+    if (changes.stays + changes.renames == 0) return STATUS_END;
     return diagnostics_error(table->diagnostics, ER_DEPENDENT_BY_CHECK_CONSTRAINT,
-                             ddl_text(table, check->name), ddl_text(table, fates.gone));
+                             ddl_text(table, check->name), ddl_text(table, changes.gone));
 }
 
 enum status ddl_checks_keep(struct ddl_alter *alter) {

@@ -105,7 +105,7 @@ static enum status copy_run(struct session *session, const struct ast_statement 
 
 /* Replaces ER_BAD_NULL_ERROR (1048) by ER_INVALID_USE_OF_NULL (1138), which MySQL reports when an
  * ALTER makes a column with NULLs NOT NULL. */
-static enum status tell_null(struct session *session, enum status status) {
+static enum status report_null(struct session *session, enum status status) {
     struct diagnostics *diagnostics = session->frame->diagnostics;
     if (diagnostics->error.number != ER_BAD_NULL_ERROR) return status;
     diagnostics_clear(diagnostics);
@@ -128,7 +128,7 @@ enum status ddl_copy_rows(const struct ddl_alter *alter, const struct table *old
                                .checks_foreign_keys = alter->adds_foreign_key,
                                .shown_table = alter->table.definition.name};
     enum status status = copy_run(session, statement, &pieces);
-    if (status != STATUS_OK) return tell_null(session, status);
+    if (status != STATUS_OK) return report_null(session, status);
     *row_count_out = pieces.row_count;
     /* A lowered counter is not carried over (ALTER-4). */
     return alter->lowers_counter ? STATUS_OK : carry_counter(session, old, copy);

@@ -87,14 +87,14 @@ struct ddl_alter {
     const struct table_definition *old;
     const struct ast_name *rename_to; /* The name of RENAME TO, or NULL. */
     const struct ast_orders *order;   /* The ORDER BY for the copied rows, or NULL. */
-    int32_t *sources;      /* For each column, its position in `old`, or -1 if it is new. */
-    bool needs_copy;       /* The rows must be rewritten into a new table. */
-    bool changes_words;    /* A FULLTEXT key is added or dropped, which also requires a copy. */
-    bool names_counter;    /* The statement has the option AUTO_INCREMENT = n. */
-    bool lowers_counter;   /* That value is below the table's counter (ALTER-4). */
-    bool adds_foreign_key; /* The statement adds a foreign key, and foreign_key_checks is on. */
+    int32_t *sources;       /* For each column, its position in `old`, or -1 if it is new. */
+    bool needs_copy;        /* The rows must be rewritten into a new table. */
+    bool changes_full_text; /* A FULLTEXT key is added or dropped, which also requires a copy. */
+    bool names_counter;     /* The statement has the option AUTO_INCREMENT = n. */
+    bool lowers_counter;    /* That value is below the table's counter (ALTER-4). */
+    bool adds_foreign_key;  /* The statement adds a foreign key, and foreign_key_checks is on. */
     /* The statement renames a column that a foreign key of another table references. */
-    bool renames_referred;
+    bool renames_parent_column;
 };
 
 void ddl_table_open(struct ddl_table *table, struct session *session, struct slice database,
@@ -148,7 +148,8 @@ MUST_USE enum status ddl_spatial_check(const struct ddl_table *table);
 MUST_USE enum status ddl_columns_alter(struct ddl_alter *alter, const struct ast_alter *action);
 /* Returns the position of the first column that the expression `text` reads and whose byte in
  * `columns` is set, or -1. */
-int32_t ddl_text_names(const struct ddl_table *table, struct slice text, const uint8_t *columns);
+int32_t ddl_text_find_column(const struct ddl_table *table, struct slice text,
+                             const uint8_t *columns);
 /* Returns n if `name` has the form of a generated constraint name, <table><infix><n>, and 0
  * otherwise. */
 uint32_t ddl_ordinal_of(const struct ddl_table *table, struct slice infix, struct slice name);
@@ -183,10 +184,10 @@ MUST_USE enum status ddl_expressions_check(struct ddl_table *table,
                                            const struct table_definition *old);
 /* Returns whether a generated column or a key expression reads a column whose byte in `columns` is
  * set. */
-bool ddl_expressions_name(const struct ddl_table *table, const uint8_t *columns);
+bool ddl_expressions_read(const struct ddl_table *table, const uint8_t *columns);
 /* Returns whether the call is deterministic: its result depends only on its arguments, not on the
  * time or the session. */
-bool ddl_call_is_steady(const struct ast_expr *call);
+bool ddl_call_is_deterministic(const struct ast_expr *call);
 /* Returns the built-in function that the call names, or NULL if it can only be a stored one. */
 const struct function *ddl_call_builtin(const struct ast_expr *call);
 /* Refuses a stored function in a partitioning expression or value. MySQL does so in its parser. */
@@ -213,7 +214,7 @@ MUST_USE enum status ddl_full_text_parts(struct ddl_table *table, const struct a
  * no columns left is dropped. */
 MUST_USE enum status ddl_full_texts_refresh(struct ddl_table *table);
 /* Returns whether the column is the hidden word list of a FULLTEXT key. */
-bool ddl_full_text_made(const struct column_definition *column);
+bool ddl_is_word_list(const struct column_definition *column);
 /* Returns whether a FULLTEXT key includes the column. */
 bool ddl_full_text_has(const struct ddl_table *table, uint32_t column);
 MUST_USE enum status ddl_index_add(struct ddl_table *table, const struct ast_key *key);
@@ -223,7 +224,7 @@ MUST_USE enum status ddl_partition_by(struct ddl_table *table, const struct ast_
 void ddl_partitions_of(struct ddl_table *table, const struct table_definition *definition);
 /* Adds the hidden columns of the partitioning expressions to table->expressions. Call it before the
  * hidden columns get their final positions. */
-MUST_USE enum status ddl_partitions_express(struct ddl_table *table);
+MUST_USE enum status ddl_partitions_add_columns(struct ddl_table *table);
 /* Puts the partitioning into a definition whose columns and keys are final. Fails with
  * ER_UNIQUE_KEY_NEED_ALL_FIELDS_IN_PF (1503) if a unique key lacks a partitioning column. It also
  * refuses foreign keys and temporary tables. */
@@ -231,7 +232,7 @@ MUST_USE enum status ddl_partitions_finish(struct ddl_table *table,
                                            struct table_definition *definition);
 /* Returns whether the partitioning or subpartitioning reads a column whose byte in `columns` is
  * set. */
-bool ddl_partitions_name(const struct ddl_table *table, const uint8_t *columns);
+bool ddl_partitions_read(const struct ddl_table *table, const uint8_t *columns);
 /* Builds the listed partitions, with their values and subpartitions. */
 MUST_USE enum status ddl_partitions_make(struct ddl_table *table, const struct ast_partitions *ast,
                                          struct ddl_partitioning *partitioning);
@@ -283,8 +284,8 @@ MUST_USE enum status ddl_copy_alike(struct session *session, const struct table 
                                     struct slice shown);
 /* Returns a copy of `wanted` in which the new constraints are marked as pending, for an ALTER that
  * adds them online. */
-struct table_definition ddl_needs_validation(const struct ddl_alter *alter,
-                                             const struct table_definition *wanted);
+struct table_definition ddl_with_pending_constraints(const struct ddl_alter *alter,
+                                                     const struct table_definition *wanted);
 /* Checks all rows of the table against its constraints that are not validated yet. Fails with
  * ER_NO_REFERENCED_ROW_2 (1452) or ER_CHECK_CONSTRAINT_VIOLATED (3819). */
 MUST_USE enum status ddl_validation_run(struct session *session, const struct table *table,

@@ -75,8 +75,8 @@ static void append_name(struct buffer *names, struct slice database, struct slic
 
 /* Fails with ER_BAD_TABLE_ERROR (1051), listing all missing tables. With IF EXISTS it adds a note
  * instead. */
-static enum status tell_missing(struct session *session, const struct ast_drop *drop,
-                                struct buffer *missing) {
+static enum status report_missing(struct session *session, const struct ast_drop *drop,
+                                  struct buffer *missing) {
     if (missing->size == 0) return STATUS_OK;
     const char *names = arena_text(session->frame->arena, buffer_slice(missing));
     if (!drop->if_exists)
@@ -151,7 +151,7 @@ enum status ddl_drop_table_run(struct session *session, const struct ast_stateme
     }
     if (status != STATUS_OK) return status;
     const struct ddl_lock lock = lock_of(session, names, targets);
-    status = tell_missing(session, drop, &missing);
+    status = report_missing(session, drop, &missing);
     for (uint32_t i = 0; i < names->count && status == STATUS_OK; i++)
         if (targets[i].is_stored) status = check_parent(session, names, i);
     for (uint32_t i = 0; i < names->count && status == STATUS_OK; i++) {
@@ -162,7 +162,7 @@ enum status ddl_drop_table_run(struct session *session, const struct ast_stateme
         append_name(&gone, targets[i].database, names->items[i].object);
         status = STATUS_OK;
     }
-    return status == STATUS_OK ? tell_missing(session, drop, &gone) : status;
+    return status == STATUS_OK ? report_missing(session, drop, &gone) : status;
 }
 
 static enum status check_truncate(struct session *session, struct slice database,

@@ -69,7 +69,7 @@ static enum status refuse(const struct expression_check *check, enum mysql_error
     return diagnostics_error(check->table->diagnostics, number, check->owner);
 }
 
-static enum status tell_unknown(const struct expression_check *check, struct slice name) {
+static enum status report_unknown(const struct expression_check *check, struct slice name) {
     const struct ddl_table *table = check->table;
     bool was_there = check->old != NULL && table_find_column(check->old, name) >= 0;
     if (was_there)
@@ -82,7 +82,7 @@ static enum status tell_unknown(const struct expression_check *check, struct sli
 static enum status check_name(const struct expression_check *check, struct slice name) {
     const struct ddl_table *table = check->table;
     int32_t place = ddl_table_find(table, name);
-    if (place < 0) return tell_unknown(check, name);
+    if (place < 0) return report_unknown(check, name);
     const struct column_definition *column = &table->columns[place];
     if (column->options & COLUMN_AUTO_INCREMENT) return refuse(check, check->use->counter);
     bool is_default = check->use == &of_default, is_later = (uint32_t)place >= check->column;
@@ -122,7 +122,7 @@ static bool default_may_call(const struct ast_expr *call) {
     return (function->flags & FUNCTION_WAITS) == 0;
 }
 
-bool ddl_call_is_steady(const struct ast_expr *expr) {
+bool ddl_call_is_deterministic(const struct ast_expr *expr) {
     const struct function *function = ddl_call_builtin(expr);
     if (function == NULL) return false;
     const struct function *clocks = function_clocks.functions;
@@ -138,7 +138,7 @@ static enum status check_call(const struct expression_check *check, const struct
     if (function != NULL && (function->flags & FUNCTION_INTERNAL) != 0)
         return diagnostics_error(check->table->diagnostics, ER_SP_DOES_NOT_EXIST, "FUNCTION",
                                  ddl_text(check->table, expr->call.name));
-    if (check->use == &of_default ? default_may_call(expr) : ddl_call_is_steady(expr))
+    if (check->use == &of_default ? default_may_call(expr) : ddl_call_is_deterministic(expr))
         return STATUS_OK;
     return diagnostics_error(check->table->diagnostics, check->use->function, check->owner,
                              ddl_call_name(expr, check->table->arena));
@@ -236,7 +236,7 @@ static enum status check_part(struct ddl_table *table, const struct table_defini
                               struct slice key, struct column_definition *column) {
     const struct expression_check check = {table, old, &of_key, ddl_text(table, key), COLUMNS_MAX};
     struct expr *bound;
-    if (ddl_full_text_made(column)) return STATUS_OK;
+    if (ddl_is_word_list(column)) return STATUS_OK;
     struct slice document = array_document(table, column->default_text);
     struct slice text = document.size > 0 ? document : column->default_text;
     enum status status = check_text(&check, text);
@@ -303,16 +303,16 @@ enum status ddl_expressions_check(struct ddl_table *table, const struct table_de
     return status;
 }
 
-static bool column_names(const struct ddl_table *table, const struct column_definition *generated,
+static bool column_reads(const struct ddl_table *table, const struct column_definition *generated,
                          const uint8_t *columns) {
     return (generated->options & COLUMN_GENERATED) != 0 &&
-           ddl_text_names(table, generated->default_text, columns) >= 0;
+           ddl_text_find_column(table, generated->default_text, columns) >= 0;
 }
 
-bool ddl_expressions_name(const struct ddl_table *table, const uint8_t *columns) {
+bool ddl_expressions_read(const struct ddl_table *table, const uint8_t *columns) {
     for (uint32_t i = 0; i < table->column_count; i++)
-        if (column_names(table, &table->columns[i], columns)) return true;
+        if (column_reads(table, &table->columns[i], columns)) return true;
     for (uint32_t i = 0; i < table->expression_count; i++)
-        if (column_names(table, &table->expressions[i], columns)) return true;
+        if (column_reads(table, &table->expressions[i], columns)) return true;
     return false;
 }

@@ -209,15 +209,15 @@ static bool types_fit(const struct column_type *a, const struct column_type *b) 
 
 /* A foreign key with its child and parent. Either table may be the one that the statement defines.
  */
-struct join_sides {
+struct foreign_key_sides {
     const struct table_definition *child, *parent;
     const struct foreign_key_definition *foreign_key;
 };
 
-static enum status tell_incompatible(const struct ddl_table *table,
-                                     const struct column_definition *child_columns,
-                                     const struct foreign_key_definition *foreign_key,
-                                     uint16_t place) {
+static enum status report_incompatible(const struct ddl_table *table,
+                                       const struct column_definition *child_columns,
+                                       const struct foreign_key_definition *foreign_key,
+                                       uint16_t place) {
     struct slice own = child_columns[foreign_key->columns[place]].name;
     return diagnostics_error(table->diagnostics, ER_FK_INCOMPATIBLE_COLUMNS, ddl_text(table, own),
                              ddl_text(table, foreign_key->parent_columns[place]),
@@ -227,7 +227,7 @@ static enum status tell_incompatible(const struct ddl_table *table,
 /* Returns the unique key that served the foreign key before this ALTER of its parent. Returns NULL
  * if there was none, or if the statement does not alter the parent. */
 static const struct index_definition *key_before(const struct ddl_table *table,
-                                                 const struct join_sides *sides) {
+                                                 const struct foreign_key_sides *sides) {
     const struct table_definition *before = table->before;
     const struct foreign_key_definition *foreign_key = sides->foreign_key;
     uint16_t columns[INDEX_PART_COUNT_MAX];
@@ -243,7 +243,7 @@ static const struct index_definition *key_before(const struct ddl_table *table,
 
 /* Returns the position of a parent column, or -1. `name` comes from the child's definition, so it
  * may be the name from before this statement renamed the column. */
-static int32_t parent_column(const struct ddl_table *table, const struct join_sides *sides,
+static int32_t parent_column(const struct ddl_table *table, const struct foreign_key_sides *sides,
                              struct slice name) {
     const struct table_definition *before = table->before;
     int32_t column = table_find_column(sides->parent, name);
@@ -252,7 +252,7 @@ static int32_t parent_column(const struct ddl_table *table, const struct join_si
     return column < sides->parent->column_count ? column : -1;
 }
 
-static enum status check_parent(struct ddl_table *table, const struct join_sides *sides) {
+static enum status check_parent(struct ddl_table *table, const struct foreign_key_sides *sides) {
     const struct foreign_key_definition *foreign_key = sides->foreign_key;
     uint16_t columns[INDEX_PART_COUNT_MAX];
     for (uint16_t i = 0; i < foreign_key->part_count; i++) {
@@ -265,7 +265,7 @@ static enum status check_parent(struct ddl_table *table, const struct join_sides
         columns[i] = (uint16_t)column;
         const struct column_type *own = &sides->child->columns[foreign_key->columns[i]].type;
         if (!types_fit(own, &sides->parent->columns[column].type))
-            return tell_incompatible(table, sides->child->columns, sides->foreign_key, i);
+            return report_incompatible(table, sides->child->columns, sides->foreign_key, i);
     }
     uint16_t count = foreign_key->part_count;
     if (index_on_columns(sides->parent, columns, count, INDEX_WANT_UNIQUE) >= 0) return STATUS_OK;
@@ -289,20 +289,21 @@ static enum status check_own(struct ddl_table *table, const struct table_definit
                                      ddl_text(table, column->name),
                                      ddl_text(table, foreign_key->name));
     }
-    bool is_own = slice_equal(foreign_key->database, definition->database) &&
-                  slice_equal(foreign_key->table, definition->name);
+    bool is_self_reference = slice_equal(foreign_key->database, definition->database) &&
+                             slice_equal(foreign_key->table, definition->name);
     const struct table *parent =
-        is_own ? NULL
-               : schema_table(table->session->schema, foreign_key->database, foreign_key->table);
-    if (!is_own && parent == NULL) {
+        is_self_reference
+            ? NULL
+            : schema_table(table->session->schema, foreign_key->database, foreign_key->table);
+    if (!is_self_reference && parent == NULL) {
         if (!table->session->settings->checks_foreign_keys) return STATUS_OK;
         return diagnostics_error(table->diagnostics, ER_FK_CANNOT_OPEN_PARENT,
                                  ddl_text(table, foreign_key->table));
     }
-    if (!is_own && parent->partitions != NULL)
+    if (!is_self_reference && parent->partitions != NULL)
         return diagnostics_error(table->diagnostics, ER_FOREIGN_KEY_ON_PARTITIONED);
-    const struct join_sides sides = {definition, is_own ? definition : parent->definition,
-                                     foreign_key};
+    const struct foreign_key_sides sides = {
+        definition, is_self_reference ? definition : parent->definition, foreign_key};
     return check_parent(table, &sides);
 }
 
@@ -334,14 +335,14 @@ static enum status check_conditions(struct ddl_table *table) {
         arena_array(table->arena, const struct foreign_key_definition *, table->column_count);
     if (!note_changes(table, is_changed, changed_by)) return STATUS_OK;
     for (uint32_t i = 0; i < table->check_count; i++) {
-        int32_t column = ddl_text_names(table, table->checks[i].text, is_changed);
+        int32_t column = ddl_text_find_column(table, table->checks[i].text, is_changed);
         if (column >= 0)
             return diagnostics_error(
                 table->diagnostics, ER_CHECK_CONSTRAINT_CLAUSE_USING_FK_REFER_ACTION_COLUMN,
                 ddl_text(table, table->columns[column].name),
                 ddl_text(table, table->checks[i].name), ddl_text(table, changed_by[column]->name));
     }
-    if (!ddl_expressions_name(table, is_changed)) return STATUS_OK;
+    if (!ddl_expressions_read(table, is_changed)) return STATUS_OK;
     return diagnostics_unsupported(table->diagnostics,
                                    "a referential action on a base column of a generated column");
 }
@@ -359,7 +360,7 @@ static enum status check_child_keys(struct ddl_table *table,
         const struct table *child = schema_table_by_id(schema, child_keys[i].table_id);
         bool is_other = child != NULL && child->definition->id != definition->id;
         if (!is_other) continue;
-        const struct join_sides sides = {
+        const struct foreign_key_sides sides = {
             child->definition, definition,
             &child->definition->foreign_keys[child_keys[i].foreign_key]};
         status = check_parent(table, &sides);
@@ -439,23 +440,23 @@ enum status ddl_foreign_key_check_change(struct ddl_alter *alter, uint32_t place
     const struct column_definition *from = &table->columns[place];
     struct foreign_key_part part;
     const struct table *child = child_of_column(alter, from->name, &part);
-    alter->renames_referred |= child != NULL && !slice_equal_nocase(from->name, to->name);
+    alter->renames_parent_column |= child != NULL && !slice_equal_nocase(from->name, to->name);
     if (types_fit(&from->type, &to->type)) return STATUS_OK;
     for (uint32_t i = 0; i < table->foreign_key_count; i++) {
         const struct foreign_key_definition *own = &table->foreign_keys[i];
         for (uint16_t p = 0; p < own->part_count; p++)
-            if (own->columns[p] == place) return tell_incompatible(table, table->columns, own, p);
+            if (own->columns[p] == place) return report_incompatible(table, table->columns, own, p);
     }
     if (child == NULL) return STATUS_OK;
-    return tell_incompatible(table, child->definition->columns, part.foreign_key, part.place);
+    return report_incompatible(table, child->definition->columns, part.foreign_key, part.place);
 }
 
 void ddl_foreign_keys_rename(struct ddl_table *table, struct slice from, struct slice to) {
     for (uint32_t i = 0; i < table->foreign_key_count; i++) {
         struct foreign_key_definition *foreign_key = &table->foreign_keys[i];
-        bool is_own = slice_equal(foreign_key->database, table->definition.database) &&
-                      slice_equal(foreign_key->table, table->definition.name);
-        if (!is_own) continue;
+        bool is_self_reference = slice_equal(foreign_key->database, table->definition.database) &&
+                                 slice_equal(foreign_key->table, table->definition.name);
+        if (!is_self_reference) continue;
         struct slice *names = arena_array(table->arena, struct slice, foreign_key->part_count);
         for (uint16_t p = 0; p < foreign_key->part_count; p++) {
             struct slice name = foreign_key->parent_columns[p];

@@ -116,7 +116,7 @@ static void print_column(const struct ddl_table *table, const struct index_defin
 /* A number follows. The hidden columns of other expressions have a different prefix. */
 #define WORDS_NAME "$words_"
 
-bool ddl_full_text_made(const struct column_definition *column) {
+bool ddl_is_word_list(const struct column_definition *column) {
     const struct slice name = SLICE_LITERAL(WORDS_NAME);
     return (column->options & COLUMN_HIDDEN) != 0 && column->name.size > name.size &&
            slice_equal(slice_part(column->name, 0, name.size), name);

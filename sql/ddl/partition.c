@@ -186,7 +186,7 @@ static bool names_column(const struct ast_expr *expr) {
     return false;
 }
 
-static bool is_counted(const struct column_type *type) {
+static bool is_integer_type(const struct column_type *type) {
     return column_kind_is_integer(type->kind) || type->kind == COLUMN_YEAR;
 }
 
@@ -194,7 +194,7 @@ static bool is_counted(const struct column_type *type) {
 static enum status type_expression(struct ddl_table *table, struct ddl_partitioning *partitioning) {
     enum status status = ddl_text_type(table, partitioning->expression, &partitioning->type);
     if (status != STATUS_OK) return status;
-    if (!is_counted(&partitioning->type))
+    if (!is_integer_type(&partitioning->type))
         return diagnostics_error(table->diagnostics, ER_PARTITION_FUNC_NOT_ALLOWED_ERROR,
                                  partitioning == table->partitioning ? "PARTITION"
                                                                      : "SUBPARTITION");
@@ -219,7 +219,7 @@ static bool is_allowed_column(const struct ddl_partitioning *partitioning,
                               const struct column_type *type) {
     uint8_t kind = type->kind;
     if (partitioning->made.kind == PARTITION_BY_KEY) return kind != COLUMN_JSON;
-    if ((partitioning->made.flags & PARTITIONING_COLUMNS) == 0) return is_counted(type);
+    if ((partitioning->made.flags & PARTITIONING_COLUMNS) == 0) return is_integer_type(type);
     bool is_short = column_kind_is_string(kind) && !column_kind_is_blob(kind);
     return column_kind_is_integer(kind) || is_short || kind == COLUMN_DATE ||
            kind == COLUMN_DATETIME;
@@ -412,7 +412,7 @@ void ddl_partitions_of(struct ddl_table *table, const struct table_definition *d
 
 /* Finds or adds the hidden column for one level's expression. An existing column with the same
  * expression and type is reused, so that stored rows stay valid. */
-static enum status express_level(struct ddl_table *table, struct ddl_partitioning *own) {
+static enum status add_level_column(struct ddl_table *table, struct ddl_partitioning *own) {
     if (own->expression.size == 0) return STATUS_OK;
     /* An ALTER may have changed the types of the columns that it reads. */
     enum status status = type_expression(table, own);
@@ -437,17 +437,17 @@ static enum status express_level(struct ddl_table *table, struct ddl_partitionin
     return STATUS_OK;
 }
 
-enum status ddl_partitions_express(struct ddl_table *table) {
+enum status ddl_partitions_add_columns(struct ddl_table *table) {
     for (struct ddl_partitioning *level = table->partitioning; level != NULL; level = level->sub) {
-        enum status status = express_level(table, level);
+        enum status status = add_level_column(table, level);
         if (status != STATUS_OK) return status;
     }
     return STATUS_OK;
 }
 
-bool ddl_partitions_name(const struct ddl_table *table, const uint8_t *columns) {
+bool ddl_partitions_read(const struct ddl_table *table, const uint8_t *columns) {
     for (const struct ddl_partitioning *own = table->partitioning; own != NULL; own = own->sub) {
-        if (own->expression.size > 0 && ddl_text_names(table, own->expression, columns) >= 0)
+        if (own->expression.size > 0 && ddl_text_find_column(table, own->expression, columns) >= 0)
             return true;
         for (uint32_t i = 0; own->expression.size == 0 && i < own->made.column_count; i++) {
             int32_t place = ddl_table_find(table, own->names[i]);
@@ -469,14 +469,14 @@ static enum status check_unique(const struct ddl_table *table,
     const struct index_definition *index = &definition->indexes[place];
     uint8_t *missing = arena_alloc_zeroed(table->arena, definition->column_count);
     for (uint32_t i = 0; i < table->column_count; i++) missing[i] = !key_has_column(index, i);
-    if (!ddl_partitions_name(table, missing)) return STATUS_OK;
+    if (!ddl_partitions_read(table, missing)) return STATUS_OK;
     return diagnostics_error(table->diagnostics, ER_UNIQUE_KEY_NEED_ALL_FIELDS_IN_PF,
                              place == 0 ? "PRIMARY KEY" : "UNIQUE INDEX");
 }
 
 /* Makes the columns of PARTITION BY KEY the shard key, if they are a prefix of the primary key
  * (DDL-PARTITION-2). */
-static void choose_shards(const struct partitioning *partitioning,
+static void set_shard_key(const struct partitioning *partitioning,
                           struct table_definition *definition) {
     const struct index_definition *primary = &definition->indexes[0];
     if (partitioning->kind != PARTITION_BY_KEY) return;
@@ -556,7 +556,7 @@ enum status ddl_partitions_finish(struct ddl_table *table, struct table_definiti
         enum status status = is_unique ? check_unique(table, definition, i) : STATUS_OK;
         if (status != STATUS_OK) return status;
     }
-    choose_shards(made, definition);
+    set_shard_key(made, definition);
     definition->partitioning = made;
     return STATUS_OK;
 }

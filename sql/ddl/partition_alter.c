@@ -224,7 +224,7 @@ enum status ddl_partitions_check_column(const struct ddl_alter *alter, uint32_t 
     struct slice name = table->columns[place].name;
     uint8_t *only = arena_alloc_zeroed(table->arena, table->column_count);
     only[place] = 1;
-    if (!ddl_partitions_name(table, only)) return STATUS_OK;
+    if (!ddl_partitions_read(table, only)) return STATUS_OK;
     return diagnostics_error(table->diagnostics, ER_DEPENDENT_BY_PARTITION_FUNC,
                              ddl_text(table, name));
 }

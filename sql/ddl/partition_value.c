@@ -12,7 +12,7 @@
 #include "sql/ddl/ddl.h"
 
 /* The context for building one partition of a list. */
-struct listing {
+struct partition_builder {
     struct ddl_table *table;
     struct ddl_partitioning *partitioning;
     const struct ast_partition *ast; /* The partition being built. */
@@ -23,15 +23,15 @@ static enum status refuse(const struct ddl_table *table, enum mysql_error error)
     return diagnostics_error(table->diagnostics, error);
 }
 
-static bool has_columns(const struct listing *list) {
+static bool has_columns(const struct partition_builder *list) {
     return (list->partitioning->made.flags & PARTITIONING_COLUMNS) != 0;
 }
 
-static bool is_range(const struct listing *list) {
+static bool is_range(const struct partition_builder *list) {
     return list->partitioning->made.kind == PARTITION_BY_RANGE;
 }
 
-static const struct column_type *type_of(const struct listing *list, uint32_t column) {
+static const struct column_type *type_of(const struct partition_builder *list, uint32_t column) {
     const struct ddl_partitioning *partitioning = list->partitioning;
     if (partitioning->expression.size > 0) return &partitioning->type;
     int32_t place = ddl_table_find(list->table, partitioning->names[column]);
@@ -42,7 +42,7 @@ static const struct column_type *type_of(const struct listing *list, uint32_t co
 /* ---- one value ---- */
 
 /* Checks a value for a partitioning without COLUMNS. It must be an integer or NULL. */
-static enum status take_number(const struct listing *list, struct value *value) {
+static enum status take_number(const struct partition_builder *list, struct value *value) {
     const struct ddl_table *table = list->table;
     bool is_number = value->kind == VALUE_INT || value->kind == VALUE_UINT;
     if (value_is_null(value)) return STATUS_OK;
@@ -55,7 +55,7 @@ static enum status take_number(const struct listing *list, struct value *value) 
 }
 
 /* Checks a value for a COLUMNS partitioning. It must convert to the column's type without loss. */
-static enum status take_column_value(const struct listing *list, uint32_t column,
+static enum status take_column_value(const struct partition_builder *list, uint32_t column,
                                      struct value *value) {
     const struct column_type *type = type_of(list, column);
     struct convert_options options = {0};
@@ -79,7 +79,7 @@ static bool calls_routine(const struct ast_expr *expr) {
     return calls;
 }
 
-static enum status take_value(const struct listing *list, const struct ast_expr *ast,
+static enum status take_value(const struct partition_builder *list, const struct ast_expr *ast,
                               uint32_t column, struct value *out) {
     if (calls_routine(ast)) return ddl_partition_refuse_routine(list->table);
     enum status status = query_eval(list->table->session, ast, out);
@@ -94,7 +94,7 @@ static enum status take_value(const struct listing *list, const struct ast_expr 
 
 /* Stores the bound of VALUES LESS THAN. The parser represents MAXVALUE as a NULL item. The bound is
  * cut off there, because later columns cannot affect a comparison. */
-static enum status take_bound(const struct listing *list, const struct ast_exprs *row,
+static enum status take_bound(const struct partition_builder *list, const struct ast_exprs *row,
                               struct partition_definition *out) {
     uint32_t column_count = list->partitioning->made.column_count;
     bool is_bare_max = row->count == 1 && row->items[0] == NULL;
@@ -123,7 +123,8 @@ static void null_first(struct value *values, uint32_t count) {
     }
 }
 
-static enum status take_listed(const struct listing *list, struct partition_definition *out) {
+static enum status take_listed(const struct partition_builder *list,
+                               struct partition_definition *out) {
     const struct ast_rows *rows = &list->ast->values;
     uint32_t column_count = list->partitioning->made.column_count;
     struct value *values =
@@ -144,30 +145,31 @@ static enum status take_listed(const struct listing *list, struct partition_defi
     return STATUS_OK;
 }
 
-static enum status tell_values(const struct listing *list, enum mysql_error error,
-                               enum partition_kind of) {
+static enum status report_values(const struct partition_builder *list, enum mysql_error error,
+                                 enum partition_kind of) {
     bool is_of_range = of == PARTITION_BY_RANGE;
     return diagnostics_error(list->table->diagnostics, error, is_of_range ? "RANGE" : "LIST",
                              is_of_range ? "LESS THAN" : "IN");
 }
 
-static enum status take_values(const struct listing *list, struct partition_definition *out) {
+static enum status take_values(const struct partition_builder *list,
+                               struct partition_definition *out) {
     const struct ast_partition *ast = list->ast;
     enum partition_kind kind = (enum partition_kind)list->partitioning->made.kind;
     if (ast->has_less_than && kind != PARTITION_BY_RANGE)
-        return tell_values(list, ER_PARTITION_WRONG_VALUES_ERROR, PARTITION_BY_RANGE);
+        return report_values(list, ER_PARTITION_WRONG_VALUES_ERROR, PARTITION_BY_RANGE);
     if (ast->has_in && kind != PARTITION_BY_LIST)
-        return tell_values(list, ER_PARTITION_WRONG_VALUES_ERROR, PARTITION_BY_LIST);
+        return report_values(list, ER_PARTITION_WRONG_VALUES_ERROR, PARTITION_BY_LIST);
     if (kind < PARTITION_BY_RANGE) return STATUS_OK;
     if (!ast->has_less_than && !ast->has_in)
-        return tell_values(list, ER_PARTITION_REQUIRES_VALUES_ERROR, kind);
+        return report_values(list, ER_PARTITION_REQUIRES_VALUES_ERROR, kind);
     return is_range(list) ? take_bound(list, &ast->values.items[0], out) : take_listed(list, out);
 }
 
 /* ---- partitions ---- */
 
-static enum status take_option(const struct listing *list, const struct ast_option *option,
-                               struct partition_definition *out) {
+static enum status take_option(const struct partition_builder *list,
+                               const struct ast_option *option, struct partition_definition *out) {
     switch ((int)option->kind) {
     case AST_OPTION_COMMENT: out->comment = arena_copy(list->table->arena, option->value); break;
     case AST_OPTION_ENGINE: return ddl_table_option(list->table, option);
@@ -182,8 +184,9 @@ static enum status take_option(const struct listing *list, const struct ast_opti
 }
 
 /* Checks the name and applies the options of a partition or subpartition. */
-static enum status take_head(const struct listing *list, const struct ast_partition *ast,
-                             struct partition_definition *out) {
+static enum status take_name_and_options(const struct partition_builder *list,
+                                         const struct ast_partition *ast,
+                                         struct partition_definition *out) {
     struct ddl_table *table = list->table;
     if (ast->name.size == 0 || ast->name.data[ast->name.size - 1] == ' ')
         return diagnostics_error(table->diagnostics, ER_WRONG_PARTITION_NAME,
@@ -196,7 +199,7 @@ static enum status take_head(const struct listing *list, const struct ast_partit
 
 /* Turns `item`, a copy of its partition, into subpartition `number`. Subpartitions that the
  * statement does not list are named p0sp0, p0sp1 and so on. */
-static enum status take_subpartition(const struct listing *list, uint32_t number,
+static enum status take_subpartition(const struct partition_builder *list, uint32_t number,
                                      struct partition_definition *item) {
     const struct ast_partitions *listed = &list->ast->subpartitions;
     struct ddl_table *table = list->table;
@@ -208,11 +211,12 @@ static enum status take_subpartition(const struct listing *list, uint32_t number
     list->partitioning->sub->made.flags &=
         (uint8_t) ~(PARTITIONING_COUNTED | PARTITIONING_COUNT_OMITTED);
     item->sub_name = arena_copy(table->arena, listed->items[number]->name);
-    return take_head(list, listed->items[number], item);
+    return take_name_and_options(list, listed->items[number], item);
 }
 
 /* Builds one partition. It fills one item, or one item for each subpartition. */
-static enum status take_partition(const struct listing *list, struct partition_definition *items) {
+static enum status take_partition(const struct partition_builder *list,
+                                  struct partition_definition *items) {
     const struct partitioning *sub = list->partitioning->made.sub;
     uint32_t listed = list->ast->subpartitions.count;
     if (listed > 0 && sub == NULL) return refuse(list->table, ER_SUBPARTITION_ERROR);
@@ -220,7 +224,7 @@ static enum status take_partition(const struct listing *list, struct partition_d
         return refuse(list->table, ER_PARTITION_WRONG_NO_SUBPART_ERROR);
     struct partition_definition partition = {.name =
                                                  arena_copy(list->table->arena, list->ast->name)};
-    enum status status = take_head(list, list->ast, &partition);
+    enum status status = take_name_and_options(list, list->ast, &partition);
     if (status == STATUS_OK) status = take_values(list, &partition);
     items[0] = partition;
     for (uint32_t i = 0; sub != NULL && i < sub->count && status == STATUS_OK; i++) {
@@ -237,7 +241,8 @@ enum status ddl_partitions_make(struct ddl_table *table, const struct ast_partit
     struct partition_definition *items =
         arena_array(table->arena, struct partition_definition, count);
     for (uint32_t i = 0; i < ast->count; i++) {
-        const struct listing list = {table, partitioning, ast->items[i], i + 1 == ast->count};
+        const struct partition_builder list = {table, partitioning, ast->items[i],
+                                               i + 1 == ast->count};
         enum status status = take_partition(&list, &items[i * width]);
         if (status != STATUS_OK) return status;
     }
@@ -270,7 +275,7 @@ static enum status check_names(const struct ddl_table *table,
  * compare the partitions' values. */
 static const struct partition_rule *rule_of(struct ddl_table *table,
                                             const struct ddl_partitioning *partitioning) {
-    const struct listing list = {
+    const struct partition_builder list = {
         .table = table, .partitioning = (struct ddl_partitioning *)(uintptr_t)partitioning};
     uint32_t count = partitioning->made.column_count;
     struct column_type *types = arena_array(table->arena, struct column_type, count);

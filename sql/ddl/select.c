@@ -156,7 +156,7 @@ static const struct ast_statement *insert_of(const struct ddl_table *table,
 
 /* Drops the new table after a failed INSERT, unless another table has taken its name. The INSERT's
  * error stays in the diagnostics. */
-static void take_back(struct session *session, const struct ast_name *name) {
+static void drop_new_table(struct session *session, const struct ast_name *name) {
     const struct table *made = temporary_find(session, name->schema, name->object);
     if (made != NULL && made->definition->id == name->table_id) {
         temporary_drop(session, made);
@@ -187,6 +187,6 @@ enum status ddl_select_rows(struct ddl_table *table, const struct ast_create_tab
     else if (ends)
         transaction_roll_back(session);
     frame_pop(session);
-    if (status != STATUS_OK) take_back(session, &name);
+    if (status != STATUS_OK) drop_new_table(session, &name);
     return status;
 }

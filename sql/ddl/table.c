@@ -271,7 +271,7 @@ enum status ddl_table_finish(struct ddl_table *table, struct table_definition **
     if (status == STATUS_OK) status = ddl_foreign_keys_index(table);
     if (status == STATUS_OK) status = check_auto_increment(table);
     if (status == STATUS_OK) status = ddl_expressions_check(table, NULL);
-    if (status == STATUS_OK) status = ddl_partitions_express(table);
+    if (status == STATUS_OK) status = ddl_partitions_add_columns(table);
     if (status != STATUS_OK) return status;
     struct table_definition *definition = arena_new(table->arena, struct table_definition);
     struct index_definition *indexes = sorted_indexes(table);

@@ -49,8 +49,8 @@ static uint8_t foreign_key_state(const struct ddl_alter *alter,
     return CONSTRAINT_UNPROVEN;
 }
 
-struct table_definition ddl_needs_validation(const struct ddl_alter *alter,
-                                             const struct table_definition *wanted) {
+struct table_definition ddl_with_pending_constraints(const struct ddl_alter *alter,
+                                                     const struct table_definition *wanted) {
     struct arena *arena = alter->table.arena;
     struct check_definition *checks =
         arena_array(arena, struct check_definition, wanted->check_count);
@@ -63,10 +63,10 @@ struct table_definition ddl_needs_validation(const struct ddl_alter *alter,
         if (i >= alter->table.kept_foreign_key_count)
             foreign_keys[i].state = foreign_key_state(alter, wanted, &foreign_keys[i]);
     }
-    struct table_definition coming = *wanted;
-    coming.checks = checks;
-    coming.foreign_keys = foreign_keys;
-    return coming;
+    struct table_definition pending = *wanted;
+    pending.checks = checks;
+    pending.foreign_keys = foreign_keys;
+    return pending;
 }
 
 /* ---- scanning the rows ---- */
@@ -109,8 +109,7 @@ static enum status conditions_bind(struct validation *validation) {
 
 /* Evaluates one CHECK constraint on one row, as INSERT would. A result of NULL passes, and an error
  * that strict mode raises during the evaluation fails. */
-static enum status condition_prove(struct validation *validation, uint32_t place,
-                                   struct slice row) {
+static enum status validate_row(struct validation *validation, uint32_t place, struct slice row) {
     struct diagnostics *diagnostics = validation->eval.diagnostics;
     const struct arena_mark mark = arena_mark(&validation->batch_arena);
     int truth;
@@ -130,17 +129,17 @@ static enum status validation_yield(struct validation *validation) {
     return goes_on ? STATUS_OK : validation_refused(validation, STATUS_CANCELLED);
 }
 
-static enum status check_prove(struct validation *validation, uint32_t place,
-                               const struct scan_batch *batch) {
+static enum status validate_check(struct validation *validation, uint32_t place,
+                                  const struct scan_batch *batch) {
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < batch->count && status == STATUS_OK; i++) {
         if (i % YIELD_ROWS == 0) status = validation_yield(validation);
-        if (status == STATUS_OK) status = condition_prove(validation, place, batch->rows[i].bytes);
+        if (status == STATUS_OK) status = validate_row(validation, place, batch->rows[i].bytes);
     }
     return status;
 }
 
-static enum status foreign_key_validate(struct validation *validation, uint32_t place,
+static enum status validate_foreign_key(struct validation *validation, uint32_t place,
                                         const struct scan_batch *batch) {
     const struct table_definition *definition = validation->table->definition;
     struct row_write *rows = arena_array(&validation->batch_arena, struct row_write, batch->count);
@@ -148,36 +147,36 @@ static enum status foreign_key_validate(struct validation *validation, uint32_t 
         rows[i] = (struct row_write){.kind = ROW_INSERT, .row = batch->rows[i].bytes};
     const struct write_spec spec = {
         .table = validation->table, .writes = rows, .count = batch->count};
-    struct resolved_foreign_key relation;
+    struct resolved_foreign_key constraint;
     if (!foreign_key_resolve_tables(validation->session->schema, validation->table, place,
                                     /* The parent was dropped after the ALTER checked it, so no row
                                      * has a parent. */
-                                    &relation))
-        relation.parent = NULL;
+                                    &constraint))
+        constraint.parent = NULL;
     enum status status =
-        dml_parents_find(validation->txn, &relation, &spec, &validation->batch_arena);
+        dml_parents_find(validation->txn, &constraint, &spec, &validation->batch_arena);
     arena_reset(&validation->batch_arena);
     if (status == STATUS_OK) return validation_yield(validation);
     if (status != STATUS_NOT_FOUND) return validation_refused(validation, status);
     const struct frame *frame = validation->session->frame;
     return diagnostics_error(
         frame->diagnostics, ER_NO_REFERENCED_ROW_2,
-        foreign_key_text(definition, definition->name, relation.foreign_key, frame->arena));
+        foreign_key_text(definition, definition->name, constraint.foreign_key, frame->arena));
 }
 
-static enum status batch_prove(struct validation *validation, const struct scan_batch *batch) {
+static enum status validate_batch(struct validation *validation, const struct scan_batch *batch) {
     const struct table_definition *definition = validation->table->definition;
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < definition->check_count && status == STATUS_OK; i++)
-        if (validation->conditions[i] != NULL) status = check_prove(validation, i, batch);
+        if (validation->conditions[i] != NULL) status = validate_check(validation, i, batch);
     for (uint32_t i = 0; i < definition->foreign_key_count && status == STATUS_OK; i++)
         if (definition->foreign_keys[i].state == CONSTRAINT_UNPROVEN)
-            status = foreign_key_validate(validation, i, batch);
+            status = validate_foreign_key(validation, i, batch);
     validation->row_count += batch->count;
     return status;
 }
 
-static enum status table_prove(struct validation *validation) {
+static enum status validate_table(struct validation *validation) {
     struct buffer positions = buffer_of(validation->session->frame->arena);
     const struct pack_range all = {.flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE};
     scan_add_range(&positions, &all);
@@ -192,7 +191,7 @@ static enum status table_prove(struct validation *validation) {
     if (read != STATUS_OK) return validation_refused(validation, read);
     enum status status = STATUS_OK;
     while (status == STATUS_OK && (read = scan_next(scan, &batch)) == STATUS_OK)
-        status = batch_prove(validation, &batch);
+        status = validate_batch(validation, &batch);
     scan_close(scan);
     return status != STATUS_OK || read == STATUS_END ? status
                                                      : validation_refused(validation, read);
@@ -212,7 +211,7 @@ enum status ddl_validation_run(struct session *session, const struct table *tabl
     if (status != STATUS_OK) return status;
     arena_open(&validation.batch_arena, session_source(session), 0);
     validation.txn = txn_open(session_cluster(session), session->waiter, &options);
-    status = table_prove(&validation);
+    status = validate_table(&validation);
     txn_rollback(validation.txn, &floor);
     transaction_raise_floor(session, floor);
     arena_close(&validation.batch_arena);

@@ -38,10 +38,10 @@ static enum status list_complete(struct value *list, struct buffer *key, struct 
     struct key_list_item item;
     size_t head_size = key->size;
     while (key_list_next(&old, &item)) {
-        uint64_t before = item.number % (1 << SIZE_BITS), behind = item.number >> SIZE_BITS;
-        if (before + behind >= item.key.size) return STATUS_CORRUPT;
+        uint64_t before = item.number % (1 << SIZE_BITS), after = item.number >> SIZE_BITS;
+        if (before + after >= item.key.size) return STATUS_CORRUPT;
         key->size = head_size;
-        buffer_append(key, slice_part(item.key, before, item.key.size - before - behind));
+        buffer_append(key, slice_part(item.key, before, item.key.size - before - after));
         buffer_append(key, tail);
         if (key->size > KEY_LIST_KEY_BYTES_MAX || made.size > LIST_BYTES_MAX)
             return STATUS_TOO_LARGE;
@@ -101,7 +101,7 @@ static const struct bound_generated *generated_of(const struct bound_statement *
 }
 
 /* An encoded key cannot be decoded, so this evaluates the indexed JSON expression again. */
-struct value dml_array_shown(struct execution *execution, const struct txn_error *error) {
+struct value dml_array_for_message(struct execution *execution, const struct txn_error *error) {
     const struct table *table = error->table;
     const struct bound_generated *generated = generated_of(execution->context->plan->bound, table);
     uint32_t column = index_list_column(&table->definition->indexes[error->index]);

@@ -71,17 +71,18 @@ bool dml_batch_is_full(const struct dml_batch *batch) {
 
 /* ---- spilling writes to a file ---- */
 
-enum status dml_batch_put_off(struct dml_batch *batch) {
+enum status dml_batch_spill(struct dml_batch *batch) {
     struct execution *execution = batch->execution;
-    if (batch->later == NULL && !exec_is_full(execution, batch->arena)) return STATUS_OK;
-    enum status status =
-        batch->later != NULL ? STATUS_OK : spill_open(execution, execution->arena, &batch->later);
+    if (batch->spill_file == NULL && !exec_is_full(execution, batch->arena)) return STATUS_OK;
+    enum status status = batch->spill_file != NULL
+                             ? STATUS_OK
+                             : spill_open(execution, execution->arena, &batch->spill_file);
     for (uint32_t i = 0; i < batch->count && status == STATUS_OK; i++) {
         const struct row_write *write = &batch->writes[i];
         const struct value rows[] = {value_of_string(write->row, COLLATION_BINARY),
                                      value_of_string(write->old_row, COLLATION_BINARY)};
         const struct arena_mark mark = arena_mark(batch->arena);
-        status = spill_add(execution, batch->later,
+        status = spill_add(execution, batch->spill_file,
                            row_pack(execution, batch->arena, rows, ARRAY_COUNT(rows), write->kind));
         arena_release(batch->arena, &mark);
         if (status == STATUS_OK) status = exec_yield(execution);
@@ -92,7 +93,7 @@ enum status dml_batch_put_off(struct dml_batch *batch) {
     return status;
 }
 
-static enum status resume_one(struct dml_batch *batch) {
+static enum status read_spilled_write(struct dml_batch *batch) {
     struct packed_row *row;
     enum status status = spill_read(batch->execution, &batch->reader, &row);
     if (status != STATUS_OK) return status;
@@ -105,16 +106,16 @@ static enum status resume_one(struct dml_batch *batch) {
     return exec_yield(batch->execution);
 }
 
-enum status dml_batch_resume(struct dml_batch *batch) {
+enum status dml_batch_read_spilled(struct dml_batch *batch) {
     struct execution *execution = batch->execution;
-    if (batch->later == NULL) return STATUS_END;
-    enum status status = spill_flush(execution, batch->later);
+    if (batch->spill_file == NULL) return STATUS_END;
+    enum status status = spill_flush(execution, batch->spill_file);
     if (status == STATUS_OK && batch->reader.spill == NULL)
-        spill_reader_open(&batch->reader, batch->later, execution->arena);
-    while (status == STATUS_OK && !dml_batch_is_full(batch)) status = resume_one(batch);
+        spill_reader_open(&batch->reader, batch->spill_file, execution->arena);
+    while (status == STATUS_OK && !dml_batch_is_full(batch)) status = read_spilled_write(batch);
     if (status != STATUS_END) return status;
-    spill_close(execution, batch->later);
-    batch->later = NULL;
+    spill_close(execution, batch->spill_file);
+    batch->spill_file = NULL;
     return STATUS_OK;
 }
 
@@ -127,7 +128,8 @@ static void print_key(struct execution *execution, const struct txn_error *error
         uint32_t column = index->parts[i].column;
         struct value value =
             row_value(error->table->layout, error->row, column, execution->eval->arena);
-        if (index->parts[i].flags & INDEX_PART_ARRAY) value = dml_array_shown(execution, error);
+        if (index->parts[i].flags & INDEX_PART_ARRAY)
+            value = dml_array_for_message(execution, error);
         struct slice text =
             value_is_null(&value)
                 ? SLICE_LITERAL("NULL")
@@ -181,7 +183,7 @@ void dml_count_rows(struct execution *execution, enum row_write_kind kind, uint6
 
 static enum status batch_write(struct dml_batch *batch, const struct write_spec *spec,
                                struct arena *arena) {
-    const struct dml_sending sending = {batch->execution->context->txn, batch->relations, arena};
+    const struct dml_sending sending = {batch->execution->context->txn, batch->foreign_keys, arena};
     const struct arena_mark mark = arena_mark(arena);
     enum status status = dml_send(&sending, spec);
     /* Frees the encoded requests. */
@@ -194,13 +196,13 @@ static enum status batch_write(struct dml_batch *batch, const struct write_spec 
 /* Under IGNORE, removes the writes that would violate a foreign key. */
 static enum status filter(struct dml_batch *batch, struct row_write *writes, uint32_t *count_io) {
     bool is_ignore = (batch->execution->eval->mode & EVAL_IGNORE) != 0;
-    if (batch->relations == NULL || !is_ignore) return STATUS_OK;
-    return dml_relations_filter(batch->relations, writes, count_io);
+    if (batch->foreign_keys == NULL || !is_ignore) return STATUS_OK;
+    return dml_foreign_keys_filter(batch->foreign_keys, writes, count_io);
 }
 
 /* Returns END if IGNORE would skip one of the writes because it violates a foreign key. */
 static enum status check_unfiltered(struct dml_batch *batch, const struct write_spec *spec) {
-    if (batch->relations == NULL) return STATUS_OK;
+    if (batch->foreign_keys == NULL) return STATUS_OK;
     uint32_t kept = spec->count;
     struct row_write *copy = arena_array(batch->execution->eval->arena, struct row_write, kept);
     memcpy(copy, spec->writes, kept * sizeof *copy);
@@ -262,7 +264,7 @@ static enum status piece_send(struct dml_batch *batch, uint32_t at, struct write
 
 bool dml_batch_is_inseparable(const struct dml_batch *batch) {
     return batch->is_one_change && batch->writes[0].kind == ROW_DELETE &&
-           dml_relations_follow_delete(batch->relations);
+           dml_has_delete_action(batch->foreign_keys);
 }
 
 /* Under IGNORE, removes the writes that would violate a foreign key, and sets *count_io to the
@@ -271,8 +273,8 @@ bool dml_batch_is_inseparable(const struct dml_batch *batch) {
  * its parent. */
 static enum status batch_filter(struct dml_batch *batch, uint32_t at, uint32_t *count_io) {
     bool is_ignore = (batch->execution->eval->mode & EVAL_IGNORE) != 0;
-    if (batch->relations == NULL || !is_ignore) return STATUS_OK;
-    bool is_own = dml_relations_are_own(batch->relations) && !dml_batch_is_inseparable(batch);
+    if (batch->foreign_keys == NULL || !is_ignore) return STATUS_OK;
+    bool is_own = dml_is_self_referencing(batch->foreign_keys) && !dml_batch_is_inseparable(batch);
     if (!is_own && at > 0) return STATUS_OK;
     uint32_t before = is_own ? 1 : batch->count, kept = before;
     enum status status = filter(batch, batch->writes + at, &kept);
@@ -328,12 +330,12 @@ enum status dml_batch_send(struct dml_batch *batch, enum write_extent extent) {
     return STATUS_OK;
 }
 
-void dml_batch_forget(struct dml_batch *batch) {
+void dml_batch_free_rows(struct dml_batch *batch) {
     if (batch->arena != batch->execution->arena) arena_reset(batch->arena);
 }
 
 enum status dml_batch_flush(struct dml_batch *batch, enum write_extent extent) {
     enum status status = dml_batch_send(batch, extent);
-    if (status == STATUS_OK) dml_batch_forget(batch);
+    if (status == STATUS_OK) dml_batch_free_rows(batch);
     return status;
 }

@@ -19,8 +19,8 @@ static struct slice shown_name(const struct execution *execution,
     return table_check_name(copy->shown_table, check->ordinal, execution->eval->arena);
 }
 
-static enum status tell_violated(struct execution *execution,
-                                 const struct check_definition *check) {
+static enum status report_violated(struct execution *execution,
+                                   const struct check_definition *check) {
     const char *name = arena_text(execution->eval->arena, shown_name(execution, check));
     struct diagnostics *diagnostics = execution->eval->diagnostics;
     if ((execution->eval->mode & EVAL_IGNORE) == 0)
@@ -41,12 +41,12 @@ enum status dml_check_row(struct execution *execution, const struct bound_checks
         int truth;
         enum status status = expr_truth(check->condition, execution->eval, &truth);
         if (status != STATUS_OK) return status;
-        if (truth == 0) return tell_violated(execution, check->definition);
+        if (truth == 0) return report_violated(execution, check->definition);
     }
     return STATUS_OK;
 }
 
-static enum status tell_not_shown(struct execution *execution, const struct dml_view *view) {
+static enum status report_view_check(struct execution *execution, const struct dml_view *view) {
     const char *schema = arena_text(execution->eval->arena, view->check->schema);
     const char *name = arena_text(execution->eval->arena, view->check->view);
     struct diagnostics *diagnostics = execution->eval->diagnostics;
@@ -70,7 +70,7 @@ enum status dml_check_view(struct execution *execution, const struct dml_view *v
         if (status == STATUS_OK)
             status = expr_truth(view->check->conditions[i].value, execution->eval, &truth);
         if (status != STATUS_OK) return status;
-        if (truth <= 0) return tell_not_shown(execution, view);
+        if (truth <= 0) return report_view_check(execution, view);
     }
     return STATUS_OK;
 }

@@ -39,10 +39,10 @@
 #define DEPTH_MAX    15
 #define PIECE_WRITES 1000u /* The most writes whose keys are looked up at a time (FOREIGN-KEY-5). */
 
-struct dml_relations {
+struct dml_foreign_keys {
     struct execution *execution;
     const struct table *table;
-    const struct dml_relations *cause;
+    const struct dml_foreign_keys *cause;
     uint32_t depth;
     /* The table's own foreign keys, and the foreign keys that reference the table. */
     struct resolved_foreign_key *parents, *children;
@@ -54,80 +54,83 @@ struct dml_relations {
 
 /* ---- collecting the foreign keys of a table ---- */
 
-static void open_parents(struct dml_relations *relations) {
-    const struct table *table = relations->table;
+static void open_parents(struct dml_foreign_keys *foreign_keys) {
+    const struct table *table = foreign_keys->table;
     uint32_t count = table->definition->foreign_key_count;
-    relations->parents =
-        arena_array(relations->execution->arena, struct resolved_foreign_key, count);
-    relations->parent_count = count;
+    foreign_keys->parents =
+        arena_array(foreign_keys->execution->arena, struct resolved_foreign_key, count);
+    foreign_keys->parent_count = count;
     for (uint32_t i = 0; i < count; i++) {
-        struct resolved_foreign_key *relation = &relations->parents[i];
-        bool is_whole =
-            foreign_key_resolve_tables(relations->execution->context->schema, table, i, relation);
+        struct resolved_foreign_key *constraint = &foreign_keys->parents[i];
+        bool has_parent = foreign_key_resolve_tables(foreign_keys->execution->context->schema,
+                                                     table, i, constraint);
         /* The parent table or its index is missing, so no row can have a parent. */
-        if (!is_whole) relation->parent = NULL;
+        if (!has_parent) constraint->parent = NULL;
     }
 }
 
-static void open_children(struct dml_relations *relations) {
-    const struct table *table = relations->table;
-    const struct schema *schema = relations->execution->context->schema;
-    struct arena *arena = relations->execution->arena;
-    relations->children = arena_array(arena, struct resolved_foreign_key, table->child_key_count);
-    relations->batches = arena_array(arena, struct dml_batch *, table->child_key_count);
+static void open_children(struct dml_foreign_keys *foreign_keys) {
+    const struct table *table = foreign_keys->table;
+    const struct schema *schema = foreign_keys->execution->context->schema;
+    struct arena *arena = foreign_keys->execution->arena;
+    foreign_keys->children =
+        arena_array(arena, struct resolved_foreign_key, table->child_key_count);
+    foreign_keys->batches = arena_array(arena, struct dml_batch *, table->child_key_count);
     for (uint32_t i = 0; i < table->child_key_count; i++) {
         const struct table_child_key *child_key = &table->child_keys[i];
         const struct table *child = schema_table_by_id(schema, child_key->table_id);
-        struct resolved_foreign_key *relation = &relations->children[relations->child_count];
-        bool is_one = child != NULL &&
-                      foreign_key_resolve_tables(schema, child, child_key->foreign_key, relation);
-        if (is_one) relations->batches[relations->child_count++] = NULL;
+        struct resolved_foreign_key *constraint =
+            &foreign_keys->children[foreign_keys->child_count];
+        bool is_resolved = child != NULL && foreign_key_resolve_tables(
+                                                schema, child, child_key->foreign_key, constraint);
+        if (is_resolved) foreign_keys->batches[foreign_keys->child_count++] = NULL;
     }
 }
 
-struct dml_relations *dml_relations_open(struct execution *execution, const struct table *table,
-                                         const struct dml_relations *cause) {
+struct dml_foreign_keys *dml_foreign_keys_open(struct execution *execution,
+                                               const struct table *table,
+                                               const struct dml_foreign_keys *cause) {
     const struct exec_context *context = execution->context;
     bool has_some = table->definition->foreign_key_count + table->child_key_count > 0;
     bool is_due = context->copy != NULL ? context->copy->checks_foreign_keys != 0
                                         : context->checks_foreign_keys != 0;
     if (!has_some || !is_due) return NULL;
-    struct dml_relations *relations = arena_new(execution->arena, struct dml_relations);
-    *relations = (struct dml_relations){.execution = execution,
-                                        .table = table,
-                                        .cause = cause,
-                                        .depth = cause == NULL ? 0 : cause->depth + 1,
-                                        .arena = exec_arena_open(execution)};
-    open_parents(relations);
-    open_children(relations);
-    return relations;
+    struct dml_foreign_keys *foreign_keys = arena_new(execution->arena, struct dml_foreign_keys);
+    *foreign_keys = (struct dml_foreign_keys){.execution = execution,
+                                              .table = table,
+                                              .cause = cause,
+                                              .depth = cause == NULL ? 0 : cause->depth + 1,
+                                              .arena = exec_arena_open(execution)};
+    open_parents(foreign_keys);
+    open_children(foreign_keys);
+    return foreign_keys;
 }
 
 /* ---- errors ---- */
 
 /* Formats the foreign key for an error message: "`db`.`child`, CONSTRAINT ..". */
-static const char *relation_text(struct execution *execution,
-                                 const struct resolved_foreign_key *relation) {
-    const struct table_definition *child = relation->child->definition;
+static const char *constraint_text(struct execution *execution,
+                                   const struct resolved_foreign_key *constraint) {
+    const struct table_definition *child = constraint->child->definition;
     const struct exec_copy *copy = execution->context->copy;
     return foreign_key_text(child, copy != NULL ? copy->shown_table : child->name,
-                            relation->foreign_key, execution->eval->arena);
+                            constraint->foreign_key, execution->eval->arena);
 }
 
 /* Reports a violated foreign key. The message omits the key's definition if the account may not see
  * the other table. */
-static enum status tell_broken(struct execution *execution, enum mysql_error error,
-                               const struct resolved_foreign_key *relation) {
+static enum status report_violation(struct execution *execution, enum mysql_error error,
+                                    const struct resolved_foreign_key *constraint) {
     const struct exec_context *context = execution->context;
     bool is_parent = error == ER_NO_REFERENCED_ROW_2;
-    const struct table *other = is_parent ? relation->parent : relation->child;
+    const struct table *other = is_parent ? constraint->parent : constraint->child;
     if (other != NULL && !context->may_see(execution->eval->session, other->definition))
         return diagnostics_error_text(
             execution->eval->diagnostics, is_parent ? error : ER_ROW_IS_REFERENCED_2,
             "Cannot %s row: a foreign key constraint fails",
             is_parent ? "add or update a child" : "delete or update a parent");
     return diagnostics_error(execution->eval->diagnostics, error,
-                             relation_text(execution, relation));
+                             constraint_text(execution, constraint));
 }
 
 /* ---- keys ---- */
@@ -141,12 +144,12 @@ static struct write_spec piece_at(const struct write_spec *spec, uint32_t at) {
 }
 
 /* A key to look up in the other table, and the write that needs it. */
-struct wanted_key {
+struct lookup_key {
     struct slice key;
     uint32_t write; /* The index of the write in its batch. */
 };
-struct wanted_keys {
-    struct wanted_key *items;
+struct lookup_keys {
+    struct lookup_key *items;
     uint32_t count, capacity;
     struct slice positions; /* The distinct keys, encoded as the positions of a scan. */
     uint32_t position_count;
@@ -154,18 +157,18 @@ struct wanted_keys {
     uint32_t *firsts;
 };
 
-static int wanted_order(const void *a, const void *b) {
-    const struct wanted_key *left = a, *right = b;
+static int lookup_key_compare(const void *a, const void *b) {
+    const struct lookup_key *left = a, *right = b;
     int order = slice_compare(left->key, right->key);
     return order != 0 ? order : (left->write > right->write) - (left->write < right->write);
 }
 
 /* Sorts the keys and encodes each distinct key as one scan position, either a point or a prefix
  * range. */
-static void keys_finish(struct wanted_keys *keys, enum position_kind kind, struct arena *arena) {
+static void keys_finish(struct lookup_keys *keys, enum position_kind kind, struct arena *arena) {
     struct buffer positions = buffer_of(arena);
     keys->firsts = arena_array(arena, uint32_t, keys->count + 1);
-    if (keys->count > 1) qsort(keys->items, keys->count, sizeof *keys->items, wanted_order);
+    if (keys->count > 1) qsort(keys->items, keys->count, sizeof *keys->items, lookup_key_compare);
     for (uint32_t i = 0; i < keys->count; i++) {
         struct slice key = keys->items[i].key;
         if (i > 0 && slice_equal(keys->items[i - 1].key, key)) continue;
@@ -190,8 +193,8 @@ struct key_source {
 
 /* Encodes the row's columns as a key of the other table's index. Returns NOT_FOUND if a column is
  * NULL, and INVALID if the index is missing or cannot hold the values. */
-static enum status key_between(const struct key_source *source, struct slice row,
-                               struct arena *arena, struct slice *key_out) {
+static enum status key_for_other_table(const struct key_source *source, struct slice row,
+                                       struct arena *arena, struct slice *key_out) {
     struct value values[INDEX_PART_COUNT_MAX];
     struct buffer key = buffer_of(arena);
     for (uint16_t i = 0; i < source->count; i++) {
@@ -204,10 +207,10 @@ static enum status key_between(const struct key_source *source, struct slice row
     return status == STATUS_OK ? STATUS_OK : STATUS_INVALID;
 }
 
-static void key_add(struct wanted_keys *keys, struct slice key, uint32_t write,
+static void key_add(struct lookup_keys *keys, struct slice key, uint32_t write,
                     struct arena *arena) {
     keys->items = array_grow(arena, keys->items, keys->count, &keys->capacity, sizeof *keys->items);
-    keys->items[keys->count++] = (struct wanted_key){key, write};
+    keys->items[keys->count++] = (struct lookup_key){key, write};
 }
 
 /* Returns whether an update leaves the bytes of the key's string columns unchanged. InnoDB compares
@@ -228,8 +231,8 @@ static bool is_same_key(const struct key_source *source, const struct row_write 
                         struct arena *arena) {
     struct slice before, after;
     if (write->kind != ROW_UPDATE) return false;
-    enum status old_status = key_between(source, write->old_row, arena, &before);
-    enum status new_status = key_between(source, write->row, arena, &after);
+    enum status old_status = key_for_other_table(source, write->old_row, arena, &before);
+    enum status new_status = key_for_other_table(source, write->row, arena, &after);
     if (old_status != new_status) return false;
     if (old_status != STATUS_OK) return true;
     return slice_equal(before, after) && has_same_strings(source, write, arena);
@@ -238,9 +241,9 @@ static bool is_same_key(const struct key_source *source, const struct row_write 
 /* ---- parents ---- */
 
 /* A lookup of the parents that one foreign key requires for a batch of writes. */
-struct parent_question {
-    const struct resolved_foreign_key *relation;
-    struct wanted_keys keys;
+struct parent_lookup {
+    const struct resolved_foreign_key *constraint;
+    struct lookup_keys keys;
     struct scan *scan;   /* NULL if there are no keys to look up. */
     uint8_t *is_found;   /* For each scan position, whether the parent exists. */
     uint8_t *is_refused; /* For each write, whether its parent is missing. */
@@ -249,32 +252,32 @@ struct parent_question {
 
 /* Returns the layout in which parent keys are encoded. If the parent table is missing, the child's
  * own index serves, because we still need to know whether an update changes the key. */
-static const struct key_layout *parent_key_layout(const struct resolved_foreign_key *relation) {
-    if (relation->parent != NULL) return relation->parent->index_keys[relation->parent_index];
-    int32_t own = index_on_columns(relation->child->definition, relation->foreign_key->columns,
-                                   relation->foreign_key->part_count, INDEX_WANT_FIRST);
-    return own < 0 ? NULL : relation->child->index_keys[own];
+static const struct key_layout *parent_key_layout(const struct resolved_foreign_key *constraint) {
+    if (constraint->parent != NULL) return constraint->parent->index_keys[constraint->parent_index];
+    int32_t own = index_on_columns(constraint->child->definition, constraint->foreign_key->columns,
+                                   constraint->foreign_key->part_count, INDEX_WANT_FIRST);
+    return own < 0 ? NULL : constraint->child->index_keys[own];
 }
 
-static void parent_keys(const struct write_spec *spec, struct parent_question *question,
+static void parent_keys(const struct write_spec *spec, struct parent_lookup *lookup,
                         struct arena *arena) {
-    const struct resolved_foreign_key *relation = question->relation;
-    const struct foreign_key_definition *foreign_key = relation->foreign_key;
-    const struct key_source source = {relation->child->layout, foreign_key->columns,
-                                      foreign_key->part_count, parent_key_layout(relation)};
-    question->is_refused = arena_alloc_zeroed(arena, spec->count);
+    const struct resolved_foreign_key *constraint = lookup->constraint;
+    const struct foreign_key_definition *foreign_key = constraint->foreign_key;
+    const struct key_source source = {constraint->child->layout, foreign_key->columns,
+                                      foreign_key->part_count, parent_key_layout(constraint)};
+    lookup->is_refused = arena_alloc_zeroed(arena, spec->count);
     for (uint32_t i = 0; i < spec->count; i++) {
         const struct row_write *write = &spec->writes[i];
         struct slice key;
         if (write->kind == ROW_DELETE || is_same_key(&source, write, arena)) continue;
-        enum status status = key_between(&source, write->row, arena, &key);
+        enum status status = key_for_other_table(&source, write->row, arena, &key);
         if (status == STATUS_NOT_FOUND) continue;
-        bool may_be_there = status == STATUS_OK && relation->parent != NULL;
-        if (may_be_there) key_add(&question->keys, key, i, arena);
-        question->is_refused[i] = !may_be_there;
-        question->refused_count += !may_be_there;
+        bool may_be_there = status == STATUS_OK && constraint->parent != NULL;
+        if (may_be_there) key_add(&lookup->keys, key, i, arena);
+        lookup->is_refused[i] = !may_be_there;
+        lookup->refused_count += !may_be_there;
     }
-    keys_finish(&question->keys, POSITION_POINTS, arena);
+    keys_finish(&lookup->keys, POSITION_POINTS, arena);
 }
 
 /* Inside a lock attempt a write must not wait, so its foreign key checks must not wait either
@@ -283,13 +286,13 @@ static enum wait_policy wait_policy_of(const struct txn *txn) {
     return txn_is_in_attempt(txn) ? WAIT_NOWAIT : WAIT_TIMEOUT;
 }
 
-static enum status parent_open(struct txn *txn, struct parent_question *question,
+static enum status parent_open(struct txn *txn, struct parent_lookup *lookup,
                                enum lock_mode lock_mode, struct arena *arena) {
-    struct wanted_keys *keys = &question->keys;
-    question->is_found = arena_alloc_zeroed(arena, keys->position_count + 1);
+    struct lookup_keys *keys = &lookup->keys;
+    lookup->is_found = arena_alloc_zeroed(arena, keys->position_count + 1);
     if (keys->position_count == 0) return STATUS_OK;
-    const struct scan_spec spec = {.table = question->relation->parent,
-                                   .index = question->relation->parent_index,
+    const struct scan_spec spec = {.table = lookup->constraint->parent,
+                                   .index = lookup->constraint->parent_index,
                                    .position_kind = POSITION_POINTS,
                                    .positions = keys->positions,
                                    .position_count = keys->position_count,
@@ -299,87 +302,90 @@ static enum status parent_open(struct txn *txn, struct parent_question *question
                                     */
                                    .locks_ranges = txn_releases_rejected(txn),
                                    .flags = READ_KEYS_ONLY};
-    return scan_open(txn, &spec, arena, &question->scan);
+    return scan_open(txn, &spec, arena, &lookup->scan);
 }
 
-static enum status parent_ask(struct dml_relations *relations, struct txn *txn,
-                              struct parent_question *question) {
-    const struct resolved_foreign_key *relation = question->relation;
-    bool has_values = question->keys.position_count + question->refused_count > 0;
+static enum status parent_lookup_start(struct dml_foreign_keys *foreign_keys, struct txn *txn,
+                                       struct parent_lookup *lookup) {
+    const struct resolved_foreign_key *constraint = lookup->constraint;
+    bool has_values = lookup->keys.position_count + lookup->refused_count > 0;
     /* The statement waits for the next schema version (FOREIGN-KEY-6). */
-    if (has_values && relation->foreign_key->state == CONSTRAINT_UNUSED) return STATUS_OLD_SCHEMA;
+    if (has_values && constraint->foreign_key->state == CONSTRAINT_UNUSED) return STATUS_OLD_SCHEMA;
     /* In an ALTER by copy of a self-referencing table, the parent is the frozen old table. Its rows
      * cannot be locked, but they cannot change either. */
-    bool is_frozen = relations->execution->context->copy != NULL && relation->parent != NULL &&
-                     (relation->parent->definition->options & TABLE_FROZEN) != 0;
-    return parent_open(txn, question, is_frozen ? LOCK_NONE : LOCK_SHARED, relations->arena);
+    bool is_frozen = foreign_keys->execution->context->copy != NULL && constraint->parent != NULL &&
+                     (constraint->parent->definition->options & TABLE_FROZEN) != 0;
+    return parent_open(txn, lookup, is_frozen ? LOCK_NONE : LOCK_SHARED, foreign_keys->arena);
 }
 
 /* Marks as refused all writes that need the key at this scan position. */
-static void blame(const struct wanted_keys *keys, uint32_t position, uint8_t *is_refused) {
+static void mark_refused(const struct lookup_keys *keys, uint32_t position, uint8_t *is_refused) {
     for (uint32_t i = keys->firsts[position]; i < keys->firsts[position + 1]; i++)
         is_refused[keys->items[i].write] = 1;
 }
 
-static enum status parent_answer(struct parent_question *question) {
+static enum status parent_lookup_finish(struct parent_lookup *lookup) {
     struct scan_batch batch;
     enum status status = STATUS_END;
-    while (question->scan != NULL && (status = scan_next(question->scan, &batch)) == STATUS_OK)
-        for (uint32_t i = 0; i < batch.count; i++) question->is_found[batch.rows[i].ordinal] = 1;
-    for (uint32_t i = 0; i < question->keys.position_count && status == STATUS_END; i++) {
-        if (question->is_found[i]) continue;
-        blame(&question->keys, i, question->is_refused);
-        question->refused_count++;
+    while (lookup->scan != NULL && (status = scan_next(lookup->scan, &batch)) == STATUS_OK)
+        for (uint32_t i = 0; i < batch.count; i++) lookup->is_found[batch.rows[i].ordinal] = 1;
+    for (uint32_t i = 0; i < lookup->keys.position_count && status == STATUS_END; i++) {
+        if (lookup->is_found[i]) continue;
+        mark_refused(&lookup->keys, i, lookup->is_refused);
+        lookup->refused_count++;
     }
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-static void questions_close(struct parent_question *questions, uint32_t count) {
+static void lookups_close(struct parent_lookup *lookups, uint32_t count) {
     for (uint32_t i = 0; i < count; i++)
-        if (questions[i].scan != NULL) scan_close(questions[i].scan);
+        if (lookups[i].scan != NULL) scan_close(lookups[i].scan);
 }
 
-enum asking { ASKING_OTHERS, ASKING_ITSELF };
+enum parent_tables { PARENTS_IN_OTHER_TABLES, PARENTS_IN_SAME_TABLE };
 
 /* Starts the parent lookups, either those in other tables or those in the table itself
  * (FOREIGN-KEY-1). */
-static enum status parents_ask(struct dml_relations *relations, const struct dml_sending *sending,
-                               const struct write_spec *spec, enum asking asking,
-                               struct parent_question *questions) {
+static enum status parent_lookups_start(struct dml_foreign_keys *foreign_keys,
+                                        const struct dml_sending *sending,
+                                        const struct write_spec *spec,
+                                        enum parent_tables parent_tables,
+                                        struct parent_lookup *lookups) {
     enum status status = STATUS_OK;
-    for (uint32_t i = 0; i < relations->parent_count && status == STATUS_OK; i++) {
-        const struct resolved_foreign_key *relation = &relations->parents[i];
-        bool is_own = relation->parent == relations->table;
-        if (is_own != (asking == ASKING_ITSELF)) continue;
-        questions[i].relation = relation;
-        parent_keys(spec, &questions[i], relations->arena);
-        status = parent_ask(relations, sending->txn, &questions[i]);
+    for (uint32_t i = 0; i < foreign_keys->parent_count && status == STATUS_OK; i++) {
+        const struct resolved_foreign_key *constraint = &foreign_keys->parents[i];
+        bool is_self_reference = constraint->parent == foreign_keys->table;
+        if (is_self_reference != (parent_tables == PARENTS_IN_SAME_TABLE)) continue;
+        lookups[i].constraint = constraint;
+        parent_keys(spec, &lookups[i], foreign_keys->arena);
+        status = parent_lookup_start(foreign_keys, sending->txn, &lookups[i]);
     }
     return status;
 }
 
-static enum status parents_answer(struct dml_relations *relations,
-                                  struct parent_question *questions) {
-    for (uint32_t i = 0; i < relations->parent_count; i++) {
-        enum status status = parent_answer(&questions[i]);
+static enum status parent_lookups_finish(struct dml_foreign_keys *foreign_keys,
+                                         struct parent_lookup *lookups) {
+    for (uint32_t i = 0; i < foreign_keys->parent_count; i++) {
+        enum status status = parent_lookup_finish(&lookups[i]);
         if (status != STATUS_OK) return status;
-        if (questions[i].refused_count > 0)
-            return tell_broken(relations->execution, ER_NO_REFERENCED_ROW_2, questions[i].relation);
+        if (lookups[i].refused_count > 0)
+            return report_violation(foreign_keys->execution, ER_NO_REFERENCED_ROW_2,
+                                    lookups[i].constraint);
     }
     return STATUS_OK;
 }
 
-enum status dml_parents_find(struct txn *txn, const struct resolved_foreign_key *relation,
+enum status dml_parents_find(struct txn *txn, const struct resolved_foreign_key *constraint,
                              const struct write_spec *spec, struct arena *arena) {
     enum status status = STATUS_OK;
     for (uint32_t at = 0; at < spec->count && status == STATUS_OK; at += PIECE_WRITES) {
         const struct write_spec piece = piece_at(spec, at);
-        struct parent_question question = {.relation = relation};
-        parent_keys(&piece, &question, arena);
-        status = parent_open(txn, &question, LOCK_NONE, arena);
-        if (status == STATUS_OK) status = parent_answer(&question);
-        questions_close(&question, 1);
-        if (status == STATUS_OK && question.refused_count > 0) status = STATUS_NOT_FOUND;
+        struct parent_lookup lookup = {.constraint = constraint};
+        parent_keys(&piece, &lookup, arena);
+        status = parent_open(txn, &lookup, LOCK_NONE, arena);
+        if (status == STATUS_OK) status = parent_lookup_finish(&lookup);
+        lookups_close(&lookup, 1);
+        if (status == STATUS_OK && lookup.refused_count > 0) status = STATUS_NOT_FOUND;
     }
     return status;
 }
@@ -387,68 +393,71 @@ enum status dml_parents_find(struct txn *txn, const struct resolved_foreign_key 
 /* ---- children ---- */
 
 /* Returns whether the current cascade has already changed `table` (FOREIGN-KEY-4). */
-static bool is_changed_already(const struct dml_relations *relations, const struct table *table) {
-    for (; relations != NULL; relations = relations->cause)
-        if (relations->table == table) return true;
+static bool is_changed_already(const struct dml_foreign_keys *foreign_keys,
+                               const struct table *table) {
+    for (; foreign_keys != NULL; foreign_keys = foreign_keys->cause)
+        if (foreign_keys->table == table) return true;
     return false;
 }
 
-static uint8_t action_of(const struct dml_relations *relations,
-                         const struct resolved_foreign_key *relation, enum row_write_kind kind) {
-    if (relation->foreign_key->state != CONSTRAINT_PUBLIC)
+static uint8_t action_of(const struct dml_foreign_keys *foreign_keys,
+                         const struct resolved_foreign_key *constraint, enum row_write_kind kind) {
+    if (constraint->foreign_key->state != CONSTRAINT_PUBLIC)
         return FOREIGN_KEY_RESTRICT; /* The key may still be removed (FOREIGN-KEY-6). */
-    if (kind == ROW_DELETE) return relation->foreign_key->on_delete;
-    uint8_t action = relation->foreign_key->on_update;
-    return is_changed_already(relations, relation->child) ? (uint8_t)FOREIGN_KEY_RESTRICT : action;
+    if (kind == ROW_DELETE) return constraint->foreign_key->on_delete;
+    uint8_t action = constraint->foreign_key->on_update;
+    return is_changed_already(foreign_keys, constraint->child) ? (uint8_t)FOREIGN_KEY_RESTRICT
+                                                               : action;
 }
 
 /* Collects the parent keys that the writes delete or change, encoded for the child's index. */
-static void keys_of_children(struct dml_relations *relations,
-                             const struct resolved_foreign_key *relation,
-                             const struct write_spec *spec, struct wanted_keys *keys) {
-    const struct key_source source = {relations->table->layout, relation->parent_columns,
-                                      relation->foreign_key->part_count,
-                                      relation->child->index_keys[relation->child_index]};
+static void keys_of_children(struct dml_foreign_keys *foreign_keys,
+                             const struct resolved_foreign_key *constraint,
+                             const struct write_spec *spec, struct lookup_keys *keys) {
+    const struct key_source source = {foreign_keys->table->layout, constraint->parent_columns,
+                                      constraint->foreign_key->part_count,
+                                      constraint->child->index_keys[constraint->child_index]};
     for (uint32_t i = 0; i < spec->count; i++) {
         const struct row_write *write = &spec->writes[i];
         struct slice key;
-        if (write->kind == ROW_INSERT || is_same_key(&source, write, relations->arena)) continue;
-        if (key_between(&source, write->old_row, relations->arena, &key) != STATUS_OK) continue;
-        key_add(keys, key, i, relations->arena);
+        if (write->kind == ROW_INSERT || is_same_key(&source, write, foreign_keys->arena)) continue;
+        if (key_for_other_table(&source, write->old_row, foreign_keys->arena, &key) != STATUS_OK)
+            continue;
+        key_add(keys, key, i, foreign_keys->arena);
     }
-    keys_finish(keys, POSITION_RANGES, relations->arena);
+    keys_finish(keys, POSITION_RANGES, foreign_keys->arena);
 }
 
-static enum status children_open(struct dml_relations *relations,
-                                 const struct resolved_foreign_key *relation,
-                                 const struct wanted_keys *keys, enum lock_mode lock_mode,
+static enum status children_open(struct dml_foreign_keys *foreign_keys,
+                                 const struct resolved_foreign_key *constraint,
+                                 const struct lookup_keys *keys, enum lock_mode lock_mode,
                                  struct scan **scan_out) {
     /* An ALTER by copy is still filling the child table, so the statement waits until it is done.
      */
-    if ((relation->child->definition->options & TABLE_HIDDEN) != 0) return STATUS_OLD_SCHEMA;
-    const struct scan_spec spec = {.table = relation->child,
-                                   .index = relation->child_index,
+    if ((constraint->child->definition->options & TABLE_HIDDEN) != 0) return STATUS_OLD_SCHEMA;
+    const struct scan_spec spec = {.table = constraint->child,
+                                   .index = constraint->child_index,
                                    .position_kind = POSITION_RANGES,
                                    .positions = keys->positions,
                                    .position_count = keys->position_count,
                                    .lock_mode = lock_mode,
                                    .wait_policy =
-                                       wait_policy_of(relations->execution->context->txn),
+                                       wait_policy_of(foreign_keys->execution->context->txn),
                                    .flags = lock_mode == LOCK_SHARED ? READ_KEYS_ONLY : 0,
                                    .needs_entry_only = lock_mode == LOCK_SHARED,
                                    .sees_statement = 1};
-    return scan_open(relations->execution->context->txn, &spec, relations->arena, scan_out);
+    return scan_open(foreign_keys->execution->context->txn, &spec, foreign_keys->arena, scan_out);
 }
 
 /* Fails with `error` if one of the keys has a child. This implements RESTRICT and the limit on the
  * depth of a cascade. */
-static enum status children_refuse(struct dml_relations *relations,
-                                   const struct resolved_foreign_key *relation,
-                                   const struct wanted_keys *keys, enum mysql_error error) {
-    struct execution *execution = relations->execution;
+static enum status children_refuse(struct dml_foreign_keys *foreign_keys,
+                                   const struct resolved_foreign_key *constraint,
+                                   const struct lookup_keys *keys, enum mysql_error error) {
+    struct execution *execution = foreign_keys->execution;
     struct scan *scan;
     struct scan_batch batch;
-    enum status status = children_open(relations, relation, keys, LOCK_SHARED, &scan);
+    enum status status = children_open(foreign_keys, constraint, keys, LOCK_SHARED, &scan);
     if (status != STATUS_OK) return status;
     status = scan_next(scan, &batch);
     scan_close(scan);
@@ -456,96 +465,97 @@ static enum status children_refuse(struct dml_relations *relations,
     if (status != STATUS_OK) return status;
     if (error == ER_FK_DEPTH_EXCEEDED)
         return diagnostics_error(execution->eval->diagnostics, error, DEPTH_MAX);
-    return tell_broken(execution, error, relation);
+    return report_violation(execution, error, constraint);
 }
 
-static struct dml_batch *child_batch(struct dml_relations *relations, uint32_t place) {
-    struct execution *execution = relations->execution;
-    if (relations->batches[place] != NULL) return relations->batches[place];
+static struct dml_batch *child_batch(struct dml_foreign_keys *foreign_keys, uint32_t place) {
+    struct execution *execution = foreign_keys->execution;
+    if (foreign_keys->batches[place] != NULL) return foreign_keys->batches[place];
     struct dml_batch *batch = arena_new(execution->arena, struct dml_batch);
-    const struct table *child = relations->children[place].child;
+    const struct table *child = foreign_keys->children[place].child;
     dml_batch_open(batch, execution, child);
     batch->arena = exec_arena_open(execution);
-    batch->relations = dml_relations_open(execution, child, relations);
-    relations->batches[place] = batch;
+    batch->foreign_keys = dml_foreign_keys_open(execution, child, foreign_keys);
+    foreign_keys->batches[place] = batch;
     return batch;
 }
 
 /* Makes `write` an update that sets the child's foreign key columns to the parent's new key, or to
  * NULL if `parent` is NULL. */
-static enum status child_update(struct dml_relations *relations,
-                                const struct resolved_foreign_key *relation,
+static enum status child_update(struct dml_foreign_keys *foreign_keys,
+                                const struct resolved_foreign_key *constraint,
                                 const struct row_write *parent, struct arena *arena,
                                 struct row_write *write) {
-    const struct row_layout *layout = relation->child->layout;
+    const struct row_layout *layout = constraint->child->layout;
     struct value *values = arena_array(arena, struct value, layout->column_count);
     row_values(layout, write->old_row, arena, values);
-    for (uint16_t i = 0; i < relation->foreign_key->part_count; i++)
-        values[relation->foreign_key->columns[i]] =
+    for (uint16_t i = 0; i < constraint->foreign_key->part_count; i++)
+        values[constraint->foreign_key->columns[i]] =
             parent == NULL ? value_null()
-                           : row_value(relations->table->layout, parent->row,
-                                       relation->parent_columns[i], arena);
-    enum status status = dml_arrays_complete(relation->child, values, arena);
+                           : row_value(foreign_keys->table->layout, parent->row,
+                                       constraint->parent_columns[i], arena);
+    enum status status = dml_arrays_complete(constraint->child, values, arena);
     if (status != STATUS_OK) return status;
     write->kind = ROW_UPDATE;
-    return dml_encode(relations->execution, layout, values, arena, &write->row);
+    return dml_encode(foreign_keys->execution, layout, values, arena, &write->row);
 }
 
 /* Adds the action's delete or update of one child row to the batch of the child table. */
-static enum status child_add(struct dml_relations *relations, uint32_t place,
+static enum status child_add(struct dml_foreign_keys *foreign_keys, uint32_t place,
                              const struct row_write *parent, struct slice row) {
-    const struct resolved_foreign_key *relation = &relations->children[place];
-    struct dml_batch *batch = child_batch(relations, place);
-    uint8_t action = action_of(relations, relation, parent->kind);
-    struct waiter *waiter = relations->execution->context->waiter;
+    const struct resolved_foreign_key *constraint = &foreign_keys->children[place];
+    struct dml_batch *batch = child_batch(foreign_keys, place);
+    uint8_t action = action_of(foreign_keys, constraint, parent->kind);
+    struct waiter *waiter = foreign_keys->execution->context->waiter;
     struct row_write write = {.kind = ROW_DELETE,
                               .old_row = yielding_arena_copy(waiter, batch->arena, row)};
     enum status status = STATUS_OK;
     if (action == FOREIGN_KEY_SET_NULL)
-        status = child_update(relations, relation, NULL, batch->arena, &write);
+        status = child_update(foreign_keys, constraint, NULL, batch->arena, &write);
     else if (parent->kind == ROW_UPDATE)
-        status = child_update(relations, relation, parent, batch->arena, &write);
+        status = child_update(foreign_keys, constraint, parent, batch->arena, &write);
     if (status != STATUS_OK) return status;
     dml_batch_add(batch, &write);
     return dml_batch_is_full(batch) ? dml_batch_flush(batch, WRITE_PART) : STATUS_OK;
 }
 
 /* Runs CASCADE or SET NULL on all children of the keys. */
-static enum status children_change(struct dml_relations *relations, uint32_t place,
-                                   const struct write_spec *spec, const struct wanted_keys *keys) {
-    const struct resolved_foreign_key *relation = &relations->children[place];
+static enum status children_change(struct dml_foreign_keys *foreign_keys, uint32_t place,
+                                   const struct write_spec *spec, const struct lookup_keys *keys) {
+    const struct resolved_foreign_key *constraint = &foreign_keys->children[place];
     struct scan *scan;
     struct scan_batch batch;
-    enum status status = children_open(relations, relation, keys, LOCK_EXCLUSIVE, &scan);
+    enum status status = children_open(foreign_keys, constraint, keys, LOCK_EXCLUSIVE, &scan);
     if (status != STATUS_OK) return status;
     while (status == STATUS_OK && (status = scan_next(scan, &batch)) == STATUS_OK) {
         for (uint32_t i = 0; i < batch.count && status == STATUS_OK; i++) {
-            const struct wanted_key *key = &keys->items[keys->firsts[batch.rows[i].ordinal]];
-            status = child_add(relations, place, &spec->writes[key->write], batch.rows[i].bytes);
-            if (status == STATUS_OK) status = exec_yield(relations->execution);
+            const struct lookup_key *key = &keys->items[keys->firsts[batch.rows[i].ordinal]];
+            status = child_add(foreign_keys, place, &spec->writes[key->write], batch.rows[i].bytes);
+            if (status == STATUS_OK) status = exec_yield(foreign_keys->execution);
         }
     }
     scan_close(scan);
     if (status != STATUS_END) return status;
-    struct dml_batch *written = relations->batches[place];
+    struct dml_batch *written = foreign_keys->batches[place];
     return written == NULL ? STATUS_OK : dml_batch_flush(written, WRITE_PART);
 }
 
-static enum status children_follow(struct dml_relations *relations, const struct write_spec *spec) {
-    for (uint32_t i = 0; i < relations->child_count; i++) {
-        struct wanted_keys keys = {0};
-        const struct resolved_foreign_key *relation = &relations->children[i];
-        keys_of_children(relations, relation, spec, &keys);
+static enum status run_actions(struct dml_foreign_keys *foreign_keys,
+                               const struct write_spec *spec) {
+    for (uint32_t i = 0; i < foreign_keys->child_count; i++) {
+        struct lookup_keys keys = {0};
+        const struct resolved_foreign_key *constraint = &foreign_keys->children[i];
+        keys_of_children(foreign_keys, constraint, spec, &keys);
         if (keys.position_count == 0) continue;
         /* Apart from inserts, all writes of a batch have the same kind, so the first one selects
          * the action. */
         enum row_write_kind kind = spec->writes[keys.items[0].write].kind;
-        uint8_t action = action_of(relations, relation, kind);
-        bool is_free = action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL;
-        enum mysql_error error = is_free ? ER_FK_DEPTH_EXCEEDED : ER_ROW_IS_REFERENCED_2;
-        enum status status = is_free && relations->depth < DEPTH_MAX
-                                 ? children_change(relations, i, spec, &keys)
-                                 : children_refuse(relations, relation, &keys, error);
+        uint8_t action = action_of(foreign_keys, constraint, kind);
+        bool changes_children = action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL;
+        enum mysql_error error = changes_children ? ER_FK_DEPTH_EXCEEDED : ER_ROW_IS_REFERENCED_2;
+        enum status status = changes_children && foreign_keys->depth < DEPTH_MAX
+                                 ? children_change(foreign_keys, i, spec, &keys)
+                                 : children_refuse(foreign_keys, constraint, &keys, error);
         if (status != STATUS_OK) return status;
     }
     return STATUS_OK;
@@ -554,15 +564,15 @@ static enum status children_follow(struct dml_relations *relations, const struct
 /* ---- IGNORE ---- */
 
 /* Removes the refused writes from `spec`, with a warning for each. */
-static void drop_refused(struct dml_relations *relations,
-                         const struct resolved_foreign_key *relation, enum mysql_error error,
+static void drop_refused(struct dml_foreign_keys *foreign_keys,
+                         const struct resolved_foreign_key *constraint, enum mysql_error error,
                          const uint8_t *is_refused, struct write_spec *spec) {
     struct row_write *writes = (struct row_write *)(uintptr_t)spec->writes;
     uint32_t kept = 0;
     for (uint32_t i = 0; i < spec->count; i++) {
         if (is_refused[i])
-            diagnostics_warn(relations->execution->eval->diagnostics, CONDITION_WARNING, error,
-                             relation_text(relations->execution, relation));
+            diagnostics_warn(foreign_keys->execution->eval->diagnostics, CONDITION_WARNING, error,
+                             constraint_text(foreign_keys->execution, constraint));
         else
             writes[kept++] = writes[i];
     }
@@ -571,90 +581,92 @@ static void drop_refused(struct dml_relations *relations,
 
 /* Returns whether the row references itself. A lookup cannot find such a parent, because the row is
  * not written yet. */
-static bool is_own_parent(const struct resolved_foreign_key *relation, struct slice row,
+static bool is_own_parent(const struct resolved_foreign_key *constraint, struct slice row,
                           struct arena *arena) {
-    const struct foreign_key_definition *foreign_key = relation->foreign_key;
-    struct key_source source = {relation->child->layout, foreign_key->columns,
-                                foreign_key->part_count, parent_key_layout(relation)};
+    const struct foreign_key_definition *foreign_key = constraint->foreign_key;
+    struct key_source source = {constraint->child->layout, foreign_key->columns,
+                                foreign_key->part_count, parent_key_layout(constraint)};
     struct slice wanted, own;
-    if (key_between(&source, row, arena, &wanted) != STATUS_OK) return false;
-    source.columns = relation->parent_columns;
-    return key_between(&source, row, arena, &own) == STATUS_OK && slice_equal(wanted, own);
+    if (key_for_other_table(&source, row, arena, &wanted) != STATUS_OK) return false;
+    source.columns = constraint->parent_columns;
+    return key_for_other_table(&source, row, arena, &own) == STATUS_OK && slice_equal(wanted, own);
 }
 
-static enum status filter_by_parent(struct dml_relations *relations,
-                                    const struct resolved_foreign_key *relation,
+static enum status filter_by_parent(struct dml_foreign_keys *foreign_keys,
+                                    const struct resolved_foreign_key *constraint,
                                     struct write_spec *spec) {
-    struct parent_question question = {.relation = relation};
-    parent_keys(spec, &question, relations->arena);
-    enum status status = parent_ask(relations, relations->execution->context->txn, &question);
-    if (status == STATUS_OK) status = parent_answer(&question);
-    questions_close(&question, 1);
+    struct parent_lookup lookup = {.constraint = constraint};
+    parent_keys(spec, &lookup, foreign_keys->arena);
+    enum status status =
+        parent_lookup_start(foreign_keys, foreign_keys->execution->context->txn, &lookup);
+    if (status == STATUS_OK) status = parent_lookup_finish(&lookup);
+    lookups_close(&lookup, 1);
     if (status != STATUS_OK) return status;
-    for (uint32_t i = 0; relation->parent == relations->table && i < spec->count; i++)
-        if (question.is_refused[i] &&
-            is_own_parent(relation, spec->writes[i].row, relations->arena))
-            question.is_refused[i] = 0;
-    drop_refused(relations, relation, ER_NO_REFERENCED_ROW_2, question.is_refused, spec);
+    for (uint32_t i = 0; constraint->parent == foreign_keys->table && i < spec->count; i++)
+        if (lookup.is_refused[i] &&
+            is_own_parent(constraint, spec->writes[i].row, foreign_keys->arena))
+            lookup.is_refused[i] = 0;
+    drop_refused(foreign_keys, constraint, ER_NO_REFERENCED_ROW_2, lookup.is_refused, spec);
     return STATUS_OK;
 }
 
-static enum status filter_by_children(struct dml_relations *relations,
-                                      const struct resolved_foreign_key *relation,
+static enum status filter_by_children(struct dml_foreign_keys *foreign_keys,
+                                      const struct resolved_foreign_key *constraint,
                                       struct write_spec *spec) {
-    struct wanted_keys keys = {0};
+    struct lookup_keys keys = {0};
     struct scan *scan;
     struct scan_batch batch;
-    keys_of_children(relations, relation, spec, &keys);
+    keys_of_children(foreign_keys, constraint, spec, &keys);
     if (keys.position_count == 0) return STATUS_OK;
-    uint8_t action = action_of(relations, relation, spec->writes[keys.items[0].write].kind);
+    uint8_t action = action_of(foreign_keys, constraint, spec->writes[keys.items[0].write].kind);
     if (action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL) return STATUS_OK;
-    uint8_t *is_refused = arena_alloc_zeroed(relations->arena, spec->count);
-    enum status status = children_open(relations, relation, &keys, LOCK_SHARED, &scan);
+    uint8_t *is_refused = arena_alloc_zeroed(foreign_keys->arena, spec->count);
+    enum status status = children_open(foreign_keys, constraint, &keys, LOCK_SHARED, &scan);
     if (status != STATUS_OK) return status;
     while ((status = scan_next(scan, &batch)) == STATUS_OK)
-        for (uint32_t i = 0; i < batch.count; i++) blame(&keys, batch.rows[i].ordinal, is_refused);
+        for (uint32_t i = 0; i < batch.count; i++)
+            mark_refused(&keys, batch.rows[i].ordinal, is_refused);
     scan_close(scan);
     if (status != STATUS_END) return status;
-    drop_refused(relations, relation, ER_ROW_IS_REFERENCED_2, is_refused, spec);
+    drop_refused(foreign_keys, constraint, ER_ROW_IS_REFERENCED_2, is_refused, spec);
     return STATUS_OK;
 }
 
-static enum status filter_piece(struct dml_relations *relations, struct write_spec *piece) {
+static enum status filter_piece(struct dml_foreign_keys *foreign_keys, struct write_spec *piece) {
     enum status status = STATUS_OK;
-    for (uint32_t i = 0; i < relations->parent_count && status == STATUS_OK; i++)
-        status = filter_by_parent(relations, &relations->parents[i], piece);
-    for (uint32_t i = 0; i < relations->child_count && status == STATUS_OK; i++)
-        status = filter_by_children(relations, &relations->children[i], piece);
-    arena_reset(relations->arena);
+    for (uint32_t i = 0; i < foreign_keys->parent_count && status == STATUS_OK; i++)
+        status = filter_by_parent(foreign_keys, &foreign_keys->parents[i], piece);
+    for (uint32_t i = 0; i < foreign_keys->child_count && status == STATUS_OK; i++)
+        status = filter_by_children(foreign_keys, &foreign_keys->children[i], piece);
+    arena_reset(foreign_keys->arena);
     return status;
 }
 
-enum status dml_relations_filter(struct dml_relations *relations, struct row_write *writes,
-                                 uint32_t *count_io) {
+enum status dml_foreign_keys_filter(struct dml_foreign_keys *foreign_keys, struct row_write *writes,
+                                    uint32_t *count_io) {
     const struct write_spec all = {.writes = writes, .count = *count_io};
     enum status status = STATUS_OK;
     uint32_t kept = 0;
     for (uint32_t at = 0; at < all.count && status == STATUS_OK; at += PIECE_WRITES) {
         struct write_spec piece = piece_at(&all, at);
-        status = filter_piece(relations, &piece);
+        status = filter_piece(foreign_keys, &piece);
         memmove(writes + kept, writes + at, piece.count * sizeof *writes);
         kept += piece.count;
     }
     *count_io = kept;
     if (status == STATUS_OK || status == STATUS_LOCK_NOWAIT) return status;
-    return exec_report_failure(relations->execution, status);
+    return exec_report_failure(foreign_keys->execution, status);
 }
 
-bool dml_relations_are_own(const struct dml_relations *relations) {
-    for (uint32_t i = 0; i < relations->parent_count; i++)
-        if (relations->parents[i].parent == relations->table) return true;
+bool dml_is_self_referencing(const struct dml_foreign_keys *foreign_keys) {
+    for (uint32_t i = 0; i < foreign_keys->parent_count; i++)
+        if (foreign_keys->parents[i].parent == foreign_keys->table) return true;
     return false;
 }
 
-bool dml_relations_follow_delete(const struct dml_relations *relations) {
-    for (uint32_t i = 0; i < relations->child_count; i++) {
-        uint8_t action = action_of(relations, &relations->children[i], ROW_DELETE);
+bool dml_has_delete_action(const struct dml_foreign_keys *foreign_keys) {
+    for (uint32_t i = 0; i < foreign_keys->child_count; i++) {
+        uint8_t action = action_of(foreign_keys, &foreign_keys->children[i], ROW_DELETE);
         if (action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL) return true;
     }
     return false;
@@ -662,35 +674,36 @@ bool dml_relations_follow_delete(const struct dml_relations *relations) {
 
 /* ---- detecting cycles ---- */
 
-static void children_meet(struct value_table *met, const struct table *table) {
+static void visit_children(struct value_table *seen, const struct table *table) {
     for (uint32_t i = 0; i < table->child_key_count; i++) {
         const struct value id = value_of_uint(table->child_keys[i].table_id);
-        uint64_t hash = value_table_hash(met, &id);
-        if (value_table_find(met, hash, &id) == ROW_NONE) value_table_add(met, hash, &id, 1);
+        uint64_t hash = value_table_hash(seen, &id);
+        if (value_table_find(seen, hash, &id) == ROW_NONE) value_table_add(seen, hash, &id, 1);
     }
 }
 
 /* A breadth-first search over the child tables, which visits each table once. */
-enum status dml_relations_return(struct dml_relations *relations, bool *returns_out) {
+enum status dml_foreign_keys_find_cycle(struct dml_foreign_keys *foreign_keys,
+                                        bool *has_cycle_out) {
     static const uint16_t of_id = COLLATION_BINARY;
-    *returns_out = false;
-    if (relations == NULL || relations->child_count == 0) return STATUS_OK;
-    const struct schema *schema = relations->execution->context->schema;
-    struct value_table met;
-    value_table_open(&met, relations->arena, &of_id, 1, 0);
-    children_meet(&met, relations->table);
+    *has_cycle_out = false;
+    if (foreign_keys == NULL || foreign_keys->child_count == 0) return STATUS_OK;
+    const struct schema *schema = foreign_keys->execution->context->schema;
+    struct value_table seen;
+    value_table_open(&seen, foreign_keys->arena, &of_id, 1, 0);
+    visit_children(&seen, foreign_keys->table);
     enum status status = STATUS_OK;
-    for (uint32_t i = 0; i < met.count && status == STATUS_OK && !*returns_out; i++) {
-        const struct table *child = schema_table_by_id(schema, met.rows[i]->u);
-        *returns_out = child == relations->table;
-        if (child != NULL) children_meet(&met, child);
-        status = exec_yield(relations->execution);
+    for (uint32_t i = 0; i < seen.count && status == STATUS_OK && !*has_cycle_out; i++) {
+        const struct table *child = schema_table_by_id(schema, seen.rows[i]->u);
+        *has_cycle_out = child == foreign_keys->table;
+        if (child != NULL) visit_children(&seen, child);
+        status = exec_yield(foreign_keys->execution);
     }
-    arena_reset(relations->arena);
+    arena_reset(foreign_keys->arena);
     return status;
 }
 
-bool dml_relations_refer(const struct dml_relations *child, const struct table *parent) {
+bool dml_is_child_of(const struct dml_foreign_keys *child, const struct table *parent) {
     for (uint32_t i = 0; child != NULL && i < child->parent_count; i++)
         if (child->parents[i].parent == parent && parent != child->table) return true;
     return false;
@@ -700,19 +713,20 @@ bool dml_relations_refer(const struct dml_relations *child, const struct table *
 
 /* Checks and locks the parents of `piece`. Unless `unwritten` is NULL, those writes are sent while
  * the lookups are in flight (FOREIGN-KEY-1). */
-static enum status parents_follow(struct dml_relations *relations,
-                                  const struct dml_sending *sending, const struct write_spec *piece,
-                                  const struct write_spec *unwritten) {
-    struct parent_question *questions =
-        arena_array(relations->arena, struct parent_question, relations->parent_count + 1);
-    memset(questions, 0, (relations->parent_count + 1) * sizeof *questions);
-    enum status status = parents_ask(relations, sending, piece, ASKING_OTHERS, questions);
+static enum status check_parents(struct dml_foreign_keys *foreign_keys,
+                                 const struct dml_sending *sending, const struct write_spec *piece,
+                                 const struct write_spec *unwritten) {
+    struct parent_lookup *lookups =
+        arena_array(foreign_keys->arena, struct parent_lookup, foreign_keys->parent_count + 1);
+    memset(lookups, 0, (foreign_keys->parent_count + 1) * sizeof *lookups);
+    enum status status =
+        parent_lookups_start(foreign_keys, sending, piece, PARENTS_IN_OTHER_TABLES, lookups);
     if (status == STATUS_OK && unwritten != NULL)
         status = txn_write(sending->txn, unwritten, sending->arena);
     if (status == STATUS_OK)
-        status = parents_ask(relations, sending, piece, ASKING_ITSELF, questions);
-    if (status == STATUS_OK) status = parents_answer(relations, questions);
-    questions_close(questions, relations->parent_count);
+        status = parent_lookups_start(foreign_keys, sending, piece, PARENTS_IN_SAME_TABLE, lookups);
+    if (status == STATUS_OK) status = parent_lookups_finish(foreign_keys, lookups);
+    lookups_close(lookups, foreign_keys->parent_count);
     return status;
 }
 
@@ -763,8 +777,8 @@ static enum status try_row(const struct dml_sending *sending, const struct write
     bool is_written = status == STATUS_OK;
     if (is_written) {
         txn_begin_attempt(txn);
-        status = parents_follow(sending->relations, sending, spec, NULL);
-        arena_reset(sending->relations->arena);
+        status = check_parents(sending->foreign_keys, sending, spec, NULL);
+        arena_reset(sending->foreign_keys->arena);
         txn_end_attempt(txn);
     }
     if (is_written && status == STATUS_LOCK_NOWAIT) {
@@ -778,14 +792,14 @@ static enum status try_row(const struct dml_sending *sending, const struct write
 
 /* Checks and locks the parents of all writes, piece by piece. Unless `unwritten` is NULL, those
  * writes are sent together with the first lookups. */
-static enum status parents_follow_all(const struct dml_sending *sending,
-                                      const struct write_spec *spec,
-                                      const struct write_spec *unwritten) {
+static enum status check_all_parents(const struct dml_sending *sending,
+                                     const struct write_spec *spec,
+                                     const struct write_spec *unwritten) {
     enum status status = STATUS_OK;
     for (uint32_t at = 0; at < spec->count && status == STATUS_OK; at += PIECE_WRITES) {
         const struct write_spec piece = piece_at(spec, at);
-        status = parents_follow(sending->relations, sending, &piece, at == 0 ? unwritten : NULL);
-        arena_reset(sending->relations->arena);
+        status = check_parents(sending->foreign_keys, sending, &piece, at == 0 ? unwritten : NULL);
+        arena_reset(sending->foreign_keys->arena);
     }
     return status;
 }
@@ -794,36 +808,37 @@ static enum status parents_follow_all(const struct dml_sending *sending,
  * (FOREIGN-KEY-7). */
 static enum status send_children(const struct dml_sending *sending, const struct write_spec *spec) {
     struct txn *txn = sending->txn;
-    if (sending->relations->parent_count == 0 || spec->count == 0 || txn_is_in_attempt(txn) ||
-        dml_relations_are_own(sending->relations))
-        return parents_follow_all(sending, spec, spec);
+    if (sending->foreign_keys->parent_count == 0 || spec->count == 0 || txn_is_in_attempt(txn) ||
+        dml_is_self_referencing(sending->foreign_keys))
+        return check_all_parents(sending, spec, spec);
     if (spec->count > 1 || spec->writes[0].kind == ROW_INSERT) txn_begin_optimism(txn);
     if (spec->writes[0].kind == ROW_UPDATE) {
-        enum status status = parents_follow_all(sending, spec, NULL);
+        enum status status = check_all_parents(sending, spec, NULL);
         return status == STATUS_OK ? txn_write(txn, spec, sending->arena) : status;
     }
-    if (spec->count > 1 || !txn_is_row_by_row(txn)) return parents_follow_all(sending, spec, spec);
+    if (spec->count > 1 || !txn_is_row_by_row(txn)) return check_all_parents(sending, spec, spec);
     enum status status = try_row(sending, spec);
     if (status != STATUS_LOCK_NOWAIT) return status;
-    status = parents_follow_all(sending, spec, NULL);
+    status = check_all_parents(sending, spec, NULL);
     return status == STATUS_OK ? txn_write(txn, spec, sending->arena) : status;
 }
 
-static enum status send_related(const struct dml_sending *sending, const struct write_spec *spec) {
-    struct dml_relations *relations = sending->relations;
+static enum status send_with_foreign_keys(const struct dml_sending *sending,
+                                          const struct write_spec *spec) {
+    struct dml_foreign_keys *foreign_keys = sending->foreign_keys;
     struct write_spec whole = *spec;
     whole.extent = WRITE_PART;
     enum status status = send_children(sending, &whole);
     if (status == STATUS_OK) txn_end_attempt(sending->txn); /* Referential actions may wait. */
     for (uint32_t at = 0; at < spec->count && status == STATUS_OK; at += PIECE_WRITES) {
         const struct write_spec piece = piece_at(spec, at);
-        status = children_follow(relations, &piece);
-        arena_reset(relations->arena);
+        status = run_actions(foreign_keys, &piece);
+        arena_reset(foreign_keys->arena);
     }
     return status;
 }
 
 enum status dml_send(const struct dml_sending *sending, const struct write_spec *spec) {
-    return sending->relations == NULL ? txn_write(sending->txn, spec, sending->arena)
-                                      : send_related(sending, spec);
+    return sending->foreign_keys == NULL ? txn_write(sending->txn, spec, sending->arena)
+                                         : send_with_foreign_keys(sending, spec);
 }

@@ -8,12 +8,13 @@
 /* Collects the foreign keys in which `table` is the child or the parent. Returns NULL if there are
  * none, or if foreign_key_checks is 0. When a referential action writes the table, `cause` belongs
  * to the table whose change triggered the action. It is NULL for the statement's own writes. */
-struct dml_relations *dml_relations_open(struct execution *execution, const struct table *table,
-                                         const struct dml_relations *cause);
-/* The context of dml_send. `relations` is NULL if no foreign keys are to be enforced. */
+struct dml_foreign_keys *dml_foreign_keys_open(struct execution *execution,
+                                               const struct table *table,
+                                               const struct dml_foreign_keys *cause);
+/* The context of dml_send. `foreign_keys` is NULL if no foreign keys are to be enforced. */
 struct dml_sending {
     struct txn *txn;
-    struct dml_relations *relations;
+    struct dml_foreign_keys *foreign_keys;
     struct arena *arena;
 };
 /* Calls txn_write and enforces the foreign keys. It locks the parents of new rows, and fails with
@@ -23,22 +24,24 @@ struct dml_sending {
 MUST_USE enum status dml_send(const struct dml_sending *sending, const struct write_spec *spec);
 /* Implements IGNORE: removes the writes that would violate a foreign key, with a warning for each.
  * *count_io is the number of writes before and after. */
-MUST_USE enum status dml_relations_filter(struct dml_relations *relations, struct row_write *writes,
-                                          uint32_t *count_io);
+MUST_USE enum status dml_foreign_keys_filter(struct dml_foreign_keys *foreign_keys,
+                                             struct row_write *writes, uint32_t *count_io);
 /* Checks that the rows have their parents at the transaction's snapshot. Returns NOT_FOUND if one
  * does not. It writes nothing, takes no locks and reports no error. */
-MUST_USE enum status dml_parents_find(struct txn *txn, const struct resolved_foreign_key *relation,
+MUST_USE enum status dml_parents_find(struct txn *txn,
+                                      const struct resolved_foreign_key *constraint,
                                       const struct write_spec *spec, struct arena *arena);
 /* Returns whether the table references itself, so that one row of a batch may be the parent of
  * another. */
-bool dml_relations_are_own(const struct dml_relations *relations);
+bool dml_is_self_referencing(const struct dml_foreign_keys *foreign_keys);
 /* Returns whether deleting a row of the table triggers CASCADE or SET NULL. */
-bool dml_relations_follow_delete(const struct dml_relations *relations);
-/* Sets *returns_out to whether a chain of foreign keys leads from the table back to itself, so that
- * a referential action could change the table again. `relations` may be NULL. */
-MUST_USE enum status dml_relations_return(struct dml_relations *relations, bool *returns_out);
+bool dml_has_delete_action(const struct dml_foreign_keys *foreign_keys);
+/* Sets *has_cycle_out to whether a chain of foreign keys leads from the table back to itself, so
+ * that a referential action could change the table again. `foreign_keys` may be NULL. */
+MUST_USE enum status dml_foreign_keys_find_cycle(struct dml_foreign_keys *foreign_keys,
+                                                 bool *has_cycle_out);
 /* Returns whether the table of `child` has a foreign key to `parent`. A self-reference does not
  * count. `child` may be NULL. */
-bool dml_relations_refer(const struct dml_relations *child, const struct table *parent);
+bool dml_is_child_of(const struct dml_foreign_keys *child, const struct table *parent);
 
 #endif

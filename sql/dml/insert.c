@@ -59,7 +59,7 @@ static void begin_row(struct insertion *insertion) {
 
 /* Reports a missing default with the view's name instead of the column's, because the user of a
  * view may not be allowed to know the column. */
-static enum status tell_view_default(struct insertion *insertion) {
+static enum status report_view_default(struct insertion *insertion) {
     const struct bound_view_check *view = &insertion->plan->view_check;
     return diagnostics_error(insertion->execution->eval->diagnostics, ER_NO_DEFAULT_FOR_VIEW_FIELD,
                              arena_text(insertion->execution->arena, view->schema),
@@ -77,7 +77,7 @@ static bool lacks_default(const struct insertion *insertion,
 static enum status fill_default(struct insertion *insertion, uint32_t column) {
     const struct column_definition *definition = &insertion->table->definition->columns[column];
     bool is_of_view = insertion->plan->view_check.view.size > 0;
-    if (is_of_view && lacks_default(insertion, definition)) return tell_view_default(insertion);
+    if (is_of_view && lacks_default(insertion, definition)) return report_view_default(insertion);
     struct expr **expressions = insertion->plan->default_expressions;
     enum status status =
         dml_default(insertion->execution, definition,
@@ -109,7 +109,7 @@ static enum status fill_rest(struct insertion *insertion) {
 }
 
 /* Handles the NOT NULL columns that are still NULL after the BEFORE triggers have run. */
-static enum status settle_nulls(struct insertion *insertion) {
+static enum status check_nulls(struct insertion *insertion) {
     const struct table_definition *definition = insertion->table->definition;
     const struct value null = value_null();
     enum status status = STATUS_OK;
@@ -175,13 +175,14 @@ static enum status fire(struct insertion *insertion, enum ast_trigger_time time)
 static enum status fire_before(struct insertion *insertion, bool *is_given_io) {
     int32_t column = insertion->counter_column;
     if (!dml_has_triggers(insertion->execution)) return STATUS_OK;
-    bool is_asked = column >= 0 && (!*is_given_io || value_is_null(&insertion->counter_given));
-    if (is_asked) insertion->values[column] = value_of_int(0);
+    bool needs_generated =
+        column >= 0 && (!*is_given_io || value_is_null(&insertion->counter_given));
+    if (needs_generated) insertion->values[column] = value_of_int(0);
     enum status status =
         dml_generate(insertion->execution, insertion->table->definition,
                      &insertion->plan->generated, DML_NULL_LATER, insertion->values);
     if (status == STATUS_OK) status = fire(insertion, AST_BEFORE);
-    if (status == STATUS_OK) status = settle_nulls(insertion);
+    if (status == STATUS_OK) status = check_nulls(insertion);
     if (status != STATUS_OK || column < 0) return status;
     *is_given_io = true;
     insertion->counter_given = insertion->values[column];
@@ -191,8 +192,9 @@ static enum status fire_before(struct insertion *insertion, bool *is_given_io) {
 /* Evaluates WITH CHECK OPTION and the CHECK constraints. `counter` is the value supplied for the
  * AUTO_INCREMENT column, or NULL. */
 static enum status check_row(struct insertion *insertion, const struct value *counter) {
-    bool is_asked = insertion->counter_column >= 0 && (counter == NULL || value_is_null(counter));
-    if (insertion->view.check->count > 0 && is_asked)
+    bool needs_generated =
+        insertion->counter_column >= 0 && (counter == NULL || value_is_null(counter));
+    if (insertion->view.check->count > 0 && needs_generated)
         insertion->values[insertion->counter_column] = value_of_int(0);
     enum status status = dml_check_view(insertion->execution, &insertion->view, insertion->values);
     if (status != STATUS_OK) return status;
@@ -248,7 +250,7 @@ static enum status finish_row(struct insertion *insertion) {
     if (status == STATUS_END) return STATUS_OK; /* IGNORE skipped the row. */
     if (status == STATUS_OK) status = insertion_fill_row_id(insertion);
     if (status != STATUS_OK) return status;
-    if (insertion->settles) return propose_row(insertion, counter);
+    if (insertion->is_upsert) return propose_row(insertion, counter);
     struct row_write write = {.kind = ROW_INSERT};
     status = insertion_fill_counter(insertion, counter);
     if (status == STATUS_OK) status = insertion_encode(insertion, &write.row);
@@ -261,14 +263,14 @@ static enum status finish_row(struct insertion *insertion) {
 /* ---- all rows ---- */
 
 static enum status send_batch(struct insertion *insertion, enum write_extent extent) {
-    if (insertion->settles) return insertion_settle(insertion, extent);
+    if (insertion->is_upsert) return insertion_upsert(insertion, extent);
     enum status status = insertion_raise_counter(insertion);
     return status == STATUS_OK ? dml_batch_send(&insertion->batch, extent) : status;
 }
 
 static enum status flush(struct insertion *insertion, enum write_extent extent) {
     enum status status = send_batch(insertion, extent);
-    if (status == STATUS_OK) dml_batch_forget(&insertion->batch);
+    if (status == STATUS_OK) dml_batch_free_rows(&insertion->batch);
     return status;
 }
 
@@ -291,7 +293,7 @@ static enum status after_row(struct insertion *insertion) {
     else
         return STATUS_OK;
     if (status != STATUS_OK) return status;
-    dml_batch_forget(&insertion->batch);
+    dml_batch_free_rows(&insertion->batch);
     /* The evaluation arena also holds the results of subqueries (DML-INSERT-6). */
     if (insertion->plan->subquery_count == 0) exec_free_temporaries(insertion->execution);
     return STATUS_OK;
@@ -423,7 +425,7 @@ static enum status insert_selected(struct insertion *insertion) {
 static bool is_row_by_row(const struct insertion *insertion) {
     const struct bound_insert *plan = insertion->plan;
     const bool assigns = insertion->execution->context->plan->bound->assigns_variables;
-    if (dml_is_watched(insertion->execution)) return true;
+    if (dml_target_is_observed(insertion->execution)) return true;
     for (uint32_t i = 0; assigns && i < plan->on_duplicate_count; i++)
         if (expr_has_variable(plan->on_duplicate[i].value)) return true;
     return plan->reads_source_columns && insertion->source == NULL;
@@ -444,7 +446,7 @@ static void insertion_open(struct insertion *insertion, struct execution *execut
         .row_id_column = table_row_id_column(table->definition),
         .on_null = dml_null_of(execution, plan->query != NULL ? 2 : plan->row_count),
         .counter.draw_size = 1,
-        .settles = plan->is_replace || plan->is_ignore || plan->on_duplicate_count > 0,
+        .is_upsert = plan->is_replace || plan->is_ignore || plan->on_duplicate_count > 0,
         .view = {.check = &plan->view_check,
                  .applies = execution->context->plan->view_applies,
                  .table = plan->table}};
@@ -452,11 +454,11 @@ static void insertion_open(struct insertion *insertion, struct execution *execut
     for (uint32_t i = 0; i < plan->generated.count; i++)
         insertion->is_given[plan->generated.columns[i].column] = 1;
     dml_batch_open(&insertion->batch, execution, table);
-    struct dml_relations *relations = dml_relations_open(execution, table, NULL);
-    insertion->batch.relations = relations;
-    insertion->batch.is_one_change = relations != NULL && dml_relations_are_own(relations);
-    if (relations != NULL && plan->row_count > 1) txn_begin_optimism(execution->context->txn);
-    if (insertion->settles) insertion_settle_open(insertion);
+    struct dml_foreign_keys *foreign_keys = dml_foreign_keys_open(execution, table, NULL);
+    insertion->batch.foreign_keys = foreign_keys;
+    insertion->batch.is_one_change = foreign_keys != NULL && dml_is_self_referencing(foreign_keys);
+    if (foreign_keys != NULL && plan->row_count > 1) txn_begin_optimism(execution->context->txn);
+    if (insertion->is_upsert) insertion_upsert_open(insertion);
     insertion->batch.context = insertion;
     if (insertion->counter_column >= 0) insertion->batch.redraw = insertion_redraw;
     bool has_batches = plan->query != NULL || plan->row_count > 1;
@@ -483,9 +485,9 @@ static void insertion_result(const struct insertion *insertion, struct exec_resu
     result->last_insert_id = result->generated_id;
     /* MySQL reports no explicit value for an INSERT .. SELECT with ON DUPLICATE KEY UPDATE or with
      * triggers, because it has reset its row buffer by then. */
-    bool tells_own =
+    bool reports_explicit_id =
         plan->query == NULL || (plan->on_duplicate_count == 0 && !dml_has_triggers(execution));
-    if (result->generated_id == 0 && copied > 0 && tells_own)
+    if (result->generated_id == 0 && copied > 0 && reports_explicit_id)
         result->last_insert_id = insertion->counter.last_value;
     if (plan->query == NULL && plan->row_count <= 1) return;
     uint64_t duplicates = insertion->deleted + (plan->query == NULL ? changed : insertion->updated);

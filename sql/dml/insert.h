@@ -47,13 +47,13 @@ struct insertion {
     uint32_t redraw_count; /* How often duplicates forced a new draw (DML-COUNTER-2). */
     struct drawn_range row_ids;
     /* These fields serve ON DUPLICATE KEY UPDATE, REPLACE and IGNORE. */
-    bool settles; /* The statement is one of these three, so the fields below are in use. */
+    bool is_upsert; /* The statement is one of these three, so the fields below are in use. */
     struct conflict_search search;
     struct counter_state counter_before; /* The state of `counter` before the current row. */
     struct dml_batch piece; /* The writes of the current speculative piece (ON-DUPLICATE-1). */
     uint32_t piece_rows;    /* The number of rows in the next piece, or 0 before the first batch. */
     /* Temporary memory that is freed after each row (ON-DUPLICATE-5). */
-    struct temporary_scope settling;
+    struct temporary_scope row_scope;
     struct source_values *source; /* The saved columns of the SELECT, or NULL if none are saved. */
     /* Row counts. `touched` counts the rows that ON DUPLICATE KEY UPDATE found, changed or not. */
     uint64_t deleted, updated, touched;
@@ -96,10 +96,10 @@ void insertion_note_updated_counter(struct insertion *insertion, const struct va
 
 /* ---- ON DUPLICATE KEY UPDATE, REPLACE and IGNORE (sql/dml/on_duplicate.c) ---- */
 
-void insertion_settle_open(struct insertion *insertion);
+void insertion_upsert_open(struct insertion *insertion);
 /* Inserts, updates, replaces or skips each row of the insertion's batch, and empties the batch. An
  * upsert calls this instead of dml_batch_send. */
-MUST_USE enum status insertion_settle(struct insertion *insertion, enum write_extent extent);
+MUST_USE enum status insertion_upsert(struct insertion *insertion, enum write_extent extent);
 
 /* ---- columns of the query that ON DUPLICATE KEY UPDATE reads (dml/source.c) ---- */
 

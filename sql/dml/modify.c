@@ -36,8 +36,8 @@
 
 /* Records that the join has produced a target row (DML-MODIFY-3). It is stored in a hash table
  * under the row's primary key. */
-struct met_row {
-    uint64_t met; /* Bit t is set if target t has processed the row. */
+struct seen_row {
+    uint64_t seen; /* Bit t is set if target t has processed the row. */
     /* The position of the row's write in the batch, counted from 1. It is 0 if there is none. */
     uint32_t place;
 };
@@ -52,9 +52,9 @@ struct modification {
     const struct plan_modify *plan;
     /* For each target, the first target of the same table. Aliases of one table share the entries
      * of that target in the three arrays below. */
-    uint32_t *homes;
+    uint32_t *first_aliases;
     struct dml_batch *batches; /* The pending writes of each table. */
-    struct value_table *met;   /* by home: of met_row; NULL with one table */
+    struct value_table *seen;  /* by home: of met_row; NULL with one table */
     /* For each table, the largest value that was assigned to its AUTO_INCREMENT column. */
     uint64_t *raises_to;
     struct value *values; /* The current row, indexed by column. */
@@ -125,7 +125,7 @@ static enum status encode(struct execution *execution, struct dml_update *update
 
 /* Handles the NOT NULL columns that were assigned NULL and are still NULL after the BEFORE
  * triggers. */
-static enum status settle_nulls(struct execution *execution, struct dml_update *update) {
+static enum status check_nulls(struct execution *execution, struct dml_update *update) {
     const struct table_definition *definition = update->table->base->definition;
     const struct value null = value_null();
     enum status status = STATUS_OK;
@@ -154,7 +154,7 @@ static enum status fire_before(struct execution *execution, struct dml_update *u
     enum status status = dml_generate(execution, table->definition, update->generated,
                                       DML_NULL_LATER, update->values);
     if (status == STATUS_OK) status = dml_fire(execution, &row);
-    return status == STATUS_OK ? settle_nulls(execution, update) : status;
+    return status == STATUS_OK ? check_nulls(execution, update) : status;
 }
 
 enum status dml_update_row(struct execution *execution, struct dml_update *update) {
@@ -180,29 +180,29 @@ enum status dml_update_row(struct execution *execution, struct dml_update *updat
 
 /* Returns whether the hash table of produced rows may take another key. Only a join with one target
  * can spill (DML-MODIFY-6). */
-static bool has_room(const struct modification *modification, const struct value_table *met) {
-    return met->count == 0 || modification->plan->bound->target_count > 1 ||
-           partitions_has_room(&modification->parts, modification->execution, met->arena);
+static bool has_room(const struct modification *modification, const struct value_table *seen) {
+    return seen->count == 0 || modification->plan->bound->target_count > 1 ||
+           partitions_has_room(&modification->parts, modification->execution, seen->arena);
 }
 
 /* Finds or creates the record of a target row in the hash table. Returns END if memory is full and
  * the source row was spilled to a file instead. */
-static enum status met_row_of(struct modification *modification, uint32_t target, struct slice row,
-                              struct met_row **out) {
+static enum status seen_row_of(struct modification *modification, uint32_t target, struct slice row,
+                               struct seen_row **out) {
     const struct table *table = modification->plan->bound->targets[target].table->base;
-    struct value_table *met = &modification->met[modification->homes[target]];
+    struct value_table *seen = &modification->seen[modification->first_aliases[target]];
     struct buffer bytes = buffer_of(modification->execution->eval->arena);
     key_of_row(table->index_keys[0], row, &bytes);
     struct value key = value_of_string(buffer_slice(&bytes), COLLATION_BINARY);
-    uint64_t hash = value_table_hash(met, &key);
-    uint32_t found = value_table_find(met, hash, &key);
-    if (found == ROW_NONE && !has_room(modification, met)) {
+    uint64_t hash = value_table_hash(seen, &key);
+    uint32_t found = value_table_find(seen, hash, &key);
+    if (found == ROW_NONE && !has_room(modification, seen)) {
         enum status status = partitions_add_slots(&modification->parts, modification->execution,
                                                   modification->plan->source, hash);
         return status == STATUS_OK ? STATUS_END : status;
     }
-    if (found == ROW_NONE) found = value_table_add(met, hash, &key, 1);
-    *out = value_table_note(met, found);
+    if (found == ROW_NONE) found = value_table_add(seen, hash, &key, 1);
+    *out = value_table_note(seen, found);
     return STATUS_OK;
 }
 
@@ -211,7 +211,7 @@ static enum status met_row_of(struct modification *modification, uint32_t target
 static void note_counter(struct modification *modification, uint32_t target,
                          const struct dml_update *update) {
     int32_t column = table_auto_increment_column(update->table->base->definition);
-    uint64_t *raise_to = &modification->raises_to[modification->homes[target]], number;
+    uint64_t *raise_to = &modification->raises_to[modification->first_aliases[target]], number;
     if (column < 0 || !is_assigned(update, (uint32_t)column)) return;
     const struct value *value = &update->values[column];
     bool is_positive =
@@ -225,18 +225,19 @@ static enum status update_target(struct modification *modification, uint32_t tar
     struct execution *execution = modification->execution;
     const struct bound_target *to = &modification->plan->bound->targets[target];
     const struct row_layout *layout = to->table->base->layout;
-    struct dml_update update = {.table = to->table,
-                                .assignments = to->assignments,
-                                .assignment_count = to->assignment_count,
-                                .generated = &to->generated,
-                                .applies = modification->plan->applies[target],
-                                .old_row = row,
-                                .on_null = modification->on_null,
-                                .view = {.check = &to->view_check,
-                                         .applies = modification->plan->view_applies[target],
-                                         .table = to->table},
-                                .checks = &to->checks,
-                                .arena = modification->batches[modification->homes[target]].arena};
+    struct dml_update update = {
+        .table = to->table,
+        .assignments = to->assignments,
+        .assignment_count = to->assignment_count,
+        .generated = &to->generated,
+        .applies = modification->plan->applies[target],
+        .old_row = row,
+        .on_null = modification->on_null,
+        .view = {.check = &to->view_check,
+                 .applies = modification->plan->view_applies[target],
+                 .table = to->table},
+        .checks = &to->checks,
+        .arena = modification->batches[modification->first_aliases[target]].arena};
     const struct arena_mark mark = arena_mark(update.arena);
     update.values = modification->values;
     row_values(layout, row, execution->eval->arena, update.values);
@@ -260,17 +261,17 @@ static struct slice keep_old_row(const struct modification *modification, struct
     return yielding_arena_copy(batch->execution->context->waiter, batch->arena, row);
 }
 
-/* Adds the update or delete of one target row to its batch. `met` is NULL unless the statement is a
- * join. */
+/* Adds the update or delete of one target row to its batch. `seen` is NULL unless the statement is
+ * a join. */
 static enum status write_target(struct modification *modification, uint32_t target,
-                                struct slice old_row, struct met_row *met) {
-    struct dml_batch *batch = &modification->batches[modification->homes[target]];
+                                struct slice old_row, struct seen_row *seen) {
+    struct dml_batch *batch = &modification->batches[modification->first_aliases[target]];
     bool is_delete = modification->plan->bound->is_delete != 0;
-    bool is_written = met != NULL && met->place > 0;
+    bool is_written = seen != NULL && seen->place > 0;
     if (is_delete && is_written) return STATUS_OK;
     /* The earlier write is still in the batch, because an UPDATE of a table under two aliases keeps
      * all its writes in memory until the scan ends (KEEP_IN_MEMORY). */
-    struct row_write *earlier = is_written ? &batch->writes[met->place - 1] : NULL;
+    struct row_write *earlier = is_written ? &batch->writes[seen->place - 1] : NULL;
     struct row_write write = {.kind = is_delete ? ROW_DELETE : ROW_UPDATE, .old_row = old_row};
     if (!is_delete) {
         struct slice from = earlier != NULL ? earlier->row : write.old_row;
@@ -290,7 +291,7 @@ static enum status write_target(struct modification *modification, uint32_t targ
     }
     write.old_row = keep_old_row(modification, batch, old_row);
     dml_batch_add(batch, &write);
-    if (met != NULL) met->place = batch->count;
+    if (seen != NULL) seen->place = batch->count;
     return STATUS_OK;
 }
 
@@ -300,16 +301,16 @@ static enum status modify_target(struct modification *modification, uint32_t tar
     /* The target is on the inner side of an outer join, and no row matched. */
     if (value_is_null(bytes)) return STATUS_OK;
     struct slice old_row = value_slice(bytes);
-    struct met_row *met = NULL;
-    if (modification->met != NULL) {
-        enum status status = met_row_of(modification, target, old_row, &met);
+    struct seen_row *seen = NULL;
+    if (modification->seen != NULL) {
+        enum status status = seen_row_of(modification, target, old_row, &seen);
         if (status != STATUS_OK) return status == STATUS_END ? STATUS_OK : status;
-        if ((met->met & UINT64_C(1) << target) != 0) return STATUS_OK;
-        met->met |= UINT64_C(1) << target;
+        if ((seen->seen & UINT64_C(1) << target) != 0) return STATUS_OK;
+        seen->seen |= UINT64_C(1) << target;
     }
     modification->matched++;
     execution->eval->diagnostics->row_number = (uint32_t)modification->matched;
-    return write_target(modification, target, old_row, met);
+    return write_target(modification, target, old_row, seen);
 }
 
 /* ---- all rows ---- */
@@ -359,18 +360,19 @@ static enum status flush_target(struct modification *modification, uint32_t targ
     bool is_each = modification->plan->bound->is_ignore && batch->count > 1 &&
                    dml_has_triggers(modification->execution) && !dml_batch_is_inseparable(batch);
     status = is_each ? send_each(modification, batch) : send_and_fire(modification, batch);
-    if (status == STATUS_OK) dml_batch_forget(batch);
+    if (status == STATUS_OK) dml_batch_free_rows(batch);
     return status;
 }
 
 static enum status after_target(struct modification *modification, uint32_t target) {
-    uint32_t home = modification->homes[target];
-    struct dml_batch *batch = &modification->batches[home];
+    uint32_t first_alias = modification->first_aliases[target];
+    struct dml_batch *batch = &modification->batches[first_alias];
     switch (modification->keeping) {
     case KEEP_BATCH:
-        if (!dml_batch_is_full(batch) && !dml_is_watched(batch->execution)) return STATUS_OK;
-        return flush_target(modification, home);
-    case KEEP_ALL: return dml_batch_put_off(batch);
+        if (!dml_batch_is_full(batch) && !dml_target_is_observed(batch->execution))
+            return STATUS_OK;
+        return flush_target(modification, first_alias);
+    case KEEP_ALL: return dml_batch_spill(batch);
     case KEEP_IN_MEMORY: return STATUS_OK;
     }
     UNREACHABLE();
@@ -381,7 +383,7 @@ static enum status after_target(struct modification *modification, uint32_t targ
  * needs its outer row for the next match. */
 static enum status modify_row(struct modification *modification) {
     const struct plan_modify *plan = modification->plan;
-    if (modification->met != NULL)
+    if (modification->seen != NULL)
         slot_image_take(&modification->source, modification->execution->slots);
     for (uint32_t i = 0; i < plan->bound->target_count; i++) {
         enum status status = modify_target(modification, i);
@@ -392,11 +394,11 @@ static enum status modify_row(struct modification *modification) {
     return STATUS_OK;
 }
 
-static uint32_t home_of(const struct bound_modify *bound, uint32_t target) {
+static uint32_t first_alias_of(const struct bound_modify *bound, uint32_t target) {
     uint64_t id = bound->targets[target].table->base->definition->id;
-    uint32_t home = 0;
-    while (bound->targets[home].table->base->definition->id != id) home++;
-    return home;
+    uint32_t first_alias = 0;
+    while (bound->targets[first_alias].table->base->definition->id != id) first_alias++;
+    return first_alias;
 }
 
 static enum status target_open(struct modification *modification, uint32_t target) {
@@ -404,17 +406,17 @@ static enum status target_open(struct modification *modification, uint32_t targe
     const struct bound_modify *bound = modification->plan->bound;
     const struct table *table = bound->targets[target].table->base;
     struct dml_batch *batch = &modification->batches[target];
-    uint32_t home = modification->homes[target] = home_of(bound, target);
+    uint32_t first_alias = modification->first_aliases[target] = first_alias_of(bound, target);
     dml_batch_open(batch, execution, table);
     batch->arena = exec_arena_open(execution);
-    batch->relations = dml_relations_open(execution, table, NULL);
+    batch->foreign_keys = dml_foreign_keys_open(execution, table, NULL);
     if (bound->is_ignore) batch->on_duplicate = DUPLICATE_IGNORE;
     enum status status = STATUS_OK;
     if (modification->plan->takes_keys || dml_has_triggers(execution))
-        status = dml_relations_return(batch->relations, &batch->is_one_change);
-    if (batch->is_one_change || (home != target && !bound->is_delete))
+        status = dml_foreign_keys_find_cycle(batch->foreign_keys, &batch->is_one_change);
+    if (batch->is_one_change || (first_alias != target && !bound->is_delete))
         modification->keeping = KEEP_IN_MEMORY;
-    else if (bound->target_count > 1 && batch->relations != NULL)
+    else if (bound->target_count > 1 && batch->foreign_keys != NULL)
         modification->keeping = MAX(modification->keeping, (enum keeping)KEEP_ALL);
     return status;
 }
@@ -424,10 +426,10 @@ static void join_open(struct modification *modification) {
     struct execution *execution = modification->execution;
     uint32_t count = modification->plan->bound->target_count;
     slot_image_open(&modification->source, execution->arena, modification->plan->source);
-    modification->met = arena_array(execution->arena, struct value_table, count);
+    modification->seen = arena_array(execution->arena, struct value_table, count);
     for (uint32_t i = 0; i < count; i++)
-        value_table_open(&modification->met[i], exec_arena_open(execution), &of_bytes, 1,
-                         sizeof(struct met_row));
+        value_table_open(&modification->seen[i], exec_arena_open(execution), &of_bytes, 1,
+                         sizeof(struct seen_row));
 }
 
 static enum status targets_open(struct modification *modification) {
@@ -437,7 +439,7 @@ static enum status targets_open(struct modification *modification) {
     CHECK(count <= 64);
     modification->on_null = dml_null_of(execution, 2);
     modification->keeping = modification->plan->moves_rows ? KEEP_ALL : KEEP_BATCH;
-    modification->homes = arena_array(execution->arena, uint32_t, count);
+    modification->first_aliases = arena_array(execution->arena, uint32_t, count);
     modification->batches = arena_array(execution->arena, struct dml_batch, count);
     modification->raises_to = arena_alloc_zeroed(execution->arena, count * sizeof(uint64_t));
     enum status status = STATUS_OK;
@@ -451,11 +453,11 @@ static enum status targets_open(struct modification *modification) {
 }
 
 /* Returns whether a child table of the target still has pending writes (DML-MODIFY-5). */
-static bool is_awaited(const struct modification *modification, uint32_t target) {
+static bool has_pending_children(const struct modification *modification, uint32_t target) {
     const struct dml_batch *batches = modification->batches;
     for (uint32_t i = 0; i < modification->plan->bound->target_count; i++)
         if (!dml_batch_is_empty(&batches[i]) &&
-            dml_relations_refer(batches[i].relations, batches[target].table))
+            dml_is_child_of(batches[i].foreign_keys, batches[target].table))
             return true;
     return false;
 }
@@ -467,7 +469,7 @@ static enum status flush_kept(struct modification *modification, uint32_t target
         exec_free_temporaries(modification->execution);
         status = flush_target(modification, target);
     } while (status == STATUS_OK &&
-             (status = dml_batch_resume(&modification->batches[target])) == STATUS_OK);
+             (status = dml_batch_read_spilled(&modification->batches[target])) == STATUS_OK);
     return status == STATUS_END ? STATUS_OK : status;
 }
 
@@ -478,7 +480,7 @@ static enum status flush_all(struct modification *modification) {
     enum status status = STATUS_OK;
     for (uint32_t round = 0; round < count; round++)
         for (uint32_t i = 0; i < count && status == STATUS_OK; i++)
-            if (round + 1 == count || !is_awaited(modification, i))
+            if (round + 1 == count || !has_pending_children(modification, i))
                 status = flush_kept(modification, i);
     return status;
 }
@@ -496,8 +498,8 @@ static enum status source_step(struct modification *modification, struct stage *
         if (status != STATUS_END) return status;
         status = partitions_next(parts, execution);
         if (status != STATUS_OK) return status;
-        arena_reset(modification->met->arena);
-        value_table_clear(modification->met);
+        arena_reset(modification->seen->arena);
+        value_table_clear(modification->seen);
     }
 }
 
@@ -551,7 +553,7 @@ static enum status change_spec_fill(struct execution *execution, const struct pl
 
 /* Returns whether the status means that a shard could not compute or store a value (DML-MODIFY-1).
  */
-static bool is_about_value(enum status status) {
+static bool is_value_error(enum status status) {
     return status == STATUS_OUT_OF_RANGE || status == STATUS_TOO_LARGE ||
            status == STATUS_INVALID || status == STATUS_TRUNCATED ||
            status == STATUS_DIVISION_BY_ZERO || status == STATUS_UNSUPPORTED;
@@ -612,7 +614,7 @@ static enum status modify_pushed(struct modification *modification) {
     if (exec_has_deferred_error(execution)) return STATUS_INVALID;
     struct change_result changed;
     status = txn_change(execution->context->txn, &spec, execution->arena, &changed);
-    if (is_about_value(status)) return value_refused(modification, status);
+    if (is_value_error(status)) return value_refused(modification, status);
     if (status != STATUS_OK) return exec_report_failure(execution, status);
     modification->matched = changed.matched;
     modification->changed = changed.changed;

@@ -1,7 +1,7 @@
 /* on_duplicate.c: the upserts ON DUPLICATE KEY UPDATE, REPLACE and INSERT IGNORE.
  *
  * The result is the same as in MySQL, which processes one row after the other. One function,
- * row_settle, decides whether a row is inserted, updated, replaced or skipped. It runs either for a
+ * row_upsert, decides whether a row is inserted, updated, replaced or skipped. It runs either for a
  * row alone, or for a piece, which is a run of rows that share their round trips:
  *
  *   alone    lock the row's keys, waiting if necessary --> decide --> write
@@ -37,7 +37,7 @@
 #define TRIES_MAX 10000
 
 /* The state of the one row that the upsert is processing. */
-struct settling {
+struct upsert_row {
     struct insertion *insertion;
     struct proposal proposal;
     bool is_generated; /* The row's AUTO_INCREMENT value is generated, not explicit. */
@@ -58,7 +58,7 @@ static struct txn *txn_of(const struct insertion *insertion) {
 
 /* Adds a write to the current piece, or sends it at once if the row is processed alone. In that
  * case it may return DUPLICATE, or END if IGNORE skipped the write. */
-static enum status row_change(struct settling *row, const struct row_write *write,
+static enum status row_change(struct upsert_row *row, const struct row_write *write,
                               enum write_extent extent) {
     if (row->piece == NULL) {
         struct write_spec spec = {.writes = write, .count = 1, .extent = extent};
@@ -71,7 +71,7 @@ static enum status row_change(struct settling *row, const struct row_write *writ
 
 /* Inserts a row that is processed alone, and ends its lock attempt. Returns LOCK_NOWAIT or
  * DUPLICATE if its keys must be looked up again. */
-static enum status insert_alone(struct settling *row, const struct row_write *write) {
+static enum status insert_alone(struct upsert_row *row, const struct row_write *write) {
     struct insertion *insertion = row->insertion;
     struct write_spec spec = {.writes = write, .count = 1, .extent = row->extent};
     /* From now on the insert may wait, so its key locks are released first (ON-DUPLICATE-7). */
@@ -85,7 +85,7 @@ static enum status insert_alone(struct settling *row, const struct row_write *wr
     return status;
 }
 
-static enum status row_insert(struct settling *row) {
+static enum status row_insert(struct upsert_row *row) {
     const struct row_write write = {.kind = ROW_INSERT, .row = row->proposal.row};
     enum status status =
         row->piece == NULL ? insert_alone(row, &write) : row_change(row, &write, WRITE_PART);
@@ -93,7 +93,8 @@ static enum status row_insert(struct settling *row) {
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-static struct txn_error duplicate_of(const struct settling *row, const struct conflict *conflict) {
+static struct txn_error duplicate_of(const struct upsert_row *row,
+                                     const struct conflict *conflict) {
     return (struct txn_error){.status = STATUS_DUPLICATE,
                               .table = row->insertion->table,
                               .index = conflict->index,
@@ -112,7 +113,8 @@ enum later_keys { LATER_KEYS_NONE, LATER_KEYS_SAME, LATER_KEYS_OTHER };
 /* Compares the new row with the conflicting row in the unique indexes after the one that
  * conflicted. The result says that there are no such indexes, that all keys are the same, or that
  * one may differ. */
-static enum later_keys later_keys_of(const struct settling *row, const struct conflict *conflict) {
+static enum later_keys later_keys_of(const struct upsert_row *row,
+                                     const struct conflict *conflict) {
     const struct insertion *insertion = row->insertion;
     const struct table_definition *definition = insertion->table->definition;
     enum later_keys keys = LATER_KEYS_NONE;
@@ -128,7 +130,7 @@ static enum later_keys later_keys_of(const struct settling *row, const struct co
 
 /* Copies the old row's hidden row id into the new row, because a row that is replaced in place
  * keeps it. */
-static enum status keep_row_id(struct settling *row, struct slice old_row) {
+static enum status keep_row_id(struct upsert_row *row, struct slice old_row) {
     struct insertion *insertion = row->insertion;
     const struct row_layout *layout = insertion->table->layout;
     struct arena *arena = insertion->execution->eval->arena;
@@ -142,7 +144,7 @@ static enum status keep_row_id(struct settling *row, struct slice old_row) {
 /* Replaces a row with one update instead of a delete and an insert. The caller has checked that no
  * trigger or foreign key can tell the difference. MySQL does this only for the last unique index,
  * so only there does an identical row count as one affected row. */
-static enum status replace_in_place(struct settling *row, struct slice old_row,
+static enum status replace_in_place(struct upsert_row *row, struct slice old_row,
                                     enum later_keys later_keys) {
     struct insertion *insertion = row->insertion;
     enum status status = later_keys == LATER_KEYS_NONE ? keep_row_id(row, old_row) : STATUS_OK;
@@ -160,7 +162,7 @@ static enum status replace_in_place(struct settling *row, struct slice old_row,
 
 /* Replaces the conflicting row. Returns END if the old row was deleted and the new row still has to
  * be inserted. */
-static enum status row_replace(struct settling *row, const struct conflict *conflict) {
+static enum status row_replace(struct upsert_row *row, const struct conflict *conflict) {
     struct insertion *insertion = row->insertion;
     struct execution *execution = insertion->execution;
     /* A generated value must not replace a row (ON-DUPLICATE-4). */
@@ -168,9 +170,10 @@ static enum status row_replace(struct settling *row, const struct conflict *conf
         const struct txn_error error = duplicate_of(row, conflict);
         return dml_duplicate_error(execution, &error, SLICE_EMPTY);
     }
-    bool is_noticed = insertion->table->child_key_count > 0 ||
-                      execution->context->plan->bound->has_delete_triggers;
-    enum later_keys later_keys = is_noticed ? LATER_KEYS_OTHER : later_keys_of(row, conflict);
+    bool is_delete_observable = insertion->table->child_key_count > 0 ||
+                                execution->context->plan->bound->has_delete_triggers;
+    enum later_keys later_keys =
+        is_delete_observable ? LATER_KEYS_OTHER : later_keys_of(row, conflict);
     if (later_keys != LATER_KEYS_OTHER) return replace_in_place(row, conflict->row, later_keys);
     const struct row_write gone = {.kind = ROW_DELETE, .old_row = conflict->row};
     enum status status = dml_fire_write(execution, insertion->table, AST_BEFORE, &gone);
@@ -204,7 +207,7 @@ static void load_rows(struct insertion *insertion, struct slice old_row, struct 
     }
 }
 
-static enum status update_write(struct settling *row, const struct row_write *write,
+static enum status update_write(struct upsert_row *row, const struct row_write *write,
                                 const struct value *values) {
     struct insertion *insertion = row->insertion;
     struct execution *execution = insertion->execution;
@@ -220,7 +223,7 @@ static enum status update_write(struct settling *row, const struct row_write *wr
     return STATUS_END;
 }
 
-static enum status row_update(struct settling *row, struct slice old_row) {
+static enum status row_update(struct upsert_row *row, struct slice old_row) {
     struct insertion *insertion = row->insertion;
     struct execution *execution = insertion->execution;
     struct arena *temporaries = execution->eval->arena;
@@ -251,7 +254,7 @@ static enum status row_update(struct settling *row, struct slice old_row) {
 
 /* Gives the row its AUTO_INCREMENT value (ON-DUPLICATE-6) and checks its partition. Returns END if
  * the row fits no allowed partition and IGNORE skips it. */
-static enum status row_number(struct settling *row) {
+static enum status row_number(struct upsert_row *row) {
     struct insertion *insertion = row->insertion;
     enum status status = STATUS_OK;
     if (insertion->counter_column >= 0) {
@@ -274,14 +277,14 @@ static enum status row_number(struct settling *row) {
 
 /* Returns whether a piece may write a row that it has already written. It may not if the row has
  * long values or the table has children, because both are processed once for the whole batch. */
-static bool may_write_again(const struct settling *row, const struct conflict *conflict) {
+static bool may_write_again(const struct upsert_row *row, const struct conflict *conflict) {
     return row->insertion->search.use == CONFLICTS_SKIPPED ||
            (conflict->row.size <= STUB_KEPT_BYTES && row->insertion->table->child_key_count == 0);
 }
 
 /* Finds the row's next conflict. Returns NOT_FOUND if there is none. A row that is processed alone
  * is then still inside its lock attempt. */
-static enum status row_find(struct settling *row, struct conflict *conflict_out) {
+static enum status row_find(struct upsert_row *row, struct conflict *conflict_out) {
     struct insertion *insertion = row->insertion;
     if (row->piece == NULL) txn_begin_attempt(txn_of(insertion));
     if (row->piece != NULL) {
@@ -300,7 +303,7 @@ static enum status row_find(struct settling *row, struct conflict *conflict_out)
 
 /* Prepares another try for a row whose write was refused. If another statement has inserted the
  * row's generated value explicitly, the row gets a new value (DML-COUNTER-2). */
-static enum status row_prepare_retry(struct settling *row, enum status refusal) {
+static enum status row_prepare_retry(struct upsert_row *row, enum status refusal) {
     struct insertion *insertion = row->insertion;
     if (++row->try_count == TRIES_MAX)
         return exec_report_failure(insertion->execution, STATUS_LOCK_TIMEOUT);
@@ -313,7 +316,7 @@ static enum status row_prepare_retry(struct settling *row, enum status refusal) 
 }
 
 /* Looks for one conflict and acts on it. Returns END if the row needs another step. */
-static enum status row_step(struct settling *row) {
+static enum status row_step(struct upsert_row *row) {
     struct insertion *insertion = row->insertion;
     struct conflict conflict;
     enum status status = row_find(row, &conflict);
@@ -331,7 +334,7 @@ static enum status row_step(struct settling *row) {
     return STATUS_OK;
 }
 
-static enum status row_decide(struct settling *row) {
+static enum status row_decide(struct upsert_row *row) {
     enum status status = row_number(row);
     while (status == STATUS_OK) {
         status = row_step(row);
@@ -346,7 +349,7 @@ static enum status row_decide(struct settling *row) {
 
 /* Inserts, updates, replaces or skips the row at index `at` of the batch. Returns BUSY if the row
  * cannot be processed as a part of its piece. */
-static enum status row_settle(struct settling *row, uint32_t at) {
+static enum status row_upsert(struct upsert_row *row, uint32_t at) {
     struct insertion *insertion = row->insertion;
     struct execution *execution = insertion->execution;
     const struct row_write *write = &insertion->batch.writes[at];
@@ -357,13 +360,13 @@ static enum status row_settle(struct settling *row, uint32_t at) {
     execution->eval->diagnostics->row_number = (uint32_t)insertion->row_at + 1;
     insertion->counter_before = insertion->counter;
     insertion_source_load(insertion, at);
-    exec_scope_clear(execution, &insertion->settling);
-    exec_scope_enter(execution, &insertion->settling);
+    exec_scope_clear(execution, &insertion->row_scope);
+    exec_scope_enter(execution, &insertion->row_scope);
     enum status status = row_decide(row);
     if (insertion->batch.written == written && insertion->search.use != CONFLICTS_UPDATED)
         insertion_give_back_counter(insertion);
     if (status == STATUS_OK) status = exec_yield(execution);
-    exec_scope_leave(execution, &insertion->settling);
+    exec_scope_leave(execution, &insertion->row_scope);
     return status;
 }
 
@@ -411,11 +414,11 @@ static enum status piece_load(struct insertion *insertion, uint32_t at, uint32_t
         const struct row_write *write = &insertion->batch.writes[at + i];
         proposals[i] = (struct proposal){write->row, write->needs_counter};
     }
-    exec_scope_clear(execution, &insertion->settling);
-    exec_scope_enter(execution, &insertion->settling);
+    exec_scope_clear(execution, &insertion->row_scope);
+    exec_scope_enter(execution, &insertion->row_scope);
     enum status status =
         conflict_batch_load(&insertion->search, proposals, count, insertion->piece.arena);
-    exec_scope_leave(execution, &insertion->settling);
+    exec_scope_leave(execution, &insertion->row_scope);
     if (status == STATUS_OK || status == STATUS_BUSY || status == STATUS_LOCK_NOWAIT) return status;
     return exec_report_failure(execution, status);
 }
@@ -425,8 +428,8 @@ static enum status piece_try(struct insertion *insertion, uint32_t at, uint32_t 
     struct dml_batch *piece = &insertion->piece;
     enum status status = piece_load(insertion, at, count);
     for (uint32_t i = 0; i < count && status == STATUS_OK; i++) {
-        struct settling row = {.insertion = insertion, .piece = piece, .place = i};
-        status = piece->bytes > PIECE_BYTES_MAX ? STATUS_BUSY : row_settle(&row, at + i);
+        struct upsert_row row = {.insertion = insertion, .piece = piece, .place = i};
+        status = piece->bytes > PIECE_BYTES_MAX ? STATUS_BUSY : row_upsert(&row, at + i);
     }
     if (status == STATUS_OK) status = insertion_raise_counter(insertion);
     if (status != STATUS_OK || piece->count == 0) return status;
@@ -435,7 +438,7 @@ static enum status piece_try(struct insertion *insertion, uint32_t at, uint32_t 
 }
 
 /* Processes `count` rows as one speculative piece. Returns END if the piece was undone. */
-static enum status piece_settle(struct insertion *insertion, uint32_t at, uint32_t count,
+static enum status piece_upsert(struct insertion *insertion, uint32_t at, uint32_t count,
                                 enum write_extent extent) {
     struct dml_batch *piece = &insertion->piece;
     insertion_forget_draws(insertion);
@@ -444,10 +447,10 @@ static enum status piece_settle(struct insertion *insertion, uint32_t at, uint32
     enum status status = piece_try(insertion, at, count, extent);
     piece->count = 0;
     piece->bytes = 0;
-    dml_batch_forget(piece);
-    bool is_taken_back = status == STATUS_BUSY || status == STATUS_LOCK_NOWAIT ||
-                         status == STATUS_DUPLICATE || status == STATUS_END;
-    if (!is_taken_back) {
+    dml_batch_free_rows(piece);
+    bool is_undone = status == STATUS_BUSY || status == STATUS_LOCK_NOWAIT ||
+                     status == STATUS_DUPLICATE || status == STATUS_END;
+    if (!is_undone) {
         txn_end_attempt(txn_of(insertion));
         return status;
     }
@@ -487,7 +490,7 @@ static bool is_repeatable(const struct insertion *insertion) {
 static enum status pieces_open(struct insertion *insertion) {
     /* With a cycle of foreign keys, rows of one piece could be each other's parents. */
     bool has_cycle;
-    enum status status = dml_relations_return(insertion->batch.relations, &has_cycle);
+    enum status status = dml_foreign_keys_find_cycle(insertion->batch.foreign_keys, &has_cycle);
     bool may_batch = !has_cycle && is_repeatable(insertion) && conflict_can_batch(insertion->table);
     insertion->piece_rows = may_batch ? dml_batch_rows_max(&insertion->batch) : 1;
     dml_batch_open(&insertion->piece, insertion->execution, insertion->table);
@@ -495,7 +498,7 @@ static enum status pieces_open(struct insertion *insertion) {
     return status;
 }
 
-void insertion_settle_open(struct insertion *insertion) {
+void insertion_upsert_open(struct insertion *insertion) {
     const struct bound_insert *plan = insertion->plan;
     enum conflict_use use = plan->on_duplicate_count > 0 ? CONFLICTS_UPDATED : CONFLICTS_SKIPPED;
     if (plan->is_replace) use = CONFLICTS_REPLACED;
@@ -509,12 +512,12 @@ void insertion_settle_open(struct insertion *insertion) {
 /* Processes one piece or one row from *at_io on, and advances *at_io. An undone piece halves the
  * size of the next one and a successful piece doubles it, so wasted work stays in proportion to
  * useful work. */
-static enum status settle_some(struct insertion *insertion, uint32_t *at_io,
+static enum status upsert_some(struct insertion *insertion, uint32_t *at_io,
                                enum write_extent extent) {
     uint32_t left = insertion->batch.count - *at_io, count = MIN(insertion->piece_rows, left);
     if (count > 1) {
         enum status status =
-            piece_settle(insertion, *at_io, count, count == left ? extent : WRITE_PART);
+            piece_upsert(insertion, *at_io, count, count == left ? extent : WRITE_PART);
         if (status != STATUS_END) {
             *at_io += count;
             insertion->piece_rows =
@@ -523,11 +526,11 @@ static enum status settle_some(struct insertion *insertion, uint32_t *at_io,
         }
         insertion->piece_rows = MAX(count / 2, 2u);
     }
-    struct settling row = {.insertion = insertion, .extent = left == 1 ? extent : WRITE_PART};
-    return row_settle(&row, (*at_io)++);
+    struct upsert_row row = {.insertion = insertion, .extent = left == 1 ? extent : WRITE_PART};
+    return row_upsert(&row, (*at_io)++);
 }
 
-enum status insertion_settle(struct insertion *insertion, enum write_extent extent) {
+enum status insertion_upsert(struct insertion *insertion, enum write_extent extent) {
     struct dml_batch *batch = &insertion->batch;
     uint64_t row_count = insertion->row_at;
     if (exec_has_deferred_error(insertion->execution)) return STATUS_INVALID;
@@ -535,7 +538,7 @@ enum status insertion_settle(struct insertion *insertion, enum write_extent exte
     if (batch->count > 1 && insertion->piece_rows == 0) status = pieces_open(insertion);
     insertion_source_mark(insertion);
     for (uint32_t at = 0; at < batch->count && status == STATUS_OK;)
-        status = settle_some(insertion, &at, extent);
+        status = upsert_some(insertion, &at, extent);
     insertion_source_restore(insertion);
     insertion->row_at = row_count;
     batch->first_row += batch->count;

@@ -6,7 +6,7 @@
 #include "row/text/collation.h"
 #include "sql/dml/private.h"
 
-static enum status tell(struct execution *execution, enum mysql_error error, const char *text) {
+static enum status report(struct execution *execution, enum mysql_error error, const char *text) {
     struct diagnostics *diagnostics = execution->eval->diagnostics;
     if ((execution->eval->mode & EVAL_IGNORE) == 0)
         return diagnostics_error(diagnostics, error, text);
@@ -16,8 +16,8 @@ static enum status tell(struct execution *execution, enum mysql_error error, con
 
 /* Formats the partitioning value for the error message. For COLUMNS partitioning, MySQL prints a
  * fixed phrase instead of the values. */
-static const char *chooser_text(struct execution *execution, const struct partition_rule *rule,
-                                struct slice row) {
+static const char *partition_value_text(struct execution *execution,
+                                        const struct partition_rule *rule, struct slice row) {
     uint8_t memory[VALUE_TEXT_BYTES_MAX];
     if (rule->partitioning->flags & PARTITIONING_COLUMNS) return "from column_list";
     struct value value =
@@ -41,7 +41,8 @@ enum status dml_check_partition(struct execution *execution, const struct bound_
     int32_t place = partition_of_row(rule, row, arena);
     arena_release(arena, &mark);
     if (place == PARTITION_NONE)
-        return tell(execution, ER_NO_PARTITION_FOR_GIVEN_VALUE, chooser_text(execution, rule, row));
+        return report(execution, ER_NO_PARTITION_FOR_GIVEN_VALUE,
+                      partition_value_text(execution, rule, row));
     if (table->partitions == NULL || is_named(table->partitions, place)) return STATUS_OK;
-    return tell(execution, ER_ROW_DOES_NOT_MATCH_GIVEN_PARTITION_SET, "");
+    return report(execution, ER_ROW_DOES_NOT_MATCH_GIVEN_PARTITION_SET, "");
 }

@@ -112,7 +112,7 @@ MUST_USE enum status dml_arrays_complete(const struct table *table, struct value
 void dml_array_positions(struct slice row, struct arena *arena, struct scan_spec *spec);
 /* Returns the indexed JSON array of a row that was refused as a duplicate, for the error message.
  */
-struct value dml_array_shown(struct execution *execution, const struct txn_error *error);
+struct value dml_array_for_message(struct execution *execution, const struct txn_error *error);
 
 /* ---- triggers (dml/trigger.c) ---- */
 
@@ -122,7 +122,7 @@ static inline bool dml_has_triggers(const struct execution *execution) {
 }
 /* Returns whether a trigger or a stored function may read the target. It must find the statement's
  * earlier rows there, so each row is written before the next one is computed. */
-static inline bool dml_is_watched(const struct execution *execution) {
+static inline bool dml_target_is_observed(const struct execution *execution) {
     return dml_has_triggers(execution) || execution->context->plan->bound->has_table_routine;
 }
 /* Runs the triggers for one row, if the statement has any. */
@@ -135,13 +135,13 @@ MUST_USE enum status dml_fire_write(struct execution *execution, const struct ta
 
 enum dml_duplicate { DUPLICATE_ERROR, DUPLICATE_IGNORE };
 
-struct dml_relations; /* Defined in sql/dml/foreign_key.c. */
+struct dml_foreign_keys; /* Defined in sql/dml/foreign_key.c. */
 
 /* The writes to one table that a statement has not sent yet. */
 struct dml_batch {
     struct execution *execution;
     const struct table *table;
-    struct dml_relations *relations;
+    struct dml_foreign_keys *foreign_keys;
     enum dml_duplicate on_duplicate;
     /* If not NULL, this is called after a duplicate in `index`. It may give the writes from `at` on
      * new keys and return OK, so that they are retried. It returns END to leave them unchanged. */
@@ -154,8 +154,8 @@ struct dml_batch {
     /* The row number of writes[0] in the statement, counted from 1, for error messages. */
     uint64_t first_row;
     uint64_t written, ignored;
-    struct spill *later;        /* The file of spilled writes, or NULL. */
-    struct spill_reader reader; /* Reads the spilled writes back in dml_batch_resume. */
+    struct spill *spill_file;   /* The file of spilled writes, or NULL. */
+    struct spill_reader reader; /* Reads the spilled writes back in dml_batch_read_spilled. */
     /* The rows may reference each other, so all are written before their foreign keys are checked.
      */
     bool is_one_change;
@@ -168,21 +168,21 @@ uint32_t dml_batch_rows_max(const struct dml_batch *batch);
 /* Returns whether the batch has reached its limit of rows or bytes, and should be sent. */
 bool dml_batch_is_full(const struct dml_batch *batch);
 /* Sends all writes and empties the batch. Errors go to the diagnostics. The encoded rows stay valid
- * until dml_batch_forget. */
+ * until dml_batch_free_rows. */
 MUST_USE enum status dml_batch_send(struct dml_batch *batch, enum write_extent extent);
 /* Frees the encoded rows, if the batch has a separate arena. */
-void dml_batch_forget(struct dml_batch *batch);
-/* Calls dml_batch_send and then dml_batch_forget. */
+void dml_batch_free_rows(struct dml_batch *batch);
+/* Calls dml_batch_send and then dml_batch_free_rows. */
 MUST_USE enum status dml_batch_flush(struct dml_batch *batch, enum write_extent extent);
 /* Spills the batch to a file once it exceeds the memory limit. A statement that sends nothing until
  * its scan ends calls this after each write. The batch needs a separate arena, because spilling
  * resets it. */
-MUST_USE enum status dml_batch_put_off(struct dml_batch *batch);
+MUST_USE enum status dml_batch_spill(struct dml_batch *batch);
 /* Refills an empty batch with the next spilled writes, in their original order. Returns END if none
  * are left. */
-MUST_USE enum status dml_batch_resume(struct dml_batch *batch);
+MUST_USE enum status dml_batch_read_spilled(struct dml_batch *batch);
 static inline bool dml_batch_is_empty(const struct dml_batch *batch) {
-    return batch->count == 0 && batch->later == NULL;
+    return batch->count == 0 && batch->spill_file == NULL;
 }
 /* Returns whether the writes must be sent together, because deleting one row could cascade to
  * another row of the batch. The batch must not be empty. */

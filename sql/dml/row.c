@@ -41,7 +41,7 @@ static const char *kind_word(const struct column_definition *column) {
 }
 
 /* The error number and message for a value that does not fit its column. */
-struct complaint {
+struct conversion_error {
     enum mysql_error number;
     const char *text;
 };
@@ -66,7 +66,8 @@ static const char *column_text(struct execution *execution, const char *what,
 }
 
 /* Returns the byte offset of the first character that character set `to` cannot represent. */
-static size_t strange_place(uint8_t from, uint8_t to, struct slice text, struct arena *arena) {
+static size_t first_invalid_offset(uint8_t from, uint8_t to, struct slice text,
+                                   struct arena *arena) {
     if (from == CHARSET_BINARY || from == to) return charset_check(to, text);
     size_t at = 0;
     while (at < text.size) {
@@ -80,14 +81,16 @@ static size_t strange_place(uint8_t from, uint8_t to, struct slice text, struct 
 
 /* Formats a message such as "Incorrect string value: '\xFD\x83P'". It shows at most six bytes,
  * beginning at the first invalid character. */
-static const char *strange_text(struct execution *execution, const struct column_definition *column,
-                                const struct value *given) {
+static const char *invalid_string_text(struct execution *execution,
+                                       const struct column_definition *column,
+                                       const struct value *given) {
     uint8_t memory[VALUE_TEXT_BYTES_MAX];
     struct slice text = value_text(given, memory);
     uint8_t from =
         given->kind == VALUE_STRING ? collation_charset(given->collation)->id : CHARSET_BINARY;
     uint8_t to = collation_charset(column->type.collation)->id;
-    text = slice_part(text, strange_place(from, to, text, execution->eval->arena), text.size);
+    text =
+        slice_part(text, first_invalid_offset(from, to, text, execution->eval->arena), text.size);
     struct value part =
         value_of_string(expr_bytes_escaped(execution->eval->arena, text), COLLATION_UTF8MB4_BIN);
     return incorrect_text(execution, column, &part);
@@ -95,26 +98,26 @@ static const char *strange_text(struct execution *execution, const struct column
 
 /* Builds the error for a value that a JSON column refused. It parses the text again to find the
  * reason and the position. */
-static struct complaint json_complaint(struct execution *execution,
-                                       const struct column_definition *column,
-                                       const struct value *given) {
+static struct conversion_error json_text_error(struct execution *execution,
+                                               const struct column_definition *column,
+                                               const struct value *given) {
     struct json json;
     struct json_fault fault = {"Invalid value.", 0};
     if (given != NULL && given->kind != VALUE_STRING) fault.text = "not a JSON text, may need CAST";
     bool is_text = given != NULL && given->kind == VALUE_STRING;
     bool is_bits = given != NULL && given->kind == VALUE_BIT;
     if (is_bits || (is_text && collation_charset(given->collation)->id == CHARSET_BINARY)) {
-        return (struct complaint){
+        return (struct conversion_error){
             ER_INVALID_JSON_CHARSET,
             "Cannot create a JSON value from a string with CHARACTER SET 'binary'."};
     }
     enum status status = STATUS_INVALID;
     if (is_text) status = json_parse(value_slice(given), execution->eval->arena, &json, &fault);
     if (status == STATUS_TOO_LARGE) {
-        return (struct complaint){ER_JSON_DOCUMENT_TOO_DEEP,
-                                  "The JSON document exceeds the maximum depth."};
+        return (struct conversion_error){ER_JSON_DOCUMENT_TOO_DEEP,
+                                         "The JSON document exceeds the maximum depth."};
     }
-    return (struct complaint){
+    return (struct conversion_error){
         ER_INVALID_JSON_TEXT,
         arena_printf(execution->eval->arena,
                      "Invalid JSON text: \"%s\" at position %zu in value for column '%.*s'.",
@@ -122,71 +125,72 @@ static struct complaint json_complaint(struct execution *execution,
                      (const char *)column->name.data)};
 }
 
-static struct complaint json_cast_complaint(struct execution *execution,
-                                            const struct column_definition *column) {
+static struct conversion_error json_cast_error(struct execution *execution,
+                                               const struct column_definition *column) {
     struct eval_context *eval = execution->eval;
-    return (struct complaint){
+    return (struct conversion_error){
         ER_INVALID_JSON_VALUE_FOR_CAST,
         arena_printf(eval->arena, "Invalid JSON value for CAST to %s from column %s at row %u",
                      json_cast_target_name(&column->type), arena_text(eval->arena, column->name),
                      (unsigned)MAX(eval->diagnostics->row_number, 1u))};
 }
 
-static struct complaint complaint_of(struct execution *execution,
-                                     const struct column_definition *column,
-                                     const struct value *given, enum status status) {
-    if (column->type.kind == COLUMN_JSON) return json_complaint(execution, column, given);
+static struct conversion_error conversion_error_of(struct execution *execution,
+                                                   const struct column_definition *column,
+                                                   const struct value *given, enum status status) {
+    if (column->type.kind == COLUMN_JSON) return json_text_error(execution, column, given);
     bool is_member = column->type.kind == COLUMN_ENUM || column->type.kind == COLUMN_SET;
     bool is_float = column_kind_is_real(column->type.kind);
     bool is_date = column_kind_is_temporal(column->type.kind) && column->type.kind != COLUMN_YEAR;
     if (status == STATUS_OUT_OF_RANGE && !is_date) {
-        return (struct complaint){ER_WARN_DATA_OUT_OF_RANGE,
-                                  column_text(execution, "Out of range value", column)};
+        return (struct conversion_error){ER_WARN_DATA_OUT_OF_RANGE,
+                                         column_text(execution, "Out of range value", column)};
     }
     if (status == STATUS_TOO_LARGE) {
         return is_strict(execution)
-                   ? (struct complaint){ER_DATA_TOO_LONG,
-                                        column_text(execution, "Data too long", column)}
-                   : (struct complaint){WARN_DATA_TRUNCATED,
-                                        column_text(execution, "Data truncated", column)};
+                   ? (struct conversion_error){ER_DATA_TOO_LONG,
+                                               column_text(execution, "Data too long", column)}
+                   : (struct conversion_error){WARN_DATA_TRUNCATED,
+                                               column_text(execution, "Data truncated", column)};
     }
     if (given != NULL && given->kind == VALUE_JSON && !is_member &&
         !column_kind_is_string(column->type.kind))
-        return json_cast_complaint(execution, column);
+        return json_cast_error(execution, column);
     if (status == STATUS_NOT_FOUND && !is_strict(execution)) {
-        return (struct complaint){ER_WARN_INVALID_TIMESTAMP,
-                                  column_text(execution, "Invalid TIMESTAMP value", column)};
+        return (struct conversion_error){ER_WARN_INVALID_TIMESTAMP,
+                                         column_text(execution, "Invalid TIMESTAMP value", column)};
     }
     if (is_date) {
-        return (struct complaint){ER_TRUNCATED_WRONG_VALUE,
-                                  incorrect_text(execution, column, given)};
+        return (struct conversion_error){ER_TRUNCATED_WRONG_VALUE,
+                                         incorrect_text(execution, column, given)};
     }
     if (status == STATUS_TRUNCATED || is_member || is_float) {
-        return (struct complaint){WARN_DATA_TRUNCATED,
-                                  column_text(execution, "Data truncated", column)};
+        return (struct conversion_error){WARN_DATA_TRUNCATED,
+                                         column_text(execution, "Data truncated", column)};
     }
-    bool is_strange = column_kind_is_string(column->type.kind) && given != NULL;
-    return (struct complaint){ER_TRUNCATED_WRONG_VALUE_FOR_FIELD,
-                              is_strange ? strange_text(execution, column, given)
+    bool is_invalid_string = column_kind_is_string(column->type.kind) && given != NULL;
+    return (struct conversion_error){ER_TRUNCATED_WRONG_VALUE_FOR_FIELD,
+                                     is_invalid_string
+                                         ? invalid_string_text(execution, column, given)
                                          : incorrect_text(execution, column, given)};
 }
 
-static enum status complain(struct execution *execution, const struct column_definition *column,
-                            const struct value *given, enum status status) {
-    struct complaint complaint = complaint_of(execution, column, given, status);
+static enum status report_conversion(struct execution *execution,
+                                     const struct column_definition *column,
+                                     const struct value *given, enum status status) {
+    struct conversion_error error = conversion_error_of(execution, column, given, status);
     struct diagnostics *diagnostics = execution->eval->diagnostics;
     if (is_strict(execution) || column->type.kind == COLUMN_JSON) {
-        return diagnostics_error_text(diagnostics, complaint.number, "%s", complaint.text);
+        return diagnostics_error_text(diagnostics, error.number, "%s", error.text);
     }
-    diagnostics_warn_text(diagnostics, complaint.number, "%s", complaint.text);
+    diagnostics_warn_text(diagnostics, error.number, "%s", error.text);
     return STATUS_OK;
 }
 
 enum status dml_refused_value(struct execution *execution, const struct column_definition *column,
                               enum status status) {
-    struct complaint complaint = complaint_of(execution, column, NULL, status);
-    return diagnostics_error_text(execution->eval->diagnostics, complaint.number, "%s",
-                                  complaint.text);
+    struct conversion_error error = conversion_error_of(execution, column, NULL, status);
+    return diagnostics_error_text(execution->eval->diagnostics, error.number, "%s", error.text);
 }
 
 /* ---- converting ---- */
@@ -276,7 +280,7 @@ static bool is_shortened(struct execution *execution, const struct column_defini
            type->length;
 }
 
-static bool takes_moments(const struct column_definition *column) {
+static bool takes_dates(const struct column_definition *column) {
     uint8_t kind = column->type.kind;
     return kind == COLUMN_DATE || kind == COLUMN_DATETIME || kind == COLUMN_TIMESTAMP;
 }
@@ -311,9 +315,9 @@ enum status dml_convert(struct execution *execution, const struct column_definit
         return STATUS_OK;
     }
     if (needs_json_cast(execution, column, given))
-        return complain(execution, column, given, STATUS_INVALID);
+        return report_conversion(execution, column, given, STATUS_INVALID);
     struct value moment;
-    bool is_moment = given->kind == VALUE_STRING && takes_moments(column) &&
+    bool is_moment = given->kind == VALUE_STRING && takes_dates(column) &&
                      timezone_text_has_offset(value_slice(given)) &&
                      timezone_of_text(execution->eval->zone, value_slice(given), &moment);
     if (is_moment) given = &moment;
@@ -327,7 +331,7 @@ enum status dml_convert(struct execution *execution, const struct column_definit
             : value_convert(given, &column->type, &options, execution->eval->arena, out);
     if (status != STATUS_OK && arena_over_budget(execution->eval->arena))
         return diagnostics_over_budget(execution->eval->diagnostics);
-    if (status != STATUS_OK) return complain(execution, column, given, status);
+    if (status != STATUS_OK) return report_conversion(execution, column, given, status);
     if (is_shortened(execution, column, given, out)) {
         struct diagnostics *diagnostics = execution->eval->diagnostics;
         diagnostics_warn(diagnostics, CONDITION_NOTE, WARN_DATA_TRUNCATED,
@@ -379,7 +383,7 @@ static enum status default_missing(struct execution *execution,
                                    const struct column_definition *column, struct value *out) {
     *out = column_type_is_nullable(&column->type) ? value_null() : column_type_zero(&column->type);
     if (!column_type_is_nullable(&column->type) && is_zero_refused(execution, column))
-        return complain(execution, column, out, STATUS_INVALID);
+        return report_conversion(execution, column, out, STATUS_INVALID);
     bool has_no_zero = column_type_is_spatial(&column->type);
     if (has_no_zero && !column_type_is_nullable(&column->type) && execution->context->copy != NULL)
         return diagnostics_error(execution->eval->diagnostics, ER_INVALID_USE_OF_NULL);

@@ -149,9 +149,9 @@ static enum status call_body(struct call *call, struct compiled_routine *routine
 /* Fails with ER_SP_BADSELECT (1312) if the procedure can return a result set and the client has not
  * set CLIENT_MULTI_RESULTS. */
 static enum status check_results(struct session *session, const struct compiled_routine *routine) {
-    bool is_heard =
+    bool is_allowed =
         !routine->ast->has_result_set || (session->capabilities & CLIENT_MULTI_RESULTS) != 0;
-    if (is_heard) return STATUS_OK;
+    if (is_allowed) return STATUS_OK;
     return diagnostics_error(session->frame->diagnostics, ER_SP_BADSELECT,
                              full_name(session, routine->database, routine->stored.name));
 }
@@ -159,16 +159,16 @@ static enum status check_results(struct session *session, const struct compiled_
 static enum status call_routine(struct call *call, struct slice database,
                                 const struct stored_routine *stored, struct slice bytes) {
     struct compiled_routine *routine;
-    struct routine_surroundings surroundings;
+    struct routine_settings saved;
     struct session *session = call->session;
-    enum status status = routine_surroundings_enter(session, stored, &surroundings);
-    if (status == STATUS_OK) status = routine_take(session, database, stored, bytes, &routine);
+    enum status status = routine_settings_enter(session, stored, &saved);
+    if (status == STATUS_OK) status = routine_acquire(session, database, stored, bytes, &routine);
     if (status == STATUS_OK) {
         status = check_results(session, routine);
         if (status == STATUS_OK) status = call_body(call, routine);
-        routine_give(session, routine);
+        routine_release(session, routine);
     }
-    routine_surroundings_leave(session, &surroundings);
+    routine_settings_leave(session, &saved);
     return status;
 }
 
@@ -208,7 +208,7 @@ enum status routine_call_run(struct session *session, const struct ast_statement
 
 /* Runs the statement as a program of one step. GET DIAGNOSTICS reads the conditions of the previous
  * statement and does not clear them. An invalid condition number is appended to them. */
-enum status routine_alone_run(struct session *session, const struct ast_statement *statement) {
+enum status routine_standalone_run(struct session *session, const struct ast_statement *statement) {
     struct diagnostics *diagnostics = session->frame->diagnostics;
     bool asks = statement->kind == AST_GET_DIAGNOSTICS;
     struct compiled_routine routine = {.ast = statement->routine,

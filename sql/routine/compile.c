@@ -110,14 +110,14 @@ static struct compiled_routine *find(struct session *session, struct slice key,
     return routine;
 }
 
-struct compiled_routine *routine_take_current(struct session *session, struct slice key) {
+struct compiled_routine *routine_acquire_cached(struct session *session, struct slice key) {
     struct compiled_routine *routine = slice_map_find(&session->server->routines->by_key, key);
     if (routine == NULL || routine->schema_version != schema_version(session->schema)) return NULL;
     routine->use_count++;
     return routine;
 }
 
-void routine_give(struct session *session, struct compiled_routine *routine) {
+void routine_release(struct session *session, struct compiled_routine *routine) {
     CHECK(routine->use_count > 0);
     if (--routine->use_count == 0 && !routine->is_kept)
         routine_free(session->server->routines, routine);
@@ -246,9 +246,9 @@ static enum status compile(struct session *session, struct compiled_routine *rou
     return status;
 }
 
-enum status routine_take(struct session *session, struct slice database,
-                         const struct stored_routine *stored, struct slice bytes,
-                         struct compiled_routine **out) {
+enum status routine_acquire(struct session *session, struct slice database,
+                            const struct stored_routine *stored, struct slice bytes,
+                            struct compiled_routine **out) {
     struct slice key = routine_full_key(session->frame->arena, database,
                                         (enum ast_routine_kind)stored->kind, stored->name);
     struct compiled_routine *routine = find(session, key, bytes);

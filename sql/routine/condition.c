@@ -96,7 +96,7 @@ void routine_end_handler(struct routine_run *run) {
 
 /* Returns whether a handler may catch the error. In a function or trigger it may not if the outer
  * statement has to restart or has lost its transaction. */
-static bool is_for_handlers(const struct routine_run *run, enum status status) {
+static bool is_catchable(const struct routine_run *run, enum status status) {
     const struct session *session = run->session;
     bool is_outer_lost =
         run->is_inner && (status == STATUS_OLD_SCHEMA || status == STATUS_ABORTED ||
@@ -117,7 +117,7 @@ enum status routine_handle(struct routine_run *run, enum status status) {
         CHECK(told == status);
     }
     uint32_t handler =
-        is_for_handlers(run, status) ? handler_of(run, &run->diagnostics.error) : AST_NO_HANDLER;
+        is_catchable(run, status) ? handler_of(run, &run->diagnostics.error) : AST_NO_HANDLER;
     if (handler == AST_NO_HANDLER) return status;
     enter(run, handler);
     return STATUS_OK;
@@ -195,11 +195,11 @@ static struct condition signalled(const char *state) {
  * condition that the running handler caught. */
 static enum status begin_condition(struct routine_run *run, struct condition *condition) {
     const struct ast_step *step = routine_step_now(run);
-    bool is_again = step->kind == AST_STEP_RESIGNAL;
-    const struct diagnostics *handled = is_again ? handled_now(run) : NULL;
-    if (is_again && handled == NULL)
+    bool is_resignal = step->kind == AST_STEP_RESIGNAL;
+    const struct diagnostics *handled = is_resignal ? handled_now(run) : NULL;
+    if (is_resignal && handled == NULL)
         return diagnostics_error(&run->diagnostics, ER_RESIGNAL_WITHOUT_ACTIVE_HANDLER);
-    if (!is_again) {
+    if (!is_resignal) {
         *condition = signalled(step->condition->state);
         return STATUS_OK;
     }

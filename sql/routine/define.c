@@ -81,8 +81,9 @@ enum status define_put(struct session *session, enum ddl_kind kind, struct slice
         .name = routine_key(arena, (enum ast_routine_kind)stored->kind, stored->name),
         .object = buffer_slice(&bytes)};
     enum status status = dictionary_change(session, &change);
-    bool is_told = status == STATUS_OK || (kind == DDL_ADD_OBJECT && status == STATUS_OLD_SCHEMA);
-    return is_told ? status : ddl_refused(session, status);
+    bool needs_no_error =
+        status == STATUS_OK || (kind == DDL_ADD_OBJECT && status == STATUS_OLD_SCHEMA);
+    return needs_no_error ? status : ddl_refused(session, status);
 }
 
 /* Returns whether a routine of that name exists. If so, *status_out is OK with a note for IF NOT
@@ -226,8 +227,8 @@ static enum status put_triggers(struct session *session, enum ddl_kind kind, str
                                 .name = routine_key(arena, AST_TRIGGER, table),
                                 .object = buffer_slice(&bytes)};
     enum status status = ddl_change_locked(session, DDL_LOCK_WHOLE, table, &change);
-    bool is_told = status == STATUS_OK || status == STATUS_OLD_SCHEMA;
-    return is_told ? status : ddl_refused(session, status);
+    bool needs_no_error = status == STATUS_OK || status == STATUS_OLD_SCHEMA;
+    return needs_no_error ? status : ddl_refused(session, status);
 }
 
 /* Finds the position of a new trigger in its table's list. It goes last unless FOLLOWS or PRECEDES

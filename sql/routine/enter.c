@@ -32,8 +32,8 @@ static struct slice text_now(struct session *session, enum variable variable, st
     return slice_equal(text, wanted) ? wanted : arena_copy(session->frame->arena, text);
 }
 
-enum status routine_surroundings_enter(struct session *session, const struct stored_routine *stored,
-                                       struct routine_surroundings *before) {
+enum status routine_settings_enter(struct session *session, const struct stored_routine *stored,
+                                   struct routine_settings *before) {
     before->sql_mode = text_now(session, VARIABLE_sql_mode, stored->sql_mode);
     before->collation =
         text_now(session, VARIABLE_collation_connection, stored->connection_collation);
@@ -42,8 +42,7 @@ enum status routine_surroundings_enter(struct session *session, const struct sto
     return put_text(session, VARIABLE_collation_connection, stored->connection_collation);
 }
 
-void routine_surroundings_leave(struct session *session,
-                                const struct routine_surroundings *before) {
+void routine_settings_leave(struct session *session, const struct routine_settings *before) {
     enum status status = put_text(session, VARIABLE_sql_mode, before->sql_mode);
     if (status == STATUS_OK)
         status = put_text(session, VARIABLE_collation_connection, before->collation);
@@ -109,7 +108,7 @@ void routine_close(struct routine_run *run) {
 void routine_abandon(struct session *session, struct frame *frame) {
     if (frame->run == NULL) return;
     session->run = frame->run->caller;
-    routine_give(session, frame->run->routine);
+    routine_release(session, frame->run->routine);
     frame->run = NULL;
 }
 

@@ -41,8 +41,8 @@ static enum status evaluate(struct session *session, const struct ast_expr *expr
     return query_eval(session, expr, out);
 }
 
-static enum status moment_of(struct session *session, const char *clause,
-                             const struct ast_expr *expr, int64_t *epoch_s_out) {
+static enum status timestamp_of(struct session *session, const char *clause,
+                                const struct ast_expr *expr, int64_t *epoch_s_out) {
     uint8_t memory[VALUE_TEXT_BYTES_MAX];
     struct value value, moment;
     struct temporal_parsed parsed;
@@ -81,9 +81,9 @@ static enum status every_of(struct session *session, const struct ast_schedule *
     if (event_interval_of(out->unit, &value, &out->interval) != STATUS_OK)
         return diagnostics_error(diagnostics, ER_EVENT_INTERVAL_NOT_POSITIVE_OR_TOO_BIG);
     out->starts_s = now_s(session);
-    if (ast->starts != NULL) status = moment_of(session, "STARTS", ast->starts, &out->starts_s);
+    if (ast->starts != NULL) status = timestamp_of(session, "STARTS", ast->starts, &out->starts_s);
     if (status == STATUS_OK && ast->ends != NULL)
-        status = moment_of(session, "ENDS", ast->ends, &out->ends_s);
+        status = timestamp_of(session, "ENDS", ast->ends, &out->ends_s);
     if (status != STATUS_OK || ast->ends == NULL || out->ends_s > out->starts_s) return status;
     return diagnostics_error(diagnostics, ER_EVENT_ENDS_BEFORE_STARTS);
 }
@@ -101,7 +101,7 @@ static enum status schedule_of(struct session *session, const struct ast_schedul
     out->is_repeated = 0;
     out->ends_s = 0;
     if (ast->time == AST_EVENT_EVERY) return every_of(session, ast, out);
-    return moment_of(session, "AT", ast->at, &out->starts_s);
+    return timestamp_of(session, "AT", ast->at, &out->starts_s);
 }
 
 /* Handles a schedule that ends in the past. With ON COMPLETION PRESERVE the event is disabled.
@@ -251,7 +251,7 @@ enum status event_drop(struct session *session, const struct ast_routine *ast) {
 
 /* Sets the status to DISABLED if the event has had its last run. The scheduler does not write that
  * to the dictionary, so SHOW and ALTER must derive it. */
-static void settle_status(struct session *session, struct stored_schedule *schedule) {
+static void derive_status(struct session *session, struct stored_schedule *schedule) {
     const struct event_runs runs = runs_of(session);
     const struct time_zone *zone;
     struct event_run last;
@@ -267,7 +267,7 @@ static void settle_status(struct session *session, struct stored_schedule *sched
  * the current account. */
 static enum status change(struct session *session, const struct ast_routine *ast,
                           struct slice database, struct stored_routine *stored) {
-    settle_status(session, &stored->schedule);
+    derive_status(session, &stored->schedule);
     enum status status = schedule_of(session, &ast->schedule, &stored->schedule);
     if (status == STATUS_OK)
         status = check_past(session, ast, ER_EVENT_CANNOT_ALTER_IN_THE_PAST, &stored->schedule);
@@ -332,9 +332,9 @@ enum status event_alter(struct session *session, const struct ast_routine *ast) 
 enum status routine_event_run(struct session *session, struct slice database,
                               const struct stored_routine *event, struct slice bytes) {
     struct compiled_routine *routine;
-    struct routine_surroundings surroundings;
-    enum status status = routine_surroundings_enter(session, event, &surroundings);
-    if (status == STATUS_OK) status = routine_take(session, database, event, bytes, &routine);
+    struct routine_settings saved;
+    enum status status = routine_settings_enter(session, event, &saved);
+    if (status == STATUS_OK) status = routine_acquire(session, database, event, bytes, &routine);
     if (status == STATUS_OK) {
         struct routine_run *run = routine_open(session, routine);
         status = routine_steps(run);
@@ -342,9 +342,9 @@ enum status routine_event_run(struct session *session, struct slice database,
             status = diagnostics_status(&run->diagnostics, status);
         diagnostics_join(run->frame->below->diagnostics, &run->diagnostics);
         routine_close(run);
-        routine_give(session, routine);
+        routine_release(session, routine);
     }
-    routine_surroundings_leave(session, &surroundings);
+    routine_settings_leave(session, &saved);
     return status;
 }
 
@@ -368,7 +368,7 @@ enum status event_show(struct session *session, const struct ast_show *show) {
         return unknown(session, show->name.object);
     if (settings_zone(session->server, stored.schedule.zone, arena, &zone) != STATUS_OK)
         zone = NULL;
-    settle_status(session, &stored.schedule);
+    derive_status(session, &stored.schedule);
     const struct slice texts[ARRAY_COUNT(names)] = {stored.name,
                                                     stored.sql_mode,
                                                     stored.schedule.zone,

@@ -18,7 +18,7 @@ static struct slice database_of(struct slice key) {
 }
 
 static enum status take(struct session *session, struct slice key, struct compiled_routine **out) {
-    *out = routine_take_current(session, key);
+    *out = routine_acquire_cached(session, key);
     if (*out != NULL) return STATUS_OK;
     struct slice database = database_of(key), bytes;
     struct slice object = slice_part(key, database.size + 1, key.size);
@@ -30,10 +30,10 @@ static enum status take(struct session *session, struct slice key, struct compil
     struct reader reader = reader_of(bytes);
     if (!routine_decode(&reader, session->frame->arena, &stored)) return STATUS_CORRUPT;
     /* The function must be parsed under its own sql_mode. */
-    struct routine_surroundings surroundings;
-    enum status status = routine_surroundings_enter(session, &stored, &surroundings);
-    if (status == STATUS_OK) status = routine_take(session, database, &stored, bytes, out);
-    routine_surroundings_leave(session, &surroundings);
+    struct routine_settings saved;
+    enum status status = routine_settings_enter(session, &stored, &saved);
+    if (status == STATUS_OK) status = routine_acquire(session, database, &stored, bytes, out);
+    routine_settings_leave(session, &saved);
     return status;
 }
 
@@ -53,12 +53,13 @@ static enum status run_body(struct routine_run *run, const struct routine_call *
 
 static enum status run_function(struct session *session, struct compiled_routine *routine,
                                 const struct routine_call *call, struct value *out) {
-    struct recorder nobody; /* A function cannot send result sets, so this sink keeps no rows. */
+    /* A function cannot send result sets, so this sink keeps no rows. */
+    struct recorder no_results;
     struct routine_run *run = routine_open(session, routine);
-    recorder_open(&nobody, run->arena, 0);
+    recorder_open(&no_results, run->arena, 0);
     run->recall = *run->frame->recall;
     run->frame->recall = &run->recall;
-    run->frame->sink = &nobody.sink;
+    run->frame->sink = &no_results.sink;
     enum status status = run_body(run, call);
     if (status == STATUS_OK)
         *out = value_copy(&run->result.value, call->arena);
@@ -72,18 +73,18 @@ static enum status run_function(struct session *session, struct compiled_routine
 static enum status call_function(struct session *session, const struct routine_call *call,
                                  struct value *out) {
     struct compiled_routine *routine;
-    struct routine_surroundings surroundings;
+    struct routine_settings saved;
     enum status status = take(session, call->name, &routine);
     if (status != STATUS_OK) return status;
     const struct stored_routine *stored = &routine->stored;
     status = routine_check(session, PRIVILEGE(EXECUTE), routine->database, stored);
     if (status == STATUS_OK) status = routine_check_depth(session, stored, routine->database);
     if (status == STATUS_OK) {
-        status = routine_surroundings_enter(session, stored, &surroundings);
+        status = routine_settings_enter(session, stored, &saved);
         if (status == STATUS_OK) status = run_function(session, routine, call, out);
-        routine_surroundings_leave(session, &surroundings);
+        routine_settings_leave(session, &saved);
     }
-    routine_give(session, routine);
+    routine_release(session, routine);
     return status;
 }
 

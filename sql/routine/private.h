@@ -30,15 +30,15 @@ struct compiled_routine {
 };
 
 /* Returns the compiled program in *out, from the cache or by compiling `bytes`. The session must
- * have the program's sql_mode (routine_surroundings_enter). Release the program with routine_give.
+ * have the program's sql_mode (routine_settings_enter). Release the program with routine_release.
  */
-MUST_USE enum status routine_take(struct session *session, struct slice database,
-                                  const struct stored_routine *stored, struct slice bytes,
-                                  struct compiled_routine **out);
-/* Like routine_take, but only looks in the cache. Returns NULL unless the program is known to be
+MUST_USE enum status routine_acquire(struct session *session, struct slice database,
+                                     const struct stored_routine *stored, struct slice bytes,
+                                     struct compiled_routine **out);
+/* Like routine_acquire, but only looks in the cache. Returns NULL unless the program is known to be
  * valid in the session's dictionary version. */
-struct compiled_routine *routine_take_current(struct session *session, struct slice key);
-void routine_give(struct session *session, struct compiled_routine *routine);
+struct compiled_routine *routine_acquire_cached(struct session *session, struct slice key);
+void routine_release(struct session *session, struct compiled_routine *routine);
 /* Returns the prepared query for one statement or expression of a program, with its normalized text
  * in `arena`. The text is empty if it can run without a plan. */
 struct query routine_query(struct session *session, const struct ast_fragment *fragment,
@@ -69,16 +69,16 @@ MUST_USE enum status event_show(struct session *session, const struct ast_show *
 /* ---- enter.c ---- */
 
 /* The session settings that are saved while a program runs with its own. */
-struct routine_surroundings {
+struct routine_settings {
     struct slice sql_mode, collation;
 };
 /* Saves the session's sql_mode and connection collation in *before, and sets those of the program.
- * Call routine_surroundings_leave afterwards, even if this fails. */
-MUST_USE enum status routine_surroundings_enter(struct session *session,
-                                                const struct stored_routine *stored,
-                                                struct routine_surroundings *before);
+ * Call routine_settings_leave afterwards, even if this fails. */
+MUST_USE enum status routine_settings_enter(struct session *session,
+                                            const struct stored_routine *stored,
+                                            struct routine_settings *before);
 /* Restores the saved settings. This also undoes any SET of them inside the program. */
-void routine_surroundings_leave(struct session *session, const struct routine_surroundings *before);
+void routine_settings_leave(struct session *session, const struct routine_settings *before);
 /* Checks that one more call is allowed. Fails with ER_SP_NO_RECURSION (1424) for a recursive
  * function or trigger, with ER_SP_RECURSION_LIMIT (1456) beyond max_sp_recursion_depth, and with
  * ER_STACK_OVERRUN_NEED_MORE (1436) if the stack is nearly full. */

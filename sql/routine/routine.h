@@ -44,9 +44,9 @@ MUST_USE enum status routine_fire(void *session, const struct trigger_row *row);
 MUST_USE enum status routine_event_run(struct session *session, struct slice database,
                                        const struct stored_routine *event, struct slice bytes);
 
-/* routine_call_run runs CALL. routine_alone_run runs SIGNAL, RESIGNAL and GET DIAGNOSTICS outside a
- * program. */
-statement_handler routine_call_run, routine_alone_run;
+/* routine_call_run runs CALL. routine_standalone_run runs SIGNAL, RESIGNAL and GET DIAGNOSTICS
+ * outside a program. */
+statement_handler routine_call_run, routine_standalone_run;
 /* Runs CREATE, ALTER and DROP of procedures, functions, triggers and events. */
 statement_handler routine_define_run;
 /* Runs SHOW CREATE PROCEDURE, FUNCTION, TRIGGER and EVENT. */

@@ -17,7 +17,7 @@
 #include "sql/dml/dml.h"
 #include "sql/routine/private.h"
 
-#define STEPS_A_TURN 256
+#define STEPS_PER_YIELD 256
 
 /* ---- variables ---- */
 
@@ -205,11 +205,11 @@ static enum status run_step(struct routine_run *run) {
     UNREACHABLE();
 }
 
-/* Yields every STEPS_A_TURN steps, and fails if the session was killed (ROUTINE-RUN-2). */
+/* Yields every STEPS_PER_YIELD steps, and fails if the session was killed (ROUTINE-RUN-2). */
 static enum status maybe_yield(struct routine_run *run) {
     struct session *session = run->session;
     struct waiter *waiter = session->waiter;
-    bool is_due = ++session->run_steps >= STEPS_A_TURN;
+    bool is_due = ++session->run_steps >= STEPS_PER_YIELD;
     if (is_due) session->run_steps = 0;
     if (waiter->cancel == CANCEL_NOT &&
         (!is_due || waiter_wait(waiter, WAIT_YIELD) != WAIT_CANCELLED))

@@ -73,12 +73,12 @@ static enum status store_row(const struct firing *firing, struct routine_run *ru
 
 static enum status run_trigger(const struct firing *firing, struct compiled_routine *routine) {
     struct session *session = firing->session;
-    struct recorder nobody;
+    struct recorder no_results;
     struct routine_run *run = routine_open(session, routine);
-    recorder_open(&nobody, run->arena, 0);
+    recorder_open(&no_results, run->arena, 0);
     run->recall = *run->frame->recall;
     run->frame->recall = &run->recall;
-    run->frame->sink = &nobody.sink;
+    run->frame->sink = &no_results.sink;
     load_row(firing, run);
     enum status status = routine_steps(run);
     if (status == STATUS_OK) status = store_row(firing, run);
@@ -93,11 +93,11 @@ static enum status take(const struct firing *firing, const struct frame_triggers
                         uint32_t place, struct compiled_routine **out) {
     struct session *session = firing->session;
     const struct stored_routine *stored = &list->triggers.items[place];
-    *out = routine_take_current(session, list->keys[place]);
+    *out = routine_acquire_cached(session, list->keys[place]);
     if (*out != NULL) return STATUS_OK;
     struct buffer bytes = buffer_of(session->frame->arena);
     routine_encode(stored, &bytes);
-    return routine_take(session, firing->database, stored, buffer_slice(&bytes), out);
+    return routine_acquire(session, firing->database, stored, buffer_slice(&bytes), out);
 }
 
 static enum status fire_one(const struct firing *firing, const struct frame_triggers *list,
@@ -105,16 +105,16 @@ static enum status fire_one(const struct firing *firing, const struct frame_trig
     struct session *session = firing->session;
     const struct stored_routine *stored = &list->triggers.items[place];
     struct compiled_routine *routine;
-    struct routine_surroundings surroundings;
+    struct routine_settings saved;
     enum status status = routine_check_depth(session, stored, firing->database);
     if (status != STATUS_OK) return status;
-    status = routine_surroundings_enter(session, stored, &surroundings);
+    status = routine_settings_enter(session, stored, &saved);
     if (status == STATUS_OK) status = take(firing, list, place, &routine);
     if (status == STATUS_OK) {
         status = run_trigger(firing, routine);
-        routine_give(session, routine);
+        routine_release(session, routine);
     }
-    routine_surroundings_leave(session, &surroundings);
+    routine_settings_leave(session, &saved);
     return status;
 }
 
