@@ -1,8 +1,8 @@
-/* check.c: the last words of a process whose invariant broke.
+/* check.c: reports a failed assertion and aborts.
  *
- * The state is not trustworthy any more, so nothing is allocated, flushed or released here: one
- * line to stderr, then abort, which leaves a core file. The redo log, not an exit handler, is what
- * saves data.
+ * The process's state can no longer be trusted, so nothing is allocated, flushed or freed here.
+ * Committed data is safe without an exit handler, because it is in the redo log. The abort leaves a
+ * core file.
  */
 #include "base/check.h"
 

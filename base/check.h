@@ -13,7 +13,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Prints the fact with its place to stderr and aborts. Defined in base/check.c. */
+/* Prints the failed condition and its source location to stderr, and aborts. */
 _Noreturn void check_failed(const char *fact, const char *file, int line);
 
 #define CHECK(fact)                                                                                \

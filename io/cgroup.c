@@ -1,12 +1,14 @@
-/* cgroup.c: what was this process given by its control groups?
+/* cgroup.c: finds this process's CPU quota and memory limit in cgroups v1 and v2.
  *
- * /proc/self/cgroup names a group for each hierarchy: one for everything ("0::/a/b"), or one for
- * each controller ("4:memory:/a/b"), and a machine may have both.
+ * /proc/self/cgroup names the process's group in each hierarchy. Version 2 has one unified
+ * hierarchy ("0::/a/b"), and version 1 has one for each controller ("4:memory:/a/b"). A machine may
+ * have both.
  *
- *   (IO-CGROUP-1) A bound may stand on any directory on the way up; the tightest counts. A quota is
- *       compared as a share of its own period.
- *   (IO-CGROUP-2) A container may see names of the host's directories and only its own files, at
- *       the top: what is not there is passed over, and the top is always looked at.
+ *   (IO-CGROUP-1) A limit may be set on the group or on any of its ancestors, and the tightest one
+ *       applies. CPU quotas are compared as fractions of their own periods.
+ *   (IO-CGROUP-2) In a container, the group's path may be that of the host while the container's
+ *       files are at the root of the mount. So missing directories are skipped, and the root is
+ *       always read.
  */
 #include "io/cgroup.h"
 
@@ -17,18 +19,20 @@
 #include "io/file.h"
 
 enum { PATH_BYTES_MAX = 1024, LINE_BYTES_MAX = 600 };
-#define PERIOD_US 100000 /* where none is said */
+#define PERIOD_US 100000 /* The kernel's default period for a CPU quota. */
 
 enum hierarchy { UNIFIED, UNIFIED_BESIDE, MEMORY, PROCESSORS, HIERARCHY_COUNT };
 
 static const char *const mounts[HIERARCHY_COUNT] = {
     [UNIFIED] = "/sys/fs/cgroup",
-    [UNIFIED_BESIDE] = "/sys/fs/cgroup/unified", /* of a machine that has both */
+    /* The v2 mount of a machine that has both versions. */
+    [UNIFIED_BESIDE] = "/sys/fs/cgroup/unified",
     [MEMORY] = "/sys/fs/cgroup/memory",
     [PROCESSORS] = "/sys/fs/cgroup/cpu",
 };
 
-/* The numbers of a small file; what is not there, or no number ("max", "-1"), stays as it is. */
+/* Reads up to two numbers from a cgroup file. An output stays unchanged if the file is missing or
+ * has no limit ("max" or "-1"). */
 static void numbers_read(const char *directory, const char *name, uint64_t *first,
                          uint64_t *second) {
     char path[PATH_BYTES_MAX];
@@ -74,7 +78,7 @@ static void directory_look(enum hierarchy hierarchy, const char *directory,
     bounds_tighten(bounds, &here);
 }
 
-/* IO-CGROUP-1 */
+/* Applies the limits of a group and of all its ancestors (IO-CGROUP-1). */
 static void hierarchy_climb(enum hierarchy hierarchy, const char *root, const char *group,
                             struct cgroup_bounds *bounds) {
     char directory[PATH_BYTES_MAX];
@@ -85,10 +89,10 @@ static void hierarchy_climb(enum hierarchy hierarchy, const char *root, const ch
         directory_look(hierarchy, directory, bounds);
         *strrchr(directory, '/') = '\0';
     }
-    directory_look(hierarchy, directory, bounds); /* IO-CGROUP-2 */
+    directory_look(hierarchy, directory, bounds); /* The root is always read (IO-CGROUP-2). */
 }
 
-/* "cpu" among "cpu,cpuacct". */
+/* Returns whether a comma-separated list, such as "cpu,cpuacct", contains `name`. */
 static bool names_have(const char *names, const char *name) {
     size_t size = strlen(name);
     while (strcspn(names, ",") != size || strncmp(names, name, size) != 0) {
@@ -108,7 +112,7 @@ void cgroup_read(const char *root, struct cgroup_bounds *bounds_out) {
     while (fgets(line, sizeof line, file) != NULL) {
         char *rest = line;
         line[strcspn(line, "\n")] = '\0';
-        (void)strsep(&rest, ":"); /* the hierarchy's number */
+        (void)strsep(&rest, ":"); /* Skip the hierarchy's number. */
         const char *names = strsep(&rest, ":");
         if (rest == NULL || rest[0] != '/') continue;
         if (names[0] == '\0') {

@@ -1,14 +1,16 @@
-/* channel.c: how do two processes of one host talk without system calls?
+/* channel.c: switches a Unix socket to shared-memory rings, which need no system calls under load.
  *
- *   accepted end  --socket: first bytes, with a memory file and two bells-->  connected end
- *   memory:       | ring to the accepted end | ring to the connected end |
+ * The accepting end passes three descriptors over the socket. One is a memory file with a ring for
+ * each direction. The other two are doorbells, one eventfd for each end. A doorbell is written only
+ * when its end sleeps, and is never read (LOOP-4).
  *
- * A bell is an eventfd. It is rung only for an end that sleeps, and never read (LOOP-4).
- *
- *   (CHANNEL-1) The memory is sealed at its size: nobody can take pages away under the other.
- *   (CHANNEL-2) Behind the hand-over the socket is silent. When it is readable the other end is
- *       gone; what that wrote into the ring before is received first, as from a socket.
- *   (CHANNEL-3) Only who connected takes descriptors: anybody may connect, and is nobody yet.
+ *   (CHANNEL-1) The size of the memory file is sealed, so neither process can shrink it and make
+ *       the other one fault.
+ *   (CHANNEL-2) Nothing is sent on the socket after the switch, so it becomes readable only when
+ *       the other end has gone. Data that is still in the ring is delivered before the end of the
+ *       stream.
+ *   (CHANNEL-3) Only the connecting end accepts descriptors, because any process may connect, and
+ *       is not authenticated at that point.
  */
 #include "io/channel.h"
 
@@ -26,7 +28,8 @@
 #define MEMORY_BYTES  (2 * ONE_WAY_BYTES)
 #define SEALS         (F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_SEAL)
 
-/* What is handed over: the bells, by the origin of who hears them, then the memory. */
+/* The order of the passed descriptors. The two doorbells come first, indexed by the enum
+ * channel_origin of the end that they wake, and then the memory file. */
 enum { GIFT_MEMORY = 2, GIFT_COUNT };
 
 struct channel_rings {
@@ -59,9 +62,10 @@ static void rings_on_bell(struct loop_watch *bell, enum loop_interest what) {
     loop_ring_rouse(&rings->out);
 }
 
-/* ---- the hand-over ---- */
+/* ---- switching to shared memory ---- */
 
-/* NULL: it is not what is handed over (CHANNEL-1). */
+/* Maps the rings' memory file. Returns NULL unless it has the expected size and seals (CHANNEL-1).
+ */
 static uint8_t *gift_map(const struct socket_gift *gift) {
     struct stat facts;
     if (gift->count != GIFT_COUNT) return NULL;
@@ -72,7 +76,8 @@ static uint8_t *gift_map(const struct socket_gift *gift) {
     return memory == MAP_FAILED ? NULL : memory;
 }
 
-/* Its memory; NULL: the system has not all that it takes. */
+/* Creates the memory file and the doorbells, and returns the mapped memory, or NULL on failure. The
+ * caller closes the descriptors after a failure. */
 static uint8_t *gift_make(struct socket_gift *gift_out) {
     int fd = memfd_create("tessera-rings", MFD_CLOEXEC | MFD_ALLOW_SEALING);
     *gift_out = (struct socket_gift){.count = GIFT_COUNT, .fds[GIFT_MEMORY] = fd};
@@ -83,7 +88,7 @@ static uint8_t *gift_make(struct socket_gift *gift_out) {
     return gift_map(gift_out);
 }
 
-/* The gift and its memory are the channel's from now on. */
+/* Switches the channel to rings. It takes ownership of the descriptors and of the mapping. */
 static void rings_open(struct channel *channel, const struct socket_gift *gift, uint8_t *memory) {
     struct loop *loop = channel->socket.loop;
     size_t own = channel->origin, other = 1 - own;
@@ -99,7 +104,8 @@ static void rings_open(struct channel *channel, const struct socket_gift *gift, 
     ring_open(&rings->out.ring, RING_WRITER, memory + other * ONE_WAY_BYTES, CHANNEL_RING_BYTES);
     loop_bell_open(&rings->bell, loop, gift->fds[own], rings_on_bell);
     loop_ring_watch(&rings->in);
-    loop_watch_want(&channel->socket, LOOP_READ); /* CHANNEL-2 */
+    /* Detect when the other end has gone (CHANNEL-2). */
+    loop_watch_want(&channel->socket, LOOP_READ);
 }
 
 static void rings_close(struct channel_rings *rings) {
@@ -136,7 +142,7 @@ static enum status channel_take_over(struct channel *channel, const struct socke
     return STATUS_OK;
 }
 
-/* ---- life and bytes ---- */
+/* ---- opening, sending and receiving ---- */
 
 void channel_open(struct channel *channel, struct loop *loop, int fd, enum channel_origin origin,
                   void (*ready)(struct channel *channel, enum loop_interest what)) {
@@ -159,7 +165,8 @@ void channel_want(struct channel *channel, unsigned interest) {
         loop_ring_ignore(&channel->rings->out);
 }
 
-/* What a read or write of `ring` said, as a socket would say it. */
+/* Finishes a read or write on `ring`. It wakes the other end if necessary, and converts the status
+ * to that of a socket. */
 static enum status rings_moved(struct channel_rings *rings, struct ring *ring, enum status status) {
     if (status == STATUS_CORRUPT) return STATUS_END;
     if (status != STATUS_OK || !ring_must_wake(ring)) return status;
@@ -168,7 +175,8 @@ static enum status rings_moved(struct channel_rings *rings, struct ring *ring, e
 
 static enum status rings_receive(struct channel_rings *rings, uint8_t *memory, size_t *size_out) {
     struct ring *ring = &rings->in.ring;
-    bool is_gone = !ring_is_ready(ring) && /* CHANNEL-2 */
+    /* Drain the ring before reporting the end (CHANNEL-2). */
+    bool is_gone = !ring_is_ready(ring) &&
                    socket_receive(rings->channel->socket.fd, memory, 1, size_out) != STATUS_BUSY;
     enum status status = rings_moved(rings, ring, ring_read(ring, memory, size_out));
     return status == STATUS_BUSY && is_gone ? STATUS_END : status;
@@ -181,8 +189,8 @@ enum status channel_receive(struct channel *channel, uint8_t *memory, size_t siz
         return rings_receive(channel->rings, memory, size_out);
     }
     int fd = channel->socket.fd;
-    if (channel->origin == CHANNEL_ACCEPTED) /* CHANNEL-3 */
-        return socket_receive(fd, memory, size, size_out);
+    /* The accepting end takes no descriptors (CHANNEL-3). */
+    if (channel->origin == CHANNEL_ACCEPTED) return socket_receive(fd, memory, size, size_out);
     struct socket_gift gift;
     enum status status = socket_receive_gift(fd, memory, size, size_out, &gift);
     return status == STATUS_OK && gift.count > 0 ? channel_take_over(channel, &gift) : status;

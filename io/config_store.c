@@ -1,13 +1,14 @@
 /* config_store.c: the configuration store, kept in one SQLite database.
  *
- * The tables: pair(key, value, revision), where revision is that of the pair's last change, and
- * store(revision), the number of changes there ever were. A CHANGE is one transaction: all expected
- * revisions are compared, then all values set, then the store's revision raised by one.
+ * The table pair(key, value, revision) has each key with the revision of its last change. The table
+ * store(revision) counts all changes. A change is one transaction, which compares the expected
+ * revisions, writes the values, and increments the store's revision.
  *
- *   (IO-CONFIG-STORE-1) OK is answered after COMMIT, which SQLite syncs (synchronous=FULL).
+ *   (IO-CONFIG-STORE-1) A change is acknowledged only after COMMIT, which SQLite syncs
+ *       (synchronous=FULL).
  *   (IO-CONFIG-STORE-2) No other process can open the database while this one has it open
  *       (locking_mode=EXCLUSIVE). This lock keeps a second controller from starting.
- *   (IO-CONFIG-STORE-3) A failed sync ends the process (D3).
+ *   (IO-CONFIG-STORE-3) A failed sync ends the process, because a retry could falsely succeed (D3).
  *
  * A removed pair stays as a row with an empty value, and reads skip it. Each dropped object leaves
  * only a few such rows, so they are not collected.
@@ -49,12 +50,13 @@ struct config_store {
     pthread_t thread;
     sqlite3 *database;
     char directory[PATH_MAX];
-    /* The thread's own from here on. */
+    /* Only the store's thread uses the remaining fields. */
     sqlite3_stmt *queries[QUERY_COUNT];
     uint64_t revision;
 };
 
-/* What travels back: the pairs and their bytes are behind it. */
+/* The result of a job on its way to the loop's thread. It owns copies of the pairs that were read.
+ */
 struct config_answer {
     struct mail mail;
     struct config_job *job;
@@ -97,7 +99,8 @@ static size_t answer_add_bytes(struct config_answer *answer, struct slice bytes)
     return at;
 }
 
-/* Until answer_post the slices' data are offsets: the bytes may move. */
+/* Appends a copy of a pair to the answer. Its slices hold offsets instead of pointers until
+ * answer_post, because the buffer may still be reallocated. */
 static void answer_add(struct config_answer *answer, const struct config_pair *pair) {
     if (answer->pair_count == answer->pair_capacity) {
         answer->pair_capacity = MAX(8, 2 * answer->pair_capacity);
@@ -151,7 +154,7 @@ static enum status config_collect(struct config_store *store, struct config_answ
     return outcome == SQLITE_DONE ? STATUS_OK : STATUS_UNAVAILABLE;
 }
 
-/* 0: the pair is absent. */
+/* Looks up the revision of a key's last change, which is 0 if the key is absent. */
 static enum status config_revision_of(struct config_store *store, struct slice key,
                                       uint64_t *revision_out) {
     sqlite3_stmt *statement = query_start(store, QUERY_REVISION_OF);
@@ -175,7 +178,8 @@ static enum status config_compare(struct config_store *store, const struct confi
     return STATUS_OK;
 }
 
-/* A change that the disk has no room for is certainly not made. */
+/* Converts SQLite's last error to a status. STATUS_FULL tells the caller that the disk is full and
+ * the change was not made. */
 static enum status config_refusal(const struct config_store *store) {
     bool is_full = (sqlite3_extended_errcode(store->database) & 0xff) == SQLITE_FULL;
     return is_full ? STATUS_FULL : STATUS_UNAVAILABLE;
@@ -184,7 +188,8 @@ static enum status config_refusal(const struct config_store *store) {
 static enum status config_run(struct config_store *store, const char *text) {
     if (sqlite3_exec(store->database, text, NULL, NULL, NULL) == SQLITE_OK) return STATUS_OK;
     int error = sqlite3_extended_errcode(store->database);
-    if (error == SQLITE_IOERR_FSYNC || error == SQLITE_IOERR_DIR_FSYNC) /* IO-CONFIG-STORE-3 */
+    /* A failed sync is fatal (IO-CONFIG-STORE-3). */
+    if (error == SQLITE_IOERR_FSYNC || error == SQLITE_IOERR_DIR_FSYNC)
         die_unsynced(store->directory, "cannot sync the configuration store");
     return config_refusal(store);
 }
@@ -220,7 +225,8 @@ static void config_change(struct config_store *store, struct config_job *job) {
     enum status status = config_run(store, "BEGIN IMMEDIATE");
     if (status == STATUS_OK) {
         status = config_change_inside(store, job);
-        if (status == STATUS_OK) status = config_run(store, "COMMIT"); /* IO-CONFIG-STORE-1 */
+        /* This syncs (IO-CONFIG-STORE-1). */
+        if (status == STATUS_OK) status = config_run(store, "COMMIT");
         if (status != STATUS_OK && !sqlite3_get_autocommit(store->database) &&
             config_run(store, "ROLLBACK") != STATUS_OK)
             die("cannot roll back a transaction of the configuration store: %s. Check its disk, "
@@ -246,7 +252,7 @@ static void config_do(struct config_store *store, struct config_job *job) {
     UNREACHABLE();
 }
 
-/* Shape fixed by pthread. */
+/* The main function of the store's thread. Shape fixed by pthread. */
 static void *config_main(void *argument) {
     struct config_store *store = argument;
     for (;;) {
@@ -317,8 +323,9 @@ static void config_close_database(struct config_store *store) {
     sqlite3_close(store->database);
 }
 
-/* SQLite creates a database that all users can read, and gives its write-ahead log the same mode.
- * So the database is created here, and the files that an earlier version left are made private. */
+/* Makes the database files private to this user. SQLite would create a database that all users can
+ * read, and give its write-ahead log the same mode. So the file is created here, and files from an
+ * earlier version get a new mode. */
 static enum status config_make_private(const char *path) {
     char log_path[PATH_MAX];
     snprintf(log_path, sizeof log_path, "%s-wal", path);

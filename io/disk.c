@@ -1,29 +1,31 @@
-/* disk.c: how are writes made durable without the loop waiting for the disk?
+/* disk.c: the disk thread, which batches writes and syncs (group commit).
  *
- * A thread takes all jobs that are there at once and does them in order. Syncs wait until the
- * batch's writes are made, then each file is synced once, whatever number of jobs asked:
+ * The thread takes all queued jobs as one batch and executes them in order. It defers the syncs to
+ * the end of the batch, and then syncs each file once (W is a write, and S is a sync):
  *
  *     jobs:   W(a) WS(a) W(b) WS(a) S(b)
- *     done:   write write write write | fdatasync a, fdatasync b | all five are answered
+ *     done:   write write write write | fdatasync a, fdatasync b | all five complete
  *
- *   (IO-DISK-1) A job is answered only after what it promises: WRITE after pwrite, WRITE_SYNC and
- *       SYNC after the fdatasync that follows it in its batch.
- *   (IO-DISK-2) Creating a file syncs the directory before the first write is answered: a synced
- *       log whose name is lost is a lost log.
- *   (IO-DISK-3) A list, publish or removal first ends the batch before it, so that order is kept. A
- *       read sees what was written, synced or not, and is answered at once. It keeps no file open:
- *       another disk may remove it.
+ *   (IO-DISK-1) A write completes only after its pwrite. A job with a sync completes only after the
+ *       fdatasync at the end of its batch.
+ *   (IO-DISK-2) When a file is created, its directory is synced before the first write completes.
+ *       Otherwise a crash could lose the name of a redo log file whose contents were synced.
+ *   (IO-DISK-3) A list, publish or remove job first finishes the batch before it, to keep the
+ *       order. A read sees all earlier writes, synced or not, and completes at once. It does not
+ *       keep its file open, because another disk thread may remove that file.
  *   (IO-DISK-4) Any failure of a write or a sync ends the process (D3).
- *   (IO-DISK-5) What is removed gives its room back in pieces, a commit of the file system each.
- *       The room of a checkpoint at once keeps the device busy for 30 to 70 ms, and the log's
- *       syncs waiting.
- *   (IO-DISK-6) What is synced leaves the page cache, some way behind where writing goes on. Rows
- *       are in memory once; logs and checkpoints would be there several times as large, to be freed
- *       by the gigabyte when they are removed. See NOTES: The disk threads.
- *   (IO-DISK-7) A small write into the page cache costs less than the two wake-ups that hand it to
- *       the thread and back, so the loop may make it: into the file that the thread wrote last
- *       (IO-DISK-2 holds), and while that writes nothing (order is kept). When one takes long all
- *       the same, the thread gets them for AT_ONCE_REST times as long.
+ *   (IO-DISK-5) A removed file is truncated in pieces, with a sync after each. Freeing a whole
+ *       checkpoint at once keeps the device busy for 30 to 70 ms, which would delay the syncs of
+ *       the redo log.
+ *   (IO-DISK-6) Synced data is dropped from the page cache, except just before the write position.
+ *       The redo log and the checkpoints would otherwise fill the cache with several times the size
+ *       of the rows. Freeing those gigabytes at once can stall all syncs. See "Disk threads" in
+ *       io/README.md.
+ *   (IO-DISK-7) A small write to the page cache costs less than the two wakeups for handing it to
+ *       the thread and back, so the event loop may do it itself. It writes only to the file that
+ *       the thread wrote last, which exists durably (IO-DISK-2), and only while the thread has no
+ *       writes queued, which keeps the order. If such a write is slow, the thread gets all writes
+ *       for AT_ONCE_REST times its duration.
  */
 #include "io/disk.h"
 
@@ -42,27 +44,34 @@
 #include "io/file.h"
 #include "io/ownership.h"
 
-enum { OPEN_FILES_MAX = 3 }; /* one that is removed takes room as long as it is open */
+/* Few files stay open, because a removed file keeps its disk space until it is closed. */
+enum { OPEN_FILES_MAX = 3 };
 
-#define REMOVE_BYTES ((off_t)4 << 20)    /* IO-DISK-5 */
-#define CACHED_BYTES ((uint64_t)2 << 20) /* IO-DISK-6: so much stays, and so much goes at a time */
+/* The size of the pieces in which a removed file is freed (IO-DISK-5). */
+#define REMOVE_BYTES ((off_t)4 << 20)
+/* This much stays cached before the write position, and this much is dropped at a time (IO-DISK-6).
+ */
+#define CACHED_BYTES ((uint64_t)2 << 20)
 
-enum { AT_ONCE_BYTES_MAX = 64 << 10, AT_ONCE_US_MAX = 1000, AT_ONCE_REST = 20 }; /* IO-DISK-7 */
+/* The limits for writes on the loop's thread (IO-DISK-7). */
+enum { AT_ONCE_BYTES_MAX = 64 << 10, AT_ONCE_US_MAX = 1000, AT_ONCE_REST = 20 };
 
 struct open_file {
-    char name[DISK_NAME_BYTES_MAX]; /* empty: the place is free */
+    char name[DISK_NAME_BYTES_MAX]; /* Empty if this slot is unused. */
     int fd;
     bool needs_sync;
     uint64_t used_at;
-    uint64_t writing_at, cached_from; /* offsets (IO-DISK-6) */
+    /* The offset of the last write, and the offset below which the cache was dropped (IO-DISK-6).
+     */
+    uint64_t writing_at, cached_from;
 };
 
-/* IO-DISK-7 */
+/* The state for small writes that the loop's thread does itself (IO-DISK-7). */
 struct at_once {
-    char name[DISK_NAME_BYTES_MAX]; /* that the thread wrote last */
-    int fd;                         /* the loop's own; -1: not opened yet */
+    char name[DISK_NAME_BYTES_MAX]; /* The file that the disk thread wrote last. */
+    int fd; /* The loop's own descriptor of that file, or -1 if it is not open yet. */
     uint64_t writing_at;
-    uint32_t thread_writes; /* submitted and not done */
+    uint32_t thread_writes; /* The number of writes that the disk thread has not completed. */
     uint64_t rest_until_us;
 };
 
@@ -74,11 +83,12 @@ struct disk {
     struct liveness_page *liveness_page;
     char directory[PATH_MAX];
     int directory_fd;
-    struct at_once at_once; /* the loop's own */
-    /* The thread's own from here on. */
+    struct at_once at_once; /* Only the loop's thread uses this. */
+    /* Only the disk thread uses the remaining fields. */
     struct open_file files[OPEN_FILES_MAX];
     uint64_t use_count;
-    struct mail *unanswered; /* jobs of the batch that wait for its syncs, oldest first */
+    /* The jobs of the current batch that wait for its syncs, oldest first. */
+    struct mail *unanswered;
     struct mail **unanswered_end;
 };
 
@@ -88,13 +98,14 @@ static void disk_answer(struct disk *disk, struct disk_job *job) {
 
 static void disk_sync_file(struct disk *disk, struct open_file *file) {
     if (!file->needs_sync) return;
-    /* IO-DISK-4 */
+    /* A failed sync is never retried (IO-DISK-4). */
     if (fdatasync(file->fd) != 0)
         die_unsynced(disk->directory, "cannot sync %s/%s", disk->directory, file->name);
     file->needs_sync = false;
 }
 
-/* IO-DISK-6. Pages that are not on disk yet stay. */
+/* Drops the older part of a file from the page cache (IO-DISK-6). The kernel keeps pages that are
+ * still dirty. */
 static void file_leave_cache(struct open_file *file) {
     uint64_t from = (MAX(file->writing_at, CACHED_BYTES) / CACHED_BYTES - 1) * CACHED_BYTES;
     if (file->name[0] != '\0' && from > file->cached_from)
@@ -102,7 +113,7 @@ static void file_leave_cache(struct open_file *file) {
     file->cached_from = from;
 }
 
-/* The syncs that the batch asked for, then its answers (IO-DISK-1). */
+/* Does the syncs that the batch has requested, and then completes its jobs (IO-DISK-1). */
 static void disk_end_batch(struct disk *disk) {
     for (uint32_t i = 0; i < OPEN_FILES_MAX; i++) disk_sync_file(disk, &disk->files[i]);
     struct mail *mail = disk->unanswered;
@@ -147,7 +158,7 @@ static void disk_sync_directory(struct disk *disk, const char *name) {
     const char *parent = dirname(copy);
     int fd = openat(disk->directory_fd, parent, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0 || fsync(fd) != 0)
-        die_unsynced(disk->directory, "cannot sync %s/%s", disk->directory, parent); /* IO-DISK-4 */
+        die_unsynced(disk->directory, "cannot sync %s/%s", disk->directory, parent);
     close(fd);
 }
 
@@ -157,7 +168,8 @@ static int disk_open_name(const struct disk *disk, const char *name, int flags) 
 
 enum file_creation { FILE_MUST_EXIST, FILE_MAY_BE_CREATED };
 
-/* NULL: it does not exist, or is unreadable (then errno says so). */
+/* Returns the named file from the small cache of open files, and opens it if necessary. Returns
+ * NULL with errno set if that fails. */
 static struct open_file *disk_file(struct disk *disk, const char *name,
                                    enum file_creation creation) {
     for (uint32_t i = 0; i < OPEN_FILES_MAX; i++) {
@@ -170,7 +182,8 @@ static struct open_file *disk_file(struct disk *disk, const char *name,
     file->fd = disk_open_name(disk, name, O_RDWR);
     if (file->fd < 0 && errno == ENOENT && creation == FILE_MAY_BE_CREATED) {
         file->fd = disk_open_name(disk, name, O_RDWR | O_CREAT);
-        if (file->fd >= 0) disk_sync_directory(disk, name); /* IO-DISK-2 */
+        /* Make the new name durable (IO-DISK-2). */
+        if (file->fd >= 0) disk_sync_directory(disk, name);
     }
     if (file->fd < 0) return NULL;
     snprintf(file->name, sizeof file->name, "%s", name);
@@ -185,13 +198,13 @@ static void disk_write_bytes(const struct disk *disk, int fd, const struct disk_
         ssize_t written =
             pwrite(fd, job->bytes.data + at, job->bytes.size - at, (off_t)(job->offset + at));
         if (written < 0 && errno == EINTR) continue;
-        if (written <= 0)
-            die_errno("cannot write %s/%s", disk->directory, job->name); /* IO-DISK-4 */
+        /* A failed write is fatal (IO-DISK-4). */
+        if (written <= 0) die_errno("cannot write %s/%s", disk->directory, job->name);
         at += (size_t)written;
     }
 }
 
-/* Bytes that are being written belong to name.new until PUBLISH, if there is no such name yet. */
+/* Executes a write job. Its sync, if it has one, is left to the end of the batch. */
 static void disk_write(struct disk *disk, struct disk_job *job) {
     struct open_file *file = disk_file(disk, job->name, FILE_MAY_BE_CREATED);
     if (file == NULL) die_errno("cannot open %s/%s", disk->directory, job->name);
@@ -260,7 +273,8 @@ static enum status disk_publish(struct disk *disk, struct disk_job *job) {
     return STATUS_OK;
 }
 
-/* The name goes first, so nobody meets half a file, whatever happens (IO-DISK-5). */
+/* Removes a file, and frees its space in pieces (IO-DISK-5). The name is unlinked first, so that no
+ * reader finds a truncated file under it. */
 static void disk_unlink(struct disk *disk, const char *name) {
     int fd = disk_open_name(disk, name, O_WRONLY);
     (void)unlinkat(disk->directory_fd, name, 0);
@@ -270,7 +284,8 @@ static void disk_unlink(struct disk *disk, const char *name) {
     off_t size = stat_buffer.st_size;
     while (size > REMOVE_BYTES) {
         size -= REMOVE_BYTES;
-        if (ftruncate(fd, size) != 0 || fsync(fd) != 0) break; /* then all goes at once */
+        /* The close will free the rest at once. */
+        if (ftruncate(fd, size) != 0 || fsync(fd) != 0) break;
     }
     close(fd);
 }
@@ -334,12 +349,12 @@ static void disk_do(struct disk *disk, struct disk_job *job) {
     case DISK_JOB_WRITE_SYNC: disk_write(disk, job); break;
     case DISK_JOB_SYNC: job->status = disk_sync(disk, job); break;
     case DISK_JOB_LIST:
-        disk_end_batch(disk); /* IO-DISK-3 */
+        disk_end_batch(disk); /* Keep the order of the jobs (IO-DISK-3). */
         job->status = disk_list(disk, job);
         break;
     case DISK_JOB_READ:
         job->status = disk_read(disk, job);
-        disk_answer(disk, job); /* IO-DISK-3 */
+        disk_answer(disk, job); /* A read does not wait for the batch's syncs (IO-DISK-3). */
         return;
     case DISK_JOB_PUBLISH:
         disk_end_batch(disk);
@@ -353,7 +368,7 @@ static void disk_do(struct disk *disk, struct disk_job *job) {
     disk_defer(disk, job);
 }
 
-/* Shape fixed by pthread. */
+/* The main function of the disk thread. Shape fixed by pthread. */
 static void *disk_main(void *argument) {
     struct disk *disk = argument;
     liveness_join(disk->liveness_page);
@@ -393,7 +408,7 @@ static void at_once_on_written(struct at_once *at_once, const struct disk_job *j
     memcpy(at_once->name, job->name, sizeof at_once->name);
 }
 
-bool disk_write_at_once(struct disk *disk, const struct disk_job *job) { /* IO-DISK-7 */
+bool disk_write_at_once(struct disk *disk, const struct disk_job *job) {
     struct at_once *at_once = &disk->at_once;
     if (job->kind != DISK_JOB_WRITE || job->bytes.size > AT_ONCE_BYTES_MAX) return false;
     if (at_once->thread_writes > 0 || strcmp(at_once->name, job->name) != 0) return false;
@@ -459,7 +474,9 @@ void disk_submit(struct disk *disk, struct disk_job *job) {
     job->entries = NULL;
     job->entry_count = 0;
     disk->at_once.thread_writes += job_writes(job);
-    if (job->kind == DISK_JOB_SYNC) /* IO-DISK-6: the thread has not seen all writes */
+    /* Tell the thread how far the loop has written, so that it can drop cached pages (IO-DISK-6).
+     */
+    if (job->kind == DISK_JOB_SYNC)
         job->offset = strcmp(disk->at_once.name, job->name) == 0 ? disk->at_once.writing_at : 0;
     mailbox_post(&disk->requests, &job->mail);
 }

@@ -1,11 +1,11 @@
-/* io/disk.h: a directory of files, written and synced by a thread of its own.
+/* io/disk.h: asynchronous file I/O in one directory, done by a dedicated thread.
  *
- * Files that must not wait for each other have a disk each, in the same directory.
+ * A `struct disk` is one such thread. Files that must not wait for each other use separate ones,
+ * even in the same directory. So fdatasync never blocks the event loop (D2). A failed write or sync
+ * ends the process, because the redo log could no longer be trusted (D3).
  *
- * fdatasync never blocks the loop (D2). A write or sync that fails ends the process (D3): nobody
- * goes on with a log that he cannot trust. A name is a file in the directory, or
- * "subdirectory/file" in a subdirectory that the caller has created and checked. A name that ends
- * in ".new" is not published yet and is never listed.
+ * A name is a file in the directory, or "subdirectory/file" in a subdirectory that the caller has
+ * created and checked. A name that ends in ".new" is not published yet, and DISK_JOB_LIST skips it.
  */
 #ifndef IO_DISK_H
 #define IO_DISK_H
@@ -21,13 +21,14 @@ struct disk;
 #define DISK_NAME_BYTES_MAX 64
 
 enum disk_job_kind {
-    DISK_JOB_LIST,       /* also lists the subdirectory `name`, unless `name` is empty */
-    DISK_JOB_READ,       /* up to `size` bytes at `offset` */
-    DISK_JOB_WRITE,      /* `bytes` at `offset`; creates the file, and then syncs the directory */
-    DISK_JOB_WRITE_SYNC, /* and fdatasync */
+    DISK_JOB_LIST, /* Lists the directory, and also the subdirectory `name` unless that is empty. */
+    DISK_JOB_READ, /* Reads up to `size` bytes at `offset`. */
+    /* Writes `bytes` at `offset`. A missing file is created, and its directory is synced. */
+    DISK_JOB_WRITE,
+    DISK_JOB_WRITE_SYNC, /* Writes, and then calls fdatasync. */
     DISK_JOB_SYNC,
-    DISK_JOB_PUBLISH, /* sync of name.new, renamed to name, sync of the directory */
-    DISK_JOB_REMOVE,  /* name and name.new */
+    DISK_JOB_PUBLISH, /* Syncs name.new, renames it to `name`, and syncs the directory. */
+    DISK_JOB_REMOVE,  /* Removes `name` and name.new. */
 };
 
 struct disk_entry {
@@ -35,32 +36,37 @@ struct disk_entry {
     uint64_t size;
 };
 
-/* The owner fills the first part, keeps the job until done() and frees results then. */
+/* One disk operation. The caller fills in the fields before `status`, keeps the job until done() is
+ * called, and then frees read_bytes and entries. */
 struct disk_job {
     struct mail mail;
-    void (*done)(struct disk_job *job); /* on the loop's thread */
+    void (*done)(struct disk_job *job); /* Called on the loop's thread. */
     enum disk_job_kind kind;
     char name[DISK_NAME_BYTES_MAX];
     uint64_t offset, size;
     struct slice bytes;
-    /* Results. NOT_FOUND: READ, SYNC, PUBLISH of a missing file; CORRUPT: an unreadable one. */
+    /* The result. A read, sync or publish gives STATUS_NOT_FOUND for a missing file, and
+     * STATUS_CORRUPT for an unreadable one. */
     enum status status;
-    uint8_t *read_bytes; /* malloc'ed; size_read of them */
+    uint8_t *read_bytes; /* The size_read bytes that were read, from malloc. */
     uint64_t size_read;
-    struct disk_entry *entries; /* malloc'ed */
+    struct disk_entry *entries; /* The files that were listed, from malloc. */
     uint32_t entry_count;
 };
 
-/* The directory exists. The thread joins `liveness_page`, if there is one. */
+/* Starts a disk thread for an existing directory. The thread joins `liveness_page` unless that is
+ * NULL. */
 struct disk *disk_open(struct loop *loop, const char *directory,
                        struct liveness_page *liveness_page);
-/* Does what was submitted, then ends the thread; done() is not called any more. */
+/* Finishes the submitted jobs without calling their done(), and stops the thread. */
 void disk_close(struct disk *disk);
-/* Jobs are begun in order; a sync covers the writes of its file that were submitted before. A file
- * is written through one disk alone; any may read it, or remove what nobody writes any more. */
+/* Queues a job. Jobs start in order, and a sync covers all earlier writes to its file. Only one
+ * `struct disk` may write a file. Any of them may read it, or remove it once it is no longer
+ * written. */
 void disk_submit(struct disk *disk, struct disk_job *job);
-/* Instead of disk_submit, for a file that keeps its name. True: it was a small WRITE, and is made;
- * done() is not called. It need not wait for a sync that is under way. False: submit it. */
+/* Tries to do a small DISK_JOB_WRITE on the calling thread, without waiting for a sync that is in
+ * progress. Returns true if the write is done, and done() is then not called. After false, the
+ * caller must use disk_submit. It must not be used for a file that will be renamed. */
 bool disk_write_at_once(struct disk *disk, const struct disk_job *job);
 
 #endif

@@ -1,13 +1,14 @@
-/* distrust.c: what do files count after a sync that failed?
+/* distrust.c: makes recovery after a failed fsync read the disk instead of the page cache.
  *
- *     sync fails -> DIRECTORY/unsynced, EXIT_UNSYNCED ... somebody starts it again
- *                -> sync, forget all pages, look that none is left -> the mark goes -> recovery
+ *     fsync fails -> create DIRECTORY/unsynced, exit -> an operator restarts the node
+ *                 -> sync, drop the cached pages, verify with mincore -> remove the marker
  *
- *   (DISTRUST-1) The mark is a name in memory, as those pages are: if it does not get to the disk
- *       either, both are gone when the machine has restarted.
- *   (DISTRUST-2) It goes when no page of any file is in memory any more. While some stay, nobody is
- *       let in.
- *   - What was written and not synced may be lost by this, as by a loss of power (D2).
+ *   (DISTRUST-1) The marker file does not have to be durable. Only a reboot can lose it, and a
+ *       reboot also empties the page cache.
+ *   (DISTRUST-2) The marker is removed only when no page of any file is cached. Until then, the
+ *       node refuses to start.
+ *
+ * Data that was written but not synced may be lost this way, as in a power failure.
  */
 #include "io/distrust.h"
 
@@ -26,8 +27,9 @@
 #include "io/file.h"
 #include "io/ownership.h"
 
-#define MARK         "unsynced"
-#define WINDOW_BYTES ((size_t)64 << 20) /* that is looked at in one go */
+#define MARK "unsynced"
+/* The part of a file that is mapped and checked at a time. */
+#define WINDOW_BYTES ((size_t)64 << 20)
 #define TRIES_MAX    50
 
 void die_unsynced(const char *directory, const char *format, ...) {
@@ -38,9 +40,9 @@ void die_unsynced(const char *directory, const char *format, ...) {
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
     snprintf(path, sizeof path, "%s/" MARK, directory);
-    /* Unlike ownership_open, this sets the mark even if the directory has become unsafe. */
+    /* Unlike ownership_open, this creates the marker even if the directory has become unsafe. */
     const int flags = O_WRONLY | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC;
-    int fd = open(path, flags, 0600); /* DISTRUST-1 */
+    int fd = open(path, flags, 0600); /* No sync is needed (DISTRUST-1). */
     if (fd < 0)
         log_error("cannot create %s: %s. Reboot the host before starting this node, so that it "
                   "does not trust cached pages.",
@@ -52,7 +54,7 @@ void die_unsynced(const char *directory, const char *format, ...) {
     _exit(EXIT_UNSYNCED);
 }
 
-/* Whether memory holds anything of that part of the file. */
+/* Returns whether any page of this range of the file is in the page cache. */
 static bool window_is_held(int fd, off_t offset, size_t size) {
     size_t page_bytes = (size_t)sysconf(_SC_PAGESIZE), held = 0;
     size_t page_count = (size + page_bytes - 1) / page_bytes;
@@ -86,7 +88,7 @@ static void file_distrust(const char *directory, int directory_fd, const char *n
         if (fdatasync(fd) != 0) die_unsynced(directory, "cannot sync %s/%s", directory, name);
         posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
         if (!file_is_held(fd)) break;
-        if (tries == TRIES_MAX) /* DISTRUST-2 */
+        if (tries == TRIES_MAX) /* Refuse to start (DISTRUST-2). */
             die("cannot drop the cached pages of %s/%s after a failed fsync, and they may not be "
                 "on disk. Reboot the host before starting this node.",
                 directory, name);

@@ -1,19 +1,20 @@
-/* io/distrust.h: files of a directory whose last sync failed.
+/* io/distrust.h: safe handling of a failed fsync.
  *
- * The system has marked the pages clean that it could not write, and goes on showing them. Whoever
- * reads them believes bytes that are on no disk (D3).
+ * After a failed fsync, Linux marks the unwritten pages as clean and keeps them in the page cache.
+ * A restarted process would read those pages and take them for durable data (D3). See Rebello et
+ * al., "Can Applications Recover from fsync Failures?", USENIX ATC 2020.
  */
 #ifndef IO_DISTRUST_H
 #define IO_DISTRUST_H
 
 #include "base/check.h"
 
-/* One line to stderr as die() has it; then the directory is marked, and the process ends with
- * EXIT_UNSYNCED: nobody goes on with these files by himself. */
+/* Leaves a marker file in the directory, logs a FATAL line, and exits with EXIT_UNSYNCED. The
+ * supervisor does not restart a daemon after that status. */
 _Noreturn void die_unsynced(const char *directory, const char *format, ...) PRINTF_LIKE(2, 3);
-/* Before anything in it is read. If it is marked, memory forgets all that it holds of the files, so
- * that the disk is asked. Ends the process if that is not to be had. The mark also covers the files
- * of `subdirectory`, unless that is NULL. */
+/* Drops the cached pages of the directory's files if die_unsynced has marked it, so that reads come
+ * from the disk. Call it before reading any file there. It also covers `subdirectory`, unless that
+ * is NULL. The process exits if the pages cannot be dropped. */
 void directory_distrust(const char *directory, const char *subdirectory);
 
 #endif

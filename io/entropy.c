@@ -1,4 +1,5 @@
-/* entropy.c: where chance comes into the process; everything below gets it as an argument. */
+/* entropy.c: reads random bytes with getrandom(2). The state machines get their randomness as an
+ * argument instead, so that the simulator can control it. */
 #include "io/entropy.h"
 
 #include <sys/random.h>

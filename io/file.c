@@ -1,6 +1,6 @@
-/* file.c: small files, written so that a crash leaves the old or the new content.
+/* file.c: atomic replacement of small files, and lock files.
  *
- *     content -> path.new -> fdatasync -> rename to path -> sync of the directory
+ *     write path.new -> fdatasync -> rename to path -> sync the directory
  */
 #include "io/file.h"
 
@@ -83,7 +83,7 @@ static enum status file_read_open(int fd, size_t bytes_max, struct slice *bytes_
     return STATUS_OK;
 }
 
-/* `fd` is the result of an open, which may have failed. */
+/* Reads a whole file and closes it. `fd` may be the -1 of a failed open, with errno still set. */
 static enum status file_read_and_close(int fd, size_t bytes_max, struct slice *bytes_out) {
     if (fd < 0) return file_status(errno);
     enum status status = file_read_open(fd, bytes_max, bytes_out);
@@ -99,7 +99,8 @@ enum status file_read_owned(const char *path, size_t bytes_max, struct slice *by
     return file_read_and_close(ownership_open(path, O_RDONLY), bytes_max, bytes_out);
 }
 
-/* A file that a crash left is replaced and not reused, so that the new one is certainly private. */
+/* Creates, writes and syncs a file. A leftover from a crash is removed and not reused, so that the
+ * new file is certainly private. */
 static enum status file_write_synced(const char *path, struct slice bytes) {
     (void)unlink(path);
     int fd = ownership_open(path, O_WRONLY | O_CREAT | O_EXCL);
@@ -138,9 +139,9 @@ bool file_disk_is_full(const char *path) {
     return statvfs(path, &disk) == 0 && (uint64_t)disk.f_bavail * disk.f_frsize < MIB;
 }
 
-/* A lock is two locked bytes: the first keeps others out, the second is locked once the holder's
- * number is in the file. They belong to the open file, not to the process, so that no other
- * descriptor of it ends them. */
+/* A lock file has two locked bytes. The first excludes other processes, and the second is locked
+ * once the holder's pid is in the file. They are open file description locks (F_OFD_SETLK), so
+ * closing another descriptor of the file does not release them. */
 enum lock_byte { LOCK_TAKEN, LOCK_NUMBERED };
 
 static bool lock_byte_take(int fd, enum lock_byte byte) {
@@ -153,7 +154,8 @@ static bool lock_byte_is_taken(int fd, enum lock_byte byte) {
     return fcntl(fd, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
 }
 
-/* "1234\n<said>\n"; there is a number in it at every moment. */
+/* Writes the pid and the status line as two lines. The file is truncated only afterwards, so that a
+ * reader always finds a pid. */
 static enum status file_lock_write(int fd, const char *said) {
     char text[FILE_SAID_BYTES_MAX + 16];
     int size = snprintf(text, sizeof text, "%d\n%s\n", (int)getpid(), said);

@@ -14,39 +14,44 @@
  * is the end of a message such as "cannot write FILE: ". */
 const char *file_status_text(enum status status);
 
-/* Makes the directory and its parents, mode 0700. OK when it is there already; DENIED; INVALID: a
- * file is in the way; FULL. */
+/* Creates a directory and its parents with mode 0700, unless it exists. Returns STATUS_INVALID if a
+ * file is in the way. It can also return STATUS_DENIED and STATUS_FULL. */
 MUST_USE enum status directory_make(const char *path);
-/* fdatasync of the directory: names in it are durable. Ends the process when it fails. */
+/* Syncs a directory, which makes the names in it durable. The process exits if that fails. */
 void directory_sync(const char *path);
 
-/* The whole file, malloc'ed and with a NUL behind it; free it. NOT_FOUND, DENIED, TOO_LARGE (above
- * bytes_max), CORRUPT (unreadable). */
+/* Reads a whole file into memory from malloc, with a NUL after it. The caller frees it. Returns
+ * STATUS_TOO_LARGE if the file exceeds `bytes_max`, and STATUS_CORRUPT if it is unreadable. It can
+ * also return STATUS_NOT_FOUND and STATUS_DENIED. */
 MUST_USE enum status file_read(const char *path, size_t bytes_max, struct slice *bytes_out);
-/* The same for a file of a cluster, which must be safe. */
+/* Works like file_read, but refuses a file that another user could have changed (io/ownership.h).
+ */
 MUST_USE enum status file_read_owned(const char *path, size_t bytes_max, struct slice *bytes_out);
-/* Written beside it, synced and renamed: after a crash the old or the new content. Mode 0600. */
+/* Replaces a file atomically and durably, with mode 0600. After a crash, the file has either the
+ * old or the new contents. */
 MUST_USE enum status file_write(const char *path, struct slice bytes);
 bool file_exists(const char *path);
-/* The disk of this file or directory has less room than a log grows by at once. */
+/* Returns whether the file system of `path` has less than 1 MiB free. */
 bool file_disk_is_full(const char *path);
 
-/* A lock that ends with the process or with file_unlock. OK: fd_out holds it. BUSY: another process
- * has it; pid_out (may be NULL) is the one that wrote its number into the file, 0: unknown. */
+/* Takes an exclusive lock on a file, and writes this process's id into it. The lock lasts until
+ * file_unlock(*fd_out) or the end of the process. Returns STATUS_BUSY if another process holds it.
+ * *pid_out is then that process, or 0 if it is unknown. `pid_out` may be NULL. */
 MUST_USE enum status file_lock(const char *path, int *fd_out, int *pid_out);
-/* The same, but waits up to timeout_ms for who has it. */
+/* Works like file_lock, but waits up to `timeout_ms` for the holder to release the lock. */
 MUST_USE enum status file_lock_wait(const char *path, uint32_t timeout_ms, int *fd_out);
 void file_unlock(int fd);
-/* What the holder says of itself, a line, in place of what it said before. */
+/* The size of the buffer for a lock file's status line. */
 #define FILE_SAID_BYTES_MAX 256
+/* Replaces the status line that the holder of a lock file shows to other processes. */
 void file_lock_say(int fd, const char *said);
-/* Who holds the lock: its process number, 0 when nobody does; what the last holder said. Looking
- * keeps nobody from taking the lock. An unsafe file ends the process, because the answer 0 would
- * be a guess. */
+/* Returns the process id of a lock file's holder, or 0 if there is none, and copies the last status
+ * line to `said_out`. It takes no lock itself, so it cannot make file_lock fail. The process exits
+ * if the file is unsafe, because the answer 0 would be a guess. */
 int file_lock_look(const char *path, char said_out[FILE_SAID_BYTES_MAX]);
 int file_lock_holder(const char *path);
 
-/* Raises RLIMIT_NOFILE as far as `wanted`; returns what it is now. */
+/* Raises RLIMIT_NOFILE to `wanted`, or as far as it is allowed. Returns the resulting limit. */
 uint64_t descriptors_raise(uint64_t wanted);
 
 #endif

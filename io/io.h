@@ -1,9 +1,8 @@
-/* io/io.h: the operating system as the rest of the tree may know it.
+/* io/io.h: the umbrella header for Tessera's interface to the operating system.
  *
- * Everything here returns outcomes as enum status; errno stays inside. What ends the process when
- * it fails (D3: a write, a sync, memory) says so and calls die(). One loop per executing thread;
- * disk, workers and the configuration store have threads of their own and answer through a mailbox
- * of the loop's thread.
+ * These functions report failures as enum status. Those that end the process instead, such as a
+ * failed write or sync (D3), say so. A daemon has one event loop. Disk I/O, workers and the
+ * configuration store have their own threads, and return results to the loop through a mailbox.
  */
 #ifndef IO_IO_H
 #define IO_IO_H

@@ -1,17 +1,22 @@
-/* liveness.c: who waits for a mutex that is never unlocked learns when its owner dies.
+/* liveness.c: failure detection with robust mutexes (pthread_mutexattr_setrobust(3)).
  *
- *     page: | magic | count | mutex of thread 0 | of thread 1 | ... | poster's mutex | notices |
+ * A thread that waits for a robust mutex gets EOWNERDEAD when the owner dies. The page has this
+ * layout:
  *
- *   (LIVENESS-1) A holder never unlocks. So whoever gets a mutex, with EOWNERDEAD or, after another
- *       watcher had it, without, knows that its thread is gone.
- *   (LIVENESS-2) A process is dead when all its mutexes were got: a thread that still lives may
- *       still send or write.
- *   (LIVENESS-3) A restarted process makes a new file. Watches of the old one keep the old page
- *       mapped.
- *   (LIVENESS-4) Nobody waits for the poster's mutex, so its word names a thread exactly as long as
- *       the poster lives (futex(2), robust lists). A notice is read before that word.
- *   (LIVENESS-5) The kernel marks nothing in a copy of the file, nor in one that has outlasted the
- *       system. So the poster locks the file, and nobody begins to read one that is not locked. */
+ *     | magic | count | mutex of thread 0 | of thread 1 | ... | poster's mutex | notices |
+ *
+ *   (LIVENESS-1) The owner never unlocks its mutexes. So a watcher that acquires one knows that the
+ *       owning thread is dead. It gets EOWNERDEAD, or plain success if another watcher came first.
+ *   (LIVENESS-2) A process counts as dead only when all its mutexes were acquired, because a
+ *       surviving thread could still send or write.
+ *   (LIVENESS-3) A restarted process creates a new file. Watchers of the old process keep the old
+ *       page mapped.
+ *   (LIVENESS-4) The thread that sets notices holds the extra mutex `poster`, which no watcher ever
+ *       locks. Its futex word therefore contains a thread id exactly as long as that thread lives
+ *       (futex(2)). A reader loads the notice first, and then checks this word.
+ *   (LIVENESS-5) The kernel does not mark the mutexes in a copy of the file, or in a file that has
+ *       survived a reboot. So the owner also holds a file lock, and readers map only a locked file.
+ */
 #include "io/liveness.h"
 
 #include <errno.h>
@@ -36,9 +41,9 @@ enum { LIVENESS_THREADS_MAX = 32, WATCH_STACK_BYTES = 65536 };
 
 struct liveness_page {
     uint64_t magic;
-    _Atomic uint32_t count; /* mutexes that are held */
+    _Atomic uint32_t count; /* The number of mutexes in use. */
     pthread_mutex_t mutexes[LIVENESS_THREADS_MAX];
-    pthread_mutex_t poster; /* LIVENESS-4 */
+    pthread_mutex_t poster; /* Shows readers whether the notices are still valid (LIVENESS-4). */
     _Atomic uint64_t notices[LIVENESS_NOTICES_MAX];
 };
 
@@ -55,7 +60,7 @@ struct watch {
     struct liveness_watcher *watcher;
     struct liveness_page *liveness_page;
     uint64_t tag;
-    bool is_dead; /* it was got, not an error */
+    bool is_dead; /* False if waiting for a mutex failed with an error. */
 };
 
 static void liveness_make_mutexes(struct liveness_page *liveness_page) {
@@ -72,16 +77,16 @@ static void liveness_make_mutexes(struct liveness_page *liveness_page) {
 
 struct liveness_page *liveness_hold(const char *path) {
     if (!ownership_check_entry(path)) die_errno("cannot create %s", path);
-    (void)unlink(path); /* LIVENESS-3 */
+    (void)unlink(path); /* Watchers of an earlier process keep the old file (LIVENESS-3). */
     int fd = ownership_open(path, O_RDWR | O_CREAT | O_EXCL);
-    /* Without holes: a store into one would end the process when the disk is full. */
+    /* Allocate all blocks now, because a store into a hole would raise SIGBUS on a full disk. */
     if (fd < 0 || posix_fallocate(fd, 0, sizeof(struct liveness_page)) != 0)
         die_errno("cannot create %s", path);
     struct liveness_page *liveness_page =
         mmap(NULL, sizeof *liveness_page, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
     if (liveness_page == MAP_FAILED) die_errno("cannot map %s", path);
     struct flock all = {.l_type = F_WRLCK};
-    (void)fcntl(fd, F_OFD_SETLK, &all); /* LIVENESS-5; `fd` stays open for it */
+    (void)fcntl(fd, F_OFD_SETLK, &all); /* `fd` stays open to keep this lock (LIVENESS-5). */
     liveness_make_mutexes(liveness_page);
     liveness_join(liveness_page);
     if (pthread_mutex_lock(&liveness_page->poster) != 0)
@@ -112,7 +117,7 @@ static bool file_is_locked(int fd) {
 
 enum page_use { PAGE_TO_READ, PAGE_TO_WATCH };
 
-/* NULL: there is no such page. */
+/* Maps a liveness page. Returns NULL if the file is missing or not a valid page. */
 static struct liveness_page *page_map(const char *path, enum page_use use) {
     int protection = use == PAGE_TO_READ ? PROT_READ : PROT_READ | PROT_WRITE;
     struct stat stat_buffer;
@@ -121,7 +126,8 @@ static struct liveness_page *page_map(const char *path, enum page_use use) {
     struct liveness_page *liveness_page = MAP_FAILED;
     bool is_whole =
         fstat(fd, &stat_buffer) == 0 && stat_buffer.st_size >= (off_t)sizeof *liveness_page;
-    if (is_whole && (use == PAGE_TO_WATCH || file_is_locked(fd))) /* LIVENESS-5 */
+    /* An unlocked page is stale (LIVENESS-5). */
+    if (is_whole && (use == PAGE_TO_WATCH || file_is_locked(fd)))
         liveness_page = mmap(NULL, sizeof *liveness_page, protection, MAP_SHARED, fd, 0);
     close(fd);
     if (liveness_page == MAP_FAILED) return NULL;
@@ -136,7 +142,8 @@ void liveness_unmap(const struct liveness_page *liveness_page) {
     if (liveness_page != NULL) munmap((void *)(uintptr_t)liveness_page, sizeof *liveness_page);
 }
 
-/* LIVENESS-4 */
+/* The notice is loaded before the owner is checked, so the owner was still alive after the load
+ * (LIVENESS-4). */
 uint64_t liveness_notice(const struct liveness_page *liveness_page, uint32_t notice) {
     if (notice >= LIVENESS_NOTICES_MAX) return 0;
     uint64_t word = atomic_load(&liveness_page->notices[notice]);
@@ -146,22 +153,24 @@ uint64_t liveness_notice(const struct liveness_page *liveness_page, uint32_t not
 
 /* ---- watching ---- */
 
-/* True: its thread is gone (LIVENESS-1). */
+/* Waits for a thread's mutex. Returns true if that thread is dead (LIVENESS-1), and false after an
+ * error. */
 static bool mutex_await(pthread_mutex_t *mutex) {
     int outcome = pthread_mutex_lock(mutex);
     if (outcome == EOWNERDEAD) (void)pthread_mutex_consistent(mutex);
     if (outcome != 0 && outcome != EOWNERDEAD) return outcome == ENOTRECOVERABLE;
-    (void)pthread_mutex_unlock(mutex); /* for the next watcher */
+    (void)pthread_mutex_unlock(mutex); /* Let the next watcher acquire it. */
     return true;
 }
 
-/* Shape fixed by pthread. */
+/* Waits until all threads of the watched process are dead, and reports to the loop. Shape fixed by
+ * pthread. */
 static void *watch_main(void *argument) {
     struct watch *watch = argument;
     watch->is_dead = true;
     for (uint32_t i = 0; watch->is_dead && i < MIN(atomic_load(&watch->liveness_page->count),
                                                    (uint32_t)LIVENESS_THREADS_MAX);
-         i++) /* LIVENESS-2 */
+         i++) /* All threads must be dead (LIVENESS-2). */
         watch->is_dead = mutex_await(&watch->liveness_page->mutexes[i]);
     mailbox_post(&watch->watcher->box, &watch->mail);
     return NULL;
@@ -195,7 +204,7 @@ struct liveness_watcher *liveness_watcher_open(struct loop *loop, void *context,
 
 void liveness_watcher_close(struct liveness_watcher *watcher) {
     loop_watch_close(&watcher->watch);
-    if (watcher->waiting > 0) return; /* their threads still know the box */
+    if (watcher->waiting > 0) return; /* Their threads may still post to the mailbox. */
     mailbox_close(&watcher->box);
     free(watcher);
 }

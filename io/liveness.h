@@ -1,51 +1,57 @@
-/* io/liveness.h: proof that a process of this host is dead, a fraction of a millisecond after its
- * end.
+/* io/liveness.h: detects the death of a process on this host within a fraction of a millisecond.
  *
- * A process holds robust mutexes in a page that is a file, one for each of its threads that writes
- * or sends. The kernel marks them when a thread ends, whatever ended it, and before it takes the
- * process's memory apart; sockets are closed only after that.
+ * A process has a liveness page, which is a memory-mapped file. Each of its threads that writes or
+ * sends holds a robust mutex there. The kernel marks that mutex when the thread ends for any
+ * reason. This happens before the kernel frees the process's memory, whereas sockets close only
+ * after that.
  *
- * The page has notices, too: words that others may read at any time, and that end with the process.
+ * The page also has notices, which are 64-bit words that other processes can read at any time. They
+ * read as 0 once the process has died.
  */
 #ifndef IO_LIVENESS_H
 #define IO_LIVENESS_H
 
 #include "io/loop.h"
 
-/* ---- to be watched ---- */
+/* ---- the owner of a page ---- */
 
 struct liveness_page;
 
 #define LIVENESS_NOTICES_MAX 10240
 
-/* Makes a new page at `path`; an older one there is for the dead. The calling thread holds the
- * first mutex. The page is held until the process ends. */
+/* Creates a new page at `path`, replacing that of an earlier process. The calling thread holds its
+ * first mutex until the process ends. */
 struct liveness_page *liveness_hold(const char *path);
-/* The calling thread holds one as well; `liveness_page` may be NULL. */
+/* Makes the calling thread hold a mutex of the page too. Does nothing if `liveness_page` is NULL.
+ */
 void liveness_join(struct liveness_page *liveness_page);
-/* For who holds the page; `liveness_page` may be NULL. Others see it when this returns. A notice
- * beyond the last one stays 0. */
+/* Sets a notice in this process's own page. Other processes see it when this returns. Does nothing
+ * if `liveness_page` is NULL or the index is out of range. */
 void liveness_post(struct liveness_page *liveness_page, uint32_t notice, uint64_t word);
 
-/* ---- to read ---- */
+/* ---- reading notices ---- */
 
-/* NULL: there is no such page, or nobody holds it. */
+/* Maps another process's page for reading. Returns NULL if there is no page or no process holds it.
+ */
 const struct liveness_page *liveness_map(const char *path);
-/* `liveness_page` may be NULL. */
+/* Unmaps a page. Does nothing if `liveness_page` is NULL. */
 void liveness_unmap(const struct liveness_page *liveness_page);
-/* What was posted there last. 0: nothing, or who posted it is gone. */
+/* Returns the value of a notice. Returns 0 if it was never set or the page's owner has died. */
 uint64_t liveness_notice(const struct liveness_page *liveness_page, uint32_t notice);
 
-/* ---- to watch ---- */
+/* ---- watching for deaths ---- */
 
 struct liveness_watcher;
 
-/* `on_dead` is called in the loop once for each watch whose process is dead. */
+/* Creates a watcher. It calls `on_dead` on the loop's thread, once for each watched process that
+ * dies. */
 struct liveness_watcher *liveness_watcher_open(struct loop *loop, void *context,
                                                void (*on_dead)(void *context, uint64_t tag));
-/* Watches that still wait are left to the end of this process. */
+/* Stops the reports. Threads that are still waiting cannot be interrupted, so they remain until
+ * this process exits. */
 void liveness_watcher_close(struct liveness_watcher *watcher);
-/* A thread waits for it. A page that is not there, or is none, tells nothing, ever. */
+/* Starts a thread that waits for the death of the page's owner, and then reports `tag`. If `path`
+ * is not a valid page, nothing is ever reported. */
 void liveness_watch(struct liveness_watcher *watcher, const char *path, uint64_t tag);
 
 #endif

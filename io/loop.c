@@ -1,20 +1,20 @@
-/* loop.c: how does a thread wait for many things with few system calls?
+/* loop.c: the event loop, a thin layer over libevent that also polls shared-memory rings.
  *
- * A thin cover over libevent: plain level-triggered events, one epoll_wait a turn. The time-out of
- * a turn is one timer event that is armed again only when the wanted time changes, so a busy loop
- * does not touch it.
+ * A turn normally makes one epoll_wait. Its timeout is a single timer event, which is rearmed only
+ * when the deadline changes.
  *
- *   (LOOP-1) A watch that was closed in this turn is never called later in it: event_del removes it
- *       from libevent's list of active events.
- *   (LOOP-2) A turn looks once and calls each watch that is ready once. Without EVLOOP_ONCE
- *       libevent goes on as long as anything is ready: under load that turn would not end, and what
- *       it has to send would wait.
- *   (LOOP-3) Rings that were used lately are warm: the loop looks at them each turn, and their
- *       other ends wake it only while it sleeps. The rest ask for a wake-up all the time, so a turn
- *       costs nothing for them, however many they are.
- *   (LOOP-4) Bells are edge-triggered: a wake-up costs who is woken no call but the one he was in.
- *   (LOOP-5) While rings have work, descriptors are looked at once in LOOK_US: such a turn makes no
- *       system call.
+ *   (LOOP-1) A watch that is closed during a turn is not called later in that turn, because
+ *       libevent removes a freed event from its active list.
+ *   (LOOP-2) A turn polls once and calls each ready watch once. Without EVLOOP_ONCE, libevent would
+ *       continue as long as anything is ready. Under load the turn would then never end, and its
+ *       buffered replies would not be sent.
+ *   (LOOP-3) A ring that was used within WARM_US is warm. The loop polls the warm rings in each
+ *       turn, and their other ends wake it only while it sleeps. All other rings permanently
+ *       request a wakeup, so idle rings cost a turn nothing.
+ *   (LOOP-4) Doorbells are edge-triggered, so the woken thread needs no extra system call to read
+ *       the eventfd.
+ *   (LOOP-5) While rings have work, descriptors are polled only once in LOOK_US. The turns in
+ *       between make no system call.
  */
 #include "io/loop.h"
 
@@ -28,25 +28,26 @@
 #include "io/file.h"
 #include "io/spin.h"
 
-#define WARM_US 2000  /* LOOP-3 */
-#define LOOK_US 30    /* LOOP-5 */
-#define BUSY_US 10000 /* over which the busy share is taken */
+#define WARM_US 2000  /* How long the loop keeps polling an idle ring (LOOP-3). */
+#define LOOK_US 30    /* The interval for polling descriptors while rings have work (LOOP-5). */
+#define BUSY_US 10000 /* The period over which busy_percent is measured. */
 
 enum loop_phase { PHASE_WORKING, PHASE_LOOKING, PHASE_SLEEPING };
 
 struct loop {
     struct event_base *base;
     struct event *timer;
-    uint64_t timer_at_us; /* UINT64_MAX: not armed */
+    uint64_t timer_at_us; /* UINT64_MAX if the timer is not armed. */
     struct loop_watch signals;
     bool catches_signals, is_asked_to_stop;
     enum loop_phase phase;
     struct list warm;
     uint64_t woken_us;
-    uint64_t looked_us; /* at the descriptors */
+    uint64_t looked_us; /* When the descriptors were last polled. */
     bool may_spin;
     struct spin spin;
-    uint64_t counted_from_us, idle_us; /* of the busy share to come */
+    /* The start of the current period for busy_percent, and the time spent waiting in it. */
+    uint64_t counted_from_us, idle_us;
     uint8_t busy_percent;
 };
 
@@ -64,7 +65,8 @@ uint64_t clock_monotonic_ns(void) {
 }
 uint64_t clock_wall_us(void) { return clock_read_us(CLOCK_REALTIME); }
 
-/* Shape fixed by libevent. Being called is all that it is for: the turn ends. */
+/* The timer only has to end the wait, so this just records that it has fired. Shape fixed by
+ * libevent. */
 static void loop_on_timer(evutil_socket_t fd, short what, void *argument) {
     (void)fd;
     (void)what;
@@ -143,7 +145,8 @@ static bool rings_have_work(const struct loop *loop) {
     return false;
 }
 
-/* LOOP-3 */
+/* Asks the other ends of the warm rings for a wakeup, and stops polling rings that have been idle
+ * (LOOP-3). Returns false if a ring is ready, so that the loop must not sleep. */
 static bool rings_may_sleep(struct loop *loop) {
     LIST_EACH(link, &loop->warm) {
         struct loop_ring *ring = CONTAINER_OF(link, struct loop_ring, link);
@@ -153,7 +156,8 @@ static bool rings_may_sleep(struct loop *loop) {
     return true;
 }
 
-/* Each once (LOOP-2); one may end the watch of any other. */
+/* Calls each ready warm ring once (LOOP-2). It uses a separate list, because a callback may close
+ * any other ring. */
 static void rings_serve(struct loop *loop) {
     struct list left;
     list_open(&left);
@@ -169,7 +173,8 @@ static void rings_serve(struct loop *loop) {
 
 /* ---- the turn ---- */
 
-/* Before the first watch of a turn is called, and behind the wait if none was. */
+/* Records the end of the wait, and cancels the rings' wakeup requests. It runs before the first
+ * callback of a turn, or after the wait if there was none. */
 static void loop_end_wait(struct loop *loop) {
     if (loop->phase == PHASE_WORKING) return;
     if (loop->phase == PHASE_SLEEPING) {
@@ -182,10 +187,10 @@ static void loop_end_wait(struct loop *loop) {
 }
 
 static void loop_look(struct loop *loop) {
-    event_base_loop(loop->base, EVLOOP_ONCE | EVLOOP_NONBLOCK); /* LOOP-2 */
+    event_base_loop(loop->base, EVLOOP_ONCE | EVLOOP_NONBLOCK); /* Poll only once (LOOP-2). */
 }
 
-/* True: something came before `until_us`. */
+/* Polls without sleeping. Returns true if work arrived before `until_us`. */
 static bool loop_spin(struct loop *loop, uint64_t until_us) {
     loop->phase = PHASE_LOOKING;
     do {
@@ -202,7 +207,7 @@ static void loop_sleep(struct loop *loop, uint64_t now_us, uint64_t until_us) {
         return;
     }
     loop_set_timer(loop, now_us, until_us);
-    /* NO_EXIT: a process that only waits for its own threads has no event armed at times. */
+    /* Wait even if no event is armed, instead of returning at once. */
     event_base_loop(loop->base, EVLOOP_ONCE | EVLOOP_NO_EXIT_ON_EMPTY);
 }
 
@@ -232,7 +237,8 @@ uint64_t loop_turn(struct loop *loop, uint64_t until_us) {
     bool has_work = rings_have_work(loop);
     if (!has_work && now_us < until_us) {
         loop_wait(loop, now_us, until_us);
-    } else if (!has_work || now_us >= loop->looked_us + LOOK_US) { /* LOOP-5 */
+        /* Poll descriptors only rarely while rings are busy (LOOP-5). */
+    } else if (!has_work || now_us >= loop->looked_us + LOOK_US) {
         loop->looked_us = now_us;
         loop_look(loop);
     }
@@ -246,7 +252,7 @@ void loop_allow_spinning(struct loop *loop) { loop->may_spin = true; }
 
 /* ---- descriptors ---- */
 
-/* Shape fixed by libevent. */
+/* Passes an event of libevent on to its watch. Shape fixed by libevent. */
 static void loop_on_ready(evutil_socket_t fd, short what, void *argument) {
     (void)fd;
     struct loop_watch *watch = argument;
@@ -284,11 +290,13 @@ void loop_bell_open(struct loop_watch *watch, struct loop *loop, int fd,
                     void (*ready)(struct loop_watch *watch, enum loop_interest what)) {
     loop_watch_open(watch, loop, fd, ready);
     watch->interest = LOOP_READ;
-    loop_watch_set(watch, &watch->read_event, EV_READ | EV_ET, LOOP_READ); /* LOOP-4 */
+    /* Edge-triggered (LOOP-4). */
+    loop_watch_set(watch, &watch->read_event, EV_READ | EV_ET, LOOP_READ);
 }
 
 void loop_watch_close(struct loop_watch *watch) {
-    if (watch->read_event != NULL) event_free(watch->read_event); /* LOOP-1 */
+    /* This also cancels a pending callback (LOOP-1). */
+    if (watch->read_event != NULL) event_free(watch->read_event);
     if (watch->write_event != NULL) event_free(watch->write_event);
     watch->read_event = watch->write_event = NULL;
     watch->interest = LOOP_NOTHING;

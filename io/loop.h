@@ -1,6 +1,8 @@
-/* io/loop.h: what one executing thread waits for: descriptors, rings, a time, a signal to stop.
+/* io/loop.h: the event loop, which waits for descriptors, shared-memory rings, a timeout and stop
+ * signals.
  *
- * Level-triggered: a watch is called again each turn until what it is ready for was consumed.
+ * A turn is one iteration of the loop. Events are level-triggered, so a callback runs in every turn
+ * while its descriptor or ring is ready.
  */
 #ifndef IO_LOOP_H
 #define IO_LOOP_H
@@ -12,65 +14,73 @@ struct loop;
 
 enum loop_interest { LOOP_NOTHING = 0, LOOP_READ = 1, LOOP_WRITE = 2 };
 
-/* Lives in whoever owns the descriptor; must not move while it is open. */
+/* A descriptor that the loop polls. It is embedded in its owner, and must not move while it is
+ * open. */
 struct loop_watch {
     struct loop *loop;
-    void *read_event, *write_event; /* libevent's; write_event only once it was wanted */
+    void *read_event, *write_event; /* The events of libevent, each created on first use. */
     void (*ready)(struct loop_watch *watch, enum loop_interest what);
     int fd;
-    unsigned interest; /* enum loop_interest bits that are armed */
+    unsigned interest; /* The selected bits of enum loop_interest. */
 };
 
-/* An end of a ring that a loop looks after; must not move while it is watched. */
+/* One end of a shared-memory ring that the loop polls. It must not move while it is watched. */
 struct loop_ring {
     struct ring ring;
     struct loop *loop;
     void (*ready)(struct loop_ring *ring);
-    struct list_link link; /* among the warm ones (LOOP-3) */
+    /* Links the ring into the loop's list of recently used rings (LOOP-3). */
+    struct list_link link;
     uint64_t used_us;
     bool is_watched;
 };
 
-/* Monotonic microseconds, and microseconds since 1970 UTC. */
+/* These return the monotonic clock in microseconds and nanoseconds, and the microseconds since 1970
+ * UTC. */
 uint64_t clock_monotonic_us(void);
 uint64_t clock_monotonic_ns(void);
 uint64_t clock_wall_us(void);
 
 struct loop *loop_open(void);
-/* Every watch is closed before. */
+/* Frees the loop. All watches must be closed first. */
 void loop_close(struct loop *loop);
-/* Waits until something is ready or `until_us` (monotonic; UINT64_MAX: for ever; not in the future:
- * does not wait), then calls the watches that are ready. Returns the time after the wait. */
+/* Waits until something is ready or the monotonic time `until_us`, and calls the ready callbacks.
+ * UINT64_MAX waits indefinitely, and a past time does not wait. Returns the monotonic time
+ * afterwards. */
 uint64_t loop_turn(struct loop *loop, uint64_t until_us);
 
-/* Of the last 10 ms or so, the share in which it did not wait: 0 to 100. */
+/* Returns the percentage of the last 10 ms or so in which the loop was not waiting. */
 uint8_t loop_busy_percent(const struct loop *loop);
-/* The thread has a processor to itself: it may spin before it sleeps (io/spin.h). */
+/* Lets the loop spin before it sleeps (io/spin.h). Call it only if the thread has a processor to
+ * itself. */
 void loop_allow_spinning(struct loop *loop);
 
-/* `ready` may close its own watch, and others. Nothing is armed yet. */
+/* Initializes a watch, with no events selected. `ready` may close any watch, including its own. */
 void loop_watch_open(struct loop_watch *watch, struct loop *loop, int fd,
                      void (*ready)(struct loop_watch *watch, enum loop_interest what));
-/* Bits of enum loop_interest; the same again costs nothing. */
+/* Selects the events to wait for, as bits of enum loop_interest. An unchanged selection costs
+ * nothing. */
 void loop_watch_want(struct loop_watch *watch, unsigned interest);
-/* The descriptor stays open. Closing twice does nothing. */
+/* Stops watching, but leaves the descriptor open. A second call does nothing. */
 void loop_watch_close(struct loop_watch *watch);
 
-/* A watch that is armed, and called after each write to the eventfd `fd`, which nobody reads. */
+/* Watches an eventfd as a doorbell. `ready` is called after writes to `fd`, which never has to be
+ * read. */
 void loop_bell_open(struct loop_watch *watch, struct loop *loop, int fd,
                     void (*ready)(struct loop_watch *watch, enum loop_interest what));
 
-/* The ring itself is opened afterwards. It is not watched yet. */
+/* Initializes a ring's watch, which starts inactive. The caller then opens ring->ring. */
 void loop_ring_open(struct loop_ring *ring, struct loop *loop,
                     void (*ready)(struct loop_ring *ring));
-/* `ready` is called each turn in which the ring is ready. For that its owner calls loop_ring_rouse
- * whenever the other end has asked for a wake-up (ring_must_wake). */
+/* Makes the loop call `ready` in each turn in which the ring is ready. The loop stops polling an
+ * idle ring, so the owner must call loop_ring_rouse whenever the other end sends a wakeup
+ * (ring_must_wake). */
 void loop_ring_watch(struct loop_ring *ring);
 void loop_ring_rouse(struct loop_ring *ring);
 void loop_ring_ignore(struct loop_ring *ring);
 
-/* SIGTERM and SIGINT ask to stop instead of ending the process; SIGPIPE is ignored. Call it before
- * any thread is started. */
+/* Makes SIGTERM and SIGINT set loop_is_asked_to_stop instead of ending the process, and ignores
+ * SIGPIPE. Call it before any thread is started. */
 void loop_catch_signals(struct loop *loop);
 bool loop_is_asked_to_stop(const struct loop *loop);
 

@@ -1,11 +1,13 @@
-/* mailbox.c: many senders, one receiver.
+/* mailbox.c: a multi-producer, single-consumer queue on a lock-free stack.
  *
- *   newest -> m3 -> m2 -> m1     post: compare-and-swap at the head; take: swap with NULL, reverse
+ * A sender pushes with compare-and-swap, as in Treiber, "Systems Programming: Coping with
+ * Parallelism", IBM report RJ 5118, 1986. The receiver swaps the whole stack for NULL and reverses
+ * it. No single item is ever popped, so there is no ABA problem.
  *
- *   (MAILBOX-1) Who finds the box empty when posting writes the eventfd: one system call for a
- *       whole batch.
- *   (MAILBOX-2) The receiver empties the eventfd before it takes, so mail posted in between is
- *       either taken or signalled again.
+ *   (MAILBOX-1) Only a sender that finds the mailbox empty writes the eventfd, so a whole batch
+ *       costs one system call.
+ *   (MAILBOX-2) The receiver resets the eventfd before it takes the items. An item that is posted
+ *       in between is therefore taken or signalled again.
  */
 #include "io/mailbox.h"
 
@@ -36,7 +38,7 @@ void mailbox_post(struct mailbox *box, struct mail *mail) {
     } while (!atomic_compare_exchange_weak_explicit(&box->newest, &newest, mail,
                                                     memory_order_release, memory_order_relaxed));
     if (newest != NULL) return;
-    uint64_t one = 1; /* MAILBOX-1 */
+    uint64_t one = 1; /* The mailbox was empty, so wake the receiver (MAILBOX-1). */
     if (write(box->fd, &one, sizeof one) != (ssize_t)sizeof one)
         die_errno("cannot write to an eventfd");
 }
@@ -54,7 +56,7 @@ static struct mail *mail_reverse(struct mail *mail) {
 
 struct mail *mailbox_take(struct mailbox *box) {
     uint64_t count;
-    ssize_t got = read(box->fd, &count, sizeof count); /* MAILBOX-2 */
+    ssize_t got = read(box->fd, &count, sizeof count); /* Reset it before taking (MAILBOX-2). */
     if (got < 0 && errno != EAGAIN && errno != EINTR) die_errno("cannot read from an eventfd");
     return mail_reverse(atomic_exchange_explicit(&box->newest, NULL, memory_order_acquire));
 }

@@ -1,7 +1,8 @@
-/* io/mailbox.h: mail from any thread to one thread, without a lock.
+/* io/mailbox.h: a lock-free queue from any number of threads to one receiver.
  *
- * Mail is any struct with a struct mail in it; the box owns nothing. The receiver either waits in
- * mailbox_wait, or watches mailbox_fd in its loop and then calls mailbox_take.
+ * The queue is intrusive. Any struct that embeds a struct mail can be posted, and the mailbox owns
+ * no memory. The receiver either blocks in mailbox_wait, or watches mailbox_fd in its event loop
+ * and then calls mailbox_take.
  */
 #ifndef IO_MAILBOX_H
 #define IO_MAILBOX_H
@@ -15,18 +16,19 @@ struct mail {
 };
 
 struct mailbox {
-    _Atomic(struct mail *) newest; /* linked towards older ones */
-    int fd;                        /* eventfd: readable since the box ceased to be empty */
+    _Atomic(struct mail *) newest; /* The last item posted, which links to the older ones. */
+    int fd; /* An eventfd that is written when the mailbox stops being empty. */
 };
 
 void mailbox_open(struct mailbox *box);
 void mailbox_close(struct mailbox *box);
 int mailbox_fd(const struct mailbox *box);
-/* From any thread. */
+/* Appends an item. Any thread may call this. */
 void mailbox_post(struct mailbox *box, struct mail *mail);
-/* All mail there is, oldest first, linked by next; NULL when there is none. The receiver alone. */
+/* Removes and returns all items, oldest first and linked by `next`, or NULL if there are none. Only
+ * the receiver may call this. */
 struct mail *mailbox_take(struct mailbox *box);
-/* The same, but waits until there is some. */
+/* Works like mailbox_take, but blocks until there is an item. */
 struct mail *mailbox_wait(struct mailbox *box);
 
 #endif

@@ -1,16 +1,17 @@
-/* memory.c: chunks, row memory and stacks.
+/* memory.c: allocates arena chunks, row memory and fiber stacks.
  *
- *   stack: | guard region | lowest usable byte ...                   ... top, link while free |
+ *     stack: | guard region | lowest usable byte ...           ... top, with the free link |
  *
- *   (IO-MEMORY-1) Row memory is reserved without being touched: MAP_NORESERVE, and MADV_HUGEPAGE,
- *       so that a killed process is taken apart quickly (docs/CORE.md: Fail-over within 50 ms).
- *   (IO-MEMORY-2) A stack that returns to the pool keeps its touched pages while fewer than
- *       STACKS_WARM are free; further ones give their pages back, so idle connections hold none.
- *   (IO-MEMORY-3) Chunks that are free stay with malloc, until so many are that a burst must be
- *       over: then their pages go back to the system. Bursts that follow each other do not pay for
- *       that.
- *   (IO-MEMORY-4) A large chunk, which is one long value, is on huge pages: to touch it for the
- *       first time costs twenty times as much on small ones, and others wait for that.
+ *   (IO-MEMORY-1) Row memory is reserved with MAP_NORESERVE and MADV_HUGEPAGE. With huge pages the
+ *       kernel frees a killed process much faster (see "Failover within 50 ms" in
+ *       docs/internals/protocol.md).
+ *   (IO-MEMORY-2) The first STACKS_WARM free stacks keep their pages. Further ones return their
+ *       pages to the kernel, so the memory of a burst of statements does not stay allocated.
+ *   (IO-MEMORY-3) Freed chunks stay with malloc until the usage has fallen to a quarter of a large
+ *       peak. Only then are their pages returned to the kernel, so steady load does not pay for new
+ *       page faults.
+ *   (IO-MEMORY-4) A large chunk, which holds one long value, uses huge pages. With small pages its
+ *       page faults would take about twenty times as long, and would block the event loop.
  */
 #include "io/memory.h"
 
@@ -28,7 +29,8 @@ enum { CHUNKS_KEPT_MAX = 512, STACKS_WARM = 64, STACKS_FREE_MAX = 1024 };
 
 #define LARGE_BYTES (4 * MIB)
 
-/* IO-MEMORY-4; ASan knows malloc's memory alone. */
+/* Returns whether a chunk is mapped on huge pages (IO-MEMORY-4). Under AddressSanitizer none is,
+ * because it checks only memory from malloc. */
 static bool is_large(size_t size) { return size >= LARGE_BYTES && !sanitize_address; }
 
 static size_t large_size(size_t size) {
@@ -54,7 +56,7 @@ static void *heap_take(struct chunk_source *source, size_t size) {
     return chunk;
 }
 
-/* IO-MEMORY-3 */
+/* Returns malloc's free pages to the kernel when a burst of allocations is over (IO-MEMORY-3). */
 static void heap_trim(struct heap *heap) {
     if (heap->peak_bytes < BURST_BYTES || heap->out_bytes > heap->peak_bytes / 4) return;
     heap->peak_bytes = heap->out_bytes;
@@ -70,7 +72,7 @@ static void heap_give(struct chunk_source *source, void *chunk, size_t size) {
         return;
     }
     if (size != ARENA_CHUNK_BYTES || heap->free_count == CHUNKS_KEPT_MAX || sanitize_address) {
-        free(chunk); /* under ASan always: it finds who uses a chunk that was given back */
+        free(chunk); /* AddressSanitizer needs every chunk freed, to detect a use after free. */
         heap_trim(heap);
         return;
     }
@@ -79,7 +81,8 @@ static void heap_give(struct chunk_source *source, void *chunk, size_t size) {
     heap->free_count++;
 }
 
-/* The system moves the pages' entries, not their bytes. */
+/* Grows a large chunk with mremap, which moves page table entries instead of copying bytes. Returns
+ * NULL for a small chunk or on failure. */
 static void *heap_widen(struct chunk_source *source, void *chunk, size_t size, size_t new_size) {
     struct heap *heap = CONTAINER_OF(source, struct heap, source);
     if (!is_large(size)) return NULL;
@@ -105,13 +108,15 @@ void heap_close(struct heap *heap) {
 uint8_t *memory_reserve(size_t size) {
     size_t mapped = size + MEMORY_ALIGNMENT_BYTES;
     uint8_t *low = mmap(NULL, mapped, PROT_READ | PROT_WRITE,
-                        MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0); /* IO-MEMORY-1 */
+                        MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
     if (low == MAP_FAILED) die_errno("cannot reserve %zu bytes of memory", size);
-    size_t before = -(uintptr_t)low % MEMORY_ALIGNMENT_BYTES; /* what is too much goes back */
+    /* Unmap the excess that was needed for alignment. */
+    size_t before = -(uintptr_t)low % MEMORY_ALIGNMENT_BYTES;
     uint8_t *memory = low + before;
     if (before > 0) munmap(low, before);
     munmap(memory + size, MEMORY_ALIGNMENT_BYTES - before);
-    (void)madvise(memory, size, MADV_HUGEPAGE); /* a machine without them is served all the same */
+    /* Small pages also work, so a failure is ignored. */
+    (void)madvise(memory, size, MADV_HUGEPAGE);
     return memory;
 }
 
@@ -160,8 +165,8 @@ void stack_give(struct stack_pool *pool, void *stack) {
         stack_unmap(pool, stack);
         return;
     }
-    if (pool->free_count >= STACKS_WARM)
-        (void)madvise(stack, FIBER_STACK_BYTES, MADV_DONTNEED); /* IO-MEMORY-2 */
+    /* Release its pages (IO-MEMORY-2). */
+    if (pool->free_count >= STACKS_WARM) (void)madvise(stack, FIBER_STACK_BYTES, MADV_DONTNEED);
     *stack_link(stack) = pool->free;
     pool->free = stack;
     pool->free_count++;

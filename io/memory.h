@@ -1,40 +1,41 @@
-/* io/memory.h: where memory comes from: chunks, row memory, stacks of fibers. */
+/* io/memory.h: memory from the operating system, for arena chunks, rows and fiber stacks. */
 #ifndef IO_MEMORY_H
 #define IO_MEMORY_H
 
 #include "base/arena.h"
 
-/* A chunk source over malloc that keeps some chunks of ARENA_CHUNK_BYTES for the next arena. For
- * one thread. The process ends when there is no memory. */
+/* A single-threaded chunk source on top of malloc. It caches some chunks of ARENA_CHUNK_BYTES for
+ * reuse. The process exits if memory runs out. */
 struct heap {
     struct chunk_source source;
-    void *free; /* kept chunks, linked through their first word */
+    void *free; /* The cached chunks, linked through their first word. */
     uint32_t free_count;
-    size_t out_bytes;  /* taken and not given back */
-    size_t peak_bytes; /* highest out_bytes since pages went back to the system */
+    size_t out_bytes;  /* The bytes that are currently allocated. */
+    size_t peak_bytes; /* The maximum of out_bytes since memory was last returned to the kernel. */
 };
 
 void heap_open(struct heap *heap);
-/* CHECKs nothing: chunks that are still out die with the process. */
+/* Frees the cached chunks. Chunks that are still allocated are not freed or reported. */
 void heap_close(struct heap *heap);
 
 #define MEMORY_ALIGNMENT_BYTES ((size_t)2 << 20)
-/* `size` bytes (a multiple of MEMORY_ALIGNMENT_BYTES, and so is the address) of zeros that use
- * memory only where they are touched, on huge pages where the machine has some. Ends the process
- * when the address space is refused. */
+/* Reserves `size` bytes of zeroed address space, which uses physical memory only when it is
+ * touched. It uses huge pages if they are available. `size` must be a multiple of
+ * MEMORY_ALIGNMENT_BYTES, and the result has that alignment. The process exits on failure. */
 uint8_t *memory_reserve(size_t size);
 void memory_release(uint8_t *memory, size_t size);
 
-/* Stacks of FIBER_STACK_BYTES with a guard region below each. For one thread. */
+/* A single-threaded pool of fiber stacks of FIBER_STACK_BYTES, each with a guard region below it.
+ */
 struct stack_pool {
-    void *free; /* linked through the highest word of each */
+    void *free; /* The unused stacks, linked through their highest word. */
     uint32_t free_count, count;
 };
 
 void stack_pool_open(struct stack_pool *pool);
-/* All stacks were given back. */
+/* Unmaps the stacks. All of them must have been returned to the pool. */
 void stack_pool_close(struct stack_pool *pool);
-/* The lowest usable byte; ends the process when there is no memory. */
+/* Returns the lowest usable address of a stack. The process exits if it cannot map one. */
 void *stack_take(struct stack_pool *pool);
 void stack_give(struct stack_pool *pool, void *stack);
 

@@ -36,7 +36,8 @@ enum { LINKS_MAX = 40, ACCOUNT_BYTES_MAX = 4096, GROUP_NOGROUP = 65534 };
 
 /* ---- the rules ---- */
 
-/* Always returns false, so that a check can end with it. */
+/* Logs why a path is refused, and sets errno to EPERM. It always returns false, so that a check can
+ * return its result. */
 static bool refuse(const char *path, const char *reason) {
     log_error("refusing %.600s: %s.", path, reason);
     errno = EPERM;
@@ -57,13 +58,15 @@ static bool refuse_writable(const char *path) {
                         "it, or choose another place");
 }
 
-/* In a user namespace root's files may have another uid, so the owner of / counts as root. */
+/* Returns whether a user is this process's user or root. In a user namespace, root's files may have
+ * another uid, so the owner of / also counts as root. */
 static bool user_is_trusted(uid_t user) {
     struct stat top;
     return user == geteuid() || user == 0 || (stat("/", &top) == 0 && user == top.st_uid);
 }
 
-static bool entry_check(const char *path, const struct stat *facts) { /* OWNERSHIP-3 */
+/* Returns whether a directory entry is safe (OWNERSHIP-3). */
+static bool entry_check(const char *path, const struct stat *facts) {
     mode_t mode = facts->st_mode;
     if (S_ISLNK(mode))
         return refuse(path, "it is a symbolic link. Remove it, or replace it with its target");
@@ -76,8 +79,9 @@ static bool entry_check(const char *path, const struct stat *facts) { /* OWNERSH
     return true;
 }
 
-/* Many systems give each user a group of the same name, and make home directories writable for it.
- * With an access control list the group bits stand for further users as well. */
+/* Returns whether a directory's group contains only its owner. Many systems give each user such a
+ * group, and make home directories writable for it. With an access control list the group bits
+ * cover further users, so the answer is then false. */
 static bool group_is_owner_alone(const char *path, const struct stat *facts) {
     char user_bytes[ACCOUNT_BYTES_MAX], group_bytes[ACCOUNT_BYTES_MAX];
     struct passwd user_memory, *user = NULL;
@@ -91,7 +95,8 @@ static bool group_is_owner_alone(const char *path, const struct stat *facts) {
     return strcmp(user->pw_name, group->gr_name) == 0;
 }
 
-static bool ancestor_check(const char *path, const struct stat *facts) { /* OWNERSHIP-2 */
+/* Returns whether no other user can replace an entry of this directory (OWNERSHIP-2). */
+static bool ancestor_check(const char *path, const struct stat *facts) {
     if ((facts->st_mode & S_ISVTX) != 0) return true;
     if ((facts->st_mode & S_IWOTH) != 0) return refuse_writable(path);
     if ((facts->st_mode & S_IWGRP) == 0 || group_is_owner_alone(path, facts)) return true;
@@ -132,7 +137,7 @@ static bool walk_restart(struct walk *walk) {
     return walk->fd >= 0 && fstat(walk->fd, &walk->facts) == 0;
 }
 
-/* Puts the target of a link before the remaining components. */
+/* Follows a symbolic link, by putting its target before the remaining components. */
 static bool walk_follow(struct walk *walk, int link_fd) {
     char target[PATH_MAX] = "", rest[PATH_MAX];
     if (++walk->link_count > LINKS_MAX) return fail_with(ELOOP);
@@ -142,7 +147,8 @@ static bool walk_follow(struct walk *walk, int link_fd) {
     return target[0] != '/' || walk_restart(walk);
 }
 
-/* The caller keeps `fd`, which is the entry at `path`. */
+/* Moves the walk into the directory or link `fd`, which is the entry at `path`. The caller still
+ * has to close `fd`. */
 static bool walk_enter(struct walk *walk, int fd, const char *path) {
     struct stat facts;
     if (fstat(fd, &facts) != 0) return false;
@@ -177,7 +183,8 @@ static bool walk_run(struct walk *walk, const char *path) {
     for (;;) {
         const char *start = walk->rest + strspn(walk->rest, "/");
         size_t size = strcspn(start, "/");
-        if (size == 0) return entry_check(walk->reached, &walk->facts); /* OWNERSHIP-1 */
+        /* The final directory must be safe (OWNERSHIP-1). */
+        if (size == 0) return entry_check(walk->reached, &walk->facts);
         memcpy(name, start, size);
         name[size] = '\0';
         memmove(walk->rest, start + size, strlen(start + size) + 1);
@@ -194,7 +201,8 @@ int ownership_open_directory(const char *path, enum directory_creation creation)
 
 /* ---- entries ---- */
 
-/* An entry that cannot be examined passes, because it cannot be opened either. */
+/* Returns whether a directory entry is safe. An entry that cannot be examined passes, because it
+ * cannot be opened either. */
 static bool entry_check_at(int directory_fd, const char *directory, const char *name) {
     char path[PATH_MAX];
     struct stat facts;
@@ -269,7 +277,8 @@ bool ownership_check_entries(const char *directory) {
 
 /* ---- becoming the owner ---- */
 
-/* The owner can read the environment of the daemons, and root's may hold credentials. */
+/* Removes all but a few environment variables. The directory's owner can read the environment of
+ * the daemons, and root's may hold credentials. */
 static void environment_reduce(void) {
     static const char *const kept[] = {
         "PATH=", "TZ=", "TZDIR=", "LANG=", "LC_", "HWLOC_", "LD_LIBRARY_PATH="};
@@ -283,7 +292,8 @@ static void environment_reduce(void) {
     environ[kept_count] = NULL;
 }
 
-/* An owner without an account gets the directory's group, unless that is root's. */
+/* Switches the process to the user that owns the directory. An owner without an account gets the
+ * directory's group, unless that is root's. */
 static void process_become_owner(const char *directory, const struct stat *facts) {
     const struct passwd *account = getpwuid(facts->st_uid);
     uid_t user = facts->st_uid;

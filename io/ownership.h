@@ -24,7 +24,8 @@ int ownership_open_directory(const char *path, enum directory_creation creation)
 /* Opens a safe regular file in a safe directory, like open(2). A new file gets mode 0600. `flags`
  * must not contain O_TRUNC, because that would change the file before it is checked. */
 int ownership_open(const char *path, int flags);
-/* The same for a directory that the caller has checked. `directory` is its path, for messages. */
+/* Works like ownership_open in a directory that the caller has checked. `directory` is its path,
+ * for messages. */
 int ownership_open_at(int directory_fd, const char *directory, const char *name, int flags);
 
 /* Returns true if `path` lies in a safe directory, and is either missing or a safe entry. */

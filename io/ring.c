@@ -1,15 +1,19 @@
-/* ring.c: how do bytes pass through memory that another process can write?
+/* ring.c: a shared-memory ring buffer that does not trust the other process.
  *
- *   | writer's post | reader's post | bytes ...          |    post: | position, checksum | awake |
- *                                      ^reader   ^writer
+ *     memory:          | writer's control block | reader's control block | data ... |
+ *     control block:   | position, checksum | awake |
  *
- *   (RING-1) An end believes nothing but its own struct ring. The other's post is loaded once a
- *       call and checked; bytes are copied out before anybody looks at them.
- *   (RING-2) With its position the writer posts the CRC-32C of the whole stream so far. Checksums
- *       of single messages would not do: what is left from the lap before has good ones.
- *   (RING-3) No wake-up is lost: one end says that it sleeps and then looks, the other moves and
- *       then looks whether it sleeps, all in one total order. So one of them sees the other.
- *   (RING-4) Whatever is not AWAKE means asleep: damage there costs a wake-up too many.
+ *   (RING-1) Each end trusts only its private struct ring. It loads the other end's position once
+ *       for each call and validates it. Data is copied out of the ring before it is checked or
+ *       used.
+ *   (RING-2) The writer publishes its position together with the CRC-32C of the whole stream so
+ *       far. Checksums of single messages would not be enough, because stale messages from the
+ *       previous lap have valid ones.
+ *   (RING-3) No wakeup is lost. One end announces that it sleeps and then checks the ring. The
+ *       other end advances and then checks for that announcement. These accesses are sequentially
+ *       consistent, so at least one end sees the other's write.
+ *   (RING-4) Any value other than AWAKE means that the end sleeps, so corruption of that word
+ *       causes only a spurious wakeup.
  */
 #include "io/ring.h"
 
@@ -19,7 +23,8 @@
 
 #define AWAKE 0x6b617761u
 
-/* Two cache lines: processors fetch them in pairs. */
+/* The control block that one end publishes. It takes two cache lines to avoid false sharing,
+ * because processors prefetch lines in pairs. */
 struct ring_post {
     _Alignas(128) _Atomic uint64_t mark; /* checksum << 32 | position */
     _Atomic uint32_t awake;
@@ -37,7 +42,8 @@ void ring_open(struct ring *ring, enum ring_role role, void *memory, uint32_t ca
                           .capacity = capacity};
 }
 
-/* How many bytes this end may move, by the other's mark; above the capacity: that is none. */
+/* Returns how many bytes this end may read or write, given the other end's published word. A result
+ * above the capacity means that the word is corrupt. */
 static uint32_t ring_span(const struct ring *ring, uint64_t mark) {
     return (uint32_t)mark - ring->position + (ring->role == RING_WRITER ? ring->capacity : 0);
 }
@@ -52,7 +58,8 @@ enum status ring_write(struct ring *ring, struct slice bytes, size_t *size_out) 
     CHECK(ring->role == RING_WRITER);
     *size_out = 0;
     uint32_t room = ring_span(ring, atomic_load(&ring->other->mark));
-    if (room > ring->capacity) return STATUS_CORRUPT; /* RING-1 */
+    /* The reader's position is invalid (RING-1). */
+    if (room > ring->capacity) return STATUS_CORRUPT;
     if (room == 0) return STATUS_BUSY;
     uint32_t size = (uint32_t)MIN(bytes.size, (size_t)room);
     uint32_t at = ring->position & (ring->capacity - 1), first = MIN(size, ring->capacity - at);
@@ -68,12 +75,13 @@ enum status ring_read(struct ring *ring, uint8_t *memory, size_t *size_out) {
     *size_out = 0;
     uint64_t mark = atomic_load(&ring->other->mark);
     uint32_t size = ring_span(ring, mark);
-    if (size > ring->capacity) return STATUS_CORRUPT; /* RING-1 */
+    /* The writer's position is invalid (RING-1). */
+    if (size > ring->capacity) return STATUS_CORRUPT;
     uint32_t at = ring->position & (ring->capacity - 1), first = MIN(size, ring->capacity - at);
     memcpy(memory, ring->bytes + at, first);
     memcpy(memory + first, ring->bytes, size - first);
     uint32_t checksum = crc32c(ring->checksum, slice_of(memory, size));
-    if (checksum != mark >> 32) return STATUS_CORRUPT; /* RING-2 */
+    if (checksum != mark >> 32) return STATUS_CORRUPT; /* The data is stale or damaged (RING-2). */
     if (size == 0) return STATUS_BUSY;
     ring_advance(ring, size, checksum);
     *size_out = size;
@@ -86,7 +94,7 @@ bool ring_is_ready(const struct ring *ring) {
            (ring->role == RING_READER && mark >> 32 != ring->checksum);
 }
 
-bool ring_may_sleep(struct ring *ring) { /* RING-3 */
+bool ring_may_sleep(struct ring *ring) { /* Announce the sleep before checking the ring (RING-3). */
     atomic_store(&ring->own->awake, 0);
     return !ring_is_ready(ring);
 }
@@ -95,7 +103,8 @@ void ring_stay_awake(struct ring *ring) {
     atomic_store_explicit(&ring->own->awake, AWAKE, memory_order_relaxed);
 }
 
-bool ring_must_wake(struct ring *ring) { /* RING-3, RING-4 */
+/* The caller has advanced before this check (RING-3, RING-4). */
+bool ring_must_wake(struct ring *ring) {
     return atomic_load(&ring->other->awake) != AWAKE &&
            atomic_exchange(&ring->other->awake, AWAKE) != AWAKE;
 }

@@ -1,6 +1,7 @@
-/* rsa.c: one key pair, kept in two files as MySQL's servers do.
+/* rsa.c: an RSA key pair, stored in the same two files as in MySQL.
  *
- *   (RSA-1) All SQL daemons of a machine have the same pair: one makes it, the others wait for it.
+ *   (RSA-1) All SQL daemons of a machine share one pair. One generates it under a file lock, and
+ *       the others wait for that lock.
  */
 #include "io/rsa.h"
 
@@ -61,8 +62,8 @@ static enum status rsa_pair_of(EVP_PKEY *key, struct rsa_pair **pair_out) {
     return STATUS_OK;
 }
 
-/* The private key comes last: where it is, its public one is, too. A pair that could not be kept
- * serves until the process ends. */
+/* Generates and stores a pair. The private key is written last, so its presence implies that of the
+ * public key. If the files cannot be written, the pair is still used until the process exits. */
 static enum status rsa_pair_make(const char *private_path, const char *public_path,
                                  struct rsa_pair **pair_out) {
     enum status status = rsa_pair_of(EVP_RSA_gen(RSA_BITS), pair_out);
@@ -86,7 +87,8 @@ enum status rsa_pair_open(const char *directory, struct rsa_pair **pair_out) {
         return STATUS_INVALID;
     EVP_PKEY *key = rsa_load(private_path);
     if (key != NULL) return rsa_pair_of(key, pair_out);
-    bool is_locked = file_lock_wait(lock_path, LOCK_TIMEOUT_MS, &lock_fd) == STATUS_OK; /* RSA-1 */
+    /* Another daemon may be generating the pair (RSA-1). */
+    bool is_locked = file_lock_wait(lock_path, LOCK_TIMEOUT_MS, &lock_fd) == STATUS_OK;
     key = rsa_load(private_path);
     enum status status = key != NULL ? rsa_pair_of(key, pair_out)
                                      : rsa_pair_make(private_path, public_path, pair_out);

@@ -1,6 +1,8 @@
-/* io/rsa.h: the RSA pair with which a password travels over plain TCP (caching_sha2_password).
+/* io/rsa.h: the RSA key pair with which caching_sha2_password protects a password on a connection
+ * without TLS.
  *
- * Making one takes up to a second, decrypting a millisecond: both are for a worker.
+ * Generating a pair takes up to a second, and a decryption takes about a millisecond. Both should
+ * run on a worker thread.
  */
 #ifndef IO_RSA_H
 #define IO_RSA_H
@@ -10,14 +12,14 @@
 
 struct rsa_pair;
 
-/* From private_key.pem and public_key.pem in `directory`; made (2048 bits) when they are not there.
- */
+/* Loads the key pair from private_key.pem in `directory`. If that is missing, it generates a
+ * 2048-bit pair and also writes public_key.pem. */
 MUST_USE enum status rsa_pair_open(const char *directory, struct rsa_pair **pair_out);
 void rsa_pair_close(struct rsa_pair *pair);
-/* PEM text of the public key; lives as long as the pair. */
+/* Returns the public key in PEM format. The bytes live as long as the pair. */
 struct slice rsa_public_key(const struct rsa_pair *pair);
-/* RSA-OAEP with SHA-1, as MySQL's clients encrypt. DENIED: not for this key. May run in any thread.
- */
+/* Decrypts with RSA-OAEP and SHA-1, as MySQL's clients require. Returns STATUS_DENIED if the input
+ * was not encrypted for this key. Any thread may call this. */
 MUST_USE enum status rsa_decrypt(const struct rsa_pair *pair, struct slice encrypted, void *memory,
                                  size_t size, size_t *size_out);
 

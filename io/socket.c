@@ -1,8 +1,8 @@
-/* socket.c: address texts become sockets, sockets become address texts.
+/* socket.c: opens and uses TCP and Unix sockets, and converts their addresses from and to strings.
  *
- * TCP sockets have NODELAY: we send once at the end of a turn, so there is nothing to wait for.
- * A unix socket whose file is there but that nobody listens on is left over from a crash: it is
- * replaced.
+ * TCP sockets use TCP_NODELAY, because the callers already batch their output into one send for
+ * each turn of the event loop. A Unix socket file without a listener is a leftover from a crash,
+ * and is replaced.
  */
 #include "io/socket.h"
 
@@ -46,7 +46,7 @@ static enum status place_of_path(const char *path, struct socket_place *place_ou
     return STATUS_OK;
 }
 
-/* "host:port" cut in two; brackets around the host go. */
+/* Splits "host:port" into its parts, and removes the brackets around an IPv6 host. */
 static enum status address_cut(const char *address, char host_out[SOCKET_ADDRESS_BYTES_MAX],
                                char port_out[PORT_BYTES_MAX]) {
     const char *colon = strrchr(address, ':');
@@ -90,7 +90,7 @@ static const struct sockaddr *place_address(const struct socket_place *place) {
     return (const struct sockaddr *)(const void *)&place->storage;
 }
 
-/* A socket file is there: does anybody listen? */
+/* Returns whether a process listens on an existing Unix socket file. */
 static bool place_is_alive(const struct socket_place *place) {
     int fd = socket_open(place);
     if (fd < 0) return true;
@@ -167,7 +167,8 @@ int socket_must_listen(const char *address, enum socket_access access) {
     return fd;
 }
 
-/* "127.0.0.1", "::1"; an IPv4 address in IPv6 clothes becomes IPv4. */
+/* Formats the host of an address, such as "127.0.0.1" or "::1", and returns its port. An
+ * IPv4-mapped IPv6 address is shown as IPv4. */
 static uint16_t place_text(const struct socket_place *place, char *text, size_t size) {
     const void *storage = &place->storage;
     if (place->storage.ss_family == AF_INET) {
@@ -236,8 +237,9 @@ enum status socket_connect(const char *address, int *fd_out) {
     return STATUS_OK;
 }
 
-/* A cleaner of temporary files may remove the directory of a running cluster's sockets, and another
- * user may then create it again. So the check at the start of a daemon is not enough. */
+/* Returns whether the listening process belongs to this user or to root. A cleaner of temporary
+ * files may remove the directory of a running cluster's sockets, and another user may then create
+ * it again. So the check at the start of a daemon is not enough. */
 static bool listener_is_trusted(int fd) {
     struct ucred listener;
     socklen_t size = sizeof listener;
@@ -285,9 +287,9 @@ enum status socket_send(int fd, struct slice bytes, size_t *size_out) {
 
 void socket_close(int fd) { close(fd); }
 
-/* ---- descriptors for others ---- */
+/* ---- passing file descriptors ---- */
 
-/* Bytes with descriptors in their control message. */
+/* A message for sendmsg or recvmsg, with space for descriptors in its control data. */
 struct parcel {
     struct iovec part;
     _Alignas(struct cmsghdr) char control[CMSG_SPACE(SOCKET_GIFT_MAX * sizeof(int))];

@@ -1,7 +1,7 @@
-/* io/socket.h: stream sockets by address texts: "unix:/path" and "host:port" (IPv6: "[::1]:3306").
+/* io/socket.h: stream sockets, addressed by strings such as "unix:/path", "host:port" or
+ * "[::1]:3306".
  *
- * All descriptors are non-blocking and closed on exec. The calls that move bytes are one system
- * call each.
+ * All descriptors are non-blocking and close-on-exec. Each send or receive is one system call.
  */
 #ifndef IO_SOCKET_H
 #define IO_SOCKET_H
@@ -12,42 +12,49 @@
 #define SOCKET_ADDRESS_BYTES_MAX 128
 #define SOCKET_HOST_BYTES_MAX    64
 
-/* Where a client comes from. */
+/* The address of a connected client. */
 struct socket_peer {
-    char host[SOCKET_HOST_BYTES_MAX]; /* address text; "localhost" for a unix socket */
+    char host[SOCKET_HOST_BYTES_MAX]; /* The numeric address, or "localhost" for a Unix socket. */
     uint16_t port;
-    bool is_local; /* unix socket or loopback */
+    bool is_local; /* The client uses a Unix socket or the loopback interface. */
 };
 
-/* BUSY: the address is in use (a stale unix socket is replaced). DENIED. INVALID: no such address.
- * A unix socket must lie in a safe directory (io/ownership.h). With SOCKET_EVERYBODY, each user who
- * may search that directory can connect. */
+/* The users that may connect to a Unix socket. With SOCKET_EVERYBODY, that is every user who may
+ * search its directory. */
 enum socket_access { SOCKET_OWNER, SOCKET_EVERYBODY };
+/* Opens a listening socket. A Unix socket must be in a safe directory (io/ownership.h), and
+ * replaces a stale one. Returns STATUS_BUSY if the address is in use, STATUS_INVALID if it is not
+ * valid, and STATUS_DENIED if permission is lacking. */
 MUST_USE enum status socket_listen(const char *address, enum socket_access access, int *fd_out);
-/* The same for who is nothing without it: ends the process, with the reason. */
+/* Works like socket_listen and returns the descriptor, but exits with a message on failure. */
 int socket_must_listen(const char *address, enum socket_access access);
 /* Returns the cause and the remedy of a failure of socket_listen, as the end of a message. */
 const char *socket_listen_status_text(enum status status);
-/* The address with the real port, after port 0. */
+/* Gets the address to which a socket is bound, including the port that the kernel chose for port 0.
+ */
 void socket_bound_address(int fd, char address_out[SOCKET_ADDRESS_BYTES_MAX]);
-/* BUSY: nobody waits any more. FULL: no descriptor is left. */
+/* Accepts a connection. Returns STATUS_BUSY if none is waiting, and STATUS_FULL if descriptors have
+ * run out. */
 MUST_USE enum status socket_accept(int fd, int *fd_out, struct socket_peer *peer_out);
-/* Begins to connect: writable when it is done, then socket_error. UNAVAILABLE: refused at once. */
+/* Starts to connect. The socket becomes writable when the attempt has ended, and socket_error then
+ * gives the result. Returns STATUS_UNAVAILABLE if it fails at once. */
 MUST_USE enum status socket_connect(const char *address, int *fd_out);
-/* The same for a daemon of the cluster. Returns DENIED if the process that listens on a unix socket
- * belongs neither to this user nor to root. */
+/* Works like socket_connect, for a daemon of the cluster. Returns STATUS_DENIED if the process that
+ * listens on a Unix socket belongs neither to this user nor to root. */
 MUST_USE enum status socket_connect_daemon(const char *address, int *fd_out);
-/* What a non-blocking connect came to: OK or UNAVAILABLE. */
+/* Returns the result of a non-blocking connect, which is STATUS_OK or STATUS_UNAVAILABLE. */
 MUST_USE enum status socket_error(int fd);
 
-/* OK with at least one byte; BUSY: none now; END: the peer has closed or is gone. */
+/* Receives at least one byte. Returns STATUS_BUSY if none is available, and STATUS_END if the
+ * connection is closed or broken. */
 MUST_USE enum status socket_receive(int fd, void *memory, size_t size, size_t *size_out);
-/* OK: some were taken; BUSY: none now; END: the peer is gone. */
+/* Sends as many bytes as the socket takes. Returns STATUS_BUSY if it takes none, and STATUS_END if
+ * the peer has gone. */
 MUST_USE enum status socket_send(int fd, struct slice bytes, size_t *size_out);
-/* No more bytes from us; the peer reads what was sent. */
+/* Closes the socket. The peer can still read the bytes that were sent. */
 void socket_close(int fd);
 
-/* Descriptors for another process of this host, at the other end of a unix socket. */
+/* The most file descriptors that one message on a Unix socket can pass (SCM_RIGHTS). */
 #define SOCKET_GIFT_MAX 4
 struct socket_gift {
     int fds[SOCKET_GIFT_MAX];
@@ -55,17 +62,18 @@ struct socket_gift {
 };
 void socket_gift_close(const struct socket_gift *gift);
 bool socket_is_unix(int fd);
-/* They go with some bytes, few enough to be taken at once, and stay open here, too. END: the peer
- * is gone, or takes none. */
+/* Sends a few bytes together with file descriptors, which also stay open in this process. Returns
+ * STATUS_END unless the socket takes all bytes at once. */
 MUST_USE enum status socket_send_gift(int fd, struct slice bytes, const struct socket_gift *gift);
-/* As socket_receive; the descriptors that came with the bytes, mostly none, are the caller's. END
- * also when some were lost. */
+/* Works like socket_receive, and also returns any descriptors that came with the bytes. The caller
+ * owns them. Returns STATUS_END if descriptors were lost. */
 MUST_USE enum status socket_receive_gift(int fd, void *memory, size_t size, size_t *size_out,
                                          struct socket_gift *gift_out);
-/* For socket_take. */
+/* Sends descriptors to a process that waits in socket_take. */
 MUST_USE enum status socket_give(int fd, const int *given, uint32_t count);
-/* What is given to whoever connects to that unix socket. UNAVAILABLE: nobody is there, or says
- * nothing within timeout_ms, or gives another number of them. */
+/* Connects to a Unix socket and waits for `count` descriptors from socket_give. Returns
+ * STATUS_UNAVAILABLE if it cannot connect, if nothing arrives within `timeout_ms`, or if their
+ * number differs. */
 MUST_USE enum status socket_take(const char *address, uint32_t timeout_ms, int *taken_out,
                                  uint32_t count);
 

@@ -1,12 +1,14 @@
-/* tls.c: OpenSSL between two memory buffers, and a certificate for who has none.
+/* tls.c: runs OpenSSL on memory buffers, and generates a certificate if there is none.
  *
- *     socket -> recv -> tls_feed -> [ in BIO | SSL | out BIO ] -> tls_unsent -> send -> socket
- *                                      tls_read  tls_write
+ *     recv -> tls_feed -> [ in BIO | SSL | out BIO ] -> tls_unsent -> send
+ *                             tls_read  tls_write
  *
- * The files are those MySQL's clients know: ca.pem can be handed to who wants to verify us. Keys
- * are P-256: making them takes a millisecond, so the start does not wait.
- *   (TLS-1) All SQL daemons of a machine have the same files. One makes them, the others wait for
- *       it; server-cert.pem comes last, so where it is, everything is.
+ * The files have the same names as in MySQL, and a client can verify the server with ca.pem. The
+ * keys are P-256, which takes only a millisecond to generate and so does not delay the start.
+ *
+ *   (TLS-1) All SQL daemons of a machine share the files. One generates them under a file lock
+ *       while the others wait. It writes server-cert.pem last, so that file's presence implies that
+ *       of the others.
  */
 #include "io/tls.h"
 
@@ -34,7 +36,7 @@ struct tls_context {
 
 struct tls {
     SSL *ssl;
-    BIO *in, *out; /* owned by ssl */
+    BIO *in, *out; /* `ssl` owns both. */
 };
 
 enum { CERTIFICATE_DAYS = 3650, LOCK_TIMEOUT_MS = 10000 };
@@ -63,7 +65,8 @@ static void certificate_name(X509 *certificate, const char *name) {
                                (const unsigned char *)name, -1, -1, 0);
 }
 
-/* Signed by `issuer`, or by itself when that is NULL: then it is an authority. */
+/* Generates a key and a certificate that `issuer` signs. If `issuer` is NULL, the result is a
+ * self-signed certificate authority. */
 static enum status identity_make(const char *name, const struct identity *issuer,
                                  struct identity *identity_out) {
     struct identity made = {EVP_EC_gen("P-256"), X509_new()};
@@ -111,8 +114,8 @@ static enum status identity_write(const struct identity *identity, enum pem_part
     return status;
 }
 
-/* An authority and a certificate signed by it; the authority's key is written too, so that others
- * can be signed. */
+/* Generates a certificate authority and a server certificate. The authority's key is also written,
+ * so that an operator can sign further certificates. */
 static enum status certificates_make(const char *directory) {
     struct identity authority = {0}, server = {0};
     enum status status = identity_make("Tessera generated CA", NULL, &authority);
@@ -132,7 +135,8 @@ fail:
     return status;
 }
 
-/* TLS-1 */
+/* Generates the certificates under a file lock, unless another process has done so meanwhile
+ * (TLS-1). */
 static enum status certificates_make_once(const char *directory, const char *certificate) {
     char path[PATH_MAX];
     int lock_fd;
@@ -199,7 +203,8 @@ void tls_close(struct tls *tls) {
     free(tls);
 }
 
-/* Errors are looked at right away, so that none of this connection is found by another. */
+/* Converts the result of an OpenSSL call to a status. It clears the thread's error queue, so that
+ * another connection does not see this one's errors. */
 static enum status tls_outcome(struct tls *tls, int result) {
     int error = SSL_get_error(tls->ssl, result);
     ERR_clear_error();
@@ -233,7 +238,7 @@ enum status tls_read(struct tls *tls, void *memory, size_t size, size_t *size_ou
 void tls_write(struct tls *tls, struct slice bytes) {
     while (bytes.size > 0) {
         int written = SSL_write(tls->ssl, bytes.data, (int)MIN(bytes.size, (size_t)INT_MAX));
-        if (written <= 0) { /* a memory BIO takes everything: the session itself is broken */
+        if (written <= 0) { /* A memory BIO never blocks, so the session is broken. */
             ERR_clear_error();
             return;
         }

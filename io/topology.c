@@ -1,9 +1,9 @@
-/* topology.c: what may this process use, and which of it is close together?
+/* topology.c: discovers the machine's cores, caches and NUMA nodes with hwloc.
  *
- *   (IO-TOPOLOGY-1) hwloc knows the whole machine, less what a cpuset forbids. The affinity mask is
- *       not in that; what it forbids is left out here.
- *   (IO-TOPOLOGY-2) A machine that says nothing of its cores has one for each processor; one that
- *       says nothing at all has one core.
+ *   (IO-TOPOLOGY-1) hwloc omits the processors that a cpuset forbids, but ignores the affinity
+ *       mask. This file applies that mask itself.
+ *   (IO-TOPOLOGY-2) If the machine reports no cores, each processor counts as one. If discovery
+ *       fails altogether, the machine counts as a single core.
  */
 #include "io/topology.h"
 
@@ -28,7 +28,7 @@ uint64_t topology_memory_bytes(void) {
     return MIN(machine_memory_bytes(), bounds.memory_bytes);
 }
 
-/* What two neighbours in hwloc's order have in common. */
+/* The core and the L3 cache of the previously added processor. */
 struct place {
     hwloc_obj_t core, cache;
     uint16_t cache_group;
@@ -39,12 +39,13 @@ static uint16_t memory_node_of(hwloc_obj_t processor) {
     return (uint16_t)MIN(MAX(node, 0), TOPOLOGY_CORES_MAX - 1);
 }
 
-/* The next processor in hwloc's order, in which those of a core, and of a cache, are together. */
+/* Adds a processor to the topology. Processors must come in hwloc's order, in which those of one
+ * core, and of one cache, are adjacent. */
 static void processor_add(struct topology *topology, hwloc_topology_t hwloc, hwloc_obj_t processor,
                           struct place *last) {
     hwloc_obj_t core = hwloc_get_ancestor_obj_by_type(hwloc, HWLOC_OBJ_CORE, processor);
     hwloc_obj_t cache = hwloc_get_ancestor_obj_by_type(hwloc, HWLOC_OBJ_L3CACHE, processor);
-    if (core == NULL) core = processor; /* IO-TOPOLOGY-2 */
+    if (core == NULL) core = processor; /* The machine reports no cores (IO-TOPOLOGY-2). */
     if (topology->core_count > 0 && cache != last->cache) last->cache_group++;
     if (core != last->core) {
         if (topology->core_count == TOPOLOGY_CORES_MAX) return;
@@ -68,7 +69,7 @@ static void processors_add(struct topology *topology, hwloc_topology_t hwloc,
             processor_add(topology, hwloc, processor, &last);
 }
 
-/* Of this machine when there is no description. */
+/* Loads a synthetic topology, or this machine's if `description` is NULL. */
 static enum status topology_load(const char *description, struct topology *topology) {
     hwloc_topology_t hwloc;
     enum status status = STATUS_INVALID;
@@ -78,8 +79,9 @@ static enum status topology_load(const char *description, struct topology *topol
     if (allowed != NULL &&
         (description == NULL || hwloc_topology_set_synthetic(hwloc, description) == 0) &&
         hwloc_topology_load(hwloc) == 0) {
+        /* The affinity mask is unknown, so allow all (IO-TOPOLOGY-1). */
         if (description == NULL && hwloc_get_cpubind(hwloc, allowed, HWLOC_CPUBIND_THREAD) != 0)
-            hwloc_bitmap_fill(allowed); /* IO-TOPOLOGY-1 */
+            hwloc_bitmap_fill(allowed);
         processors_add(topology, hwloc, allowed);
         topology->memory_bytes = hwloc_get_root_obj(hwloc)->total_memory;
         status = topology->core_count > 0 ? STATUS_OK : STATUS_INVALID;
@@ -94,7 +96,8 @@ void topology_read(struct topology *topology_out) {
     cgroup_read("", &bounds);
     *topology_out = (struct topology){0};
     if (topology_load(NULL, topology_out) != STATUS_OK) {
-        topology_out->core_count = topology_out->processor_count = 1; /* IO-TOPOLOGY-2 */
+        /* Assume a single core (IO-TOPOLOGY-2). */
+        topology_out->core_count = topology_out->processor_count = 1;
         topology_out->cores[0].processor_count = 1;
     }
     topology_out->quota_milli = bounds.processors_milli;
@@ -131,7 +134,8 @@ static bool list_parse(const char *list, size_t size, cpu_set_t *set_out) {
 }
 
 enum status processors_bind(const char *list) {
-    enum { SETS = 16 }; /* the system has up to 8,192 processors, more than a cpu_set_t */
+    /* Linux supports 8,192 processors, which is more than one cpu_set_t holds. */
+    enum { SETS = 16 };
     cpu_set_t wanted[SETS], allowed[SETS];
     if (!list_parse(list, sizeof wanted, wanted)) return STATUS_INVALID;
     if (sched_getaffinity(0, sizeof allowed, allowed) != 0) return STATUS_DENIED;

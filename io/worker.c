@@ -1,8 +1,7 @@
-/* worker.c: one thread that does jobs in the order of their coming.
+/* worker.c: one background thread that runs jobs in the order of their submission.
  *
- *   loop thread --submit--> requests box --> run on the worker's thread --> done box --> `done`
- *
- * A job whose `run` is NULL ends the thread.
+ * Jobs reach the thread through one mailbox, and return to the event loop through another. A job
+ * whose `run` is NULL ends the thread.
  */
 #include "io/worker.h"
 
@@ -19,7 +18,7 @@ struct worker {
     bool is_running;
 };
 
-/* Shape fixed by pthread. */
+/* The main function of the worker's thread. Shape fixed by pthread. */
 static void *worker_main(void *argument) {
     struct worker *worker = argument;
     for (;;) {

@@ -1,8 +1,8 @@
-/* io/worker.h: a thread for what takes a millisecond or more of CPU: password hashes, RSA.
+/* io/worker.h: a thread for jobs that would block the event loop, such as password hashes and RSA.
  *
- * A job is a struct with a struct worker_job in it. `run` is called on the worker's thread and
- * touches nothing but the job; `done` is called on the loop's thread afterwards, in any order with
- * others, and owns the job again.
+ * A job is any struct that embeds a struct worker_job. `run` is called on the worker's thread, and
+ * may touch only the job. `done` is called on the loop's thread afterwards, and gets the ownership
+ * of the job back.
  */
 #ifndef IO_WORKER_H
 #define IO_WORKER_H
@@ -18,9 +18,9 @@ struct worker_job {
     void (*done)(struct worker_job *job);
 };
 
-/* The thread starts with the first job. */
+/* Creates a worker. Its thread starts with the first job. */
 struct worker *worker_open(struct loop *loop);
-/* Waits until all jobs are done, and calls their done(). */
+/* Waits for all jobs, calls their done(), and frees the worker. */
 void worker_close(struct worker *worker);
 void worker_submit(struct worker *worker, struct worker_job *job);
 
