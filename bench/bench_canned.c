@@ -1,11 +1,12 @@
-/* bench_canned.c: how fast would a server be that does nothing?
+/* bench_canned.c: a proxy that replays cached results, as an upper bound for any server.
  *
- *   bench_canned LISTEN_ADDRESS SERVER_ADDRESS
+ *     bench_canned LISTEN_ADDRESS SERVER_ADDRESS
  *
- * It stands in front of a real server and hands everything on, but the first answer to each
- * prepared statement of a connection is kept and given to all later executions. What is left is one
- * recv and one send a statement: the bound that sockets and the client set for any server with one
- * loop. For clients that only read, send short requests and wait for each answer, as sysbench does.
+ * The proxy forwards everything to a real server. It keeps the first result of each prepared
+ * statement on a connection, and answers all later executions from that copy. Each statement then
+ * costs one recv and one send, which is the least that a server with one event loop can do. This
+ * works only for clients that never write, send short requests and wait for each result, as
+ * sysbench's read-only scripts do.
  */
 #include <stdlib.h>
 
@@ -25,8 +26,9 @@ struct relay {
     struct canned *canned;
     struct loop_watch client, server;
     struct arena relay_arena;
-    struct buffer answers[STATEMENTS_MAX]; /* by the statement's id */
-    struct buffer *recording;              /* NULL: what the server says now is not kept */
+    struct buffer answers[STATEMENTS_MAX]; /* The cached results, by statement id. */
+    /* The buffer that caches the server's current reply, or NULL if that reply is not cached. */
+    struct buffer *recording;
 };
 
 static void send_all(int fd, struct slice bytes) {
@@ -44,7 +46,8 @@ static void relay_close(struct relay *relay) {
     free(relay);
 }
 
-/* Empty: nothing came, and the relay may be gone. */
+/* Reads from one of a relay's sockets. Returns an empty slice if there was no data, in which case
+ * the relay may have been freed. */
 static struct slice relay_receive(struct relay *relay, int fd) {
     struct canned *canned = relay->canned;
     size_t size = 0;

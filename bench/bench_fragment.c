@@ -1,9 +1,10 @@
-/* bench_fragment.c: what the in-memory engine costs, one thread, no network, no log.
+/* bench_fragment.c: measures the in-memory row store on one thread, without network or log.
  *
- *   bench_fragment [rows]        default 1,000,000; rows are those of sysbench, about 190 bytes
+ *     bench_fragment [ROWS]
  *
- * Prints nanoseconds an operation. Keys are visited in a scattered order, so reads miss the caches
- * as they would.
+ * It prints the nanoseconds for each kind of operation. The rows resemble those of sysbench and
+ * have about 190 bytes, and the default is 1,000,000 rows. Keys are visited in a scattered order,
+ * so that reads miss the CPU caches as they would in a real workload.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -50,8 +51,8 @@ static void report(const char *what, double from_ns, double count) {
     printf("%-44s %8.1f ns\n", what, (now_ns() - from_ns) / count);
 }
 
-/* sbtest (id INT UNSIGNED PRIMARY KEY, k INT NOT NULL, c VARBINARY(200), KEY k (k)); the index on
- * demand. */
+/* Defines sbtest (id INT UNSIGNED PRIMARY KEY, k INT NOT NULL, c VARBINARY(200)). With an
+ * `index_count` of 2, the table also has an index on k. */
 static struct table_definition *definition_make(struct arena *arena, uint16_t index_count) {
     struct column_definition *columns = arena_array(arena, struct column_definition, 3);
     columns[0].name = SLICE_LITERAL("id");
@@ -107,7 +108,7 @@ static void bench_open(struct bench *bench, uint32_t row_count, uint16_t index_c
     bench->locks = lock_table_open(&bench->arena, &bench->memory, 1024);
 }
 
-/* A row like one of sysbench, with the id's bytes patched in: what a statement brings is bytes. */
+/* Encodes a row that resembles those of sysbench. */
 static struct slice row_make(struct bench *bench, uint32_t id, int32_t k) {
     static uint8_t pad[PAD_BYTES];
     memset(pad, 'x', sizeof(pad));
@@ -120,7 +121,8 @@ static struct slice row_make(struct bench *bench, uint32_t id, int32_t k) {
     return row;
 }
 
-/* id and k are the first of the fixed part: no column is nullable (row/format/row.h). */
+/* Overwrites id and k in an encoded row. They directly follow the header, because no column is
+ * nullable (row/format/row.h). */
 static void row_patch(uint8_t *row, uint32_t id, uint32_t k) {
     store_le32(row + ROW_HEADER_BYTES, id);
     store_le32(row + ROW_HEADER_BYTES + 4, k);
@@ -130,7 +132,7 @@ static uint32_t scattered(const struct bench *bench, uint64_t i) {
     return (uint32_t)(i * 2654435761u % bench->row_count);
 }
 
-/* One autocommit transaction of one write, but for the log. */
+/* Runs one write as an autocommit transaction, without logging it. */
 static void write_one(struct bench *bench, const struct fragment_write *write) {
     struct writers *writers = fragments_writers(bench->fragments);
     struct fragment_write pending = *write;
@@ -266,7 +268,7 @@ static void bench_table(uint32_t row_count, uint16_t index_count, const char *in
     if (index_count > 1) bench_updates(&bench, "an update of the indexed column, collected");
     bench_reads(&bench);
     bench_locks(&bench);
-    /* the process ends: nothing is given back */
+    /* The process is about to exit, so nothing is freed. */
 }
 
 int main(int argc, char **argv) {

@@ -1,7 +1,8 @@
-/* bench/bench_parse.c: what reading a statement costs, from a point select to a multi-row INSERT.
+/* bench/bench_parse.c: measures the SQL parser, from a point select to a multi-row INSERT.
  *
- * For each text: parse_normalise alone (the hot path, when the plan is cached) and parse_statement
- * into an arena that is reset. Nanoseconds of CPU a statement, the median of eleven rounds.
+ * For each statement, it times parse_normalise alone, which is all that runs when the plan is
+ * cached, and the full parse_statement. It prints the CPU nanoseconds for one statement, as the
+ * median of eleven rounds.
  */
 #include <stdio.h>
 #include <stdlib.h>

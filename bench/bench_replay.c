@@ -1,10 +1,11 @@
-/* bench_replay.c: a load that costs next to nothing.
+/* bench_replay.c: a load generator that uses almost no CPU time itself.
  *
- *   bench_replay ADDRESS CONNECTIONS DEPTH SECONDS FILE
+ *     bench_replay ADDRESS CONNECTIONS DEPTH SECONDS FILE
  *
- * The queries of FILE, one a line, become packets before anything is measured. Each connection logs
- * in as root, sends DEPTH of them at once, and the next ones when all are answered; of an answer
- * only the packets' heads are looked at. Prints how many were answered. An error ends it.
+ * FILE has one query on each line, and the queries are encoded as packets before the measurement
+ * starts. Each connection logs in as root and pipelines DEPTH queries at a time. The program parses
+ * only the packet headers of the results. It prints the number of answered queries, and exits at
+ * the first error.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,7 +16,7 @@
 enum { HEAD_BYTES = 4, COM_QUERY = 3, PACKET_OK = 0, PACKET_END = 0xfe, PACKET_ERROR = 0xff };
 
 struct replay {
-    struct slice *bursts; /* of `depth` packets each */
+    struct slice *bursts; /* Each burst holds `depth` query packets. */
     size_t burst_count, next, depth;
     uint64_t answered;
 };
@@ -36,7 +37,8 @@ static void client_send(struct client *client, struct slice bytes) {
         die("cannot send %zu bytes at once. Choose a smaller DEPTH.", bytes.size);
 }
 
-/* HandshakeResponse41 with PROTOCOL_41, SECURE_CONNECTION, PLUGIN_AUTH and DEPRECATE_EOF. */
+/* Logs in with a HandshakeResponse41 packet that has the capabilities PROTOCOL_41,
+ * SECURE_CONNECTION, PLUGIN_AUTH and DEPRECATE_EOF. */
 static void client_log_in(struct client *client) {
     static const char who[] = "root\0\0caching_sha2_password";
     uint8_t packet[HEAD_BYTES + 32 + sizeof who] = {32 + sizeof who, 0, 0, 1, [12] = 255};

@@ -1,4 +1,5 @@
-/* tests/base/chunks.h: a chunk_source for tests, on malloc, that knows what is out. */
+/* tests/base/chunks.h: a chunk_source for tests, which uses malloc and counts the allocated bytes.
+ */
 #ifndef TESTS_BASE_CHUNKS_H
 #define TESTS_BASE_CHUNKS_H
 
@@ -7,8 +8,8 @@
 #include "base/arena.h"
 
 struct chunks {
-    struct chunk_source source; /* first, so that one is the other */
-    size_t out_bytes;           /* taken and not given back */
+    struct chunk_source source; /* Must be first, because the callbacks cast it to this struct. */
+    size_t out_bytes;           /* The bytes that are currently allocated. */
     size_t take_count;
 };
 

@@ -1,5 +1,5 @@
-/* tests/base/row_memory.h: the memory that invented nodes keep their rows in: zeroed, as a new
- * process finds it, and paid for only where it is touched. */
+/* tests/base/row_memory.h: row memory for storage nodes in tests. It is zeroed like that of a new
+ * process, and only the pages that are touched use physical memory. */
 #ifndef TESTS_BASE_ROW_MEMORY_H
 #define TESTS_BASE_ROW_MEMORY_H
 
@@ -10,7 +10,7 @@
 
 #define ROW_MEMORY_ALIGN ((size_t)2 << 20)
 
-/* Of whole pages. The caller gives it back with row_memory_close. */
+/* Maps `size` bytes of page-aligned memory. Free it with row_memory_close. */
 static inline void *row_memory_open(size_t size) {
     const int flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE;
     uint8_t *all = mmap(NULL, size + ROW_MEMORY_ALIGN, PROT_READ | PROT_WRITE, flags, -1, 0);

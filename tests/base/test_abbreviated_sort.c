@@ -16,7 +16,8 @@ static int thing_order(const void *a, const void *b, void *of) {
     return (left->key > right->key) - (left->key < right->key);
 }
 
-/* Heads have all but the last `cut_bits` of the keys. Returns how many things were compared. */
+/* Sorts the keys and checks their order. The abbreviated keys lack the lowest `cut_bits` bits.
+ * Returns the number of full key comparisons. */
 static uint64_t sort_and_check(const uint32_t *keys, uint32_t count, uint32_t cut_bits) {
     static struct item things[COUNT_MAX];
     static struct abbreviated_item items[COUNT_MAX], spare[COUNT_MAX];

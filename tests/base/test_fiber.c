@@ -7,7 +7,7 @@
 
 #define PAGE_BYTES 4096
 
-/* A stack as io/ maps it: with a guard page below. */
+/* Maps a stack with a guard page below it, as io/ does. */
 static void *stack_map(size_t size) {
     uint8_t *low = mmap(NULL, size + PAGE_BYTES, PROT_READ | PROT_WRITE,
                         MAP_PRIVATE | MAP_ANONYMOUS | MAP_STACK, -1, 0);

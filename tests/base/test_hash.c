@@ -2,7 +2,8 @@
 
 #include "base/hash.h"
 
-/* Buckets are stored by these values: a library that computes others must not be linked. */
+/* These hash values decide where stored rows are placed, so they must never change with the
+ * library. */
 Test(hash, values_are_those_of_xxh3) {
     cr_assert_eq(hash_bytes(SLICE_EMPTY), 0x2d06800538d394c2);
     cr_assert_eq(hash_u64(0), hash_bytes(SLICE_LITERAL("\0\0\0\0\0\0\0\0")));

@@ -6,7 +6,7 @@
 
 enum { KEYS = 512 };
 
-/* Every key is compared with an array that is obviously right. */
+/* A plain array serves as the reference model for the map. */
 Test(map, it_agrees_with_an_array_after_any_puts_and_removals) {
     struct chunks chunks = chunks_open();
     struct map map;

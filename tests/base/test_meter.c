@@ -49,7 +49,8 @@ Test(meter, arenas_share_the_limit_of_their_meter) {
     cr_assert_eq(limited.meter.used_bytes, 0);
 }
 
-Test(meter, short_statements_do_not_reach_the_owner) { /* METER-2 */
+/* A meter reports to its owner only in steps of METER_STEP_BYTES (METER-2). */
+Test(meter, short_statements_do_not_reach_the_owner) {
     struct chunks chunks = chunks_open();
     struct limited limited;
     struct arena arena;

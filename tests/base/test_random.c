@@ -3,7 +3,7 @@
 
 #include "base/random.h"
 
-/* Reference: the published xoshiro256** from the state 1, 2, 3, 4. */
+/* The expected values are the published output of xoshiro256** for the state 1, 2, 3, 4. */
 Test(random, it_is_xoshiro256_starstar) {
     struct random random = {{1, 2, 3, 4}};
     cr_assert_eq(random_u64(&random), 11520);

@@ -29,7 +29,7 @@ static uint64_t hash_after(uint64_t now_us, const char *text, uint64_t value) {
 }
 
 Test(trace, the_hash_tells_times_texts_and_values_apart) {
-    char copy[] = "text"; /* another address */
+    char copy[] = "text"; /* the same string at another address */
     cr_assert_eq(hash_after(1, "text", 2), hash_after(1, copy, 2));
     cr_assert_neq(hash_after(1, "text", 2), hash_after(2, "text", 2));
     cr_assert_neq(hash_after(1, "text", 2), hash_after(1, "test", 2));

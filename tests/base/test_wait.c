@@ -1,4 +1,4 @@
-/* Facts about fibers that wait. */
+/* test_wait.c: tests of suspending, waking and cancelling fibers. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
@@ -99,7 +99,8 @@ Test(wait, long_work_lets_others_run_though_it_was_cancelled) {
     cr_assert_eq(guest.result_count, 0);
     wait_queue_run(&queue, 2);
     cr_assert_eq(guest.result_count, 1);
-    waiter_cancel(&guest.waiter, CANCEL_SHUTDOWN); /* then it goes through */
+    /* Unlike CANCEL_QUERY, this ends the wait at once. */
+    waiter_cancel(&guest.waiter, CANCEL_SHUTDOWN);
     wait_queue_run(&queue, 3);
     cr_assert_eq(guest.result_count, 2);
     cr_assert_not(fiber_is_live(&guest.fiber));

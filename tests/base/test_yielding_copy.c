@@ -1,4 +1,4 @@
-/* Facts about long bytes that are moved while others run. */
+/* test_yielding_copy.c: tests of copying large buffers while yielding to other fibers. */
 #include <criterion/criterion.h>
 
 #include "base/limits.h"
@@ -23,7 +23,8 @@ static void mover_run(struct fiber *fiber, void *argument) {
     mover->work(mover, slice_of(bytes, SIZE));
 }
 
-/* How many turns the work takes; its waiter is cancelled all the time. */
+/* Runs `work` on a fiber and returns how many turns of the event loop it takes. The fiber's waiter
+ * is cancelled throughout. */
 static uint32_t turns_of(void (*work)(struct mover *mover, struct slice bytes)) {
     struct chunks chunks = chunks_open();
     struct wait_queue queue;

@@ -1,13 +1,15 @@
-/* fuzz_geometry.c: the fuzzer of the WKB and WKT readers and of the algorithms on what they accept.
+/* fuzz_geometry.c: fuzzes the WKB and WKT readers and the geometry algorithms.
  *
- * A geometry that a reader accepts must survive both formats unchanged, and measuring and relating
- * it must be harmless even if it intersects itself or its arithmetic overflows.
+ * A geometry that a reader accepts must survive a round trip through both formats. Measuring it and
+ * computing its spatial relations must not crash, even if it intersects itself or its arithmetic
+ * overflows.
  */
 #include "sql/expr/geometry/measure.h"
 #include "sql/expr/geometry/relate.h"
 #include "tests/base/chunks.h"
 
-#define RELATED_BYTES_MAX 2048 /* relating a tangled geometry takes cubic time */
+/* Spatial relations take cubic time for a self-intersecting geometry, so their input is limited. */
+#define RELATED_BYTES_MAX 2048
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,4 +1,5 @@
-/* Do any bytes crash json_parse, or pass and then print to a text that reads differently? */
+/* fuzz_json.c: fuzzes the JSON parser. No input may crash it, and an accepted document must be
+ * unchanged after it is printed and parsed again. */
 #include "row/json/json.h"
 #include "tests/base/chunks.h"
 
@@ -19,7 +20,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         CHECK(json_compare(&json, &again) == 0);
         json_text_hash(value_slice(&text), 1);
     }
-    /* A damaged row may hold any bytes in place of a text and its tags. */
+    /* The reader of stored JSON must also survive any bytes, because a row may be corrupted. */
     struct json_reading stored = {.is_normal = true};
     if (json_read(slice_of(data, size), &arena, &stored, &json) == STATUS_OK)
         json_value(&json, &arena);

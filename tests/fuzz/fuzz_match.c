@@ -1,7 +1,9 @@
-/* Does any search crash match_parse, or find a row without one of the words that shall lead there?
+/* fuzz_match.c: fuzzes full-text search. No search may crash match_parse, and a matching text must
+ * contain one of the words that the search looks up in the index.
  *
- * The first bytes choose parser, mode and collation; up to the first 0 is the search, then comes
- * the text. */
+ * The first bytes of the input choose the parser, the mode and the collation. The search follows up
+ * to the first zero byte, and the rest is the text.
+ */
 #include "row/text/collation.h"
 #include "sql/expr/full_text.h"
 #include "sql/expr/node.h"
@@ -13,7 +15,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 static const uint16_t collations[] = {COLLATION_UTF8MB4_0900_AI_CI, COLLATION_UTF8MB4_0900_AS_CS,
                                       COLLATION_UTF8MB4_BIN, COLLATION_LATIN1_SWEDISH_CI};
 
-/* The list as FULL_TEXT_KEYS makes it of one text. */
+/* Returns the list of index keys that FULL_TEXT_KEYS produces for a text. */
 static struct slice list_of(struct eval_context *context, const char *rules, uint16_t collation,
                             struct slice text) {
     const struct function *function = function_find(SLICE_LITERAL("FULL_TEXT_KEYS"));

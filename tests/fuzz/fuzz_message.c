@@ -1,5 +1,5 @@
-/* Does any frame crash the decoder, or decode to something that encodes differently? Checksums are
- * repaired, since a fuzzer cannot guess them. */
+/* fuzz_message.c: fuzzes the message decoder. No frame may crash it, and a decoded message must
+ * encode to the same bytes. The checksum is recomputed first, because a fuzzer cannot guess it. */
 #include <stdlib.h>
 
 #include "base/codec/crc32c.h"

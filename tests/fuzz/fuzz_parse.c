@@ -1,7 +1,9 @@
-/* Can any text crash the parser, the printer or the plan cache's key, or make them disagree? The
- * first byte chooses the mode, the rest is the text. What parses is printed; a query's printed text
- * must parse again. The literals that parse_normalise counts are those the parser counts. Packed
- * rows are what the grammar makes of them. */
+/* fuzz_parse.c: fuzzes the SQL parser, the printer and the plan cache key.
+ *
+ * The first byte of the input chooses the SQL mode, and the rest is the statement. An accepted
+ * statement is printed, and a printed query must parse again. parse_normalise must count the same
+ * literals as the parser. The fast path for rows of literals must agree with the grammar.
+ */
 #include <stdlib.h>
 #include <string.h>
 
@@ -22,14 +24,16 @@ static void check_printed(struct arena *arena, const struct ast_statement *state
     ast_print_statement(&first, statement);
     struct parse_input input = {.text = buffer_slice(&first)};
     struct parse_result result;
-    /* Deep trees may be too deep with all their parentheses, so only what parses is compared. */
+    /* The printer adds parentheses, so a printed tree may exceed the nesting limit. It is compared
+     * only if it parses. */
     if (parse_statement(arena, &input, &result) != STATUS_OK) return;
     struct buffer second = buffer_of(arena);
     ast_print_statement(&second, result.statement);
     CHECK(slice_equal(buffer_slice(&first), buffer_slice(&second)));
 }
 
-/* Rows of literals are packed where no literal is lifted: the same tree, or the same error. */
+/* Parses again without lifting literals into parameters, which enables the fast path for rows of
+ * literals. The result must be the same tree or the same error. */
 static void check_packed(struct arena *arena, const struct parse_input *lifting,
                          const struct parse_result *lifted) {
     struct parse_input input = *lifting;

@@ -1,4 +1,5 @@
-/* Does any program that opens crash or run for ever, or make rows that are none? */
+/* fuzz_program.c: fuzzes the interpreter of pushdown programs. A program that passes validation
+ * must not crash, loop forever or produce malformed rows. */
 #include "row/program/program.h"
 #include "tests/base/chunks.h"
 

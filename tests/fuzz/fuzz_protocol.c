@@ -1,7 +1,9 @@
-/* Can any bytes from a client crash the protocol, or make it keep more memory than it may? The
- * first byte chooses how the connection is set up and how the rest is cut into pieces; effects are
- * answered at once, each command with a small result set. tests/fuzz/replay.c is its main without
- * libFuzzer. */
+/* fuzz_protocol.c: fuzzes the MySQL protocol. No bytes from a client may crash it or make it exceed
+ * its memory limit.
+ *
+ * The first byte of the input chooses the connection's setup and how the remaining bytes are split
+ * into reads. Every effect is completed at once, and every command gets a small result set.
+ */
 #include <stdlib.h>
 
 #include "protocol/protocol.h"
@@ -14,7 +16,7 @@ enum { CUT_SMALL = 1, IS_TLS = 2, USES_COMPRESSION = 4, IS_INSIDE = 8, HAS_ATTRI
 enum { PARAMETERS = 3, PACKET_BYTES = 1 << 18 };
 
 struct fuzz {
-    struct chunks chunks; /* first */
+    struct chunks chunks; /* Must be the first member. */
     struct protocol *protocol;
     struct arena arena;
     uint16_t types[PARAMETERS];
@@ -98,13 +100,14 @@ static void feed(struct fuzz *fuzz, const uint8_t *data, size_t size) {
     } while (effect.kind != PROTOCOL_NOTHING);
 }
 
-/* Past the login, so that the fuzzer need not find its way in. */
+/* Sends a valid login, so that the fuzzer reaches the commands without having to guess one. */
 static void feed_login(struct fuzz *fuzz, uint8_t choice) {
     uint32_t capabilities = CAPABILITY_PROTOCOL_41 | CAPABILITY_SECURE_CONNECTION |
                             CAPABILITY_PLUGIN_AUTH | CAPABILITY_LOCAL_FILES;
     if (choice & USES_COMPRESSION) capabilities |= CAPABILITY_COMPRESS;
     if (choice & HAS_ATTRIBUTES) capabilities |= CAPABILITY_QUERY_ATTRIBUTES;
-    static const char plugin[] = "root\0\0caching_sha2_password"; /* "root", no response, plugin */
+    /* The user name, an empty authentication response, and the plugin name. */
+    static const char plugin[] = "root\0\0caching_sha2_password";
     uint8_t packet[4 + 32 + sizeof plugin] = {32 + sizeof plugin, 0, 0, 1};
     store_le32(packet + 4, capabilities);
     memcpy(packet + 36, plugin, sizeof plugin);

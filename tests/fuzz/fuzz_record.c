@@ -1,5 +1,6 @@
-/* Do any bytes crash the decoders of records, items, batches and blocks, or decode to something
- * that encodes differently? Checksums of records are repaired, since a fuzzer cannot guess them. */
+/* fuzz_record.c: fuzzes the decoders of log records, items, batches and blocks. No input may crash
+ * them, and decoded data must encode to the same bytes. The checksums of records are recomputed
+ * first, because a fuzzer cannot guess them. */
 #include "base/codec/crc32c.h"
 #include "storage/log/checkpoint_private.h"
 #include "storage/log/redo_batch.h"

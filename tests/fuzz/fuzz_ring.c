@@ -1,8 +1,10 @@
-/* Whatever a peer writes into a ring's memory, between any two calls: does an end leave that
- * memory, or read anything but the stream that was written?
+/* fuzz_ring.c: fuzzes the shared-memory ring against a peer that overwrites it between any two
+ * calls. Neither end may access memory outside the ring, or read anything but the written stream.
  *
- * A peer that posts a right checksum has written those bytes, so the fuzzer must not be led to
- * one: what it damages gets chance that it cannot steer, or a copy of another place. */
+ * Data with a correct checksum counts as written, so the fuzzer must not be able to search for a
+ * checksum. It therefore overwrites the ring only with random bytes that it cannot steer, or with a
+ * copy of another part of the ring.
+ */
 #include <stdlib.h>
 
 #include "base/random.h"

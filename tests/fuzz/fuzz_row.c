@@ -1,5 +1,5 @@
-/* Do any bytes crash row_verify, table_decode or value_decode, or pass and then read or encode
- * differently? The first byte chooses which reader gets the rest. */
+/* fuzz_row.c: fuzzes row_verify, table_decode and value_decode. No input may crash them, and
+ * accepted input must survive a round trip. The first byte chooses the decoder. */
 #include "row/format/key.h"
 #include "tests/base/chunks.h"
 

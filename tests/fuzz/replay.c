@@ -1,5 +1,5 @@
-/* The main of a fuzzer without libFuzzer: gives it the files named on the command line, one after
- * the other. */
+/* replay.c: a main function for running a fuzzer without libFuzzer. It passes each file on the
+ * command line to the fuzzer. */
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,7 +14,8 @@ int main(int argc, char **argv) {
         if (file == NULL || data == NULL) return 1;
         size_t size = fread(data, 1, size_max, file);
         fclose(file);
-        data = realloc(data, size + 1); /* so that a read behind the end is seen */
+        /* Shrink the buffer, so that AddressSanitizer detects a read past its end. */
+        data = realloc(data, size + 1);
         LLVMFuzzerTestOneInput(data, size);
         free(data);
         printf("%s: %zu bytes\n", argv[i], size);

@@ -1,8 +1,8 @@
-/* tests/protocol/peer.h: a client's end of a connection, and a driver that answers every effect at
- * once.
+/* tests/protocol/peer.h: a fixture that plays the client of a MySQL connection.
  *
- * What the client sends is plain bytes; what the server did is a text, one word or more an effect
- * ("ask root; login root test; query select 1; "), and the packets that came back are in `got`.
+ * The test sends raw bytes, and the fixture completes each effect of the protocol at once. It logs
+ * the effects as text, such as "ask root; login root test; query select 1; ", and collects the
+ * server's packets in `got`.
  */
 #ifndef TESTS_PROTOCOL_PEER_H
 #define TESTS_PROTOCOL_PEER_H
@@ -16,7 +16,7 @@
 #include "protocol/scramble.h"
 #include "tests/base/chunks.h"
 
-/* Bytes that grow. */
+/* A growable byte buffer. */
 struct bytes {
     uint8_t *data;
     size_t size, capacity;
@@ -37,7 +37,7 @@ static inline void put_sized(struct bytes *to, const char *text) {
     put_int(to, strlen(text), 1);
     put_text(to, text);
 }
-/* A packet around a payload, which is emptied. */
+/* Appends `payload` to `to` as a packet, and empties `payload`. */
 static inline void put_packet(struct bytes *to, uint8_t sequence, struct bytes *payload) {
     size_t at = 0;
     for (;;) {
@@ -59,18 +59,18 @@ static inline void put_command(struct bytes *to, uint8_t command, const char *te
 }
 
 struct peer {
-    struct chunks chunks; /* first */
+    struct chunks chunks; /* Must be the first member. */
     struct protocol *protocol;
     struct compressor *compressor;
     struct bytes got;
     char log[4096];
     size_t log_size;
-    size_t bytes_peak;         /* of memory that was out */
-    struct credential account; /* of every user but "nobody" */
+    size_t bytes_peak;         /* The most memory that was allocated at one time. */
+    struct credential account; /* The credential of every user except the unknown user "nobody". */
     uint8_t cache[SCRAMBLE_CACHE_BYTES];
     int is_closed;
     int is_tls_wanted;
-    int keeps_command; /* the test answers commands itself */
+    int keeps_command; /* If set, the test replies to commands itself. */
     struct client_command command;
     struct bytes infile;
 };
@@ -98,8 +98,7 @@ static inline void peer_drain(struct peer *peer) {
     for (;;) {
         struct slice unsent = protocol_unsent(peer->protocol);
         if (unsent.size == 0) return;
-        size_t size =
-            MIN(unsent.size, (size_t)70001); /* a socket that takes less than it is given */
+        size_t size = MIN(unsent.size, (size_t)70001); /* Simulates a short write. */
         put(&peer->got, unsent.data, size);
         protocol_sent(peer->protocol, size);
     }
@@ -147,10 +146,11 @@ static inline void peer_close(struct peer *peer) {
     free(peer);
 }
 
-/* A password for the account; with a cached digest when asked for. */
+/* Sets the account's password and authentication plugin. */
 static inline void peer_password(struct peer *peer, enum scramble_plugin plugin,
                                  const char *password) {
-    static uint8_t memory[SCRAMBLE_STORED_BYTES_MAX]; /* one account at a time */
+    /* Static, so only one account can exist at a time. */
+    static uint8_t memory[SCRAMBLE_STORED_BYTES_MAX];
     struct slice text = slice_of_text(password);
     peer->account.plugin = scramble_plugin_name(plugin);
     peer->account.stored = plugin == SCRAMBLE_NATIVE
@@ -181,7 +181,8 @@ static inline void peer_command(struct peer *peer, const struct client_command *
     protocol_command_done(peer->protocol);
 }
 
-/* RSA is the identity here: the client sends the masked password. */
+/* Completes one effect of the protocol. RSA decryption is replaced by the identity function, so the
+ * client sends its masked password unencrypted. */
 static inline void peer_effect(struct peer *peer, const struct protocol_effect *effect) {
     static const struct reply_ok ok = {.status = SERVER_AUTOCOMMIT};
     struct protocol *protocol = peer->protocol;
@@ -240,7 +241,8 @@ static inline void peer_run(struct peer *peer) {
 }
 
 static inline void peer_send(struct peer *peer, const void *data, size_t size) {
-    uint8_t *copy = malloc(size + 1); /* exactly sized, so that a read behind it is seen */
+    /* A tight copy lets AddressSanitizer detect a read past its end. */
+    uint8_t *copy = malloc(size + 1);
     memcpy(copy, data, size);
     protocol_receive(peer->protocol, slice_of(copy, size));
     free(copy);
@@ -251,7 +253,8 @@ static inline void peer_send_all(struct peer *peer, struct bytes *bytes) {
     bytes->size = 0;
 }
 
-/* The next packet that came, without its header; an assertion fails when there is none. */
+/* Returns the payload of the next packet from the server, and advances *at. The test fails if there
+ * is none. */
 static inline struct slice got_packet(struct peer *peer, size_t *at) {
     cr_assert_leq(*at + 4, peer->got.size);
     size_t size = load_le24(peer->got.data + *at);
@@ -266,7 +269,7 @@ static inline uint16_t got_error(struct peer *peer, size_t *at) {
     return load_le16(payload.data + 1);
 }
 
-/* ---- Proofs, from the client's side ---- */
+/* ---- Authentication responses, as a client computes them ---- */
 
 static inline void prove_sha2(const char *password, const uint8_t *random, uint8_t *proof) {
     uint8_t nonce[PROTOCOL_NONCE_BYTES], once[32], twice[32];
@@ -298,7 +301,8 @@ static inline void prove_native(const char *password, const uint8_t *random, uin
 struct login_packet {
     uint32_t capabilities;
     uint8_t collation_id;
-    const char *user, *database, *plugin, *attribute; /* attribute: name=, one value "x" */
+    /* `attribute` is the name of one connection attribute, whose value is "x". */
+    const char *user, *database, *plugin, *attribute;
     struct slice response;
 };
 

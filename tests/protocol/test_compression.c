@@ -27,7 +27,8 @@ static void put_compressed(struct compressed *to, struct bytes *stream, uint8_t 
     free(packed);
 }
 
-/* All compressed packets that came, unpacked; their numbers must count from `sequence`. */
+/* Returns the decompressed contents of all packets from the server. Their sequence numbers must
+ * count up from `sequence`. */
 static struct bytes unpack_got(struct compressed *from, uint8_t sequence) {
     struct bytes plain = {0}, *got = &from->peer->got;
     for (size_t at = 0; at < got->size;) {
@@ -60,7 +61,8 @@ static void round_trip(enum compress_method method) {
     text[sizeof text - 1] = '\0';
     peer->keeps_command = 1;
     put_command(&command, COMMAND_QUERY, text);
-    /* One packet in two compressed ones, the second not packed. */
+    /* Splits one packet over two frames of the compressed protocol, and leaves the second frame
+     * uncompressed. */
     put_compressed(&compressed, &stream, 0, slice_of(command.data, 3000));
     put_int(&stream, command.size - 3000, 3);
     put_int(&stream, 1, 1);

@@ -1,4 +1,5 @@
-/* Commands one after the other, large packets, files, and how it all ends. */
+/* test_connection.c: tests of command sequences, large packets, file transfers and closing a
+ * connection. */
 #include "tests/protocol/peer.h"
 
 static void send_command(struct peer *peer, uint8_t command, const char *text) {
@@ -45,7 +46,8 @@ Test(connection, commands_sent_ahead_wait_their_turn) {
     peer_send_all(peer, &stream);
     cr_assert_str_eq(peer->log, "query select 1; ");
     for (int i = 0; i < 50; i++) put_command(&stream, COMMAND_QUERY, "select 3, 'a filler'");
-    peer_send_all(peer, &stream); /* the buffer grows below the held command */
+    /* The input buffer grows while the first command still points into it. */
+    peer_send_all(peer, &stream);
     cr_assert(slice_equal(peer->command.query.text, SLICE_LITERAL("select 1")));
     protocol_command_done(peer->protocol);
     peer_run(peer);
@@ -101,7 +103,7 @@ Test(connection, packets_above_16_mib_are_joined) {
 Test(connection, a_packet_above_max_allowed_packet_is_1153) {
     struct peer *peer = peer_open_with(0, 1000);
     peer_login(peer, 0);
-    peer_send(peer, "\xE9\3\0\0", 4); /* 1,001 bytes are announced */
+    peer_send(peer, "\xE9\3\0\0", 4); /* The header announces 1,001 bytes. */
     size_t at = 0;
     cr_assert_eq(got_error(peer, &at), 1153);
     cr_assert_str_eq(peer->log, "close; ");

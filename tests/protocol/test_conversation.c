@@ -1,14 +1,14 @@
-/* What real clients send from the first byte to the last, cut at every place: the server must do
- * and answer the same, wherever the network cuts. The capabilities and orders are those that
- * CLIENTS.md's clients were seen with. */
+/* test_conversation.c: replays whole conversations of real clients, split at every byte. The server
+ * must behave the same wherever the network splits the stream. The capabilities and the order of
+ * packets are those that real clients use. */
 #include "tests/protocol/peer.h"
 
 struct conversation {
     const char *client;
     uint32_t capabilities;
     uint8_t collation_id;
-    const char *plugin;                  /* the client's first guess */
-    enum scramble_plugin account_plugin; /* the account's */
+    const char *plugin; /* The authentication plugin that the client tries first. */
+    enum scramble_plugin account_plugin; /* The authentication plugin of the account. */
     enum { PATH_CACHED, PATH_RSA, PATH_NONE } path;
     const char *did;
 };
@@ -70,7 +70,8 @@ static struct slice proof_for(enum scramble_plugin plugin, const uint8_t *random
     return slice_of(memory, 32);
 }
 
-/* Everything the client sends: the nonces are known, so it can be written down at once. */
+/* Returns all bytes that the client sends. They can be computed in advance, because the test knows
+ * the server's nonces. */
 static struct bytes stream_of(const struct conversation *conversation) {
     struct bytes stream = {0}, payload = {0};
     uint8_t memory[32], sequence = 1;
@@ -105,7 +106,7 @@ static struct bytes stream_of(const struct conversation *conversation) {
     }
     bool has_attributes = (conversation->capabilities & CAPABILITY_QUERY_ATTRIBUTES) != 0;
     put_command(&stream, COMMAND_QUERY, has_attributes ? "" : "select 1");
-    if (has_attributes) { /* no attributes, one set of them */
+    if (has_attributes) { /* zero attributes, in one parameter set */
         put(&stream, "\0\1select 1", 10);
         stream.data[stream.size - 15] = 11;
     }
@@ -148,7 +149,9 @@ Test(conversation, every_client_gets_in_and_is_answered) {
 
 Test(conversation, where_the_network_cuts_makes_no_difference) {
     for (size_t i = 0; i < ARRAY_COUNT(conversations); i++) {
-        if (conversations[i].path == PATH_RSA) continue; /* 5,000 rounds each time: below */
+        /* The RSA path hashes 5,000 rounds for each login, which is too slow here. It has its own
+         * test below. */
+        if (conversations[i].path == PATH_RSA) continue;
         struct bytes stream = stream_of(&conversations[i]);
         struct peer *whole = converse(&conversations[i], &stream, 0);
         for (size_t cut = 1; cut < stream.size; cut++) {

@@ -1,4 +1,5 @@
-/* Who gets in, who does not, and what a stranger can learn or cost. */
+/* test_login.c: tests of authentication, and of what an unauthenticated client can learn or
+ * consume. */
 #include "tests/protocol/peer.h"
 
 static const char password[] = "secret";
@@ -24,7 +25,8 @@ static void send_payload(struct peer *peer, uint8_t sequence, const void *data, 
     free(payload.data);
 }
 
-/* The full path over plain TCP with `guess`. */
+/* Runs the full authentication of caching_sha2_password over plain TCP, with `guess` as the
+ * password. */
 static struct peer *walk_full(const char *user, const char *guess) {
     struct peer *peer = peer_open();
     uint8_t proof[32], secret[64], nonce[PROTOCOL_NONCE_BYTES];
@@ -93,7 +95,8 @@ Test(login, a_wrong_proof_leads_to_the_full_path) {
     peer_close(peer);
 }
 
-/* What the effects say of the packet that follows a wanted full path. */
+/* Sends `payload` after the server has asked for full authentication, and compares the logged
+ * effects with `did`. */
 static void expect_full(enum transport transport, const void *payload, size_t size,
                         const char *did) {
     struct peer *peer = peer_open_on(transport);
@@ -133,7 +136,7 @@ Test(login, over_tls_the_password_comes_in_clear) {
     put_int(&payload, CAPABILITIES_ALL_CLIENTS | FLAGS | CAPABILITY_SSL, 4);
     for (int i = 0; i < 28; i++) put_int(&payload, 0, 1);
     put_packet(&stream, 1, &payload);
-    put_text(&stream, "hello"); /* the first bytes of TLS arrive with the request */
+    put_text(&stream, "hello"); /* The first TLS bytes arrive together with the request for TLS. */
     peer_send_all(peer, &stream);
     cr_assert_str_eq(peer->log, "tls hello; ");
     prove_sha2(password, greeting_random, proof);
@@ -236,7 +239,8 @@ Test(login, a_header_of_16_mib_before_login_closes) {
 
 Test(login, a_stranger_costs_at_most_64_kb) {
     struct peer *peer = peer_open();
-    size_t before = peer->chunks.out_bytes; /* the compressor and the connection */
+    /* The compressor and the connection are already allocated. */
+    size_t before = peer->chunks.out_bytes;
     uint8_t chunk[1000] = {0};
     struct bytes stream = {0};
     chunk[0] = 0xFF, chunk[1] = 0x3F, chunk[3] = 1; /* a packet of almost 16 KB */

@@ -11,7 +11,7 @@ static void write_packet(struct output *output, size_t size, uint8_t *sequence) 
     packet_end(output, sequence);
 }
 
-/* What was written, read back by the other half. */
+/* The packet reader must return exactly the payload that the packet writer was given. */
 Test(packet, what_is_written_is_read_back_at_every_size_around_16_mib) {
     static const size_t sizes[] = {0,
                                    1,
@@ -55,7 +55,8 @@ Test(packet, an_unfinished_packet_is_neither_sent_nor_lost) {
     output_u8(&output, 42);
     cr_assert_eq(output_whole(&output).size, 14);
     output_sent(&output, 14);
-    for (int i = 0; i < 5000; i++) output_u8(&output, 43); /* grows and moves to the front */
+    /* The buffer grows, and its data moves to the front. */
+    for (int i = 0; i < 5000; i++) output_u8(&output, 43);
     packet_end(&output, &sequence);
     struct slice whole = output_whole(&output);
     cr_assert_eq(whole.size, 4 + 5001);
@@ -99,7 +100,7 @@ Test(packet, a_held_payload_stays_while_the_buffer_grows_again_and_again) {
     for (size_t size = 1; size < 100000; size = size * 2 + 1) {
         memset(input_room(&input, size), 'x', size);
         input_added(&input, size);
-        input.start = input.end; /* read at once */
+        input.start = input.end; /* Consume the bytes at once. */
         cr_assert_eq(memcmp(payload.data, "hello", 5), 0);
     }
     input_release(&input);

@@ -1,4 +1,5 @@
-/* Values of all types as clients send them, and what is refused. */
+/* test_parameter.c: tests of decoding statement parameters of all types, and of rejecting malformed
+ * ones. */
 #include "row/text/collation.h"
 #include "row/type/temporal.h"
 #include "tests/protocol/peer.h"
@@ -28,7 +29,8 @@ static void bench_close(struct bench *bench) {
     free(bench);
 }
 
-/* Sends COM_STMT_EXECUTE and decodes it; the bytes behind id, flags and iterations. */
+/* Sends COM_STMT_EXECUTE and decodes its parameters. `bytes` is the part of the packet after the
+ * statement id, the flags and the iteration count. */
 static enum status execute(struct bench *bench, uint8_t flags, const void *bytes, size_t size) {
     struct bytes stream = {0}, payload = {0};
     put_int(&payload, COMMAND_STMT_EXECUTE, 1);
@@ -147,7 +149,7 @@ Test(parameter, attributes_follow_the_placeholders) {
     cr_assert_eq(bench->list.items[0].value.i, 5);
     cr_assert(slice_equal(bench->list.items[1].name, SLICE_LITERAL("tag")));
     cr_assert(slice_equal(value_slice(&bench->list.items[1].value), SLICE_LITERAL("ok")));
-    /* mysql2 says that a count follows and sends none when there is nothing to bind. */
+    /* The mysql2 driver announces a parameter count but omits it if there are no parameters. */
     bench->binding.count = 0;
     cr_assert_eq(EXECUTE(bench, CURSOR_COUNT_AVAILABLE, ""), STATUS_OK);
     cr_assert_eq(bench->list.count, 0);
@@ -208,7 +210,7 @@ Test(parameter, a_query_carries_attributes) {
     cr_assert(slice_equal(value_slice(&bench->list.items[0].value), SLICE_LITERAL("x")));
     cr_assert(value_is_null(&bench->list.items[1].value));
     protocol_command_done(peer->protocol);
-    /* A count without the types behind it is malformed. */
+    /* A parameter count that is not followed by the types is malformed. */
     put_command(&stream, COMMAND_QUERY, "\5\1select");
     peer_send_all(peer, &stream);
     size_t at = 0;

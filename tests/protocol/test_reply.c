@@ -1,5 +1,4 @@
-/* Replies to the byte, for clients that want the ends of result sets in the old way and in the
- * new. */
+/* test_reply.c: tests of the exact bytes of replies, with and without CLIENT_DEPRECATE_EOF. */
 #include "tests/protocol/peer.h"
 
 static struct peer *peer_in(uint32_t capabilities) {
@@ -14,7 +13,7 @@ static struct peer *peer_in(uint32_t capabilities) {
     return peer;
 }
 
-/* The reply's bytes, which are in `got` from then on. */
+/* Checks the exact bytes that the server has sent, and then empties `got`. */
 static void expect(struct peer *peer, const char *bytes, size_t size) {
     peer_drain(peer);
     cr_assert_eq(peer->got.size, size, "%zu bytes", peer->got.size);

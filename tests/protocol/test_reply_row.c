@@ -1,4 +1,4 @@
-/* Values of every kind, in both formats, to the byte. */
+/* test_reply_row.c: tests of the exact bytes of every value type, in text rows and binary rows. */
 #include "row/text/collation.h"
 #include "row/type/temporal.h"
 #include "tests/protocol/peer.h"
@@ -188,7 +188,8 @@ Test(reply_row, value_by_value_gives_the_same_row) {
     peer_close(peer);
 }
 
-/* What the client makes of the row's packets is the same as when it comes in one go. */
+/* Checks that a large row that is written in parts reaches the client like one that is written at
+ * once. */
 static void expect_in_parts(enum row_format format, uint32_t parts) {
     enum { COLUMNS = 9, TEXT_BYTES = 6000000 };
     static uint8_t text[TEXT_BYTES];
@@ -213,7 +214,9 @@ static void expect_in_parts(enum row_format format, uint32_t parts) {
     size_t at = 0, size = 0;
     struct slice first = got_packet(peer, &at), piece = first;
     for (; piece.size == PACKET_PIECE_BYTES_MAX; piece = got_packet(peer, &at)) size += piece.size;
-    cr_assert_eq(size + piece.size, 6 * (TEXT_BYTES + 4) + 3); /* NULLs, or 00 and their map */
+    /* The 3 extra bytes are the NULL markers of a text row, or the header and NULL bitmap of a
+     * binary row. */
+    cr_assert_eq(size + piece.size, 6 * (TEXT_BYTES + 4) + 3);
     if (format == ROW_BINARY) cr_assert_eq(memcmp(first.data, "\x00\x90\x04", 3), 0);
     peer_close(peer);
 }
@@ -223,7 +226,8 @@ Test(reply_row, a_long_row_leaves_in_parts) {
     expect_in_parts(ROW_BINARY, 2);
 }
 
-/* | 00 and the map, if binary | size | the long value | FB, if text | 01 'a' | */
+/* Checks a row with a long value, a NULL and the string 'a'. A binary row has the NULL in the
+ * bitmap after its 0x00 header. A text row has it as 0xFB after the long value. */
 static void expect_long_value(enum row_format format, size_t size) {
     const struct column_type types[] = {type_of(COLUMN_LONGBLOB), type_of(COLUMN_INT),
                                         type_of(COLUMN_VARCHAR)};
@@ -259,6 +263,7 @@ static void expect_long_value(enum row_format format, size_t size) {
 }
 
 Test(reply_row, a_long_value_leaves_a_packet_at_a_time) {
-    expect_long_value(ROW_TEXT, 2 * PACKET_PIECE_BYTES_MAX - 9); /* it ends with a packet */
+    /* The long value ends exactly at a packet boundary. */
+    expect_long_value(ROW_TEXT, 2 * PACKET_PIECE_BYTES_MAX - 9);
     expect_long_value(ROW_BINARY, 2 * PACKET_PIECE_BYTES_MAX + 5);
 }

@@ -1,9 +1,10 @@
 #include "tests/protocol/peer.h"
 
-/* Computed by another implementation, which agrees with crypt(3) wherever that takes the salt. */
+/* The expected hashes come from an independent implementation, which agrees with crypt(3) for all
+ * salts that crypt(3) accepts. */
 static const char salt[] = "ABCDEFGHIJKLMNOPQRST";
 static const struct {
-    size_t repeat; /* of 'x', or 0: the text */
+    size_t repeat; /* The password is this many times 'x'. If it is 0, the password is the text. */
     const char *password, *digest;
 } vectors[] = {
     {0, "Se\xC3\xA9same open", "BwY4b8KHeJcXlzlazaVoYko1GN7bF1ih77DbtpwRuqB"},

@@ -1,4 +1,4 @@
-/* tests/row/fixture.h: an arena for a test, and short ways to make and show values. */
+/* tests/row/fixture.h: an arena for a test, and helpers that build and print values. */
 #ifndef TESTS_ROW_FIXTURE_H
 #define TESTS_ROW_FIXTURE_H
 
@@ -32,7 +32,7 @@ static inline struct decimal decimal_of(const char *text) {
     cr_assert(status == STATUS_OK || status == STATUS_TRUNCATED, "%s", text);
     return decimal;
 }
-/* The text, with a NUL. */
+/* Returns a decimal as a NUL-terminated string. */
 static inline const char *decimal_show(const struct decimal *decimal, struct arena *arena) {
     char *text = arena_alloc(arena, DECIMAL_TEXT_BYTES_MAX + 1);
     text[decimal_to_text(decimal, (uint8_t *)text)] = '\0';

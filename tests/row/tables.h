@@ -1,6 +1,5 @@
-/* tests/row/tables.h: tables for tests: a small sample, and one with a column of every kind, with
- * random rows.
- */
+/* tests/row/tables.h: table definitions and random values for tests. One table is a small sample,
+ * and the other has a column of every type. */
 #ifndef TESTS_ROW_TABLES_H
 #define TESTS_ROW_TABLES_H
 
@@ -12,7 +11,8 @@ static inline struct column_definition column_named(const char *name, struct col
     return (struct column_definition){.name = slice_of_text(name), .type = type};
 }
 
-/* id INT UNSIGNED AUTO_INCREMENT PRIMARY KEY, k INT, name VARCHAR(20), prié DECIMAL(10,2) UNIQUE */
+/* Defines a table with the columns id INT UNSIGNED AUTO_INCREMENT PRIMARY KEY, k INT, name
+ * VARCHAR(20), and prié DECIMAL(10,2) UNIQUE. */
 static inline struct table_definition *table_sample(struct arena *arena) {
     struct column_definition *columns = arena_array(arena, struct column_definition, 4);
     struct column_type type = {.kind = COLUMN_INT,
@@ -82,7 +82,8 @@ static inline struct table_definition *table_sample(struct arena *arena) {
     return table;
 }
 
-/* Types of every kind, some twice with other parameters; `flags` for all. */
+/* Fills `types` with every column type, some of them with several parameters, and returns their
+ * number. All of them get `flags`. */
 static inline uint32_t every_type(struct column_type *types, uint8_t flags, struct arena *arena) {
     struct slice *members = arena_array(arena, struct slice, 3);
     members[0] = SLICE_LITERAL("red");
@@ -123,7 +124,7 @@ static inline uint32_t every_type(struct column_type *types, uint8_t flags, stru
 }
 #define EVERY_TYPE_COUNT_MAX 64
 
-/* A value that fits the type; NULL now and then when it may be. */
+/* Returns a random value of the type. It is sometimes NULL if the type is nullable. */
 static inline struct value random_value(struct random *random, const struct column_type *type,
                                         struct arena *arena) {
     static const struct convert_options options;

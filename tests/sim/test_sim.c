@@ -1,6 +1,5 @@
-/* Facts about the invented world, shown with a toy: a counter that answers an increment once it is
- * on disk, and a client that goes on asking until it is answered. The same toy runs over real
- * sockets in tests/server. */
+/* test_sim.c: tests of the simulator itself. They use two small state machines: a counter that
+ * acknowledges an increment once it is on disk, and a client that retries until it gets a reply. */
 #include <criterion/criterion.h>
 
 #include "sim/disk.h"
@@ -22,7 +21,7 @@ static const struct sim_faults faulty = {.delay_us_min = 20,
                                          .slow_disk_rate = 100,
                                          .torn_rate = 3000};
 
-/* ---- the counter: MARK asks it to reach a number; DONE tells the number that is durable ---- */
+/* ---- The counter: LOW_WATERMARK requests a value, and DONE reports the durable value ---- */
 
 struct counter {
     uint64_t value, writing, durable;
@@ -87,7 +86,7 @@ static void counter_step(void *machine, const struct event *event, struct effect
     counter_write(counter, out);
 }
 
-/* ---- the asker ---- */
+/* ---- The client ---- */
 
 struct client {
     uint64_t requested, seen;
@@ -127,7 +126,8 @@ static struct sim *open_sim(uint64_t seed, const struct sim_faults *faults, stru
     return sim;
 }
 
-/* The counter crashes ten times in a second; how often it came back with less than was seen. */
+/* Crashes the counter ten times within a second. Returns how often it recovered a lower value than
+ * the client had seen acknowledged. */
 static uint32_t crash_run(uint64_t seed, void *plant, struct client *client, uint64_t *hash_out) {
     struct sim *sim = open_sim(seed, &faulty, client, plant);
     uint32_t losses = 0;
@@ -250,7 +250,7 @@ Test(sim, a_new_disk_remembers_nothing) {
     sim_close(sim);
 }
 
-/* The counter writes 8 bytes at a time: 10 ms a write, where a fast disk does hundreds of them. */
+/* The counter writes 8 bytes at a time, so each synced write takes 10 ms at this rate. */
 Test(sim, a_sync_takes_as_long_as_there_are_dirty_bytes) {
     struct sim_faults slow = quiet;
     slow.sync_ns_per_byte = 1250000;
@@ -262,7 +262,7 @@ Test(sim, a_sync_takes_as_long_as_there_are_dirty_bytes) {
     sim_close(sim);
 }
 
-/* ---- a counter that writes another file, too: 10 seconds of it ---- */
+/* ---- A counter that also writes a second file, which takes 10 seconds to sync ---- */
 
 static const uint8_t rows[8000];
 

@@ -1,10 +1,12 @@
-/* tests/sql/bind_world.h: binding and evaluating in a test: a catalog of a few tables, a session
- * that never changes.
+/* tests/sql/bind_world.h: a fixture for binding and evaluating SQL without a cluster.
  *
- *   t   id INT PK AUTO_INCREMENT, k INT NOT NULL, c CHAR(120) NOT NULL, pad CHAR(60) NOT NULL; KEY
- *       k
- *   u   id BIGINT UNSIGNED PK, name VARCHAR(20), price DECIMAL(10,2), born DATE, at DATETIME, seen
- *       TIMESTAMP, size ENUM('s','m','l'), latin VARCHAR(10) latin1, ratio DOUBLE; UNIQUE name
+ * It has fixed session settings and a small catalog, which includes these tables:
+ *
+ *     t   id INT PRIMARY KEY AUTO_INCREMENT, k INT NOT NULL, c CHAR(120) NOT NULL,
+ *         pad CHAR(60) NOT NULL, KEY (k)
+ *     u   id BIGINT UNSIGNED PRIMARY KEY, name VARCHAR(20) UNIQUE, price DECIMAL(10,2), born DATE,
+ *         at DATETIME, seen TIMESTAMP, size ENUM('s','m','l'), latin VARCHAR(10) CHARSET latin1,
+ *         ratio DOUBLE
  */
 #ifndef TESTS_SQL_BIND_WORLD_H
 #define TESTS_SQL_BIND_WORLD_H
@@ -25,7 +27,7 @@
      SQL_MODE_ERROR_FOR_DIVISION_BY_ZERO)
 
 struct bind_world {
-    struct bind_catalog catalog; /* first: the callbacks get back to the world */
+    struct bind_catalog catalog; /* Must be first, because the callbacks cast it to the fixture. */
     struct chunks chunks;
     struct arena arena;
     struct diagnostics diagnostics;
@@ -185,7 +187,8 @@ static inline void bind_world_close(struct bind_world *world) {
     cr_assert_eq(world->chunks.out_bytes, 0);
 }
 
-/* Parses and binds; the answer is in world->bound, the error in world->diagnostics. */
+/* Parses and binds a statement. The result is in world->bound, and an error is in
+ * world->diagnostics. */
 MUST_USE static inline enum status world_bind(struct bind_world *world, const char *text) {
     struct parse_input input = {.text = slice_of_text(text)};
     struct parse_result result;
@@ -196,7 +199,8 @@ MUST_USE static inline enum status world_bind(struct bind_world *world, const ch
     return bind_statement(&world->input, result.statement, &world->bound);
 }
 
-/* A context to evaluate in: 2024-02-29 12:34:56.789012 UTC, connection 7. */
+/* Returns an evaluation context with the time 2024-02-29 12:34:56.789012 UTC and connection id 7.
+ */
 static inline struct eval_context world_context(struct bind_world *world) {
     static const struct session_facts facts = {.user = SLICE_LITERAL("root@localhost"),
                                                .current_user = SLICE_LITERAL("root@%"),
@@ -222,8 +226,8 @@ static inline struct eval_context world_context(struct bind_world *world) {
                                  .packet_bytes_max = 1 << 26};
 }
 
-/* The text of `SELECT <expression>`: its value as a client sees it, NULL, or "error <number>:
- * <text>". */
+/* Evaluates `SELECT <expression>`. Returns the value as a client would see it, "NULL", or "error
+ * <number>: <message>". */
 static inline const char *world_eval(struct bind_world *world, const char *expression) {
     const char *text = arena_printf(&world->arena, "SELECT %s", expression);
     enum status status = world_bind(world, text);
@@ -243,7 +247,7 @@ static inline const char *world_eval(struct bind_world *world, const char *expre
     return arena_text(&world->arena, value_text_typed(&value, &item->type, &world->arena));
 }
 
-/* The first item's type of a SELECT, as SHOW CREATE TABLE would print it. */
+/* Returns the type of an expression, as SHOW CREATE TABLE would print it. */
 static inline const char *world_type_of(struct bind_world *world, const char *expression) {
     const char *text = arena_printf(&world->arena, "SELECT %s", expression);
     if (world_bind(world, text) != STATUS_OK) {

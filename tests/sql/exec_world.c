@@ -1,4 +1,4 @@
-/* exec_world.c: what a session does for one statement, at its smallest. */
+/* exec_world.c: a minimal replacement for a session, which runs one statement at a time. */
 #include "tests/sql/exec_world.h"
 
 #include <stdio.h>

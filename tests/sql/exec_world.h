@@ -1,9 +1,9 @@
-/* tests/sql/exec_world.h: statements straight through parser, binder, planner and executor, without
- * a session.
+/* tests/sql/exec_world.h: a fixture that parses, binds, plans and executes without a session.
  *
- * Tables are of the database "test". The answer to a statement is text: rows as "1|abc" one a line,
- * "ok 3" with the affected rows (and " id 7" for a generated value, " info" behind it), or "error
- * 1062 text".
+ * All tables belong to the database "test". A result is returned as a string. Rows appear one on
+ * each line, as "1|abc". Other statements give "ok 3" with the number of affected rows, followed by
+ * " id 7" for a generated value and by the info string if there is one. A failure gives "error
+ * 1062" and the message.
  */
 #ifndef TESTS_SQL_EXEC_WORLD_H
 #define TESTS_SQL_EXEC_WORLD_H
@@ -15,24 +15,29 @@
 
 struct exec_world {
     struct sql_pool *pool;
-    struct txn *txn;    /* BEGIN .. COMMIT, or NULL: autocommit */
-    struct arena arena; /* of answers */
-    uint32_t mode;      /* enum eval_mode */
+    struct txn *txn;    /* The explicit transaction, or NULL under autocommit. */
+    struct arena arena; /* Holds the result strings. */
+    uint32_t mode;      /* flags from enum eval_mode */
     uint32_t capabilities;
     uint64_t floor;
-    struct spill_files *spill_files; /* with keep_bytes as exec_context has them; or NULL */
+    /* May be NULL. This and `keep_bytes` are passed on in struct exec_context. */
+    struct spill_files *spill_files;
     uint64_t keep_bytes;
-    uint64_t budget_bytes; /* of a statement's arenas together; 0: none */
-    uint64_t rules_off;    /* as plan_input has it */
-    struct slice classes;  /* of the last plan's values: it serves others that have the same */
+    /* The limit for all arenas of a statement together, or 0 for no limit. */
+    uint64_t budget_bytes;
+    uint64_t rules_off; /* The disabled planner rules, as in struct plan_input. */
+    /* The value classes of the last plan. A cached plan is reused only for values of the same
+     * classes. */
+    struct slice classes;
 };
 
 struct exec_world *exec_world_open(void);
 void exec_world_close(struct exec_world *world);
-/* "CREATE TABLE" (columns, keys, AUTO_INCREMENT, literal defaults), BEGIN, COMMIT, ROLLBACK,
- * EXPLAIN and whatever plans do. Valid until the world is closed. */
+/* Runs a statement and returns its result, which is valid until the fixture is closed. It supports
+ * queries, DML, EXPLAIN, BEGIN, COMMIT, ROLLBACK, and CREATE TABLE with columns, keys,
+ * AUTO_INCREMENT and literal defaults. */
 const char *exec_world_run(struct exec_world *world, const char *text);
-/* With values for the ?. */
+/* Like exec_world_run, with values for the statement's ? parameters. */
 const char *exec_world_run_with(struct exec_world *world, const char *text,
                                 const struct value *values, uint32_t count);
 

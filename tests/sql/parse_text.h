@@ -1,4 +1,4 @@
-/* tests/sql/parse_text.h: parsing in a test, with an arena that goes with it. */
+/* tests/sql/parse_text.h: a fixture that parses a statement into its own arena. */
 #ifndef TESTS_SQL_PARSE_TEXT_H
 #define TESTS_SQL_PARSE_TEXT_H
 
@@ -31,7 +31,8 @@ static inline void parsed_close(struct parsed *parsed) {
     cr_assert_eq(parsed->chunks.out_bytes, 0);
 }
 
-/* The statement printed; the error's text if there is one. Lives in the arena. */
+/* Returns the parsed statement printed as SQL, or the error message if parsing failed. The string
+ * belongs to the fixture. */
 static inline const char *parsed_print(struct parsed *parsed) {
     if (parsed->status != STATUS_OK) return parsed->result.error.text;
     struct buffer buffer = buffer_of(&parsed->arena);

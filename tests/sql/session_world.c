@@ -1,4 +1,4 @@
-/* session_world.c: a SQL server on tests/sql/sql_pool.h, with sinks that write down what comes. */
+/* session_world.c: a SQL server on tests/sql/sql_pool.h, whose results are recorded as strings. */
 #include "tests/sql/session_world.h"
 
 #include <stdio.h>
@@ -12,7 +12,7 @@
 #define WALL_US          ((uint64_t)1700000000 * 1000000)
 
 struct session_world {
-    struct result_sink sink; /* first, so that one is the other */
+    struct result_sink sink; /* Must be first, because the callbacks cast it to the fixture. */
     struct sql_pool *pool;
     struct sql_server *server;
     struct session *sessions[SESSION_WORLD_SESSIONS];
@@ -21,7 +21,7 @@ struct session_world {
     struct sql_account account;
     struct slice text;
     struct prepared_describe described;
-    struct arena arena; /* of the answer */
+    struct arena arena; /* Holds the result string. */
     struct buffer answer;
 };
 
@@ -76,7 +76,7 @@ static enum status on_infile_read(struct result_sink *sink, struct slice *piece_
     return STATUS_UNSUPPORTED;
 }
 
-/* ---- questions ---- */
+/* ---- statements ---- */
 
 static void run_question(void *argument) {
     struct session_world *world = argument;
@@ -118,7 +118,7 @@ struct sql_pool *session_world_pool(struct session_world *world) {
     return world->pool;
 }
 
-/* ---- life ---- */
+/* ---- opening and closing ---- */
 
 static void run_bootstrap(void *argument) {
     struct session_world *world = argument;
@@ -146,7 +146,7 @@ static void open_session(struct session_world *world, uint32_t session) {
 void session_world_reconnect(struct session_world *world, uint32_t session) {
     world->asked = world->sessions[session];
     sql_pool_run(world->pool, run_close, world);
-    sql_pool_run(world->pool, run_bootstrap, world); /* the account may have been read again */
+    sql_pool_run(world->pool, run_bootstrap, world); /* The accounts may have to be loaded again. */
     open_session(world, session);
 }
 

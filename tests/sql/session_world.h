@@ -1,8 +1,9 @@
-/* tests/sql/session_world.h: whole sessions of one SQL server on a cluster in the test's thread.
+/* tests/sql/session_world.h: a fixture with several real sessions on a simulated cluster.
  *
- * Sessions take turns: one statement runs to its end before the next begins. The answer is text:
- * rows as "1|abc" one a line, "ok 3" with the affected rows, "error 1062", or "closed" when the
- * connection would be closed without an answer.
+ * Each statement runs to its end before the next one begins. A result is returned as a string. Rows
+ * appear one on each line, as "1|abc". Other statements give "ok 3" with the number of affected
+ * rows, or "error 1062". The result is "closed" if the server would close the connection without a
+ * reply.
  */
 #ifndef TESTS_SQL_SESSION_WORLD_H
 #define TESTS_SQL_SESSION_WORLD_H
@@ -13,13 +14,13 @@
 
 struct session_world;
 
-/* Sessions of root; the database "test" is there and in use. */
+/* Opens the sessions as root, with "test" as their current database. */
 struct session_world *session_world_open(void);
 void session_world_close(struct session_world *world);
 struct sql_pool *session_world_pool(struct session_world *world);
 /* Closes the session, and opens a new one in its place. */
 void session_world_reconnect(struct session_world *world, uint32_t session);
-/* Valid until the next question. */
+/* Runs a statement in one session. The returned string is valid until the next call. */
 const char *session_world_ask(struct session_world *world, uint32_t session, const char *text);
 /* Sends COM_STMT_PREPARE. Returns the statement's id, or 0 after an error. */
 uint32_t session_world_prepare(struct session_world *world, uint32_t session, const char *text);

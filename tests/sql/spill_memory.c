@@ -1,4 +1,4 @@
-/* spill_memory.c: files of sql/common/spill.h that are pieces of memory. */
+/* spill_memory.c: implements the spill files of sql/common/spill.h in memory. */
 #include "tests/sql/spill_memory.h"
 
 #include <stdlib.h>

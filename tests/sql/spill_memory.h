@@ -1,5 +1,5 @@
-/* tests/sql/spill_memory.h: temporary files in memory, which count what was written and may be
- * full. */
+/* tests/sql/spill_memory.h: in-memory spill files that count their bytes and can run out of space.
+ */
 #ifndef TESTS_SQL_SPILL_MEMORY_H
 #define TESTS_SQL_SPILL_MEMORY_H
 
@@ -7,7 +7,8 @@
 
 struct spill_memory {
     struct spill_files files;
-    uint64_t bytes_written, bytes_max; /* FULL beyond; 0: no limit */
+    /* A write beyond `bytes_max` fails with STATUS_FULL. A limit of 0 means no limit. */
+    uint64_t bytes_written, bytes_max;
     uint32_t open_count;
 };
 void spill_memory_open(struct spill_memory *memory);

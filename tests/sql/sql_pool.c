@@ -1,5 +1,5 @@
-/* sql_pool.c: meta, store and cluster as processes of sim/; the fiber runs after each step of the
- * cluster's. */
+/* sql_pool.c: runs the controller, a storage node and a cluster handle as simulated processes. The
+ * test's fiber runs after each step of the cluster handle. */
 #include "tests/sql/sql_pool.h"
 
 #include <stdio.h>
@@ -25,7 +25,7 @@ struct sql_pool {
     void (*function)(void *argument);
     bool is_running;
     uint32_t wait_count, cancel_at;
-    enum cancel_cause cancel_cause; /* CANCEL_NOT stands for CANCEL_QUERY */
+    enum cancel_cause cancel_cause; /* The default, CANCEL_NOT, means CANCEL_QUERY. */
 };
 
 static const struct sim_faults quiet = {
@@ -90,7 +90,8 @@ static void step_cluster(void *machine, const struct event *event, struct effect
 
 /* ---- the fiber ---- */
 
-/* A fiber that yields is resumed in the same moment: nobody else waits for its turn. */
+/* Runs the test's fiber. A fiber that yields is resumed at once, because there is no other fiber.
+ */
 static void after_cluster(void *machine, uint64_t now_us, struct effects *out) {
     struct sql_pool *pool = machine;
     if (!pool->is_running) return;
@@ -128,7 +129,7 @@ void sql_pool_run(struct sql_pool *pool, void (*function)(void *argument), void 
     pool->is_running = false;
 }
 
-/* ---- life ---- */
+/* ---- opening and closing ---- */
 
 static void wait_ready(void *argument) {
     struct sql_pool *pool = argument;

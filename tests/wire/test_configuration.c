@@ -1,4 +1,4 @@
-/* Facts about the configuration as bytes. */
+/* test_configuration.c: tests of encoding and decoding the cluster configuration. */
 #include <criterion/criterion.h>
 
 #include "tests/base/chunks.h"

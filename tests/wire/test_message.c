@@ -1,4 +1,4 @@
-/* Facts about messages as bytes. */
+/* test_message.c: tests of encoding and decoding messages. */
 #include <criterion/criterion.h>
 
 #include "base/random.h"

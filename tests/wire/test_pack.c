@@ -1,4 +1,4 @@
-/* Facts about the packed lists in requests, and about effects. */
+/* test_pack.c: tests of the packed lists inside requests, and of the list of a step's effects. */
 #include <criterion/criterion.h>
 
 #include "tests/base/chunks.h"

@@ -3,7 +3,7 @@
 
 #include "base/codec/cipher.h"
 
-/* NIST SP 800-38A, AES-128, first block. */
+/* The test vector is the first block for AES-128 in NIST SP 800-38A. */
 static const uint8_t key[16] = {0x2b, 0x7e, 0x15, 0x16, 0x28, 0xae, 0xd2, 0xa6,
                                 0xab, 0xf7, 0x15, 0x88, 0x09, 0xcf, 0x4f, 0x3c};
 static const uint8_t iv[16] = {0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15};
@@ -47,20 +47,22 @@ Test(cipher, every_mode_and_size_comes_back) {
     }
 }
 
-/* In pieces it is the same as the text's two halves one after the other, but for the padding. */
+/* A long text is encrypted in pieces. Apart from the padding, the result must equal that of
+ * encrypting two parts of it with a chained IV. */
 Test(cipher, a_long_text_goes_on_where_a_piece_ended) {
     enum { SIZE = 300000 };
     static uint8_t text[SIZE], out[SIZE + 16], back[SIZE + 16];
     for (size_t i = 0; i < SIZE; i++) text[i] = (uint8_t)(i * i >> 5);
     for (enum cipher_mode mode = CIPHER_ECB; mode <= CIPHER_OFB; mode++) {
-        size_t size, last = SIZE - 40000; /* whole blocks */
+        size_t size, last = SIZE - 40000; /* a multiple of the block size */
         struct cipher cipher = cipher_of(mode);
         cipher_encrypt(&cipher, slice_of(text, SIZE), out);
         cr_assert_eq(cipher_decrypt(&cipher, slice_of(out, cipher_size(mode, SIZE)), back, &size),
                      STATUS_OK);
         cr_assert(slice_equal(slice_of(back, size), slice_of(text, SIZE)));
         if (mode == CIPHER_OFB || mode == CIPHER_CFB1) continue;
-        cipher.iv = out + last - 16; /* each block begins with what the one before became */
+        /* In CBC mode, the previous ciphertext block is the next IV. */
+        cipher.iv = out + last - 16;
         cipher_encrypt(&cipher, slice_of(text + last, 40000), back);
         cr_assert_eq(memcmp(back, out + last, 40000), 0);
     }

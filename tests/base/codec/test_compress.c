@@ -8,7 +8,7 @@ enum { SIZE_MAX_TESTED = 300000 };
 
 static uint8_t plain[SIZE_MAX_TESTED], packed[SIZE_MAX_TESTED + 5000], back[SIZE_MAX_TESTED];
 
-/* Half of it compresses well. */
+/* Fills the input with data of which one half compresses well. */
 static void fill_plain(void) {
     struct random random;
     random_open(&random, 5);
@@ -70,7 +70,8 @@ static void broken_bytes_are_refused(enum compress_method method) {
     for (int i = 0; i < 2000; i++) {
         pack(compressor, method, 3, 200);
         packed[random_below(&random, 20)] ^= (uint8_t)random_range(&random, 1, 255);
-        (void)!unpack(compressor, method, packed_size, 200); /* any answer, but no harm */
+        /* Any result is allowed, but no crash. */
+        (void)!unpack(compressor, method, packed_size, 200);
     }
     compressor_close(compressor);
     cr_assert_eq(chunks.out_bytes, 0);

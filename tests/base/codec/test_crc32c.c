@@ -3,7 +3,7 @@
 #include "base/codec/crc32c.h"
 #include "base/random.h"
 
-/* RFC 3720, appendix B.4, and the usual check value. */
+/* The expected values are those of RFC 3720, appendix B.4, and the standard check value. */
 Test(crc32c, known_values_come_out) {
     uint8_t bytes[32] = {0};
     cr_assert_eq(crc32c(0, slice_of(bytes, 32)), 0x8a9136aa);
@@ -15,7 +15,7 @@ Test(crc32c, known_values_come_out) {
     cr_assert_eq(crc32c(0, SLICE_EMPTY), 0);
 }
 
-/* One bit at a time. */
+/* The reference implementation, which processes one bit at a time. */
 static uint32_t crc32c_slowly(struct slice bytes) {
     uint32_t state = UINT32_MAX;
     for (size_t i = 0; i < bytes.size; i++) {

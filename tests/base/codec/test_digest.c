@@ -32,7 +32,7 @@ Test(digest, known_values_come_out_however_the_bytes_are_parted) {
                      "2192992a274fc1a836ba3c23a3feebbd454d4423643ce80e2a9ac94fa54ca49f");
 }
 
-/* RFC 4231, cases 2 and 6. */
+/* The test vectors are cases 2 and 6 of RFC 4231. */
 Test(digest, hmac_takes_short_and_long_keys) {
     uint8_t out[DIGEST_SHA256_BYTES], key[131];
     digest_hmac_sha256(SLICE_LITERAL("Jefe"), SLICE_LITERAL("what do ya want for nothing?"), out);

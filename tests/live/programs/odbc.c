@@ -1,4 +1,5 @@
-/* odbc.c: a C program on odbc-mariadb: direct and prepared statements, NULL, wide numbers. */
+/* odbc.c: an ODBC client that tests direct and prepared statements, NULL and large numbers through
+ * the MariaDB driver. */
 #include <sql.h>
 #include <sqlext.h>
 #include <stdio.h>

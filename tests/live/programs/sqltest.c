@@ -1,28 +1,34 @@
-/* sqltest.c: runs a .test file of tests/suite against a server, as text or as prepared statements.
+/* sqltest.c: runs a .test file of tests/suite against a server.
  *
- *   sqltest PORT DATABASE FILE text|prepared|record
+ *     sqltest PORT DATABASE FILE text|prepared|record
  *
- * A file is a list of cases with a blank line behind each (lines with # are comments):
+ * The modes `text` and `prepared` choose the protocol. The mode `record` prints the file with the
+ * actual results in place of the expected ones.
+ *
+ * A file is a list of cases, each followed by a blank line. Lines that begin with # are comments.
  *
  *   statement ok                      statement error 1062 23000         query
  *   INSERT INTO t VALUES (1)          INSERT INTO t VALUES (1)           SELECT a, b FROM t
  *                                                                        ----
  *                                                                        1|NULL
  *
- *   statement error 1062 23000 Duplicate entry '1' for key 't.PRIMARY'   also its text
- *   statement affected 3, statement warnings 1   also check that number
- *   query unsorted    rows in any order
- *   query names       the first line has the columns' names
- *   query once        is not asked a second time (others are: the second answer is a kept plan's)
- *   connection NAME [USER [PASSWORD]]             the cases below run there
- *   only text, only prepared                      the next case runs in that protocol alone
- *   only tessera                                  not at other servers: MySQL would not end it
+ * The first line of a case can have these forms too:
  *
- * Several results of one statement (CALL) are separated by a line --. Columns are separated by |,
- * NULL is NULL, a row of one empty text is (empty), control bytes are
- * \xNN. A statement that cannot be prepared (1295), and those that show what the statement before
- * left, run as text in both. `record` prints the file with the answers that came instead of the
- * ones it holds. */
+ *   statement error 1062 23000 MESSAGE   Also checks the error message.
+ *   statement affected 3                 Also checks the number of affected rows.
+ *   statement warnings 1                 Also checks the number of warnings.
+ *   query unsorted                       Accepts the rows in any order.
+ *   query names                          Expects the column names in the first line.
+ *   query once                           Skips the second run, which tests the cached plan.
+ *   connection NAME [USER [PASSWORD]]    Runs the following cases on this connection.
+ *   only text, only prepared             Runs the next case only with that protocol.
+ *   only tessera                         Skips the next case on other servers.
+ *
+ * A line with -- separates the results of a statement that has several, such as CALL. Columns are
+ * separated by |. SQL NULL is written as NULL, a row with one empty string as (empty), and a
+ * control byte as \xNN. Two kinds of statement always use the text protocol: those that fail to
+ * prepare with ER_UNSUPPORTED_PS (1295), and those that report on the previous statement.
+ */
 #include <mysql.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -85,7 +91,8 @@ static MYSQL *connect_as(const char *user, const char *password) {
                            CLIENT_MULTI_RESULTS) == NULL)
         fail_hard(user, mysql_error(mysql));
     if (mysql_query(mysql, "SET NAMES utf8mb4") != 0) fail_hard("SET NAMES", mysql_error(mysql));
-    mysql_select_db(mysql, database); /* who has no right to it goes without */
+    /* This may fail, because the user may have no privileges on the database. */
+    mysql_select_db(mysql, database);
     return mysql;
 }
 
@@ -99,7 +106,7 @@ static void connection_switch(const char *header) {
     peers[peer_count++].mysql = connect_as(user, password);
 }
 
-/* ---- what came back ---- */
+/* ---- results ---- */
 
 static void put(const char *bytes, size_t size) {
     for (size_t i = 0; i < size && got.used < TEXT_MAX - 8; i++) {
@@ -140,7 +147,7 @@ static void note_error(unsigned error, const char *state, const char *message) {
     snprintf(got.message, sizeof got.message, "%s", message);
 }
 
-/* Between two results of one statement. */
+/* Appends the line that separates two results of one statement. */
 static void put_separator(void) {
     if (got.has_result) put("--", 2);
     if (got.has_result) got.rows[got.used++] = '\n';
@@ -200,7 +207,8 @@ static void fetch_prepared(MYSQL *mysql, MYSQL_STMT *statement, unsigned columns
     if (end == 1 && mysql_stmt_errno(statement) != 0)
         note_error(mysql_stmt_errno(statement), mysql_stmt_sqlstate(statement),
                    mysql_stmt_error(statement));
-    else if (end == 1) /* one that comes behind the columns is told by the connection alone */
+    /* An error after the column definitions is reported only on the connection handle. */
+    else if (end == 1)
         note_error(mysql_errno(mysql), mysql_sqlstate(mysql), mysql_error(mysql));
 }
 
@@ -354,7 +362,7 @@ static void append(char *text, const char *line) {
     snprintf(text + size, TEXT_MAX - size, "%s\n", line);
 }
 
-/* Reads what follows a header: the statement, and rows behind ----. */
+/* Reads the body of a case, which is the statement and any expected rows after the ---- line. */
 static void body_read(FILE *file, char *line, int *number) {
     one.sql[0] = one.expected[0] = 0;
     one.has_rows = false;

@@ -1,5 +1,5 @@
-/* track.c: what a client that tracks its session hears. track PORT; prints a line a statement:
- * kinds and values of its changes. */
+/* track.c: a client that tests session state tracking. `track PORT` runs some statements, and
+ * prints one line for each with the kinds and values of the reported state changes. */
 #include <mysql.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -163,7 +163,8 @@ Test(row, projections_are_rows_of_their_own, .timeout = 100) {
         }
         struct value chosen[5];
         for (uint32_t i = 0; i < 5; i++) chosen[i] = values[columns[i]];
-        cr_assert(slice_equal(buffer_slice(&out), encode(projected, chosen, arena))); /* ROW-1 */
+        /* The encoding is canonical, so equal values must give equal bytes (ROW-1). */
+        cr_assert(slice_equal(buffer_slice(&out), encode(projected, chosen, arena)));
         arena_reset(arena);
     }
     fixture_close(&fixture);

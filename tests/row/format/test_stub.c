@@ -1,4 +1,5 @@
-/* Facts about long rows that come apart, and together again. */
+/* test_stub.c: tests of splitting a long row into a stub and separate parts, and of reassembling
+ * it. */
 #include <criterion/criterion.h>
 
 #include "row/format/stub.h"
@@ -18,7 +19,7 @@ struct sample {
     struct stub_options recipe;
 };
 
-/* (id BIGINT PRIMARY KEY, text LONGTEXT, bytes LONGBLOB, KEY (text(3072))) */
+/* Defines the table (id BIGINT PRIMARY KEY, text LONGTEXT, bytes LONGBLOB, KEY (text(3072))). */
 static void sample_open(struct sample *s) {
     *s = (struct sample){.chunks = chunks_open()};
     arena_open(&s->arena, &s->chunks.source, 0);
@@ -116,7 +117,8 @@ Test(stub, what_passes_the_check_can_be_walked) {
     uint8_t *damaged = memcpy(arena_alloc(&s.arena, stub.size), stub.data, stub.size);
     for (size_t size = 0; size < 40; size++)
         cr_assert_eq(stub_verify(s.recipe.layout, slice_of(damaged, size)), STATUS_CORRUPT);
-    for (size_t bit = 0; bit < 8 * 60; bit++) { /* of its head and of its end */
+    /* Flip each bit of the first 30 and the last 30 bytes. */
+    for (size_t bit = 0; bit < 8 * 60; bit++) {
         size_t at = bit < 8 * 30 ? bit / 8 : stub.size - 60 + bit / 8;
         damaged[at] ^= (uint8_t)(1u << bit % 8);
         const struct slice bytes = slice_of(damaged, stub.size);

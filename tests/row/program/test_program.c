@@ -3,8 +3,8 @@
 #include "row/program/program.h"
 #include "tests/row/tables.h"
 
-/* A table t (id INT UNSIGNED, k INT, name VARCHAR(20), price DECIMAL(10,2)), a builder and a run.
- */
+/* A fixture that builds and runs programs on the table t (id INT UNSIGNED, k INT, name VARCHAR(20),
+ * price DECIMAL(10,2)). */
 struct bench {
     struct fixture fixture;
     struct arena *arena;
@@ -34,7 +34,7 @@ static void bench_start(struct bench *b) {
     cr_assert_eq(program_start(b->program, b->params, 16, b->arena, &b->run), STATUS_OK);
 }
 
-/* Price is in cents; INT64_MIN: NULL. name NULL: NULL. */
+/* Encodes a row of t. `price` is in cents. INT64_MIN and a null `name` stand for SQL NULL. */
 static struct slice bench_row(struct bench *b, uint64_t id, int64_t k, const char *name,
                               int64_t price) {
     struct value values[4] = {value_of_uint(id), value_of_int(k), value_null(), value_null()};
@@ -157,7 +157,7 @@ Test(program, lists_patterns_and_null_tests) {
 
 struct text_case {
     enum program_op op;
-    int64_t b, d; /* INT64_MIN: NULL */
+    int64_t b, d; /* INT64_MIN stands for NULL. */
     const char *expected;
 };
 
@@ -229,7 +229,7 @@ Test(program, a_sieve_has_all_that_was_put_in_and_little_else) {
     bench_close(&b);
 }
 
-/* CASE WHEN k < 0 THEN 'neg' WHEN k IS NULL THEN name ELSE 'pos' END */
+/* The program is CASE WHEN k < 0 THEN 'neg' WHEN k IS NULL THEN name ELSE 'pos' END. */
 Test(program, cases_jump) {
     struct bench b;
     bench_open(&b);
@@ -497,7 +497,7 @@ Test(program, too_large_programs_are_refused) {
     bench_close(&b);
 }
 
-/* A program with a bit of everything, to be damaged. */
+/* Builds a program with many kinds of instruction, as input for the corruption tests. */
 static struct slice everything(struct bench *b, int grouped) {
     program_begin(&b->builder, SECTION_FILTER);
     struct program_in_list list = {.first_param = 0, .count = 2};
@@ -608,9 +608,9 @@ Test(program, damaged_programs_are_refused_or_run_without_harm, .timeout = 200) 
     }
 }
 
-/* ---- effort ---- */
+/* ---- the work budget ---- */
 
-/* name LIKE ?1, so many times. */
+/* Builds a filter that evaluates `name LIKE ?1` `count` times. */
 static void filter_like(struct bench *b, uint32_t count) {
     program_operand last = OPERAND_NONE;
     program_begin(&b->builder, SECTION_FILTER);

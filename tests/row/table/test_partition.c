@@ -1,9 +1,9 @@
-/* test_partition.c: rows and ranges of rows find their partitions. */
+/* test_partition.c: tests of mapping rows and key ranges to partitions. */
 #include "row/table/partition.h"
 
 #include "tests/row/tables.h"
 
-/* The sample's column k (INT, nullable), and how its rows are divided. */
+/* The tests partition the sample table by its column k, which is a nullable INT. */
 static const uint16_t column_k = 1;
 
 static const struct partition_rule *rule_of(struct partitioning *partitioning,
@@ -27,7 +27,8 @@ static int32_t place_of(const struct partition_rule *rule, struct value value,
     return partition_of_key(rule, key_of(rule, value, arena));
 }
 
-/* LESS THAN (-5), (10), (3000000000): the last is above all that an INT holds. */
+/* Returns RANGE partitions with the bounds -5, 10 and 3000000000. The last bound is above the
+ * largest INT. */
 static struct partitioning ranges(struct arena *arena) {
     struct partition_definition *items = arena_array(arena, struct partition_definition, 3);
     struct value *values = arena_array(arena, struct value, 3);

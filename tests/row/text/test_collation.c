@@ -3,7 +3,8 @@
 #include "base/work_budget.h"
 #include "tests/row/fixture.h"
 
-/* One of each order; then languages, and weights of bytes. */
+/* The collations to test: one for each kind of ordering, then language-specific ones, and then
+ * those with single-byte weight tables. */
 static const uint16_t ids[] = {8,   11,  33,  45,  46,  47,  63,  65,  83,  192, 224, 246, 255, 278,
                                305, 309, 202, 234, 256, 264, 265, 274, 289, 31,  2,   51,  9,   5};
 
@@ -44,13 +45,13 @@ Test(collation, names_and_ids_are_mysqls) {
 }
 
 Test(collation, languages_have_letters_of_their_own) {
-    cr_assert_eq(order(234, "ch", "h"), 1); /* Czech: behind h */
+    cr_assert_eq(order(234, "ch", "h"), 1); /* In Czech, "ch" sorts after "h". */
     cr_assert_eq(order(234, "ch", "i"), -1);
     cr_assert_eq(order(234, "Ch", "ch"), 0);
     cr_assert_eq(order(264, "\u00e5", "z"), 1); /* Swedish */
     cr_assert_eq(order(264, "a\u030a", "\u00e5"), 0);
     cr_assert_eq(order(265, "I", "\u0131"), 0);  /* Turkish */
-    cr_assert_eq(order(256, "\u00e4", "ae"), 0); /* German telephone books */
+    cr_assert_eq(order(256, "\u00e4", "ae"), 0); /* German phone book order */
     cr_assert_eq(order(255, "\u00e4", "ae"), -1);
     cr_assert_eq(order(31, "\xe4", "AE"), 0);           /* latin1 */
     cr_assert_eq(order(51, "\xcf\xf0", "\xef\xd0"), 0); /* cp1251 */
@@ -141,7 +142,7 @@ Test(collation, keys_heads_and_hashes_agree_with_compare, .timeout = 200) {
         for (int round = 0; round < 20000; round++) {
             struct slice a = random_text(&random, charset, arena);
             struct slice b = random_text(&random, charset, arena);
-            if (round % 3 == 0) { /* a common start */
+            if (round % 3 == 0) { /* Give both strings a common prefix. */
                 struct buffer joined = buffer_of(arena);
                 buffer_append(&joined, a);
                 buffer_append(&joined, b);
@@ -167,7 +168,8 @@ Test(collation, keys_heads_and_hashes_agree_with_compare, .timeout = 200) {
     fixture_close(&fixture);
 }
 
-/* Of letters that languages join, and others: what is equal at the front may be skipped or not. */
+/* A comparison may skip a common prefix only if no contraction, such as Czech "ch", crosses its
+ * end. The strings therefore use letters that form contractions. */
 Test(collation, texts_that_differ_late_compare_as_their_keys_do, .timeout = 200) {
     static const char letters[] = "cChHdzslnjyatgx1-1-1- ";
     struct fixture fixture;
@@ -228,8 +230,8 @@ Test(collation, prefix_keys_start_the_keys_of_longer_texts) {
     fixture_close(&fixture);
 }
 
-/* Texts longer than what is taken at once have the weights of their characters, one after the
- * other. */
+/* A long string is processed in chunks. Its sort key must still be the concatenated weights of its
+ * characters. */
 Test(collation, long_ascii_texts_have_the_keys_of_their_pieces) {
     struct fixture fixture;
     struct arena *arena = fixture_open(&fixture);
@@ -259,7 +261,7 @@ static struct slice all_weights(uint16_t id, struct slice text, struct arena *ar
     return buffer_slice(&out);
 }
 
-/* "ch" is one letter in Czech, and stands on every border between two parts. */
+/* "ch" is one letter in Czech, and the test places it across every boundary between two parts. */
 Test(collation, weights_that_come_in_parts_are_those_of_the_whole_text) {
     struct fixture fixture;
     struct arena *arena = fixture_open(&fixture);
@@ -286,9 +288,9 @@ Test(collation, like_is_slow_with_any_character_in_a_long_part_between_two_perce
     } cases[] = {
         {"%a_a_a_a_a_a_a_a_a_a_a_a_a_a_a_a_a_a_a_a%", true},
         {"x%y%a_a_a_a_a_a_a_a_a_a_a_a_a_a_a_a_a_a_a_a%z", true},
-        {"%aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa%", false}, /* sums find it */
+        {"%aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa%", false}, /* found by a rolling hash */
         {"%aaaaaaaaaaaaaaaaaaaa\\_aaaaaaaaaaaaaaaaaaaaaa%", false},
-        {"a_a_a_a_a_a_a_a_a_a_a_a_a_a_a_a_a_a_a_a%", false}, /* it stands in one place */
+        {"a_a_a_a_a_a_a_a_a_a_a_a_a_a_a_a_a_a_a_a%", false}, /* anchored at the start */
         {"%a_a_a_a_a_a_a_a_a_a_a_a_a_a_a_a_a_a_a_a", false},
         {"%a_a%", false},
         {"", false},
@@ -298,7 +300,7 @@ Test(collation, like_is_slow_with_any_character_in_a_long_part_between_two_perce
                      cases[i].pattern);
 }
 
-/* 900,000 bytes with letters, accents, spaces, and what no character set has. */
+/* Returns 900,000 bytes of letters, accents, spaces and unusual characters. */
 static struct slice long_text(struct arena *arena) {
     struct buffer text = buffer_of(arena);
     for (int i = 0; i < 60000; i++)
@@ -363,7 +365,7 @@ Test(collation, a_long_text_is_hashed_by_its_first_part) {
     struct fixture fixture;
     struct arena *arena = fixture_open(&fixture);
     struct slice text = long_text(arena), other = arena_copy(arena, text);
-    ((uint8_t *)(uintptr_t)other.data)[text.size - 2] ^= 2; /* a digit */
+    ((uint8_t *)(uintptr_t)other.data)[text.size - 2] ^= 2; /* Change a digit near the end. */
     for (size_t i = 0; i < ARRAY_COUNT(ids); i++) {
         bool has_weights = collation_find(ids[i])->order != COLLATION_ORDER_BYTES;
         cr_assert_eq(collation_hash(ids[i], text, 5) == collation_hash(ids[i], other, 5),
@@ -394,7 +396,7 @@ Test(collation, any_bytes_are_borne, .timeout = 100) {
     fixture_close(&fixture);
 }
 
-/* --- against ICU, whose root collation is CLDR's tailoring: letters and digits agree --- */
+/* --- Comparison with ICU. Its root collation is tailored, but agrees on letters and digits. --- */
 
 static int icu_order(UCollator *collator, struct slice a, struct slice b) {
     UErrorCode error = U_ZERO_ERROR;

@@ -59,7 +59,7 @@ Test(like, a_hostile_pattern_takes_bounded_time) {
     cr_assert(!collation_like(46, slice_of(text, 4001), slice_of(pattern, 4001), 0));
 }
 
-/* By the definition, letter by letter. */
+/* The reference implementation of LIKE, which matches one character at a time by backtracking. */
 static bool like_slowly(const char *text, const char *pattern) {
     if (*pattern == '\0') return *text == '\0';
     if (*pattern == '%')

@@ -1,4 +1,4 @@
-/* Facts about finding a text in another by a collation. */
+/* test_search.c: tests of substring search under a collation. */
 #include "tests/base/cpu_limit.h"
 #include "tests/row/fixture.h"
 
@@ -14,7 +14,7 @@ static struct slice random_text(struct random *random, struct arena *arena, uint
     return buffer_slice(&text);
 }
 
-/* Compares at each character, as the definition says. */
+/* The reference implementation, which tries a comparison at every character. */
 static size_t search_slowly(uint16_t id, struct slice text, struct slice what) {
     uint8_t charset = collation_charset(id)->id;
     for (size_t at = 0; at + what.size <= text.size;) {
@@ -57,7 +57,8 @@ Test(search, finds_what_comparing_at_each_place_finds) {
     fixture_close(&fixture);
 }
 
-/* 4 MB of a, and 400,000 of them with a b at the end: their product would take hours. */
+/* The text is 4 MB of "a", and the pattern is 400,000 times "a" and then "b". A quadratic search
+ * would take hours. */
 Test(search, a_long_text_in_a_longer_one_takes_their_sum) {
     limit_cpu_seconds(20);
     struct fixture fixture;

@@ -145,7 +145,7 @@ Test(decimal, integers_are_clamped_at_their_ends) {
     cr_assert_eq(decimal_to_uint(&d, &u), STATUS_OUT_OF_RANGE);
 }
 
-/* --- against GMP's integers --- */
+/* --- Comparison with GMP's integers --- */
 
 static void random_decimal(struct random *random, struct decimal *out, mpz_t z) {
     char text[80];
@@ -225,7 +225,7 @@ Test(decimal, quotients_agree_with_gmp, .timeout = 100) {
         enum status status = decimal_div(&a, &b, 4, &r);
         if (status != STATUS_OK) continue;
         cr_assert_geq(r.scale, MIN(a.scale + 4, DECIMAL_SCALE_MAX));
-        /* x * 10^(scale - sa + sb) / y, cut */
+        /* The expected quotient is x * 10^(r.scale - a.scale + b.scale) / y, truncated. */
         scale_up(x, (uint32_t)(r.scale - a.scale + b.scale));
         mpz_tdiv_q(z, x, y);
         to_mpz(&r, got);

@@ -15,7 +15,7 @@ static const char *moved(const char *from, enum interval_unit unit, const char *
 
 Test(temporal, day_numbers_are_mysqls) {
     cr_assert_eq(temporal_day_number(1970, 1, 1), 719528);
-    cr_assert_eq(temporal_day_number(1995, 5, 1), 728779); /* the manual's example */
+    cr_assert_eq(temporal_day_number(1995, 5, 1), 728779); /* the example in the MySQL manual */
     cr_assert_eq(temporal_day_number(2007, 10, 7), 733321);
     cr_assert_eq(temporal_day_number(9999, 12, 31), 3652424);
     cr_assert_eq(temporal_day_number(0, 1, 1), 1);

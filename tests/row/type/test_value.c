@@ -198,7 +198,8 @@ Test(value, encoded_values_come_back) {
         cr_assert_eq(value_compare_total(&back, &values[i], COLLATION_BINARY), 0);
     }
     cr_assert_eq(reader_left(&reader), 0);
-    for (size_t size = 0; size < out.size; size++) { /* every cut is refused or shorter */
+    /* A truncated encoding must be rejected, or decode to something shorter. */
+    for (size_t size = 0; size < out.size; size++) {
         reader = reader_of(slice_of(arena_copy(arena, slice_of(out.data, size)).data, size));
         for (size_t i = 0; i < ARRAY_COUNT(values); i++) value_decode(&reader, arena);
         cr_assert(reader.failed);

@@ -1,6 +1,6 @@
 #include "tests/sql/bind_world.h"
 
-/* The statement bound, or its error. */
+/* Binds a statement, and returns "ok" or its error. */
 static const char *bound_text(struct bind_world *world, const char *text) {
     if (world_bind(world, text) == STATUS_OK) return "ok";
     const struct condition *error = &world->diagnostics.error;
@@ -272,7 +272,8 @@ Test(bind, lifted_literals_are_parameters) {
     bind_world_close(&world);
 }
 
-/* A TIMESTAMP column beside a constant is compared in UTC: 10:00 at +05:30 is 04:30. */
+/* A constant that is compared with a TIMESTAMP column is converted to UTC, so 10:00 at +05:30
+ * becomes 04:30. */
 Test(bind, a_timestamp_is_compared_where_it_is_stored) {
     struct bind_world world;
     bind_world_open(&world);
@@ -312,7 +313,8 @@ static enum status any_table(const struct bind_catalog *catalog, struct slice sc
     return STATUS_OK;
 }
 
-/* Every statement that the parser takes is bound, or has an error; prepared and executed alike. */
+/* The binder must accept, or reject with an error, every statement that the parser accepts. This
+ * holds both when it is prepared and when it is executed. */
 Test(bind, answers_every_statement_of_the_parsers_list) {
     for (size_t i = 0; i < ARRAY_COUNT(good); i++) {
         struct bind_world world;

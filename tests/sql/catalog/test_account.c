@@ -1,4 +1,4 @@
-/* test_account.c: accounts and routines that an earlier release has written (ACCOUNT-4). */
+/* test_account.c: tests of reading accounts and routines in an older format (ACCOUNT-4). */
 #include <criterion/criterion.h>
 
 #include "sql/catalog/account.h"

@@ -1,4 +1,4 @@
-/* Facts about when events are due. */
+/* test_event.c: tests of the times at which scheduled events are due. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -81,7 +81,7 @@ Test(event, of_a_month_keeps_its_day_as_far_as_there_is_one) {
     cr_expect_str_eq(due(&monthly, NULL, "2025-03-01"), "2025-03-31 12:00:00");
 }
 
-/* Against a walk from the start, one interval after the other. */
+/* Compares the computed time with the result of adding one interval at a time to the start. */
 Test(event, is_never_left_out_whatever_the_time_that_is_asked_from) {
     const struct time_zone *zone = berlin();
     static const enum interval_unit units[] = {INTERVAL_HOUR, INTERVAL_DAY, INTERVAL_WEEK,

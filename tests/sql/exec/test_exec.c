@@ -1,5 +1,4 @@
-/* Facts about statements that run on a whole cluster in this thread (sql_pool.h): what comes back,
- * row by row. */
+/* test_exec.c: tests of the rows that statements return on a simulated cluster (sql_pool.h). */
 #include <criterion/criterion.h>
 
 #include "tests/sql/exec_world.h"
@@ -26,7 +25,8 @@ static void open_sbtest(void) {
            "ok 5 id 1");
 }
 
-/* A sort looks at the first bytes of a first key before it compares. */
+/* A sort compares abbreviated keys first, so values with a common prefix need the full comparison.
+ */
 Test(exec, sorts_order_by_more_than_the_beginning_of_a_key) {
     expect("CREATE TABLE p (id INT PRIMARY KEY, u BIGINT UNSIGNED, i BIGINT, s VARCHAR(40))", "ok");
     expect("INSERT INTO p VALUES (1, 18446744073709551615, -9223372036854775808, 'same begin b'), "
@@ -154,7 +154,8 @@ Test(exec, subqueries) {
            "1\n2\n3\n4\n5");
 }
 
-/* (APPLY-2) The sort leaves in the slot of the innermost subquery what dies with its memory. */
+/* The sort leaves a value in the innermost subquery's slot, and then frees its memory. The cached
+ * result must therefore be written to the slot again (APPLY-2). */
 Test(exec, a_subquery_that_is_run_again_finds_what_its_own_subqueries_gave) {
     expect("CREATE TABLE o (id INT PRIMARY KEY, a INT, s VARCHAR(40))", "ok");
     expect("CREATE TABLE n (id INT PRIMARY KEY, a INT)", "ok");

@@ -1,5 +1,5 @@
-/* Facts about statements whose rows do not fit into memory: the answers are those of a statement
- * that has memory for all. */
+/* test_spill.c: tests of statements that spill to disk. Their results must equal those with
+ * unlimited memory. */
 #include <criterion/criterion.h>
 
 #include "tests/sql/exec_world.h"
@@ -23,7 +23,8 @@ static void expect(const char *text, const char *expected) {
     cr_expect_str_eq(answer, expected, "%s\n gives\n%s\n not\n%s", text, answer, expected);
 }
 
-/* t: 2,048 rows; k repeats, name repeats in two cases, wide is unique and long. */
+/* Creates the table t with 2,048 rows. The column k has duplicates, `name` has duplicates that
+ * differ in case, and `wide` is long and unique. */
 static void open_table(void) {
     expect("CREATE TABLE t (id INT PRIMARY KEY, k INT, name VARCHAR(40), d DECIMAL(40,4), "
            "wide VARCHAR(200))",
@@ -39,12 +40,13 @@ static void open_table(void) {
                        rows, rows, rows, rows, rows));
         cr_assert(strncmp(answer, "ok", 2) == 0, "%s", answer);
     }
-    /* Waits for the last commit to be complete: until then shards answer in another order, and
-     * another of two equal names would be the first. */
+    /* Waits until the last commit is complete in all shards. Before that, the shards reply in
+     * another order, which changes which of two equal names comes first. */
     expect("SELECT COUNT(*) FROM t", "2048");
 }
 
-/* The same answer with little memory as with much. `writes`: files are needed. */
+/* Checks that a query has the same result with little memory as with unlimited memory, and that it
+ * really spills under the smallest limit. */
 static void expect_same(const char *text) {
     world->spill_files = NULL;
     const char *expected = exec_world_run(world, text);
@@ -69,7 +71,7 @@ Test(exec_spill, sorts_give_the_same_order) {
     expect_same("SELECT id, name FROM t ORDER BY name, id DESC");
     expect_same("SELECT d, id FROM t ORDER BY d DESC, k");
     expect_same("SELECT k FROM t ORDER BY k");
-    /* columns that share long bytes */
+    /* Several columns refer to the same long value. */
     expect_same("SELECT id, d, MD5(w) FROM (SELECT id, d, CAST(REPEAT(wide, 45) AS BINARY) AS w "
                 "FROM t LIMIT 300) x ORDER BY w DESC");
     expect_same(
@@ -87,7 +89,8 @@ Test(exec_spill, a_small_limit_needs_no_file) {
     cr_expect_eq(spill.bytes_written, 0);
 }
 
-/* EXEC-SPILL-4 */
+/* Operators that each stay within their own limit must still spill if their sum is too large
+ * (EXEC-SPILL-4). */
 Test(exec_spill, what_a_statement_keeps_in_several_places_is_one_sum) {
     open_table();
     expect("INSERT INTO t SELECT id + 2048, k, name, d, CONCAT(id, REPEAT('y', 190)) FROM t",
@@ -155,7 +158,8 @@ Test(exec_spill, few_distinct_rows_of_many_are_found_among_repeated_ones) {
     expect("SELECT DISTINCT k FROM t ORDER BY k LIMIT 3", "NULL\n0\n1");
 }
 
-/* SORTER-6: before the table is in use, as it begins, and beyond a piece. */
+/* The row counts lie below, at and above the threshold for finding duplicates by hash, and above
+ * the size of one sorted piece (SORTER-6). */
 Test(exec_spill, a_sort_keeps_the_first_of_equal_rows_however_many_there_are) {
     static const int counts[] = {3, 255, 256, 257, 258, 9000};
     open_table();

@@ -2,13 +2,14 @@
 
 #include "tests/sql/bind_world.h"
 
-/* `SELECT <aggregate> FROM t`, with rows of (k, c); NULL k as INT64_MIN. */
+/* One input row for `SELECT <aggregate> FROM t`. INT64_MIN in `k` stands for NULL. */
 struct row {
     int64_t k;
     const char *c;
 };
 
-/* Rows from `cut` on are added to a state of their own, which is united with the first one. */
+/* Returns the result of an aggregate function over `rows`. The rows from index `cut` on go into a
+ * second partial state, which is then merged with the first. */
 static const char *aggregate_of(struct bind_world *world, const char *text, const struct row *rows,
                                 size_t count, size_t cut) {
     const char *query = arena_printf(&world->arena, "SELECT %s FROM t", text);

@@ -1,6 +1,6 @@
-/* test_match.c: searches of all shapes over short texts, judged by the fuzzer's own rule: whatever
- * is found has one of the words that shall lead there (tests/fuzz/fuzz_match.c). What searches find
- * is in tests/suite/queries/full_text.test. */
+/* test_match.c: runs many full-text searches through the checks of tests/fuzz/fuzz_match.c. Every
+ * matching text must contain one of the words that the search looks up in the index. The results of
+ * searches are tested in tests/suite/queries/full_text.test. */
 #include <criterion/criterion.h>
 
 #include "base/random.h"
@@ -53,7 +53,7 @@ Test(match, what_is_found_has_a_word_that_leads_there) {
     }
 }
 
-/* Brackets in brackets, each with a + that has to be weighed. */
+/* The search has deeply nested parentheses, each with a + operator that must be evaluated. */
 Test(match, deep_searches_end) {
     uint8_t data[200] = {2, 0};
     size_t size = 2;

@@ -1,7 +1,7 @@
 #include "tests/sql/bind_world.h"
 
-/* The WHERE of `SELECT 1 FROM u WHERE <condition>` as a program, printed; "not pushable" when it is
- * none. */
+/* Compiles a condition on table u into a pushdown program and returns its listing, or "not
+ * pushable" if it cannot be compiled. */
 static const char *program_text(struct bind_world *world, const char *condition) {
     const char *text = arena_printf(&world->arena, "SELECT 1 FROM u WHERE %s", condition);
     cr_assert_eq(world_bind(world, text), STATUS_OK, "%s: %.*s", text,

@@ -1,4 +1,5 @@
-/* Facts about time zones; libc's own reading of the same files is the oracle. */
+/* test_timezone.c: tests of time zone conversion, with libc's reading of the same files as the
+ * oracle. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -61,7 +62,8 @@ Test(timezone, local_time_comes_back_from_utc) {
 
 Test(timezone, a_time_that_comes_twice_is_the_earlier_one) {
     const struct time_zone *zone = zone_of("Europe/Berlin");
-    /* 2024-10-27 02:30 in Berlin: 00:30 UTC in summer time, 01:30 UTC in winter time. */
+    /* 2024-10-27 02:30 occurs twice in Berlin, at 00:30 UTC in summer time and at 01:30 UTC in
+     * winter time. */
     int64_t local = INT64_C(1729996200) * 1000000;
     cr_assert_eq(time_zone_to_utc(zone, local), (INT64_C(1729996200) - 7200) * 1000000);
 }

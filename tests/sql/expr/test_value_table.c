@@ -1,4 +1,4 @@
-/* Facts about rows that are found again by equal keys. */
+/* test_value_table.c: tests of the hash table that finds rows by equal keys. */
 #include "sql/expr/value_table.h"
 
 #include "tests/row/fixture.h"

@@ -2,7 +2,7 @@
 
 #define EXPECT(cases) world_expect(cases, ARRAY_COUNT(cases))
 
-/* The world's clock stands at 2024-02-29 12:34:56.789012 UTC. */
+/* The fixture's clock is fixed at 2024-02-29 12:34:56.789012 UTC. */
 Test(function_times, clocks_are_cut_to_their_digits) {
     static const struct eval_case cases[] = {
         {"now()", "2024-02-29 12:34:56"},

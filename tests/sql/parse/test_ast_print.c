@@ -31,7 +31,7 @@ Test(ast_print, what_is_printed_reads_back_as_the_same_tree) {
     cr_expect_gt(printed, 80);
 }
 
-/* The precedence table of the manual, each operator against its neighbours. */
+/* Tests each operator against its neighbours in the precedence table of the MySQL manual. */
 Test(ast_print, operators_bind_as_in_mysql) {
     expect_print("SELECT a OR b AND c XOR d", 0,
                  "select (`a` or ((`b` and `c`) xor `d`)) as `a OR b AND c XOR d`");

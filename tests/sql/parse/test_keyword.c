@@ -24,7 +24,7 @@ Test(keyword, case_does_not_matter_and_other_words_are_not_found) {
     cr_expect_null(find("selec"));
     cr_expect_null(find("sbtest1"));
     cr_expect_null(find("\x13"
-                        "elect")); /* 'S' and this byte hash alike */
+                        "elect")); /* 0x13 has the same hash as 'S'. */
     cr_expect_null(find(""));
 }
 
@@ -36,7 +36,7 @@ Test(keyword, there_are_as_many_reserved_words_as_in_8_4) {
         open += keywords[i].class == KEYWORD_OPEN;
     }
     cr_expect_eq(reserved, 264);
-    cr_expect_eq(reserved + open, 731 + 1); /* AUTO_ID_CACHE is TiDB's */
+    cr_expect_eq(reserved + open, 731 + 1); /* The extra keyword is TiDB's AUTO_ID_CACHE. */
 }
 
 static void expect_name(const char *format, const char *word, enum status expected) {
@@ -65,7 +65,9 @@ Test(keyword, words_that_are_not_reserved_are_names) {
     const struct keyword *keywords = keyword_list(&count);
     for (size_t i = 0; i < count; i++) {
         if (keywords[i].class == KEYWORD_RESERVED) continue;
-        uint16_t token = keywords[i].token; /* options of SELECT, in MySQL too */
+        /* The two keywords that are skipped below are options of SELECT, so MySQL cannot use them
+         * as names there either. */
+        uint16_t token = keywords[i].token;
         if (token == TOKEN_SQL_BUFFER_RESULT || token == TOKEN_SQL_NO_CACHE) continue;
         for (size_t f = 0; f < ARRAY_COUNT(formats); f++) {
             char text[400];

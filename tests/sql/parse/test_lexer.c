@@ -3,7 +3,7 @@
 #include "sql/parse/grammar.h"
 #include "tests/sql/parse_text.h"
 
-/* The kinds of all tokens of a text, ended by END_OF_INPUT or ILLEGAL. */
+/* Checks the kinds of all tokens in `text`. The list `kinds` ends with END_OF_INPUT or ILLEGAL. */
 static void expect_kinds(const char *text, uint32_t mode, const int *kinds) {
     struct lexer lexer = lexer_of(slice_of_text(text), 0, mode);
     for (int i = 0;; i++) {

@@ -24,7 +24,7 @@ static bool normalise(struct key *key, const char *text) {
     return parse_normalise(slice_of_text(text), 0, &key->normalised);
 }
 
-/* A mark in the key is shown as '#'. */
+/* Checks the plan cache key of a statement. In `expected`, '#' stands for a placeholder byte. */
 static void expect_key(const char *text, const char *expected) {
     struct key key;
     cr_assert(normalise(&key, text), "%s", text);
@@ -120,7 +120,8 @@ Test(normalise, full_buffers_are_refused) {
         parse_normalise(SLICE_LITERAL("SELECT a FROM t WHERE b IN (1,2)"), 0, &key.normalised));
 }
 
-/* What the parser lifted, found by walking the printed positions of the text. */
+/* The state of a walk over the syntax tree. The walk counts the literals that the parser has lifted
+ * into parameters, and compares each with the one in the plan cache key. */
 struct lifted {
     const struct key *key;
     uint32_t count;

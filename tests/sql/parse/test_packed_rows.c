@@ -1,10 +1,12 @@
-/* Facts about rows that are read without the grammar, and about reading that lets others run. */
+/* test_packed_rows.c: tests of the fast path for rows of literals in INSERT, which bypasses the
+ * grammar, and of yielding during a long parse. */
 #include <stdlib.h>
 
 #include "sql/parse/packed_rows.h"
 #include "tests/sql/parse_text.h"
 
-/* Lifted literals are never packed, so this is what the grammar makes of the text. */
+/* Checks that the fast path and the grammar give the same result. A parse that lifts literals into
+ * parameters never takes the fast path, so it serves as the reference. */
 static void expect_as_by_grammar(const char *text) {
     struct parsed packed, listed;
     parse_text(&packed, text, 0);
@@ -81,7 +83,7 @@ Test(packed_rows, know_their_place_among_the_others) {
     parsed_close(&parsed);
 }
 
-/* "INSERT INTO t VALUES <row>, <row> .." */
+/* Returns an INSERT statement with `count` copies of `row`. */
 static struct slice rows_text(struct arena *arena, const char *row, uint32_t count) {
     struct buffer text = buffer_of(arena);
     buffer_printf(&text, "INSERT INTO t VALUES ");
@@ -98,7 +100,7 @@ Test(packed_rows, cost_sixteen_bytes_a_literal) {
     cr_assert_eq(plain.status, STATUS_OK);
     cr_expect_eq(packed_rows_count(plain.result.statement->insert), 20000);
     cr_expect_lt(plain.arena.used_bytes, 20000 * (2 * 16 + 14) * 5 / 4);
-    /* Rows that are tried in vain leave nothing. */
+    /* A row for which the fast path gives up must leave nothing behind. */
     parse_bytes(&mixed, rows_text(&texts, "(1,a),(1,2)", 2000), 0);
     cr_assert_eq(mixed.status, STATUS_OK);
     cr_expect_eq(packed_rows_count(mixed.result.statement->insert), 4000);
@@ -108,7 +110,7 @@ Test(packed_rows, cost_sixteen_bytes_a_literal) {
     arena_close(&texts);
 }
 
-/* ---- giving way ---- */
+/* ---- yielding ---- */
 
 struct reading {
     struct fiber fiber;
@@ -126,7 +128,8 @@ static void read_text(struct fiber *fiber, void *argument) {
     reading->status = parse_statement(reading->arena, &input, &reading->result);
 }
 
-/* How often it gave way; cancelled when it did so for the `cancel_at`-th time. */
+/* Parses on a fiber and returns how often it yielded. The fiber is cancelled at yield number
+ * `cancel_at`. */
 static uint32_t run_reading(struct reading *reading, uint32_t cancel_at) {
     struct wait_queue queue;
     void *stack = malloc(FIBER_STACK_BYTES);

@@ -30,7 +30,8 @@ Test(parse, refuses_every_text_of_the_other_list) {
     }
 }
 
-/* Every prefix, and every text with one byte less, gives an answer. */
+/* The parser must not crash on any prefix of a statement, or on a statement with one byte removed.
+ */
 Test(parse, bears_cut_and_damaged_texts) {
     for (size_t i = 0; i < ARRAY_COUNT(good); i += 3) {
         size_t size = strlen(good[i]);

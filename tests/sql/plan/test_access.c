@@ -1,4 +1,5 @@
-/* Facts about which keys of which index a statement reads: table, type, key, key_len of EXPLAIN. */
+/* test_access.c: tests of access path selection, through the EXPLAIN columns type, key and key_len.
+ */
 #include <criterion/criterion.h>
 
 #include "tests/sql/exec_world.h"
@@ -20,7 +21,7 @@ static void open_world(void) {
 static void close_world(void) { exec_world_close(world); }
 TestSuite(access, .init = open_world, .fini = close_world, .timeout = 120);
 
-/* Column number `wanted` of EXPLAIN's row. */
+/* Copies column number `wanted` of an EXPLAIN row to `out`. */
 static void column_of(const char *row, uint32_t wanted, char *out, size_t size) {
     for (uint32_t i = 0; i < wanted && row != NULL; i++) {
         row = strchr(row, '|');
@@ -65,14 +66,14 @@ static const struct access_case cases[] = {
     {"SELECT * FROM t WHERE m = 1.5", "ref", "m", "5"},
     {"SELECT * FROM t WHERE u = 7", "const", "u", "8"},
     {"SELECT * FROM t WHERE u > 7 AND u < 9", "range", "u", "8"},
-    /* none */
+    /* no usable index */
     {"SELECT * FROM t", "ALL", "NULL", "NULL"},
     {"SELECT * FROM t WHERE b = 6", "ALL", "NULL", "NULL"},
     {"SELECT * FROM t WHERE id + 1 = 6", "ALL", "NULL", "NULL"},
     {"SELECT * FROM t WHERE s LIKE '%b'", "ALL", "NULL", "NULL"},
     {"SELECT * FROM t WHERE id = 5 OR b = 6", "ALL", "NULL", "NULL"},
     {"SELECT * FROM two WHERE y = 2", "ALL", "NULL", "NULL"},
-    /* changes */
+    /* UPDATE and DELETE */
     {"UPDATE t SET b = 1 WHERE id = 5", "const", "PRIMARY", "4"},
     {"DELETE FROM t WHERE a = 5", "ref", "ab", "5"},
 };
@@ -92,8 +93,8 @@ Test(access, conditions_become_keys) {
     }
 }
 
-/* What the keys leave out must not be wanted: answers over data with NULLs and bounds at the
- * edges. */
+/* The index ranges must include every row that the condition accepts. The data has NULLs and values
+ * at the limits of their types. */
 Test(access, keys_cover_what_the_conditions_accept) {
     run("INSERT INTO two VALUES (1, 1, 1), (1, 2, 2), (1, 32767, 3), (2, -5, 4), (2147483647, 0, "
         "5), (-2147483648, 0, 6)");

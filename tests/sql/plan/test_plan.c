@@ -1,4 +1,4 @@
-/* Facts about the operators that a statement gets: EXPLAIN's rows and EXPLAIN FORMAT=TREE. */
+/* test_plan.c: tests of the operators in a plan, as EXPLAIN and EXPLAIN FORMAT=TREE show them. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
@@ -22,7 +22,7 @@ TestSuite(plan, .init = open_world, .fini = close_world, .timeout = 120);
 
 struct plan_case {
     const char *text;
-    const char *has[3]; /* parts of the tree */
+    const char *has[3]; /* Strings that the printed plan must contain. */
     const char *lacks;
 };
 
@@ -42,7 +42,7 @@ static const struct plan_case trees[] = {
     {"SELECT * FROM a JOIN c ON a.name = c.v", {"Hash inner join"}, "Nested"},
     {"SELECT * FROM b LEFT JOIN c ON b.v = c.v", {"Hash left join"}, "Nested"},
     {"SELECT * FROM b JOIN c ON b.v < c.v", {"Nested loop inner join"}, "Hash"},
-    /* order */
+    /* ORDER BY */
     {"SELECT * FROM a ORDER BY id", {"Table scan on a"}, "Sort"},
     {"SELECT * FROM a ORDER BY id DESC LIMIT 3", {"(reverse)", "with pushed limit"}, "Sort"},
     {"SELECT * FROM a WHERE x = 3 ORDER BY id", {"Index lookup on a using x"}, NULL},
@@ -52,7 +52,7 @@ static const struct plan_case trees[] = {
     {"SELECT * FROM a ORDER BY name LIMIT 3", {"Sort: ", "with pushed order and limit"}, NULL},
     {"SELECT * FROM a ORDER BY id, name", {"Table scan on a"}, "Sort"},
     {"SELECT * FROM a ORDER BY x, id DESC", {"Sort: "}, NULL},
-    /* the ends of an index */
+    /* MIN and MAX from an index */
     {"SELECT MAX(id) FROM a", {"Aggregate", "using PRIMARY (reverse), with pushed limit"}, "Table"},
     {"SELECT MIN(x), MAX(x) FROM a", {"Union", "Index range scan on a using x"}, "Table scan"},
     {"SELECT MAX(v) FROM b WHERE a_id = 3", {"Aggregate", "pushed aggregates"}, "limit"},
@@ -61,7 +61,7 @@ static const struct plan_case trees[] = {
      "pushed a"},
     {"SELECT MIN(x), COUNT(*) FROM a", {"with pushed aggregates"}, "limit"},
     {"SELECT MAX(id) FROM a WHERE name = 'n'", {"with pushed aggregates"}, "limit"},
-    /* constants */
+    /* constant conditions */
     {"SELECT * FROM a WHERE 1 = 0", {"Zero rows", "Rules: constant_conditions"}, "scan"},
     {"SELECT * FROM a JOIN b ON a.x = 5 WHERE a.x + 1 = 7", {"Zero rows"}, "scan"},
     {"SELECT * FROM a WHERE 1 + 1 = 2 AND id = 1", {"Single-row index lookup"}, "if:"},
@@ -77,11 +77,11 @@ static const struct plan_case trees[] = {
      {"Single-row index lookup on a", "Single-row index lookup on b"},
      "Batched"},
     {"SELECT * FROM a WHERE RAND() < 2", {"Table scan on a"}, "if:"},
-    /* rows as keys */
+    /* row constructors as index keys */
     {"SELECT * FROM b WHERE (a_id, id) IN ((1, 2), (3, 4))", {"Index range scan on b"}, "Table"},
     {"SELECT * FROM b WHERE (a_id, id) > (1, 2)", {"Index range scan on b using a_id"}, "Table"},
     {"SELECT * FROM b WHERE a_id = 1 OR v = 2", {"Table scan on b"}, "Index"},
-    /* merged tables */
+    /* merged derived tables */
     {"SELECT * FROM (SELECT id, x + 1 y FROM a) d WHERE id = 1",
      {"Single-row index"},
      "Materialize"},
@@ -93,7 +93,7 @@ static const struct plan_case trees[] = {
     {"SELECT * FROM (SELECT id FROM a LIMIT 3) d WHERE id = 1", {"Materialize d"}, NULL},
     {"SELECT x, COUNT(*) FROM (SELECT x, id FROM a) d GROUP BY x", {"with pushed aggr"}, "Mater"},
     {"SELECT * FROM (SELECT id FROM a) d ORDER BY id LIMIT 3", {"with pushed limit"}, "Sort"},
-    /* the order of joins */
+    /* join order */
     {"SELECT * FROM a, b, c WHERE a.id = b.a_id AND c.id = b.v AND c.id = 7",
      {"lookup on c using PRIMARY", "Batched key lookup"},
      "Nested loop"},
@@ -117,12 +117,12 @@ static const struct plan_case trees[] = {
      {"Subqueries"},
      "semi"},
     {"SELECT /*+ NO_MERGE(d) */ * FROM (SELECT id FROM a) d", {"Materialize d"}, NULL},
-    /* what is locked is looked up by what is not */
+    /* The table that is not locked drives the lookups into the locked one. */
     {"SELECT * FROM b JOIN a ON a.id = b.a_id WHERE a.name > 'n' FOR UPDATE OF b",
      {"Table scan on a", "Index lookup on b using a_id"},
      "Hash"},
     {"SELECT * FROM b JOIN a ON a.id = b.a_id WHERE a.name > 'n'", {"Table scan on b"}, NULL},
-    /* groups */
+    /* GROUP BY and aggregates */
     {"SELECT COUNT(*) FROM a", {"Aggregate", "with pushed aggregates"}, NULL},
     {"SELECT x, SUM(id) FROM a GROUP BY x", {"Group aggregate by", "with pushed aggregates"}, NULL},
     {"SELECT x, COUNT(DISTINCT name) FROM a GROUP BY x", {"Group aggregate by"}, "pushed"},
@@ -273,7 +273,8 @@ Test(plan, an_or_about_two_indexes_reads_both_of_a_large_table) {
     run("INSERT INTO b WITH RECURSIVE n (i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM n WHERE i < "
         "69) "
         "SELECT x.i * 70 + y.i, x.i * 70 + y.i, 0 FROM n x, n y");
-    expect_parts(text, without, ARRAY_COUNT(without)); /* nothing is known yet: it is asked */
+    /* The first run only requests the table statistics. */
+    expect_parts(text, without, ARRAY_COUNT(without));
     run("INSERT INTO a VALUES (1, 1, 'x')");
     expect_parts(text, with, ARRAY_COUNT(with));
     world->rules_off = BIT(RULE_INDEX_MERGE);
@@ -291,7 +292,7 @@ Test(plan, conditions_without_an_index_are_tried_on_a_sample) {
         "69) "
         "SELECT x.i * 70 + y.i, x.i * 70 + y.i, 0 FROM n x, n y");
     run("INSERT INTO c SELECT id, a_id FROM b");
-    (void)exec_world_run(world, text); /* nothing is known yet: it is asked */
+    (void)exec_world_run(world, text); /* The first run only requests the table statistics. */
     run("INSERT INTO a VALUES (1, 1, 'x')");
     expect_parts(text, with, ARRAY_COUNT(with));
     world->rules_off = BIT(RULE_CONDITION_FANOUT);
@@ -309,7 +310,7 @@ Test(plan, a_hash_join_tells_the_other_scan_its_keys) {
         "69) "
         "SELECT x.i * 70 + y.i, 0, x.i * 70 + y.i FROM n x, n y");
     run("INSERT INTO c SELECT id, id * 2 FROM b");
-    (void)exec_world_run(world, explained); /* nothing is known yet: it is asked */
+    (void)exec_world_run(world, explained); /* The first run only requests the table statistics. */
     run("INSERT INTO a VALUES (1, 1, 'x')");
     expect_parts(explained, with, ARRAY_COUNT(with));
     cr_expect_str_eq(exec_world_run(world, text), "40|1560");
@@ -319,7 +320,8 @@ Test(plan, a_hash_join_tells_the_other_scan_its_keys) {
     world->rules_off = 0;
 }
 
-/* The first number behind the label: of the topmost operator. */
+/* Runs a statement and returns the number after the first `label` in its output, which belongs to
+ * the topmost operator. */
 static long figure_of(const char *text, const char *label) {
     const char *answer = exec_world_run(world, text), *at = strstr(answer, label);
     cr_assert_not_null(at, "%s", answer);
@@ -330,7 +332,7 @@ Test(plan, a_column_that_only_a_pushed_condition_reads_is_not_brought) {
     const char *text = "EXPLAIN ANALYZE SELECT v FROM a JOIN c ON c.id = a.x WHERE name LIKE 'n%'";
     run("INSERT INTO a VALUES (1, 1, REPEAT('n', 20))");
     run("INSERT INTO c VALUES (1, 7)");
-    (void)exec_world_run(world, text); /* nothing is known yet: it is asked */
+    (void)exec_world_run(world, text); /* The first run only requests the table statistics. */
     long bytes = figure_of(text, "bytes=");
     world->rules_off = BIT(RULE_COLUMN_PRUNING);
     cr_expect_geq(figure_of(text, "bytes="), bytes + 20);
@@ -343,7 +345,7 @@ Test(plan, each_row_is_expected_to_find_one_of_a_key_of_two_parts) {
     run("INSERT INTO b WITH RECURSIVE n (i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM n WHERE i < "
         "899) SELECT i, i % 300, i % 300 FROM n");
     run("INSERT INTO k SELECT DISTINCT a_id, v FROM b");
-    (void)exec_world_run(world, text); /* nothing is known yet: it is asked */
+    (void)exec_world_run(world, text); /* The first run only requests the table statistics. */
     run("INSERT INTO a VALUES (1, 1, 'x')");
     cr_expect_eq(figure_of(text, "rows="), 900);
 }

@@ -1,5 +1,5 @@
-/* Facts about aggregates and top-n that storage computes: they are what the front end computes, for
- * any data. */
+/* test_push.c: tests of aggregate and top-N pushdown. The storage nodes must compute the same
+ * results as the SQL daemon. */
 #include <criterion/criterion.h>
 
 #include "base/random.h"
@@ -20,7 +20,7 @@ static uint32_t below(struct random *random, uint32_t limit) {
     return (uint32_t)(random_u64(random) % limit);
 }
 
-/* NULL one time in seven. */
+/* Returns `text`, or "NULL" with a probability of 1/7. */
 static const char *or_null(struct random *random, const char *text) {
     return below(random, 7) == 0 ? "NULL" : text;
 }
@@ -175,8 +175,8 @@ Test(plan_push, explain_tells) {
               NULL);
 }
 
-/* What is collected is bounded by bytes: it comes in parts, which are merged like those of several
- * shards. */
+/* A shard limits the bytes that it collects, so it returns large results in parts. The SQL daemon
+ * merges those like the results of different shards. */
 Test(plan_push, large_rows_come_in_parts) {
     run("CREATE TABLE m (id INT PRIMARY KEY, k INT, g INT, b MEDIUMBLOB)");
     for (uint32_t i = 0; i < 18; i++)
@@ -198,7 +198,7 @@ static const char *joined(const char *format, const char *operator, uint32_t cou
     return arena_text(&world->arena, buffer_slice(&text));
 }
 
-/* No condition is too large: what storage's programs have no room for is tried in front. */
+/* A condition that is too large for a pushdown program is evaluated in the SQL daemon instead. */
 Test(plan_push, conditions_have_any_size) {
     run("CREATE TABLE t (id INT PRIMARY KEY, a INT)");
     for (uint32_t i = 0; i < 20; i++)

@@ -1,5 +1,5 @@
-/* Facts about single rules of the planner: what the tree has with and without each, and that the
- * rows are the same. */
+/* test_rules.c: tests of single planner rules. Each rule must change the plan as expected, and must
+ * not change the result. */
 #include <criterion/criterion.h>
 
 #include "tests/sql/exec_world.h"
@@ -11,7 +11,8 @@ static void run(const char *text) {
     cr_assert(strncmp(answer, "ok", 2) == 0, "%s: %s", text, answer);
 }
 
-/* many: 4,900 rows in order of id; k has 5 values, v 700, w all. half: every other id. few: 40. */
+/* Creates three tables. `many` has 4,900 rows, with 5 distinct values of k, 700 of v, and a unique
+ * w. `half` has a row for every second id, and `few` has 40 rows. */
 static void open_world(void) {
     world = exec_world_open();
     run("CREATE TABLE many (id INT PRIMARY KEY, k INT, v INT, w INT, s VARCHAR(10), KEY kv (k, "
@@ -23,7 +24,8 @@ static void open_world(void) {
         "y.i, CHAR(65 + y.i MOD 3) FROM n x, n y");
     run("INSERT INTO half SELECT id, id DIV 2, id MOD 7 FROM many WHERE id MOD 2 = 0");
     run("INSERT INTO few SELECT id, w * 3, s FROM many WHERE id < 40");
-    (void)exec_world_run(world, "EXPLAIN SELECT * FROM many, half, few"); /* sizes are asked for */
+    /* This requests the table statistics. */
+    (void)exec_world_run(world, "EXPLAIN SELECT * FROM many, half, few");
     run("INSERT INTO few VALUES (40, NULL, NULL)");
 }
 static void close_world(void) { exec_world_close(world); }
@@ -32,7 +34,9 @@ TestSuite(plan_rules, .init = open_world, .fini = close_world, .timeout = 120);
 struct rule_case {
     enum plan_rule rule;
     const char *text;
-    const char *with[3], *without; /* parts of the tree; the last one is in none with the rule */
+    /* With the rule enabled, the printed plan must contain the strings in `with` and must not
+     * contain `without`. */
+    const char *with[3], *without;
     const char *answer;
 };
 
@@ -171,7 +175,8 @@ Test(plan_rules, what_a_skip_scan_leaves_decides_which_values_share_its_plan) {
 
 Test(plan_rules, a_range_that_decides_all_conditions_of_its_table_has_one_plan_for_all_sizes) {
     cr_expect_eq(classes_of("SELECT n FROM half WHERE m_id BETWEEN 5 AND 9").size, 0);
-    /* The whole table is read for it: a small range must not get that plan. */
+    /* This range gets a full table scan, so its cached plan must not be reused for a small range.
+     */
     cr_expect_gt(classes_of("SELECT n FROM half WHERE m_id BETWEEN 0 AND 9000").size, 0);
     cr_expect_gt(classes_of("SELECT n FROM half WHERE m_id BETWEEN 5 AND 9 AND n = 1").size, 0);
 }

@@ -1,7 +1,6 @@
-/* Facts about KILL QUERY: at whichever of its waits a statement ends, it leaves no lock behind.
- *
- * Each statement is run again and again, cancelled at its first wait, at its second, .. until it
- * ends by itself. */
+/* test_kill.c: tests that KILL QUERY leaves no lock behind, at whichever wait it ends a statement.
+ * Each statement is cancelled at its first wait, then at its second, and so on until it finishes.
+ */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -30,7 +29,7 @@ static void open_world(void) {
 static void close_world(void) { session_world_close(world); }
 TestSuite(kill, .init = open_world, .fini = close_world, .timeout = 240);
 
-/* Another session gets every lock at once. */
+/* Checks that another session can take every lock without waiting. */
 static void expect_nothing_locked(const char *killed, uint32_t wait_count) {
     static const char *const asked[] = {
         "SELECT id FROM t FOR UPDATE NOWAIT",
@@ -48,7 +47,8 @@ static void expect_nothing_locked(const char *killed, uint32_t wait_count) {
     }
 }
 
-/* `undo` makes good what it did when it was too late to kill it. */
+/* Kills a statement at each of its waits in turn. If the kill came too late, the statement `undo`
+ * reverts its changes. */
 static void expect_no_lock_left(const char *text, const char *undo) {
     for (uint32_t wait_count = 1; wait_count <= WAITS_MAX; wait_count++) {
         sql_pool_cancel_at(session_world_pool(world), wait_count);
@@ -99,10 +99,11 @@ Test(kill, of_what_takes_locks_by_name) {
     expect_no_lock_left("FLUSH TABLES WITH READ LOCK", "UNLOCK TABLES");
 }
 
-/* The trigger meets a table lock, so the statement is undone and repeated until its time is up. */
+/* The trigger runs into a table lock, so the statement is rolled back and retried until it times
+ * out. */
 Test(kill, between_two_attempts_does_not_report_the_error_of_the_first) {
     expect(VICTIM, "CREATE TRIGGER g AFTER INSERT ON t FOR EACH ROW DELETE FROM u", "ok 0");
-    expect(VICTIM, "SET lock_wait_timeout = 2", "ok 0"); /* an attempt waits for 1 s */
+    expect(VICTIM, "SET lock_wait_timeout = 2", "ok 0"); /* Each attempt waits for one second. */
     expect(OTHER, "LOCK TABLES u WRITE", "ok 0");
     for (uint32_t wait_count = 1; wait_count <= WAITS_MAX; wait_count++) {
         sql_pool_cancel_at(session_world_pool(world), wait_count);
@@ -120,7 +121,8 @@ Test(kill, of_changes_of_tables) {
     expect_no_lock_left("TRUNCATE u", "REPLACE INTO u SELECT * FROM t");
 }
 
-/* The second ALTER waits for its turn, behind what is left to be done of the first. */
+/* The other session's ALTER TABLE queues after the killed one, so it returns only when the cleanup
+ * has finished. */
 Test(kill, of_new_constraints_leaves_all_or_nothing) {
     static const char *const count =
         "SELECT (SELECT COUNT(*) FROM information_schema.table_constraints WHERE table_name = 'u'),"
@@ -159,9 +161,11 @@ Test(kill, of_programs_that_call_one_another_and_have_a_few_steps_each) {
 /* ---- an error means "not committed" (X7) ---- */
 
 struct late_case {
-    const char *before[5]; /* statements up to the one that is killed */
+    const char *before[5]; /* The statements that run before the killed one. */
     const char *killed;
-    const char *is_done; /* gives 1 if it has taken effect, and 0 if not at all */
+    /* A query that returns 1 if the killed statement took effect, and 0 if it had no effect at all.
+     */
+    const char *is_done;
     const char *undo[3];
 };
 
@@ -178,11 +182,11 @@ static void expect_true_answers_with(const struct late_case *late, enum cancel_c
         sql_pool_cancel_at(pool, wait_count);
         char answer[16];
         snprintf(answer, sizeof answer, "%s", session_world_ask(world, VICTIM, late->killed));
-        char kind = answer[0]; /* of ok, error or closed */
+        char kind = answer[0]; /* the first letter of "ok", "error" or "closed" */
         bool has_ended = sql_pool_wait_count(pool) < wait_count;
         sql_pool_cancel_at(pool, 0);
         session_world_reconnect(world, VICTIM);
-        session_world_ask(world, OTHER, "DO SLEEP(0.1)"); /* for whatever is still on its way */
+        session_world_ask(world, OTHER, "DO SLEEP(0.1)"); /* Let the messages in flight arrive. */
         const char *done = session_world_ask(world, OTHER, late->is_done);
         cr_assert(kind == 'c' || strcmp(done, kind == 'o' ? "1" : "0") == 0,
                   "%s, cancelled by %d at wait %u, answers '%c' and leaves %s", late->killed, cause,

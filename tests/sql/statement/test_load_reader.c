@@ -4,7 +4,7 @@
 #include "row/text/collation.h"
 #include "tests/sql/parse_text.h"
 
-/* A client that sends a text in pieces of one size. */
+/* A fake client that sends a file for LOAD DATA LOCAL in pieces of a fixed size. */
 struct pieces {
     struct result_sink sink;
     struct slice text;
@@ -18,7 +18,8 @@ static enum status piece_read(struct result_sink *sink, struct slice *piece_out)
     return STATUS_OK;
 }
 
-/* All lines as "a|b;c;", NULL as ~. */
+/* Parses `text` with several piece sizes, and compares its lines with `expected`. There, '|'
+ * separates fields, ';' ends a line, and '~' stands for NULL. */
 static void expect_lines_in(uint8_t charset, const char *text, const struct ast_file_format *format,
                             const char *expected) {
     for (size_t size = 1; size <= 64; size += 21) {

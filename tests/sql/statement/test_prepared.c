@@ -1,10 +1,10 @@
-/* test_prepared.c: the ids of the protocol's prepared statements. */
+/* test_prepared.c: tests of the ids that COM_STMT_PREPARE assigns. */
 #include <criterion/criterion.h>
 
 #include "sql/statement/statement.h"
 #include "tests/sql/session_world.h"
 
-/* Counting to the end would take hours, so the test moves the counter there. */
+/* Reaching the largest id would take hours, so the test sets the counter directly. */
 Test(prepared, ids_wrap_around_and_skip_zero_and_open_statements) {
     struct session_world *world = session_world_open();
     struct session *session = session_world_session(world, 0);

@@ -1,7 +1,6 @@
-/* Tests of metadata locks (V4): which statements wait for which open transactions.
- *
- * The two sessions take turns, so a statement that waits ends with ER_LOCK_WAIT_TIMEOUT (1205)
- * after a second of simulated time. */
+/* test_table_lock.c: tests of which statements wait for which open transactions (V4). The two
+ * sessions never run at the same time, so a statement that waits fails with ER_LOCK_WAIT_TIMEOUT
+ * (1205) after a second of simulated time. */
 #include <criterion/criterion.h>
 
 #include "tests/sql/session_world.h"
