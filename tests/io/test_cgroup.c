@@ -1,4 +1,4 @@
-/* test_cgroup.c: bounds of control groups, in a directory that looks like a machine's. */
+/* test_cgroup.c: tests for reading cgroup limits, in a directory that imitates /proc and /sys. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -51,7 +51,7 @@ Test(cgroup, the_tightest_bound_on_the_way_up_counts) {
     there_is("/sys/fs/cgroup/a/b", "memory.max", "1073741824\n");
     there_is("/sys/fs/cgroup/a", "memory.max", "2147483648\n");
     there_is("/sys/fs/cgroup/a/b", "cpu.max", "150000 100000\n");
-    /* A larger quota, but of a longer period. */
+    /* This quota is larger, but its period is longer still, so it is the tighter limit. */
     there_is("/sys/fs/cgroup/a", "cpu.max", "250000 500000\n");
     expect_bounds(GIB, 500);
 }

@@ -1,4 +1,4 @@
-/* test_channel.c: both ends of a channel in one loop. */
+/* test_channel.c: tests for channels, with both ends in one event loop. */
 #include <criterion/criterion.h>
 #include <fcntl.h>
 #include <sys/eventfd.h>
@@ -65,7 +65,7 @@ static size_t send_some(struct end *end, size_t size) {
     return sent;
 }
 
-/* Rings as somebody else would make them. */
+/* Sends hand-made ring descriptors with the given seals, as a faulty peer could. */
 static struct socket_gift give(struct end *from, int seals) {
     struct socket_gift gift = {
         {eventfd(0, EFD_NONBLOCK), eventfd(0, EFD_NONBLOCK), memfd_create("x", MFD_ALLOW_SEALING)},
@@ -116,7 +116,8 @@ Test(channel, only_who_sleeps_is_woken) {
 Test(channel, a_damaged_ring_is_a_closed_connection) {
     struct socket_gift gift = give(&accepted, SEALED);
     cr_assert(channel_has_rings(&connected.channel));
-    cr_assert_eq(pwrite(gift.fds[2], "\x50", 1, RINGS_BYTES / 2), 1); /* bytes that nobody wrote */
+    /* Corrupt the position of a ring. */
+    cr_assert_eq(pwrite(gift.fds[2], "\x50", 1, RINGS_BYTES / 2), 1);
     cr_assert_eq(eventfd_write(gift.fds[CHANNEL_CONNECTED], 1), 0);
     while (!accepted.has_ended) loop_turn(loop, UINT64_MAX);
     cr_assert_eq(connected.received, 1);

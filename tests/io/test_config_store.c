@@ -1,4 +1,4 @@
-/* test_config_store.c: reads and changes on a real SQLite database. */
+/* test_config_store.c: tests for the configuration store, on a real SQLite database. */
 #include <criterion/criterion.h>
 #include <sqlite3.h>
 #include <stdio.h>
@@ -141,7 +141,7 @@ Test(config_store, a_file_that_is_no_database_is_refused) {
     world_close(&world);
 }
 
-/* ---- a disk that does not sync ---- */
+/* ---- injected disk failures ---- */
 
 static sqlite3_vfs *real_vfs;
 static sqlite3_io_methods methods;
@@ -157,7 +157,7 @@ static int file_put(sqlite3_file *file, const void *bytes, int size, sqlite3_int
     return has_no_room ? SQLITE_FULL : real_write(file, bytes, size, offset);
 }
 
-/* Shape fixed by SQLite. */
+/* Opens a file whose sync and write the test can make fail. Shape fixed by SQLite. */
 static int file_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int flags, int *out) {
     (void)vfs;
     int outcome = real_vfs->xOpen(real_vfs, name, file, flags, out);
@@ -194,14 +194,15 @@ Test(config_store, a_change_without_room_is_refused_and_made_when_there_is_some)
     world_close(&world);
 }
 
-/* D3 */
+/* A failed sync must never be retried (D3). */
 Test(config_store, a_failed_sync_ends_the_process, .exit_code = EXIT_UNSYNCED) {
     struct world world;
     char command[128];
     disk_may_fail();
     world_open(&world);
     cr_assert_eq(change(&world, "node/1", "one", 0), STATUS_OK);
-    snprintf(command, sizeof command, "rm -r %s", world.directory); /* its files stay open */
+    /* The store keeps its files open. */
+    snprintf(command, sizeof command, "rm -r %s", world.directory);
     cr_assert_eq(system(command), 0);
     sync_fails = true;
     (void)change(&world, "node/1", "two", 1);

@@ -1,4 +1,4 @@
-/* test_disk.c: jobs of the disk thread on a directory of their own. */
+/* test_disk.c: tests for the jobs of the disk thread, in a temporary directory. */
 #include <criterion/criterion.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -34,7 +34,7 @@ static void world_close(struct world *world) {
     cr_assert_eq(system(command), 0);
 }
 
-/* Does one job and returns it. */
+/* Submits one job, waits for it, and returns it. */
 static struct disk_job *run(struct world *world, enum disk_job_kind kind, const char *name,
                             const char *text) {
     int before = world->done_count;
@@ -70,7 +70,7 @@ Test(disk, a_missing_file_is_not_found) {
     world_close(&world);
 }
 
-/* IO-DISK-7 */
+/* The loop may write by itself only if that overtakes no write of the thread (IO-DISK-7). */
 Test(disk, the_loop_writes_where_that_overtakes_nothing) {
     struct world world;
     world_open(&world);
@@ -90,7 +90,7 @@ Test(disk, the_loop_writes_where_that_overtakes_nothing) {
     world_close(&world);
 }
 
-/* IO-DISK-5: seen by somebody who has it open. */
+/* The test keeps the file open, to see that its removal truncates it in pieces (IO-DISK-5). */
 Test(disk, a_large_file_is_taken_away_in_pieces) {
     struct world world;
     world_open(&world);

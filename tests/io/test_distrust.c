@@ -1,5 +1,5 @@
-/* test_distrust.c: what memory holds of files after a sync that failed. On a disk: in a file system
- * that is memory alone there is nothing to forget. */
+/* test_distrust.c: tests that cached pages are dropped after a failed fsync. They need a real disk,
+ * because tmpfs has no pages that it could drop. */
 #include <criterion/criterion.h>
 #include <fcntl.h>
 #include <stdio.h>

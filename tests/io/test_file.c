@@ -1,4 +1,4 @@
-/* test_file.c: small files and locks in a directory of their own. */
+/* test_file.c: tests for small files and lock files, in a temporary directory. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* test_loop.c: what one turn of the loop does. */
+/* test_loop.c: tests for the event loop and its adaptive spinning. */
 #include <criterion/criterion.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
@@ -11,7 +11,8 @@ struct bell {
     uint32_t call_count;
 };
 
-/* Rings on: nothing is read, so the descriptor stays ready. The 1000th call gives up. */
+/* Counts calls without reading, so the descriptor stays ready. It stops watching at the 1000th
+ * call, so that an endless turn fails the test instead of hanging. */
 static void bell_on_ready(struct loop_watch *watch, enum loop_interest what) {
     (void)what;
     struct bell *bell = CONTAINER_OF(watch, struct bell, watch);
@@ -29,7 +30,7 @@ static void bell_close(struct bell *bell) {
     close(bell->watch.fd);
 }
 
-/* LOOP-2 */
+/* A turn must end even if its descriptors stay ready (LOOP-2). */
 Test(loop, a_turn_calls_once_what_is_always_ready) {
     struct loop *loop = loop_open();
     struct bell bells[2];
@@ -43,7 +44,7 @@ Test(loop, a_turn_calls_once_what_is_always_ready) {
     loop_close(loop);
 }
 
-/* So many waits of that length; how long was spun in all. */
+/* Simulates `count` waits of `wait_us` each, and returns the total time spent spinning. */
 static uint64_t spin_through(struct spin *spin, uint32_t count, uint64_t wait_us) {
     uint64_t all_us = 0;
     for (uint32_t i = 0; i < count; i++) {

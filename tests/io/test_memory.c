@@ -1,4 +1,4 @@
-/* test_memory.c: chunks, row memory, stacks. */
+/* test_memory.c: tests for arena chunks, row memory and fiber stacks. */
 #include <criterion/criterion.h>
 #include <signal.h>
 
@@ -73,7 +73,7 @@ Test(memory, stacks_are_used_again) {
 
 Test(memory, below_a_stack_is_a_guard, .signal = SIGSEGV) {
     struct stack_pool pool;
-    signal(SIGSEGV, SIG_DFL); /* without the sanitizer's report */
+    signal(SIGSEGV, SIG_DFL); /* Bypass the sanitizer's handler. */
     stack_pool_open(&pool);
     volatile uint8_t *stack = stack_take(&pool);
     stack[-1] = 1;

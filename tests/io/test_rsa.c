@@ -1,4 +1,4 @@
-/* test_rsa.c: what a client encrypts with our public key is decrypted here. */
+/* test_rsa.c: tests that the server decrypts a password that was encrypted with its public key. */
 #include <criterion/criterion.h>
 #include <openssl/evp.h>
 #include <openssl/pem.h>
@@ -10,7 +10,7 @@
 
 #include "io/io.h"
 
-/* As a client does: OAEP under the key of the PEM text. */
+/* Encrypts as a MySQL client does, with RSA-OAEP and the public key in `pem`. */
 static size_t encrypt(struct slice pem, const char *text, uint8_t out[256]) {
     size_t size = 256;
     BIO *bio = BIO_new_mem_buf(pem.data, (int)pem.size);

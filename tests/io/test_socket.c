@@ -1,4 +1,4 @@
-/* test_socket.c: unix sockets in a directory of their own, and texts of addresses. */
+/* test_socket.c: tests for Unix sockets, address strings and the passing of descriptors. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -49,7 +49,7 @@ Test(socket, a_socket_in_use_is_busy_and_a_left_over_one_is_replaced) {
     int first, second;
     cr_assert_eq(socket_listen(address, SOCKET_OWNER, &first), STATUS_OK);
     cr_assert_eq(socket_listen(address, SOCKET_OWNER, &second), STATUS_BUSY);
-    socket_close(first); /* as a crash leaves it: the file stays */
+    socket_close(first); /* The socket file stays, as after a crash. */
     cr_assert_eq(socket_listen(address, SOCKET_OWNER, &second), STATUS_OK);
     socket_close(second);
 }
@@ -76,7 +76,7 @@ Test(socket, the_bound_address_is_a_text_to_connect_to) {
     socket_close(fd);
 }
 
-/* The receiver sits in a process of its own, as it does in life. */
+/* The receiver is a separate process, as it is in a real cluster. */
 Test(socket, a_listening_socket_is_given_to_another_process) {
     int giving, shared, to, status;
     struct socket_peer peer;
@@ -105,7 +105,8 @@ Test(socket, nothing_is_taken_from_who_is_silent_or_gives_too_much) {
     cr_expect_eq(socket_take(address, 10, &taken, 1), STATUS_UNAVAILABLE);
     cr_assert_eq(socket_listen(address, SOCKET_OWNER, &giving), STATUS_OK);
     cr_expect_eq(socket_take(address, 10, &taken, 1), STATUS_UNAVAILABLE);
-    cr_assert_eq(socket_accept(giving, &to, &peer), STATUS_OK); /* who waited in vain */
+    /* This is the connection that has timed out. */
+    cr_assert_eq(socket_accept(giving, &to, &peer), STATUS_OK);
     socket_close(to);
     pid_t pid = fork();
     if (pid == 0) _exit(socket_take(address, 5000, &taken, 1) == STATUS_UNAVAILABLE ? 0 : 1);

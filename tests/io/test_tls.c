@@ -1,4 +1,4 @@
-/* test_tls.c: a server made here and OpenSSL's client talk through memory. */
+/* test_tls.c: tests the TLS server against OpenSSL's client, connected through memory buffers. */
 #include <criterion/criterion.h>
 #include <openssl/ssl.h>
 #include <stdio.h>
@@ -14,7 +14,7 @@ struct world {
     struct tls *server;
     SSL_CTX *client_context;
     SSL *client;
-    BIO *in, *out; /* of the client */
+    BIO *in, *out; /* The client's buffers. */
 };
 
 static void world_open(struct world *world, int version) {
@@ -46,7 +46,7 @@ static void world_close(struct world *world) {
     cr_assert_eq(system(command), 0);
 }
 
-/* Bytes of both directions, as a network would carry them. */
+/* Moves the pending bytes in both directions, in place of a network. */
 static enum status carry(struct world *world) {
     char bytes[20000];
     enum status status = STATUS_OK;
@@ -123,7 +123,8 @@ Test(tls, certificates_are_made_once) {
     world_close(&world);
 }
 
-/* A process that opens the certificate once the gate is shut, and ends with the status. */
+/* Forks a process that opens the TLS context when the pipe `gate` closes, and exits with the
+ * status. */
 static pid_t opener_start(const char *directory, const int gate[2]) {
     pid_t pid = fork();
     cr_assert_geq(pid, 0);

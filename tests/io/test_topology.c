@@ -1,4 +1,5 @@
-/* test_topology.c: this machine is believable, and an invented one is as described. */
+/* test_topology.c: tests for the discovery of this machine's topology, and for synthetic
+ * topologies. */
 #include <criterion/criterion.h>
 #include <sched.h>
 #include <stdio.h>

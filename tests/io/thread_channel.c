@@ -1,8 +1,9 @@
-/* thread_channel.c: two threads at the ends of a ring, and of a channel. Every byte comes once and
- * in order, and no wake-up is lost: then this would not end.
+/* thread_channel.c: a stress test of a ring and of a channel, with a thread at each end.
  *
- * TSan knows memory by its address, and the ends of a channel have theirs at two. So it is the bare
- * ring in which it would see a race. */
+ * Every byte must arrive once and in order, and a lost wakeup would make the test hang.
+ * ThreadSanitizer identifies memory by address, and the ends of a channel map their rings at
+ * different addresses. So it can detect races only in the test of the bare ring.
+ */
 #include <pthread.h>
 #include <stdio.h>
 #include <sys/eventfd.h>
@@ -60,7 +61,7 @@ static void through_a_ring(void) {
     side_by_side(ring_main, &ends[0], &ends[1]);
 }
 
-/* ---- a channel: each round both say as much, and hear the other out ---- */
+/* ---- a channel, on which both ends send and receive the same amount in each round ---- */
 
 struct talker {
     struct loop *loop;

@@ -1,5 +1,6 @@
-/* thread_liveness.c: a killed process is proved dead, a stopped one is not; each watcher hears of
- * it. What it has posted stands while it is stopped, and ends with it. */
+/* thread_liveness.c: tests for liveness pages. Every watcher must detect a killed process, but not
+ * a paused one. The process's notices must stay readable while it is paused, and vanish when it
+ * dies. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,7 +31,8 @@ static pid_t child_start(const char *path) {
     return pid;
 }
 
-/* As after a loss of power: the bytes of a page whose holder lived (LIVENESS-5). */
+/* A copy of a live process's page looks like a page after a power failure, and must not be mapped
+ * (LIVENESS-5). */
 static void copy_is_not_read(const char *path) {
     char copy_path[80];
     struct slice bytes;

@@ -1,5 +1,5 @@
-/* thread_mailbox.c: many senders, one receiver, each piece of mail exactly once, in order of its
- * sender. */
+/* thread_mailbox.c: a stress test of a mailbox with several senders. Each item must arrive exactly
+ * once, in the order in which its sender posted it. */
 #include <pthread.h>
 #include <stdio.h>
 

@@ -1,4 +1,5 @@
-/* fake_store.c: see fake_store.h. */
+/* fake_store.c: an in-memory configuration store with fault injection, for tests of the controller.
+ */
 #include "tests/meta/fake_store.h"
 
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* meta_world.c: see meta_world.h. */
+/* meta_world.c: the fixture that runs a controller for unit tests. */
 #include "tests/meta/meta_world.h"
 
 #include "wire/pack.h"

@@ -1,5 +1,5 @@
-/* tests/meta/meta_world.h: a controller, its store, and nodes that say what a test makes them
- * say. */
+/* tests/meta/meta_world.h: a test fixture with a controller, its configuration store and a
+ * simulated clock. The test plays all other nodes. */
 #ifndef TESTS_META_META_WORLD_H
 #define TESTS_META_META_WORLD_H
 
@@ -11,36 +11,39 @@ struct meta_world {
     struct chunks chunks, state_chunks;
     struct controller *controller;
     struct fake_store store;
-    struct arena arena, kept; /* of effects; of what was kept of them */
+    /* `arena` holds the effects of a step, and `kept` holds lasting copies of them. */
+    struct arena arena, kept;
     struct effects effects;
     uint64_t now_us, deadline_us;
     struct controller_options options;
-    struct cluster_configuration *configuration; /* last one pushed */
-    struct message last[128];                    /* last message of each kind that was sent */
+    /* The last configuration that the controller sent. */
+    struct cluster_configuration *configuration;
+    struct message last[128]; /* The last message of each kind that the controller sent. */
     uint32_t sent_count[128];
-    struct buffer notes; /* a line each */
-    const char *host;    /* of nodes that register from now on; NULL: none */
+    struct buffer notes; /* The controller's log lines. */
+    const char *host;    /* The host name for nodes that register next, or NULL for none. */
 };
 
 void meta_world_open(struct meta_world *world, uint16_t storage_nodes, uint16_t replicas,
                      enum durability durability);
-/* A larger one: as many shards a node; `sync`. */
+/* Opens a cluster in `sync` mode with the given number of shards for each node. */
 void meta_world_open_wide(struct meta_world *world, uint16_t storage_nodes, uint16_t replicas,
                           uint16_t shards_per_node);
 void meta_world_close(struct meta_world *world);
-/* Another controller on the same store. */
+/* Replaces the controller by a new one on the same configuration store. */
 void meta_world_restart(struct meta_world *world);
 void meta_world_send(struct meta_world *world, const struct message *message);
 void meta_world_pass(struct meta_world *world, uint64_t us);
-/* The same, while the two nodes (0: none) say that they live. */
+/* Advances the clock while two nodes send heartbeats. A node number of 0 is ignored. */
 void meta_world_live(struct meta_world *world, uint64_t us, uint16_t node, uint16_t other);
 void meta_world_peer(struct meta_world *world, uint16_t node, enum peer_state state);
-/* REGISTER with an open connection; the incarnation given, 0 when refused. `position` is of the
- * group's first shard, in term 1; 0: no log; META_WORLD_EMPTY: one with nothing in it. */
+/* A `position` for meta_world_register that stands for an empty log. */
 #define META_WORLD_EMPTY UINT64_MAX
+/* Connects and registers a node. Returns its incarnation, or 0 if it is refused. `position` is the
+ * end of its log, in term 1, for the group's first shard. 0 means that it has no log. */
 uint32_t meta_world_register(struct meta_world *world, uint16_t node, uint64_t nonce,
                              uint64_t position);
-/* The status in DECIDED. */
+/* Sends a primary's proposal, and returns the status of the DECIDED reply. */
 uint8_t meta_world_propose(struct meta_world *world, enum proposal_kind kind, uint16_t node,
                            uint32_t incarnation);
 void meta_world_suspect(struct meta_world *world, uint16_t from, uint16_t node, uint8_t proof);

@@ -1,4 +1,4 @@
-/* What one compare-and-set holds. */
+/* test_decision.c: tests for building the key-value pairs of one compare-and-set. */
 #include <criterion/criterion.h>
 
 #include "meta/state.h"
@@ -41,7 +41,7 @@ Test(decision, a_key_that_is_put_twice_has_the_later_value) {
     close_decision();
 }
 
-/* Looking at each of the others took a minute. */
+/* This would take about a minute if each new pair were compared with all earlier ones. */
 Test(decision, a_database_of_many_partitions_goes_at_once) {
     limit_cpu_seconds(10);
     enum { PARTITIONS = 300000 };

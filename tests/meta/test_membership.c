@@ -1,4 +1,4 @@
-/* Facts of registration and of who is called dead. */
+/* test_membership.c: tests for the registration of nodes and for the failure detector. */
 #include <criterion/criterion.h>
 
 #include "meta/controller_private.h"
@@ -61,7 +61,7 @@ Test(membership, a_suspect_that_answers_lives_and_a_silent_one_does_not) {
     meta_world_close(&world);
 }
 
-/* Suspected; answers so much later. */
+/* Has node A suspected, and lets it answer the heartbeat after `us`. */
 static void answer_after(uint64_t us) {
     meta_world_suspect(&world, B, A, 0);
     struct message beat = {.header = {.kind = MESSAGE_BEAT, .from_node = A}};
@@ -70,7 +70,7 @@ static void answer_after(uint64_t us) {
     meta_world_send(&world, &beat);
 }
 
-/* MEMBERSHIP-2 */
+/* A node's timeout grows with the latency of its heartbeats (MEMBERSHIP-2). */
 Test(membership, who_answers_slowly_gets_more_time) {
     open_pair();
     meta_world_pass(&world, 10000);
@@ -177,7 +177,7 @@ Test(membership, a_store_that_is_older_than_a_node_is_refused) {
 Test(membership, time_in_which_the_controller_did_not_run_counts_for_nobody) {
     open_pair();
     meta_world_suspect(&world, B, A, 0);
-    world.now_us += 5000000; /* it was stopped */
+    world.now_us += 5000000; /* The controller was paused. */
     struct message beat = {.header = {.kind = MESSAGE_BEAT, .from_node = B}};
     beat.beat.answer = 1;
     meta_world_send(&world, &beat);
@@ -197,7 +197,8 @@ static void say_learned(uint16_t node, uint32_t version) {
     meta_world_send(&world, &message);
 }
 
-/* Seed 1244: the change waited for ever for a daemon that had said it all. */
+/* If a delayed report lowered a daemon's dictionary version, the DDL would wait forever, because
+ * the daemon sends no further report. */
 Test(membership, a_report_of_versions_that_comes_late_takes_nothing_back) {
     open_pair();
     meta_world_register(&world, S, 501, 0);
@@ -216,7 +217,8 @@ Test(membership, a_report_of_versions_that_comes_late_takes_nothing_back) {
     meta_world_close(&world);
 }
 
-/* It may be busy with one long statement; its transactions would all end. */
+/* A silent SQL daemon may only be busy with a long statement, and declaring it dead would abort all
+ * its transactions. */
 Test(membership, a_daemon_that_is_only_silent_gets_more_time_than_one_that_is_gone) {
     open_pair();
     meta_world_register(&world, S, 501, 0);
@@ -230,7 +232,7 @@ Test(membership, a_daemon_that_is_only_silent_gets_more_time_than_one_that_is_go
 
 /* ---- hosts (MEMBERSHIP-3) ---- */
 
-/* Eight storage nodes, every other one on host b. */
+/* Opens eight storage nodes, which alternate between the hosts a and b. */
 static void open_hosts(void) {
     meta_world_open(&world, 8, 2, DURABILITY_SYNC);
     for (uint16_t i = 0; i < 8; i++) {
@@ -240,7 +242,7 @@ static void open_hosts(void) {
     world.host = NULL;
 }
 
-/* All shards are led on host a since one decision. */
+/* Checks that a single decision after `revision` has moved all primaries to host a. */
 static void expect_one_decision(uint64_t revision) {
     cr_assert_eq(world.configuration->revision, revision + 1);
     for (uint16_t i = 0; i < 8; i++) cr_assert_eq(meta_world_is_live(&world, A + i), i % 2 == 0);
@@ -275,7 +277,8 @@ Test(membership, one_dead_node_of_a_host_does_not_wait_long_for_the_others) {
     meta_world_close(&world);
 }
 
-/* Their memory is taken apart first, one after the other. */
+/* The kernel frees each process's memory before it closes its sockets, so they close at different
+ * times. */
 Test(membership, connections_of_one_host_that_close_one_by_one_are_one_decision) {
     open_hosts();
     uint64_t revision = world.configuration->revision;
@@ -294,7 +297,7 @@ static void answer(uint16_t node) {
     meta_world_send(&world, &beat);
 }
 
-/* One peer misses one of them first. */
+/* At first, a peer suspects only one of the host's nodes. */
 Test(membership, a_host_that_is_silent_is_one_decision) {
     open_hosts();
     uint64_t revision = world.configuration->revision;

@@ -1,4 +1,4 @@
-/* Facts of primaries and in-sync sets. */
+/* test_placement.c: tests for the choice of primaries, in-sync sets and node groups. */
 #include <criterion/criterion.h>
 
 #include "tests/meta/meta_world.h"
@@ -7,7 +7,7 @@ enum { A = NODE_STORAGE_FIRST, B = NODE_STORAGE_FIRST + 1 };
 
 static struct meta_world world;
 
-/* A dictionary that is not empty any more: logs may not be missing from now on. */
+/* Creates a database, so that the dictionary is no longer empty. */
 static void make_old(void) {
     struct message ddl = {
         .header = {.kind = MESSAGE_DDL, .from_node = NODE_SQL_FIRST, .request_id = 1}};
@@ -78,20 +78,20 @@ Test(placement, the_last_backup_is_unlisted_only_after_the_switch_to_sync) {
     meta_world_close(&world);
 }
 
-/* Everything was killed; A comes back. */
+/* Restarts the controller, and then node A with the given log position. Node B stays silent. */
 static void restart(enum durability durability, uint64_t position_a) {
     open_pair(durability);
     meta_world_restart(&world);
     meta_world_register(&world, A, 201, position_a);
 }
 
-/* Its registration is all that an election has waited for, and changes nothing in the store
- * (simulator seed 5565). */
+/* Node B registers again with its old nonce, which changes nothing in the store. It must still
+ * trigger the election that was waiting for it. */
 Test(placement, a_member_that_a_new_controller_hears_of_again_leads_at_once) {
     restart(DURABILITY_REPLICATED, 5);
     uint32_t term = meta_world_shard(&world, 1)->term;
     cr_assert_eq(meta_world_shard(&world, 1)->primary, A);
-    cr_assert_neq(meta_world_register(&world, B, 102, 5), 0); /* it had not ended */
+    cr_assert_neq(meta_world_register(&world, B, 102, 5), 0); /* B has not restarted. */
     meta_world_pass(&world, 1000);
     cr_assert_eq(meta_world_shard(&world, 1)->primary, B);
     cr_assert_eq(meta_world_shard(&world, 1)->term, term + 1);
@@ -100,7 +100,7 @@ Test(placement, a_member_that_a_new_controller_hears_of_again_leads_at_once) {
 
 Test(placement, in_sync_the_first_member_that_comes_back_leads) {
     restart(DURABILITY_SYNC, 5);
-    meta_world_live(&world, 3000000, A, 0); /* B is dead by now */
+    meta_world_live(&world, 3000000, A, 0); /* B is declared dead meanwhile. */
     cr_assert_eq(meta_world_shard(&world, 1)->primary, A);
     cr_assert_eq(meta_world_shard(&world, 1)->replica_count, 1);
     meta_world_close(&world);
@@ -118,7 +118,7 @@ Test(placement, in_replicated_all_members_are_waited_for_and_the_longest_log_lea
     meta_world_close(&world);
 }
 
-/* Tables were made since; then everything was killed. */
+/* Makes the store record that tables were created, and then restarts the controller. */
 static void restart_with_tables(void) {
     open_pair(DURABILITY_SYNC);
     uint8_t value[8];
@@ -149,7 +149,7 @@ Test(placement, a_member_that_comes_back_without_its_log_does_not_lead) {
     expect_only_b_may_lead();
 }
 
-/* Its disk is new, or its copy was not whole when it ended. */
+/* A log is empty if the node has a new disk, or if it crashed while receiving a copy. */
 Test(placement, a_member_that_comes_back_with_an_empty_log_does_not_lead) {
     restart_with_tables();
     meta_world_register(&world, A, 201, META_WORLD_EMPTY);
@@ -161,7 +161,7 @@ Test(placement, primaries_go_back_to_a_node_that_rejoined) {
     meta_world_suspect(&world, B, A, 1);
     uint32_t a = meta_world_register(&world, A, 301, 1);
     cr_assert_eq(meta_world_propose(&world, PROPOSAL_ADD_IN_SYNC, A, a), STATUS_OK);
-    /* shard 2, too */
+    /* Make A in sync in shard 2 as well. */
     const struct configuration_shard *shard = meta_world_shard(&world, 2);
     struct message list = {.header = {.kind = MESSAGE_PROPOSE,
                                       .shard = 2,
@@ -182,7 +182,7 @@ static uint16_t group_of(uint16_t node) {
     return configuration_node_find(world.configuration, node)->group;
 }
 
-/* A storage node for each letter, on the host of that name. */
+/* Opens one storage node for each letter, on the host with that name. */
 static void open_hosts(const char *letters, uint16_t replicas) {
     meta_world_open(&world, (uint16_t)strlen(letters), replicas, DURABILITY_SYNC);
     for (uint16_t i = 0; letters[i] != '\0'; i++) {
@@ -193,7 +193,7 @@ static void open_hosts(const char *letters, uint16_t replicas) {
     world.host = NULL;
 }
 
-/* The most replicas of a shard that one host has. */
+/* Returns the largest number of replicas of one shard that share a host. */
 static uint32_t together(const char *letters) {
     uint32_t most = 0;
     for (uint32_t i = 0; i < world.configuration->shard_count; i++) {
@@ -245,7 +245,7 @@ Test(placement, groups_stay_as_they_are_when_nodes_move_to_other_hosts) {
     meta_world_close(&world);
 }
 
-/* As many as 18 hosts have with 8 storage nodes of 8 shards each. */
+/* 1,152 is the number of shards of 18 hosts that each have 8 storage nodes with 8 shards. */
 Test(placement, a_cluster_of_1152_shards_is_made_and_read_again) {
     enum { NODES = 36, HOSTS = 18, SHARDS = 1152 };
     meta_world_open_wide(&world, NODES, 2, SHARDS / NODES);

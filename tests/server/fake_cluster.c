@@ -1,4 +1,4 @@
-/* fake_cluster.c: see fake_sql.h. */
+/* fake_cluster.c: a cluster client that does nothing, for testing server/ alone (fake_sql.h). */
 #include <stdlib.h>
 
 #include "tests/server/fake_sql.h"

@@ -1,4 +1,4 @@
-/* fake_sql.c: see fake_sql.h. */
+/* fake_sql.c: fake sessions and accounts for testing server/ alone (fake_sql.h). */
 #include "tests/server/fake_sql.h"
 
 #include <stdlib.h>
@@ -30,7 +30,7 @@ struct session {
 struct sql_server *sql_server_open(const struct sql_server_options *options) {
     struct sql_server *server = calloc(1, sizeof *server);
     server->limits = (struct sql_limits){.connect_timeout_s = 10};
-    if (options->variable_count == 1) /* max_connections */
+    if (options->variable_count == 1) /* The only variable that tests pass is max_connections. */
         server->limits.connections_max =
             strtoul((const char *)options->variable_values[0].data, NULL, 10);
     static const uint8_t salt[SCRAMBLE_SALT_BYTES] = "abcdefghijklmnopqrst";
@@ -77,7 +77,7 @@ struct sql_counters *sql_server_counters(struct sql_server *server) {
     return &server->counters;
 }
 
-/* No event is ever due. */
+/* Waits until it is cancelled, because the fake has no scheduled events. */
 struct sql_event *sql_event_next(struct sql_server *server, struct waiter *waiter) {
     (void)server;
     while (waiter_wait(waiter, WAIT_CLUSTER) == WAIT_WOKEN) continue;

@@ -1,8 +1,10 @@
-/* tests/server/fake_sql.h: sql/ and cluster/ in a few lines, so that server/ can be tested alone.
+/* tests/server/fake_sql.h: minimal replacements for sql/ and cluster/, so that server/ can be
+ * tested alone.
  *
- * Sessions answer "SELECT 1" with one row, "SLEEP" after 20 ms, "ROWS" with 100,000 rows, and
- * everything else with an error. Accounts: root without a password, ada with "lovelace" (both
- * plugins: ada, ada_native). */
+ * A session answers "SELECT 1" with one row, "SLEEP" after 20 ms, "ROWS" with 100,000 rows, and
+ * everything else with an error. The account root has no password. The accounts ada and ada_native
+ * have the password "lovelace", with caching_sha2_password and mysql_native_password.
+ */
 #ifndef TESTS_SERVER_FAKE_SQL_H
 #define TESTS_SERVER_FAKE_SQL_H
 

@@ -1,4 +1,5 @@
-/* test_disk_files.c: names of numbered files, there and back. */
+/* test_disk_files.c: tests for formatting and parsing the names of redo log and checkpoint files.
+ */
 #include <criterion/criterion.h>
 
 #include "server/driver/disk_files.h"

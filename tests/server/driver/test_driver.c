@@ -1,5 +1,4 @@
-/* test_driver.c: a toy machine in the real world: it writes a block for each message and answers
- * once that is durable. */
+/* test_driver.c: tests the driver with small state machines on real sockets and disks. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,7 +10,8 @@
 
 enum { NODE_ASKER = 201, NODE_TOY = 11, BLOCK_BYTES = 8 };
 
-/* Writes the number of each BEAT at its place, then answers it. */
+/* A state machine that writes the number of each BEAT message to a file, and replies when that is
+ * durable. */
 struct toy {
     uint64_t blocks_found, written, opened, closed;
     uint8_t bytes[128][BLOCK_BYTES];
@@ -52,7 +52,8 @@ static void toy_step(void *machine, const struct event *event, struct effects *o
     if (event->kind == EVENT_DISK_DONE) toy_on_disk_done(machine, &event->disk_done, out);
 }
 
-/* Sends `wanted` BEATs once the toy is there; counts answers. */
+/* A state machine that sends `wanted` BEAT messages when its peer connects, and counts the replies.
+ */
 struct asker {
     uint64_t wanted, answered, deadlines, deadline_us;
 };
@@ -201,7 +202,8 @@ static bool socket_is_closed(int fd) {
     return socket_receive(fd, bytes, sizeof bytes, &size) == STATUS_END;
 }
 
-/* PEERS-1 */
+/* The number of unauthenticated connections is limited, and the oldest is closed first (PEERS-1).
+ */
 Test(driver, idle_strangers_are_bounded_and_keep_no_peer_out) {
     struct world world;
     struct toy toy = {0};
@@ -227,7 +229,7 @@ Test(driver, idle_strangers_are_bounded_and_keep_no_peer_out) {
     world_close(&world);
 }
 
-/* PEERS-1 */
+/* An unauthenticated connection may send only short frames (PEERS-1). */
 Test(driver, a_stranger_cannot_announce_a_long_frame) {
     struct world world;
     struct toy toy = {0};
@@ -246,7 +248,8 @@ Test(driver, a_stranger_cannot_announce_a_long_frame) {
     world_close(&world);
 }
 
-/* Never silent: each message that it gets is followed by another. */
+/* A state machine that is never idle, because it sends itself a new message for each one that it
+ * gets. */
 struct chatterer {
     uint64_t said_bytes;
 };
@@ -256,7 +259,8 @@ static void chatterer_step(void *machine, const struct event *event, struct effe
     uint8_t words[1000] = {7};
     if (event->kind != EVENT_MESSAGE) return;
     const struct message *heard = event->message;
-    if (heard->header.kind == MESSAGE_STATUS_REPLY) /* whatever turn it was said in */
+    /* The bytes must be intact even if they come from the previous turn. */
+    if (heard->header.kind == MESSAGE_STATUS_REPLY)
         cr_assert_eq(heard->status_reply.json.data[0], 7);
     struct message *next = effects_message(out, MESSAGE_STATUS_REPLY);
     next->header.to_node = heard->header.to_node;
@@ -275,7 +279,7 @@ Test(driver, a_machine_that_is_never_silent_takes_no_more_memory_and_others_have
     struct driver *driver = world_driver(&world, NODE_ASKER, "secret");
     asker_start(driver, &other);
     cr_assert_eq(driver_add(driver, &options, &driven), STATUS_OK);
-    driven_start(driven, &chatterer); /* the other one's opening is its first message */
+    driven_start(driven, &chatterer); /* Its first message is the PEER_OPEN of the other machine. */
     for (int i = 0; i < 60; i++) driver_turn(driver, UINT64_MAX);
     cr_assert_gt(chatterer.said_bytes, 0);
     cr_assert_lt(world.heap.out_bytes, chatterer.said_bytes / 4);
@@ -284,7 +288,7 @@ Test(driver, a_machine_that_is_never_silent_takes_no_more_memory_and_others_have
     world_close(&world);
 }
 
-/* Takes half a millisecond for each answer. */
+/* Answers each BEAT after half a millisecond of work. */
 static void slow_step(void *machine, const struct event *event, struct effects *out) {
     if (event->kind != EVENT_MESSAGE || event->message->header.kind != MESSAGE_BEAT) return;
     while (clock_monotonic_us() < event->now_us + 500) {}
@@ -292,7 +296,7 @@ static void slow_step(void *machine, const struct event *event, struct effects *
     ++*(uint64_t *)machine;
 }
 
-/* PEERS-7 */
+/* A connection's backlog must not delay the replies to its first messages (PEERS-7). */
 Test(driver, the_first_answers_leave_before_a_long_queue_is_worked_off) {
     struct world world;
     struct asker asker = {.wanted = 100};

@@ -1,4 +1,5 @@
-/* test_front.c: the mysql client logs in and asks, over a unix socket, against a fake session. */
+/* test_front.c: tests logins and commands of the real mysql client, over a Unix socket, against
+ * fake sessions. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -64,7 +65,7 @@ static void world_close(struct world *world) {
     cr_assert_eq(system(command), 0);
 }
 
-/* Serves until the shell command has ended; returns its exit status. */
+/* Serves clients until the shell command has ended, and returns its exit status. */
 static int world_run(struct world *world, const char *command) {
     char path[160];
     int status;

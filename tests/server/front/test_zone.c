@@ -1,4 +1,4 @@
-/* test_zone.c: zone files by name, and nothing else. */
+/* test_zone.c: tests that time zone names find their files and cannot reach any other file. */
 #include <criterion/criterion.h>
 
 #include "io/io.h"

@@ -1,9 +1,9 @@
-/* test_layout.c: how machines of every size are divided; LAYOUT-1 to LAYOUT-8 hold on all. */
+/* test_layout.c: tests that the rules LAYOUT-1 to LAYOUT-8 hold on machines of every size. */
 #include <criterion/criterion.h>
 
 #include "server/process/layout.h"
 
-/* 4 cores share a cache, 16 a memory node. */
+/* Builds a topology in which 4 cores share a cache and 16 cores share a NUMA node. */
 static void machine_make(struct topology *topology, uint32_t core_count, uint32_t threads,
                          uint64_t memory_bytes) {
     *topology = (struct topology){.memory_bytes = memory_bytes,
@@ -71,7 +71,7 @@ static void expect_sane(const struct topology *topology, const struct layout *la
     cr_assert_leq(bytes, topology->memory_bytes / 5 * 4); /* LAYOUT-7 */
 }
 
-/* LAYOUT-6 */
+/* Checks that each daemon has its own core, and that replicas share no cache (LAYOUT-6). */
 static void expect_apart(const struct topology *topology, const struct layout *layout) {
     uint32_t of_core[TOPOLOGY_CORES_MAX] = {0}, of_node[TOPOLOGY_CORES_MAX] = {0};
     for (uint64_t i = 0; i < layout->storage; i++) {
@@ -98,7 +98,8 @@ Test(layout, rules_hold_on_every_machine) {
                 expect_sane(&topology, &layout);
                 if (layout.placement == LAYOUT_BOUND) expect_apart(&topology, &layout);
                 cr_assert_geq(layout.storage + layout.sql, before, "%u cores", cores);
-                before = layout.storage + layout.sql; /* LAYOUT-3 */
+                /* More cores never give fewer daemons (LAYOUT-3). */
+                before = layout.storage + layout.sql;
             }
         }
 }
@@ -114,7 +115,7 @@ Test(layout, a_quota_counts_as_cores_and_binds_nobody) {
     topology.quota_milli = 1500;
     struct layout layout = layout_of(&topology, (struct layout_wish){0});
     cr_assert_eq(layout.storage + layout.sql, 3);
-    topology.quota_milli = 128000; /* the whole machine is no quota */
+    topology.quota_milli = 128000; /* A quota for all processors is no limit. */
     layout = layout_of(&topology, (struct layout_wish){0});
     cr_assert_eq(layout.placement, LAYOUT_BOUND);
 }
@@ -129,7 +130,7 @@ Test(layout, little_memory_makes_few_daemons) {
     cr_assert_eq(layout.sql_reason, LAYOUT_MEMORY);
 }
 
-/* ---- wishes ---- */
+/* ---- explicit options ---- */
 
 Test(layout, what_is_asked_for_wins) {
     struct topology topology;
@@ -153,7 +154,7 @@ Test(layout, what_is_asked_for_wins) {
     cr_assert_eq(layout.statement_bytes, 256 * MIB);
     machine_make(&topology, 1, 1, GIB / 2);
     layout = layout_of(&topology, (struct layout_wish){.storage = 16, .sql = 32});
-    cr_assert_eq(layout.row_bytes, 64 * MIB); /* less is refused by the daemons */
+    cr_assert_eq(layout.row_bytes, 64 * MIB); /* The layout never goes below these minimums. */
     cr_assert_eq(layout.statement_bytes, 16 * MIB);
 }
 
@@ -180,7 +181,8 @@ Test(layout, binding_is_a_wish_that_needs_cores) {
     cr_assert_eq(layout_of(&topology, wish).placement, LAYOUT_FREE_WISH);
 }
 
-/* A daemon that starts again asks with the numbers that the cluster keeps. */
+/* A restarted daemon's layout is computed from the numbers in cluster.conf, and must give it the
+ * same core. */
 Test(layout, a_cluster_that_was_laid_out_finds_the_same_cores_again) {
     struct topology topology;
     for (uint32_t cores = 8; cores <= 200; cores += 3) {

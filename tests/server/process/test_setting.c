@@ -1,4 +1,4 @@
-/* test_setting.c: options of the command line and of a file. */
+/* test_setting.c: tests for parsing options from the command line and from a file. */
 #include <criterion/criterion.h>
 #include <criterion/redirect.h>
 #include <stdio.h>
@@ -103,7 +103,7 @@ Test(setting, a_file_gives_options_of_its_groups) {
                  SETTING_RUN);
     cr_assert_eq(options.port, 7);
     cr_assert(options.embedded);
-    cr_assert_eq(options.memory, 1024); /* the command line wins */
+    cr_assert_eq(options.memory, 1024); /* The command line overrides the file. */
 }
 
 Test(setting, an_unknown_option_in_a_file_is_refused, .init = cr_redirect_stderr) {
