@@ -1,4 +1,3 @@
-/* For each table, the rows that the join has produced. NULL if the statement reads one table. */
 /* modify.c: UPDATE and DELETE, on one table or on a join.
  *
  * A simple change is pushed down to the shards as a program. Otherwise the SQL daemon reads the
@@ -54,7 +53,8 @@ struct modification {
      * of that target in the three arrays below. */
     uint32_t *first_aliases;
     struct dml_batch *batches; /* The pending writes of each table. */
-    struct value_table *seen;  /* by home: of met_row; NULL with one table */
+    /* For each table, the rows that the join has produced. NULL if there is no join. */
+    struct value_table *seen;
     /* For each table, the largest value that was assigned to its AUTO_INCREMENT column. */
     uint64_t *raises_to;
     struct value *values; /* The current row, indexed by column. */

@@ -2,7 +2,7 @@
  *
  * The dictionary stores an event like a procedure, together with its schedule (catalog/event.c).
  * Times are read in the session's time zone, which is stored with the event. Every SQL daemon reads
- * the events from the dictionary and schedules them (sql/statement/event_plan.c).
+ * the events from the dictionary and schedules them (sql/statement/event_scheduler.c).
  */
 #include "sql/catalog/event.h"
 #include "row/type/temporal.h"
