@@ -14,8 +14,9 @@
 #include "base/work_budget.h"
 #include "sql/common/stack.h"
 
-#define PLAN_DEPTH_MAX 4000 /* limits the nesting of operators, to protect the stack (STACK-2) */
-#define NODE_WORK      (WAIT_TURN_BYTES / 256)
+#define PLAN_DEPTH_MAX  4000 /* limits the nesting of operators, to protect the stack (STACK-2) */
+#define NODE_WORK       (WAIT_TURN_BYTES / 256)
+#define MANY_CONDITIONS 256
 
 enum status plan_yield(struct planner *planner) {
     struct waiter *waiter = planner->input->waiter;
@@ -169,6 +170,14 @@ bool plan_locks_rows(const struct planner *planner, const struct bound_from *fro
     return from->table->lock_mode != LOCK_NONE;
 }
 
+/* Each pass of plan_base over tens of thousands of conditions takes tens of milliseconds, so it
+ * yields between the passes. An ordinary statement skips the call. */
+static enum status yield_after_pass(struct planner *planner, const struct scan_goal *goal) {
+    if (goal->conjunct_count < MANY_CONDITIONS) return STATUS_OK;
+    planner->work_budget += (uint64_t)goal->conjunct_count * NODE_WORK;
+    return plan_yield(planner);
+}
+
 static enum status plan_base(struct planner *planner, struct bound_table *table,
                              struct conditions *conditions, const uint64_t *known,
                              struct plan_node **out) {
@@ -184,7 +193,9 @@ static enum status plan_base(struct planner *planner, struct bound_table *table,
     enum status status = plan_index_merge(planner, &want, out);
     if (status == STATUS_OK && *out == NULL) status = plan_automatic_index(planner, &want, out);
     if (status != STATUS_OK || *out != NULL) return status;
-    status = plan_scan_make(planner, &want, &node->scan);
+    status = yield_after_pass(planner, &want);
+    if (status == STATUS_OK) status = plan_scan_make(planner, &want, &node->scan);
+    if (status == STATUS_OK) status = yield_after_pass(planner, &want);
     if (status != STATUS_OK) return status;
     plan_gather(planner, node);
     const struct access_path *path = node->scan->path;
