@@ -39,6 +39,7 @@ def long_row(connection):
 
 
 def test_a_literal_a_parameter_and_long_data_are_stored_intact(connection):
+    run(connection, "DELETE FROM t")
     first, second, third = Value(SIZE, 1), Value(SIZE, 2, "abc 'ä€"), Value(SIZE, 3)
     longs.by_literal(connection, "INSERT INTO t (id, bytes) VALUES (1, _binary", first, ")")
     assert digest_of(connection, "SELECT bytes FROM t WHERE id = 1") == first.digest(), "a literal"
