@@ -148,6 +148,7 @@ static void decide_order(struct ddl_alter *alter, const struct table_definition 
                           ddl_text(&alter->table, alter->table.definition.name));
 }
 
+/* Applies one action to the definition under construction. */
 static enum status alter_apply(struct ddl_alter *alter, const struct ast_alter *action) {
     switch (action->kind) {
     case AST_ALTER_ADD_COLUMN:

@@ -252,6 +252,8 @@ static int32_t parent_column(const struct ddl_table *table, const struct foreign
     return column < sides->parent->column_count ? column : -1;
 }
 
+/* Checks that the parent has the referenced columns, with matching types, and a unique key on
+ * exactly those columns. */
 static enum status check_parent(struct ddl_table *table, const struct foreign_key_sides *sides) {
     const struct foreign_key_definition *foreign_key = sides->foreign_key;
     uint16_t columns[INDEX_PART_COUNT_MAX];
@@ -278,6 +280,8 @@ static enum status check_parent(struct ddl_table *table, const struct foreign_ke
                   foreign_key);
 }
 
+/* Checks one foreign key of the table that is being defined against its parent, which may be the
+ * same table. */
 static enum status check_own(struct ddl_table *table, const struct table_definition *definition,
                              const struct foreign_key_definition *foreign_key) {
     bool sets_null = foreign_key->on_delete == FOREIGN_KEY_SET_NULL ||

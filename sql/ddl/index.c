@@ -129,6 +129,8 @@ static enum status parts_make(struct ddl_table *table, const struct ast_key *key
 
 /* ---- keys ---- */
 
+/* Makes `parts` the primary key, and its columns NOT NULL. A column that was explicitly declared
+ * NULL is refused. */
 static enum status primary_add(struct ddl_table *table, const struct ast_key *key,
                                struct index_part *parts) {
     if (table->primary.part_count > 0)

@@ -142,6 +142,8 @@ enum status ddl_partition_refuse_routine(const struct ddl_table *table) {
                                   "(sub)partitioning function are not allowed");
 }
 
+/* Checks that a partitioning expression uses only the operators and functions that MySQL allows
+ * there. */
 static enum status check_expression(const struct ddl_table *table, const struct ast_expr *expr) {
     enum status status = STATUS_OK;
     switch ((int)expr->kind) {

@@ -161,6 +161,8 @@ static bool bounds_are_same(const struct partition_definition *a,
     return true;
 }
 
+/* Replaces adjacent partitions by the statement's new ones. With RANGE, the new partitions must end
+ * at the same bound as the old ones, unless they are the last of the table. */
 static enum status reorganize(struct ddl_alter *alter, const struct ast_alter *action) {
     struct partitioning *made = &alter->table.partitioning->made;
     uint8_t *marks = arena_alloc_zeroed(alter->table.arena, made->count);

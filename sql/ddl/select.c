@@ -39,6 +39,8 @@ static void give_zero(struct column_definition *column) {
     if (has_zero) column->default_value = column_type_zero(&column->type);
 }
 
+/* Sets the default of a column that comes from the query. A plain column reference inherits the
+ * default and comment of its source, but not AUTO_INCREMENT or a generation expression. */
 static void give_default(struct ddl_table *table, const struct result_column *from,
                          struct column_definition *column) {
     const struct table *origin =

@@ -139,6 +139,8 @@ static enum status validate_check(struct validation *validation, uint32_t place,
     return status;
 }
 
+/* Checks that each row of the batch has its parent. The rows are presented to sql/dml/ as inserts,
+ * so that the same lookup serves both. */
 static enum status validate_foreign_key(struct validation *validation, uint32_t place,
                                         const struct scan_batch *batch) {
     const struct table_definition *definition = validation->table->definition;

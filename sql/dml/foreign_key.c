@@ -540,6 +540,8 @@ static enum status children_change(struct dml_foreign_keys *foreign_keys, uint32
     return written == NULL ? STATUS_OK : dml_batch_flush(written, WRITE_PART);
 }
 
+/* Enforces each foreign key that references the table, after the writes of `spec` have deleted or
+ * changed parent rows. */
 static enum status run_actions(struct dml_foreign_keys *foreign_keys,
                                const struct write_spec *spec) {
     for (uint32_t i = 0; i < foreign_keys->child_count; i++) {

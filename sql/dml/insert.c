@@ -237,6 +237,8 @@ static enum status propose_row(struct insertion *insertion, const struct value *
     return STATUS_OK;
 }
 
+/* Completes the current row once its listed columns are set, and adds it to the batch. The
+ * AUTO_INCREMENT value is generated after the checks, so a row that they refuse uses none. */
 static enum status finish_row(struct insertion *insertion) {
     bool is_given =
         insertion->counter_column >= 0 && insertion->is_given[insertion->counter_column];
@@ -522,6 +524,7 @@ enum status dml_insert(struct execution *execution, struct exec_result *result) 
     status =
         insertion.plan->query != NULL ? insert_selected(&insertion) : insert_listed(&insertion);
     if (status != STATUS_OK) return status;
+    /* If the last batch is the whole statement, its request may also carry the commit. */
     bool is_whole = execution->context->is_autocommit && insertion.plan->query == NULL &&
                     insertion.plan->subquery_count == 0 &&
                     insertion.batch.count == insertion.row_at;

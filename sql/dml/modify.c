@@ -518,6 +518,8 @@ static enum status modify_rows(struct modification *modification) {
 
 /* ---- changes that are pushed down to the shards ---- */
 
+/* Evaluates the keys, partitions, limit and parameters of a pushed-down change. Returns END if it
+ * is already clear that no row can match. */
 static enum status change_spec_fill(struct execution *execution, const struct plan_change *plan,
                                     struct change_spec *spec) {
     struct access_positions positions;

@@ -192,6 +192,8 @@ static enum status row_replace(struct upsert_row *row, const struct conflict *co
 
 /* ---- ON DUPLICATE KEY UPDATE ---- */
 
+/* Loads the stored row into the slots of the table's columns, and the proposed row into the slots
+ * that VALUES(c) reads. */
 static void load_rows(struct insertion *insertion, struct slice old_row, struct slice new_row,
                       struct value *values) {
     struct execution *execution = insertion->execution;
@@ -223,6 +225,8 @@ static enum status update_write(struct upsert_row *row, const struct row_write *
     return STATUS_END;
 }
 
+/* Applies the assignments of ON DUPLICATE KEY UPDATE to the conflicting row, and writes it if it
+ * has changed. */
 static enum status row_update(struct upsert_row *row, struct slice old_row) {
     struct insertion *insertion = row->insertion;
     struct execution *execution = insertion->execution;

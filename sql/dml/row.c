@@ -135,6 +135,7 @@ static struct conversion_error json_cast_error(struct execution *execution,
                      (unsigned)MAX(eval->diagnostics->row_number, 1u))};
 }
 
+/* Picks MySQL's error for a failed conversion. `given` is NULL if the value is not known. */
 static struct conversion_error conversion_error_of(struct execution *execution,
                                                    const struct column_definition *column,
                                                    const struct value *given, enum status status) {

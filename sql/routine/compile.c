@@ -176,6 +176,8 @@ static enum status compile_column(struct session *session, struct compiled_routi
                              variable->is_new ? "NEW" : "OLD");
 }
 
+/* Resolves the types of all variables. A string type without a character set gets the collation
+ * that the database had when the program was created. */
 static enum status compile_variables(struct session *session, struct compiled_routine *routine) {
     const struct ast_routine_variables *list = &routine->ast->variables;
     const struct collation *collation = collation_find_name(routine->stored.database_collation);

@@ -298,6 +298,8 @@ static enum status check_table_is_there(struct session *session, struct slice da
                              text_of(session, database), text_of(session, table));
 }
 
+/* Inserts a trigger into its table's list and stores the whole list. Returns OLD_SCHEMA if the
+ * caller must try again. */
 static enum status create_trigger(struct session *session, const struct ast_routine *ast) {
     struct arena *arena = session->frame->arena;
     struct slice database;

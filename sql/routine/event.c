@@ -150,6 +150,8 @@ static enum status unknown(struct session *session, struct slice name) {
 
 /* ---- CREATE ---- */
 
+/* Creates mysql.event_run and mysql.event_attempt if they are missing. The session releases its
+ * dictionary version meanwhile, because the change would otherwise wait for it. */
 static enum status make_tables(struct session *session) {
     struct cluster *cluster = session_cluster(session);
     if (system_table_find(session->schema, SYSTEM_EVENT_RUN) != NULL &&

@@ -38,6 +38,8 @@ MUST_USE enum status routine_acquire(struct session *session, struct slice datab
 /* Like routine_acquire, but only looks in the cache. Returns NULL unless the program is known to be
  * valid in the session's dictionary version. */
 struct compiled_routine *routine_acquire_cached(struct session *session, struct slice key);
+/* Drops a reference from routine_acquire. The last reference frees a program that is not in the
+ * cache. */
 void routine_release(struct session *session, struct compiled_routine *routine);
 /* Returns the prepared query for one statement or expression of a program, with its normalized text
  * in `arena`. The text is empty if it can run without a plan. */

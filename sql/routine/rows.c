@@ -67,6 +67,7 @@ static enum status keep_row(struct result_sink *sink, const struct value *values
                                   "The cursor needs more memory than the limit for one statement");
 }
 
+/* Runs the cursor's query with its rows redirected from the client into the cursor. */
 static enum status open_cursor(struct routine_run *run, uint32_t number) {
     struct session *session = run->session;
     struct routine_cursor *cursor = &run->cursors[number];
