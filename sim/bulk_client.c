@@ -110,7 +110,7 @@ static void parcel_count_check(struct bulk_client *client, uint32_t id, uint64_t
                                const struct sql_client_answer *answer) {
     if (sql_outcome_of(answer) != HISTORY_COMMITTED || answer->affected == rows) return;
     history_violation(history_of(client), FOUND_COUNT,
-                      "depot: parcel %u: %lu rows changed instead of %lu", id,
+                      "bulk: a write to parcel %u affected %lu rows instead of %lu", id,
                       (unsigned long)answer->affected, (unsigned long)rows);
 }
 
@@ -158,10 +158,10 @@ static void parcel_check(struct bulk_client *client, uint32_t id, const int64_t 
     }
     if (numbers == NULL)
         history_violation(history_of(client), FOUND_LOST,
-                          "depot: parcel %u, stamp %u, is not there", id, stamps[0]);
+                          "bulk: parcel %u is missing, expected stamp %u", id, stamps[0]);
     else
         history_violation(history_of(client), FOUND_LOST,
-                          "depot: parcel %u has stamp %ld and %ld bytes, not stamp %u", id,
+                          "bulk: parcel %u has stamp %ld and %ld bytes, expected stamp %u", id,
                           (long)numbers[1], (long)numbers[2], stamps[0]);
 }
 
@@ -193,7 +193,7 @@ static bool crowd_look(struct bulk_client *client, struct sql_client_answer *ans
     if (numbers[0] == 0 || (numbers[0] == client->crowd_rows && numbers[1] == numbers[2]))
         return true;
     history_violation(history_of(client), FOUND_SNAPSHOT,
-                      "depot: a crowd of %ld, not %u, has waves %ld to %ld", (long)numbers[0],
+                      "bulk: `crowd` has %ld of %u rows, with waves %ld to %ld", (long)numbers[0],
                       client->crowd_rows, (long)numbers[1], (long)numbers[2]);
     return false;
 }
@@ -243,7 +243,7 @@ static void read_around_idle(struct bulk_client *client) {
     is_whole = is_whole && crowd_look(client, &answer, &after);
     if (is_whole && before != after)
         history_violation(history_of(client), FOUND_SNAPSHOT,
-                          "depot: an idle transaction saw wave %ld, then %ld", (long)before,
+                          "bulk: an idle transaction saw wave %ld, then %ld", (long)before,
                           (long)after);
     sql_roll_back(&answer);
 }
@@ -259,8 +259,8 @@ static void prize_look(struct bulk_client *client, int prize) {
     int64_t token = answer.numbers[1];
     if (token == 0 || client->history->tokens[token] != HISTORY_ABSENT) return;
     history_violation(history_of(client), FOUND_COUNT,
-                      "depot: try %ld changed prize %d and was told that it did not", (long)token,
-                      prize);
+                      "bulk: compare-and-set %ld changed prize %d but reported failure",
+                      (long)token, prize);
 }
 
 static void prize_try(struct bulk_client *client) {
@@ -323,7 +323,7 @@ static void heap_empty(struct bulk_client *client, struct sql_client_answer *ans
     if (!is_emptied || !sql_run(answer, "SELECT COUNT(*) FROM heap%u", client->heap)) return;
     if (answer->numbers[0] != 0)
         history_violation(history_of(client), FOUND_GHOST,
-                          "depot: heap %u was emptied and has %ld rows", client->heap,
+                          "bulk: table heap%u was emptied but has %ld rows", client->heap,
                           (long)answer->numbers[0]);
 }
 
@@ -400,8 +400,8 @@ static void make_tables(struct bulk_client *client) {
 static void audit_parcel(struct sql_client *sql_client, const int64_t *numbers) {
     struct bulk_client *client = bulk_client_of(sql_client);
     if (numbers[0] < 0 || numbers[0] >= client->history->parcel_count) {
-        history_violation(history_of(client), FOUND_GHOST, "depot: parcel %ld was never sent",
-                          (long)numbers[0]);
+        history_violation(history_of(client), FOUND_GHOST,
+                          "bulk: parcel %ld exists but was never inserted", (long)numbers[0]);
         return;
     }
     client->history->parcels[numbers[0]].is_seen = true;

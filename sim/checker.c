@@ -59,7 +59,7 @@ static void check_answer(struct checker *checker, const struct message *message,
     if (message == NULL || message->header.term == 0 || message->header.term >= term) return;
     if (!is_answer_to(answer, message) || !is_served(answer)) return;
     history_violation(checker->history, FOUND_TERM,
-                      "node %u served shard %u for term %u, having seen term %u",
+                      "node %u served a request to shard %u from term %u although it knows term %u",
                       answer->header.from_node, answer->header.shard, message->header.term, term);
 }
 
@@ -79,8 +79,9 @@ static void check_leader(struct checker *checker, const struct message_header *h
         }
     }
     if (*node == header->from_node && *incarnation == header->from_incarnation) return;
-    history_violation(checker->history, FOUND_LEADER, "nodes %u and %u lead shard %u in term %u",
-                      *node, header->from_node, header->shard, header->term);
+    history_violation(checker->history, FOUND_LEADER,
+                      "nodes %u and %u are both primary of shard %u in term %u", *node,
+                      header->from_node, header->shard, header->term);
 }
 
 static void count_xa_commit(struct checker *checker, const struct message *received) {
@@ -106,7 +107,7 @@ static void check_stop(struct checker *checker, uint16_t node, const char *reaso
     static const char replaced[] = "a later incarnation of this node is registered";
     bool is_corrupted = (checker->corrupted >> (node - NODE_STORAGE_FIRST) & 1) != 0;
     if (is_corrupted || strncmp(reason, replaced, strlen(replaced)) == 0) return;
-    history_violation(checker->history, FOUND_ENDED, "node %u ends: %s", node, reason);
+    history_violation(checker->history, FOUND_ENDED, "node %u stopped by itself: %s", node, reason);
 }
 
 void checker_reset_garbage_timer(struct checker *checker, uint16_t node) {
@@ -125,8 +126,9 @@ static void check_garbage(struct checker *checker, uint16_t node,
     if (*since_us == 0) *since_us = store->now_us;
     if (store->now_us - *since_us > GARBAGE_US)
         history_violation(checker->history, FOUND_MEMORY,
-                          "node %u: %lu bytes of old versions in a memory of %lu", node,
-                          (unsigned long)store->garbage_bytes, (unsigned long)store->memory_bytes);
+                          "node %u keeps %lu bytes of old row versions in %lu bytes of memory",
+                          node, (unsigned long)store->garbage_bytes,
+                          (unsigned long)store->memory_bytes);
 }
 
 void checker_inspect(struct checker *checker, uint16_t node, const struct message *message,
@@ -152,8 +154,9 @@ void checker_inspect(struct checker *checker, uint16_t node, const struct messag
     seen->commits_held = store->commits_held;
     checker->touched_max = MAX(checker->touched_max, touched);
     if (touched > STEP_TOUCHED_MAX)
-        history_violation(checker->history, FOUND_STEP, "node %u touches %lu cells in one step: %s",
-                          node, (unsigned long)touched,
+        history_violation(checker->history, FOUND_STEP,
+                          "node %u touched %lu allocations in one step (%s)", node,
+                          (unsigned long)touched,
                           message == NULL ? "no message" : message_name(message->header.kind));
     check_garbage(checker, node, store);
 }
@@ -164,10 +167,10 @@ static void check_size(struct checker *checker, uint16_t node, const struct effe
     if (effect->kind == EFFECT_SEND) size = message_size(effect->message);
     if (effect->kind == EFFECT_DISK) size = effect->disk_op.bytes.size;
     if (size <= checker->size_max) return;
-    history_violation(checker->history, FOUND_SIZE, "node %u makes %s of %lu bytes", node,
-                      effect->kind == EFFECT_SEND ? message_name(effect->message->header.kind)
-                                                  : "a write",
-                      (unsigned long)size);
+    history_violation(
+        checker->history, FOUND_SIZE, "node %u issued %s of %lu bytes, which is too large", node,
+        effect->kind == EFFECT_SEND ? message_name(effect->message->header.kind) : "a write",
+        (unsigned long)size);
 }
 
 void checker_observe(void *context, uint16_t node, const struct message *message,

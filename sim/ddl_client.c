@@ -67,7 +67,7 @@ static void watch_rule(struct ddl_client *client, const struct rule *rule) {
         hold(client);
         if (!sql_run(&answer, "SELECT COUNT(*) FROM readings WHERE value + 0 < 0")) return;
         if (answer.numbers[0] > rule->broken_max)
-            history_violation(history_of(client), FOUND_CONSTRAINT, "sql: %ld rows break \"%s\"",
+            history_violation(history_of(client), FOUND_CONSTRAINT, "ddl: %ld rows violate \"%s\"",
                               (long)answer.numbers[0], rule->add);
     }
 }
@@ -94,7 +94,7 @@ static void change_rule(struct ddl_client *client) {
 static void check_tally(struct ddl_client *client, int64_t tally, uint64_t acknowledged) {
     if ((uint64_t)tally < acknowledged)
         history_violation(history_of(client), FOUND_TABLE_LOCK,
-                          "sql: the tally is %ld after %lu increments", (long)tally,
+                          "ddl: the tally is %ld after %lu acknowledged increments", (long)tally,
                           (unsigned long)acknowledged);
 }
 
@@ -156,7 +156,7 @@ static void read_twice(struct ddl_client *client) {
     int64_t second = answer.numbers[0];
     if (sql_run(&answer, "UNLOCK TABLES") && is_read && first != second)
         history_violation(history_of(client), FOUND_TABLE_LOCK,
-                          "sql: the tally went from %ld to %ld under a read lock", (long)first,
+                          "ddl: the tally went from %ld to %ld under a read lock", (long)first,
                           (long)second);
 }
 
@@ -187,7 +187,8 @@ static void truncate_pairs(struct ddl_client *client) {
     struct sql_client_answer answer = sql_answer_new(&client->sql_client);
     if (sql_run(&answer, "SELECT COUNT(*) FROM pairs") && answer.numbers[0] % 2 != 0)
         history_violation(history_of(client), FOUND_TABLE_LOCK,
-                          "sql: half of a pair among %ld rows", (long)answer.numbers[0]);
+                          "ddl: `pairs` has %ld rows, so TRUNCATE split a transaction",
+                          (long)answer.numbers[0]);
     history_of(client)->changes += sql_run(&answer, "TRUNCATE TABLE pairs");
 }
 

@@ -28,7 +28,7 @@ void dictionary_checker_compare(struct dictionary_checker *checker, struct histo
     struct dictionary_digest *known =
         &checker->digests[digest.version % DICTIONARY_CHECKER_VERSIONS];
     if (known->version == digest.version && known->hash != digest.hash)
-        history_violation(history, FOUND_DICTIONARY, "two copies of version %u differ",
+        history_violation(history, FOUND_DICTIONARY, "two copies of dictionary version %u differ",
                           digest.version);
     *known = digest;
 }

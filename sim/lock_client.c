@@ -47,7 +47,7 @@ static void note_granted(struct lock_client *client, uint32_t name, const struct
     if (!holder_is_live(history, own)) return;
     if (holder_is_live(history, holder))
         history_violation(history_of(client), FOUND_TWICE,
-                          "named lock %u is held in the incarnations %u and %u", name,
+                          "named lock %u has two holders, in incarnations %u and %u", name,
                           holder->incarnation, own->incarnation);
     *holder = *own;
 }

@@ -29,7 +29,7 @@ if sim_sources.length() > 0
     sim_dep = declare_dependency(link_with: sim_lib, dependencies: sim_below)
 endif
 
-# The simulator's main(), not part of the library.
+# main.c is not part of the library, because tests link the library with their own main().
 if fs.exists('main.c')
     sim_executable = executable('tessera-sim', 'main.c', dependencies: sim_dep)
 endif

@@ -105,7 +105,7 @@ static void insert_again(struct oltp_client *client) {
     struct sql_client_answer answer = sql_answer_new(&client->sql_client);
     if (!insert_code(&answer, code)) return;
     history_violation(client->sql_client.options.common.history, FOUND_GHOST,
-                      "sql: code %u was inserted twice", code);
+                      "oltp: unique code %u was inserted twice", code);
 }
 
 static void upsert(struct oltp_client *client) {
@@ -131,7 +131,7 @@ static void rename_code(struct oltp_client *client) {
     enum history_outcome outcome = sql_outcome_of(&answer);
     if (outcome == HISTORY_COMMITTED && answer.affected != 1) {
         history_violation(client->sql_client.options.common.history, FOUND_COUNT,
-                          "sql: UPDATE of code %u found %lu rows", code,
+                          "oltp: UPDATE of code %u affected %lu rows instead of 1", code,
                           (unsigned long)answer.affected);
     }
     from->outcome = outcome == HISTORY_COMMITTED ? HISTORY_ABSENT
@@ -157,7 +157,7 @@ static void delete_code(struct oltp_client *client) {
     enum history_outcome outcome = sql_outcome_of(&answer);
     if (outcome == HISTORY_COMMITTED && answer.affected != 1) {
         history_violation(client->sql_client.options.common.history, FOUND_COUNT,
-                          "sql: DELETE of code %u found %lu rows", code,
+                          "oltp: DELETE of code %u affected %lu rows instead of 1", code,
                           (unsigned long)answer.affected);
     }
     gone->outcome = outcome == HISTORY_COMMITTED ? HISTORY_ABSENT
@@ -192,14 +192,15 @@ static void look_up(struct oltp_client *client) {
     history->reads++;
     bool is_there = answer.row_count == 1 && answer.numbers[1] == code;
     if (answer.row_count > 1) {
-        history_violation(history, FOUND_GHOST, "sql: code %u has %lu rows", code,
+        history_violation(history, FOUND_GHOST, "oltp: unique code %u has %lu rows", code,
                           (unsigned long)answer.row_count);
     } else if (have->outcome == HISTORY_COMMITTED && (!is_there || answer.numbers[0] != have->id)) {
         history_violation(history, FOUND_LOST,
-                          "sql: code %u was acknowledged with id %ld and is not there", code,
+                          "oltp: code %u was acknowledged with id %ld but is missing", code,
                           (long)have->id);
     } else if (have->outcome == HISTORY_ABSENT && is_there) {
-        history_violation(history, FOUND_GHOST, "sql: code %u is absent and is there", code);
+        history_violation(history, FOUND_GHOST, "oltp: code %u exists after an abort or a delete",
+                          code);
     }
 }
 
@@ -236,15 +237,15 @@ static void compare_indexes(struct oltp_client *client) {
         history->comparisons++;
         if (some.count == all.count && some.ids == all.ids && some.amounts == all.amounts) continue;
         history_violation(history, FOUND_INDEX,
-                          "sql: %s gives %ld rows, sums %ld, %ld; the table %ld, %ld, %ld", ways[i],
-                          (long)some.count, (long)some.ids, (long)some.amounts, (long)all.count,
-                          (long)all.ids, (long)all.amounts);
+                          "oltp: %s has %ld rows (sums %ld, %ld), the table %ld (%ld, %ld)",
+                          ways[i], (long)some.count, (long)some.ids, (long)some.amounts,
+                          (long)all.count, (long)all.ids, (long)all.amounts);
     }
     for (int i = 0; is_read && i < ADDED_COLUMNS; i++) {
         if (!sum_goods(&answer, i == 0 ? "WHERE added0 = 5" : "WHERE added1 = 5", &some)) continue;
         if (some.count == all.count) continue;
         history_violation(history, FOUND_INDEX,
-                          "sql: added column %d has its default in %ld of %ld rows", i,
+                          "oltp: added column %d has its default in %ld of %ld rows", i,
                           (long)some.count, (long)all.count);
     }
     history->snapshots += is_read;
@@ -261,7 +262,7 @@ static void sum_bank(struct oltp_client *client) {
                                                answer.numbers[1] == BANK_ACCOUNTS * BANK_START);
     if (!is_whole) {
         history_violation(history, FOUND_SNAPSHOT,
-                          "sql: a snapshot of %ld bank accounts sums to %ld",
+                          "oltp: a snapshot of %ld bank accounts sums to %ld",
                           (long)answer.numbers[0], (long)answer.numbers[1]);
     }
 }
@@ -310,7 +311,7 @@ static void look_for_orphans(struct oltp_client *client) {
         return;
     history->snapshots++;
     if (answer.numbers[0] != 0)
-        history_violation(history, FOUND_SNAPSHOT, "sql: %ld reviews are of nothing",
+        history_violation(history, FOUND_SNAPSHOT, "oltp: %ld reviews have no parent row",
                           (long)answer.numbers[0]);
 }
 
@@ -355,7 +356,7 @@ static void add_foreign_key(struct oltp_client *client) {
                      "SELECT COUNT(*) FROM boxes WHERE rack NOT IN (SELECT id FROM racks)"))
             break;
         if (answer.numbers[0] != 0)
-            history_violation(history, FOUND_SNAPSHOT, "sql: %ld boxes have no rack",
+            history_violation(history, FOUND_SNAPSHOT, "oltp: %ld boxes have no parent row",
                               (long)answer.numbers[0]);
     }
     (void)sql_run(&answer, "ALTER TABLE boxes DROP FOREIGN KEY on_rack");
@@ -424,7 +425,7 @@ static void look_for_doubles(struct oltp_client *client) {
     if (!sql_run(&answer, "SELECT COUNT(*), COUNT(DISTINCT room, night) FROM stays")) return;
     history->snapshots++;
     if (answer.numbers[0] != answer.numbers[1])
-        history_violation(history, FOUND_TWICE, "sql: %ld stays in %ld nights",
+        history_violation(history, FOUND_TWICE, "oltp: %ld bookings share %ld room nights",
                           (long)answer.numbers[0], (long)answer.numbers[1]);
 }
 
@@ -480,19 +481,20 @@ static void audit_row(struct sql_client *sql_client, const int64_t *numbers) {
     struct history *run_history = sql_client->options.common.history;
     int64_t id = numbers[0], code = numbers[1];
     if (code < 0 || code >= history->code_count) {
-        history_violation(run_history, FOUND_GHOST, "sql audit: code %ld was never drawn",
-                          (long)code);
+        history_violation(run_history, FOUND_GHOST,
+                          "oltp audit: code %ld exists but was never inserted", (long)code);
         return;
     }
     struct oltp_code *have = &history->codes[code];
     if (have->outcome == HISTORY_ABSENT) {
-        history_violation(run_history, FOUND_GHOST, "sql audit: code %ld is absent and is there",
-                          (long)code);
+        history_violation(run_history, FOUND_GHOST,
+                          "oltp audit: code %ld exists after an abort or a delete", (long)code);
     } else if (have->is_seen) {
-        history_violation(run_history, FOUND_GHOST, "sql audit: code %ld is there twice",
+        history_violation(run_history, FOUND_GHOST, "oltp audit: code %ld exists twice",
                           (long)code);
     } else if (have->outcome == HISTORY_COMMITTED && have->id != id) {
-        history_violation(run_history, FOUND_LOST, "sql audit: code %ld has id %ld, told was %ld",
+        history_violation(run_history, FOUND_LOST,
+                          "oltp audit: code %ld has id %ld, but its INSERT returned %ld",
                           (long)code, (long)id, (long)have->id);
     }
     have->is_seen = true;
@@ -508,14 +510,14 @@ static void audit_codes(struct oltp_client *client) {
         if (have->outcome != HISTORY_COMMITTED) continue;
         if (!have->is_seen) {
             history_violation(run_history, FOUND_LOST,
-                              "sql audit: code %u was acknowledged and is lost", code);
+                              "oltp audit: code %u was acknowledged but is missing", code);
         }
         for (uint32_t other = 0; other < code; other++) {
             if (history->codes[other].outcome != HISTORY_COMMITTED ||
                 history->codes[other].id != have->id)
                 continue;
             history_violation(run_history, FOUND_COUNT,
-                              "sql audit: codes %u and %u were told the id %ld", other, code,
+                              "oltp audit: codes %u and %u were both given id %ld", other, code,
                               (long)have->id);
         }
     }

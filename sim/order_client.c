@@ -47,7 +47,7 @@ void order_history_on_step(struct order_history *history, struct history *verdic
     if (message != NULL && reports_deadlock(message) &&
         ids[message->header.request_id % ORDER_REQUESTS_MAX] == message->header.request_id)
         history_violation(verdict, FOUND_DEADLOCK,
-                          "shard %u has found one among transactions that lock in key order",
+                          "shard %u reported a deadlock although locks are taken in key order",
                           message->header.shard);
     for (uint32_t i = 0; i < effects->count; i++) {
         if (effects->list[i].kind != EFFECT_SEND) continue;
@@ -194,7 +194,7 @@ static bool check_unchanged(struct sql_client_answer *answer, const struct share
     if (!sum_span(answer, scan, lock, &now)) return false;
     if (memcmp(&now, &scan->sums, sizeof now) != 0)
         history_violation(answer->sql_client->options.common.history, FOUND_SHARED_LOCK,
-                          "keys %u to %u had %ld rows with a sum of %ld, and have %ld with %ld",
+                          "keys %u to %u changed from %ld rows (sum %ld) to %ld rows (sum %ld)",
                           scan->span.low, scan->span.high, (long)scan->sums.count,
                           (long)scan->sums.values, (long)now.count, (long)now.values);
     return true;

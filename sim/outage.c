@@ -18,7 +18,8 @@
  */
 #include "sim/outage.h"
 
-#define IN_SYNC_US     3000000 /* The longest wait for all replicas to be in sync before an outage. */
+/* The longest wait for all replicas to be in sync before an outage. */
+#define IN_SYNC_US     3000000
 #define LOAD_US        200000
 #define ALONE_US       3000000
 #define POLL_US        50000
@@ -76,7 +77,7 @@ static void restart_first_group(struct sim_cluster *sim_cluster, struct outage_c
     stores_start(sim_cluster, first);
     if (!await_in_sync(sim_cluster, 1, ALONE_US, &undecided))
         history_violation(sim_cluster_history(sim_cluster), FOUND_PROGRESS,
-                          "the first node group does not serve alone");
+                          "the first node group did not recover while the others were down");
     counts->alone++;
     counts->undecided += undecided;
 }
@@ -138,10 +139,10 @@ static void lose_host(struct sim_cluster *sim_cluster, struct random *random,
         run_for(sim_cluster, POLL_US);
     if (!sim_cluster_has_primaries(sim_cluster))
         history_violation(sim_cluster_history(sim_cluster), FOUND_HOST,
-                          "host %u is lost, and a shard that nobody leads now", host);
+                          "a shard has no primary after the loss of host %u", host);
     if (sim_cluster_deaths(sim_cluster) > deaths + 1)
         history_violation(sim_cluster_history(sim_cluster), FOUND_HOST,
-                          "host %u is lost in %u events", host,
+                          "the loss of host %u took %u configuration changes instead of 1", host,
                           sim_cluster_deaths(sim_cluster) - deaths);
     for (uint32_t process = 1; process < sim_cluster_process_count(sim_cluster); process++)
         if (sim_state(sim_cluster_sim(sim_cluster), process) == SIM_DOWN)

@@ -302,7 +302,7 @@ static void wait_for_first_commits(struct run *run) {
     }
     if (sim_cluster_history(run->sim_cluster)->commits < 5) {
         history_violation(sim_cluster_history(run->sim_cluster), FOUND_PROGRESS,
-                          "start: no five commits within %d us", START_US);
+                          "fewer than five commits within %d us of the start", START_US);
     }
 }
 
@@ -319,7 +319,7 @@ static void wait_for_audit(struct run *run) {
     }
     if (!sim_cluster_is_audited(run->sim_cluster)) {
         history_violation(sim_cluster_history(run->sim_cluster), FOUND_PROGRESS,
-                          "not audited %d us after the faults", CALM_US);
+                          "the audit has not finished %d us after the last fault", CALM_US);
     }
 }
 

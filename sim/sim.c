@@ -485,8 +485,8 @@ void sim_resume(struct sim *sim, uint32_t process) {
 void sim_cut(struct sim *sim, uint32_t from_process, uint32_t to_process, enum sim_cut cut) {
     if (cut == SIM_CUT) {
         sim->counts.cuts++;
-        print_process(sim, from_process, "is not heard any more");
-        print_process(sim, to_process, "... by this one");
+        print_process(sim, from_process, "is the sender on a cut link");
+        print_process(sim, to_process, "is the receiver on that link");
     }
     sim->is_cut[from_process][to_process] = cut == SIM_CUT;
 }
@@ -510,8 +510,8 @@ static void inject_disk_fault(struct sim *sim, struct sim_disk *disk, enum sim_d
 }
 
 void sim_inject_disk_fault(struct sim *sim, uint32_t process, enum sim_disk_fault fault) {
-    static const char *const words[] = {"has a full disk", "has room again", "has a rotten disk",
-                                        "gets a new disk"};
+    static const char *const words[] = {"has a full disk", "has free disk space",
+                                        "has a corrupted disk", "gets an empty disk"};
     print_process(sim, process, words[fault]);
     for (uint32_t i = 0; i < sim->node_count; i++)
         if (sim->nodes[i].process == process) inject_disk_fault(sim, sim->nodes[i].disk, fault);
@@ -602,7 +602,7 @@ static void deliver_node(struct sim *sim, struct node *node, const struct sim_ev
  * disk and configuration store events contain pointers, which differ between runs, so only their
  * size is hashed. */
 static void trace_event(struct sim *sim, const struct sim_event *event) {
-    static const char *const names[] = {"message", "disk", "store", "deadline", "peer"};
+    static const char *const names[] = {"message", "disk", "config store", "deadline", "peer"};
     uint64_t facts[4] = {event->at_us, (uint64_t)event->node << 8 | event->kind,
                          event->payload_size, sim->trace_hash};
     sim->trace_hash = hash_bytes(slice_of(facts, sizeof facts));
@@ -612,8 +612,9 @@ static void trace_event(struct sim *sim, const struct sim_event *event) {
     }
     if (sim->is_printing && event->kind == SIM_PEER) {
         const struct peer *peer = &((const struct message *)event->payload)->peer;
-        fprintf(stderr, "%10llu peer %u %s, says node %u\n", (unsigned long long)event->at_us,
-                peer->node, peer->peer_state == PEER_OPEN ? "opens" : "is closed", event->node);
+        fprintf(stderr, "%10llu connection to node %u %s at node %u\n",
+                (unsigned long long)event->at_us, peer->node,
+                peer->peer_state == PEER_OPEN ? "opens" : "closes", event->node);
     } else if (sim->is_printing && event->kind != SIM_MESSAGE) {
         fprintf(stderr, "%10llu %s to node %u\n", (unsigned long long)event->at_us,
                 names[event->kind], event->node);

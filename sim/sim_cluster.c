@@ -602,13 +602,13 @@ static void check_replica(struct sim_cluster *sim_cluster, const struct inspect_
     bool holds = replica->transaction_count > 0 || replica->lock_count > 0;
     if (replica->is_primary && holds) {
         history_violation(&sim_cluster->history, FOUND_REST,
-                          "shard %u has %lu transactions and %lu locks", replica->shard,
+                          "idle shard %u still has %lu transactions and %lu locks", replica->shard,
                           (unsigned long)replica->transaction_count,
                           (unsigned long)replica->lock_count);
     }
     if (replica->garbage_bytes > GARBAGE_BYTES_MAX) {
         history_violation(&sim_cluster->history, FOUND_MEMORY,
-                          "at rest shard %u keeps %lu bytes of old versions", replica->shard,
+                          "idle shard %u keeps %lu bytes of old row versions", replica->shard,
                           (unsigned long)replica->garbage_bytes);
     }
     if (replica->schema_work_count > 0) {
@@ -619,7 +619,7 @@ static void check_replica(struct sim_cluster *sim_cluster, const struct inspect_
     uint64_t found = replica->found_part_count;
     if (replica->part_count != found || replica->named_part_count != found) {
         history_violation(&sim_cluster->history, FOUND_REST,
-                          "shard %u has %lu parts of long values, stubs name %lu and find %lu",
+                          "shard %u stores %lu parts of long values; rows refer to %lu, %lu found",
                           replica->shard, (unsigned long)replica->part_count,
                           (unsigned long)replica->named_part_count, (unsigned long)found);
     }

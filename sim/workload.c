@@ -175,8 +175,8 @@ static struct total kv_scan(struct kv_txn *kv, enum sim_table table, row_visitor
             int64_t value = row_number(kv, table, batch.rows[i].bytes, 1);
             if (id <= last) {
                 history_violation(kv->client->options.history, FOUND_INDEX,
-                                  "scan of %s gives %ld after %ld", table_names[table], (long)id,
-                                  (long)last);
+                                  "a scan of %s returned id %ld after id %ld", table_names[table],
+                                  (long)id, (long)last);
             }
             last = id;
             total.count++;
@@ -295,8 +295,9 @@ static void read_counter_of(struct workload_client *client, int64_t id,
     struct found_row have = kv_read(&kv, COUNTER, id, LOCK_NONE, SCAN_WHOLE_STATEMENT);
     bool is_read = kv.status == STATUS_OK && have.row.size > 0;
     if (is_read && (uint64_t)have.value < least) {
-        history_violation(history, FOUND_STALE, "counter %ld is %ld after %lu were acknowledged",
-                          (long)id, (long)have.value, (unsigned long)least);
+        history_violation(history, FOUND_STALE,
+                          "counter %ld is %ld after %lu increments were acknowledged", (long)id,
+                          (long)have.value, (unsigned long)least);
     }
     history->reads += is_read;
     kv_close(&kv);
@@ -346,16 +347,16 @@ static void read_ledger(struct workload_client *client) {
     if (kv.status == STATUS_OK) {
         history->reads++;
         if (before == HISTORY_COMMITTED && have.row.size == 0) {
-            history_violation(history, FOUND_LOST, "ledger %ld was acknowledged and is not there",
+            history_violation(history, FOUND_LOST, "ledger row %ld was acknowledged but is missing",
                               (long)id);
         }
         if (before == HISTORY_ABSENT && have.row.size > 0) {
-            history_violation(history, FOUND_GHOST, "ledger %ld was aborted and is there",
+            history_violation(history, FOUND_GHOST, "ledger row %ld exists although it was aborted",
                               (long)id);
         }
         if (have.row.size > 0 && have.value != ledger_value(id)) {
-            history_violation(history, FOUND_LOST, "ledger %ld has value %ld", (long)id,
-                              (long)have.value);
+            history_violation(history, FOUND_LOST, "ledger row %ld has the wrong value %ld",
+                              (long)id, (long)have.value);
         }
     }
     kv_close(&kv);
@@ -469,13 +470,14 @@ static void make_rows(struct workload_client *client) {
 static void audit_ledger_row(struct kv_txn *kv, int64_t id, int64_t value) {
     struct history *history = kv->client->options.history;
     if (id < 0 || id >= history->ledger_count || history->ledger[id] == HISTORY_NONE) {
-        history_violation(history, FOUND_GHOST, "audit: ledger %ld was never inserted", (long)id);
+        history_violation(history, FOUND_GHOST,
+                          "audit: ledger row %ld exists but was never inserted", (long)id);
     } else if (history->ledger[id] == HISTORY_ABSENT) {
-        history_violation(history, FOUND_GHOST, "audit: ledger %ld was aborted and is there",
-                          (long)id);
+        history_violation(history, FOUND_GHOST,
+                          "audit: ledger row %ld exists although it was aborted", (long)id);
     } else if (value != ledger_value(id)) {
-        history_violation(history, FOUND_LOST, "audit: ledger %ld has value %ld", (long)id,
-                          (long)value);
+        history_violation(history, FOUND_LOST, "audit: ledger row %ld has the wrong value %ld",
+                          (long)id, (long)value);
     } else {
         kv->is_seen[id] = true;
     }
@@ -486,16 +488,18 @@ static void audit_ledger_row(struct kv_txn *kv, int64_t id, int64_t value) {
 static void audit_counter(struct kv_txn *kv, int64_t id, int64_t value) {
     struct history *history = kv->client->options.history;
     if (id < 0 || id >= HISTORY_COUNTERS) {
-        history_violation(history, FOUND_GHOST, "audit: there is a counter %ld", (long)id);
+        history_violation(history, FOUND_GHOST, "audit: counter %ld exists but was never inserted",
+                          (long)id);
         return;
     }
     const struct history_counter *counter = &history->counters[id];
     bool is_right =
         (uint64_t)value >= counter->acked && (uint64_t)value <= counter->acked + counter->unknown;
     if (is_right) return;
-    history_violation(history, FOUND_LOST,
-                      "audit: counter %ld is %ld, acknowledged %lu, unknown %lu", (long)id,
-                      (long)value, (unsigned long)counter->acked, (unsigned long)counter->unknown);
+    history_violation(
+        history, FOUND_LOST,
+        "audit: counter %ld is %ld after %lu acknowledged and %lu in-doubt increments", (long)id,
+        (long)value, (unsigned long)counter->acked, (unsigned long)counter->unknown);
 }
 
 /* Checks that the audit's scan returned every acknowledged ledger row (HISTORY-1). A tenth of the
@@ -506,13 +510,13 @@ static void audit_presence(struct kv_txn *kv) {
         if (history->ledger[id] != HISTORY_COMMITTED) continue;
         if (!kv->is_seen[id]) {
             history_violation(history, FOUND_LOST,
-                              "audit: ledger %u was acknowledged and no scan shows it", id);
+                              "audit: ledger row %u was acknowledged but a scan misses it", id);
         }
         if (!random_chance(&kv->client->random, 0.1)) continue;
         struct found_row have = kv_read(kv, LEDGER, id, LOCK_NONE, SCAN_PART);
         if (kv->status == STATUS_OK && have.row.size == 0) {
-            history_violation(history, FOUND_LOST, "audit: ledger %u was acknowledged and is lost",
-                              id);
+            history_violation(history, FOUND_LOST,
+                              "audit: ledger row %u was acknowledged but a lookup misses it", id);
         }
     }
 }
