@@ -1,4 +1,4 @@
-"""Servers for the benchmarks: each has a private data directory and listens on loopback only."""
+"""Starts and stops the servers for the benchmarks. Each has a private data directory and listens on loopback only."""
 import json
 import os
 import re
@@ -36,7 +36,8 @@ def wait_port(port, seconds, process=None):
 
 
 def cpu_seconds(pids):
-    """{name: pid} -> {name: CPU time of all threads that the process has had}; the number is clock_getcpuclockid's."""
+    """Maps {name: pid} to {name: CPU seconds of the process}, including threads that have exited."""
+    # The expression builds the clock id that clock_getcpuclockid(3) returns on Linux.
     return {name: time.clock_gettime(~pid << 3 | 2) for name, pid in pids.items()}
 
 
@@ -49,7 +50,7 @@ def execute(server, sql):
 
 
 class MariaDB:
-    """One mariadbd, or `nodes` of them as a Galera cluster; sysbench talks to the first."""
+    """One mariadbd, or `nodes` of them as a Galera cluster. Clients connect to the first node."""
 
     def __init__(self, name, directory, flush, nodes=1):
         self.name, self.directory, self.flush, self.nodes = name, directory, flush, nodes
@@ -67,7 +68,7 @@ class MariaDB:
                                check=True, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
             else:
                 os.makedirs(data, exist_ok=True)
-            if os.geteuid() == 0:  # the state transfer's rsync gives up root's rights
+            if os.geteuid() == 0:  # Galera's state transfer runs rsync, which drops root privileges.
                 subprocess.run(["chown", "-R", "mysql", data], check=True)
             command = ["mariadbd", "--no-defaults", "--user=" + ("mysql" if os.geteuid() == 0 else os.environ["USER"]), f"--datadir={data}", f"--port={ports[i]}",
                        "--bind-address=127.0.0.1", f"--socket={data}/s", f"--pid-file={data}/pid",
@@ -83,8 +84,8 @@ class MariaDB:
                             "--wsrep-node-address=127.0.0.1", f"--wsrep-sst-receive-address=127.0.0.1:{state[i]}",
                             "--wsrep-sst-method=rsync"]
             with open(os.path.join(self.directory, f"{self.name}{i}.log"), "wb") as log:
-                # A session of its own, as Tessera's daemons have: Linux shares the processors out among sessions first, and
-                # in ours it would stand back behind the client and whatever else was started here.
+                # Linux divides CPU time among process sessions first (autogroup scheduling). Each Tessera
+                # daemon has its own session, so a fair comparison gives MariaDB one too.
                 process = subprocess.Popen(command, stdout=log, stderr=log, start_new_session=True)
             self.processes.append(process)
             wait_port(ports[i], 90, process)
@@ -105,7 +106,7 @@ class MariaDB:
 
 
 class Tessera:
-    """`tessera up` with the given options."""
+    """A Tessera cluster, started by `tessera up` with the given options."""
 
     def __init__(self, name, directory, build, options):
         self.name, self.build, self.options = name, build, options
@@ -134,7 +135,7 @@ class Tessera:
 
 
 class Canned(Tessera):
-    """A server that answers from precomputed packets (bench_canned.c); it has them from an embedded one behind it."""
+    """A proxy that replays cached results (bench_canned.c), which it gets from an embedded Tessera server."""
 
     def __init__(self, name, directory, build):
         super().__init__(name, directory, build, ["--embedded"])

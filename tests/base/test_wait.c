@@ -99,7 +99,7 @@ Test(wait, long_work_lets_others_run_though_it_was_cancelled) {
     cr_assert_eq(guest.result_count, 0);
     wait_queue_run(&queue, 2);
     cr_assert_eq(guest.result_count, 1);
-    /* Unlike CANCEL_QUERY, this ends the wait at once. */
+    /* After a shutdown, the work runs to its end without yielding again. */
     waiter_cancel(&guest.waiter, CANCEL_SHUTDOWN);
     wait_queue_run(&queue, 3);
     cr_assert_eq(guest.result_count, 2);

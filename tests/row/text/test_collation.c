@@ -300,7 +300,7 @@ Test(collation, like_is_slow_with_any_character_in_a_long_part_between_two_perce
                      cases[i].pattern);
 }
 
-/* Returns 900,000 bytes of letters, accents, spaces and unusual characters. */
+/* Returns about 800 KB of letters, accents, spaces and unusual characters. */
 static struct slice long_text(struct arena *arena) {
     struct buffer text = buffer_of(arena);
     for (int i = 0; i < 60000; i++)
