@@ -1,8 +1,8 @@
 /* view.c: CREATE, ALTER and DROP VIEW.
  *
  * A view is the dictionary object "view/NAME". It holds the query as printed from its parse tree,
- * and the default database for unqualified names. A statement that reads the view binds this text
- * like a derived table (bind/from.c).
+ * with each * expanded to column names, and the default database for unqualified names. A statement
+ * that reads the view binds this text like a derived table (sql/bind/view.c).
  */
 #include "sql/catalog/account.h"
 #include "sql/catalog/privilege.h"

@@ -1,6 +1,6 @@
 /* function.c: calls a stored function from an expression.
  *
- * The function's statements run inside the calling statement (query_inside), in the same
+ * The function's statements run inside the calling statement (query_run_nested), in the same
  * transaction and with the same dictionary version. Changing a table that the calling statement
  * uses fails with ER_CANT_UPDATE_USED_TABLE_IN_SF_OR_TRG (1442). Changes to LAST_INSERT_ID(),
  * ROW_COUNT() and FOUND_ROWS() are discarded when the function returns.
