@@ -29,6 +29,6 @@ test('replay',
         '../fuzz/protocol/infile',
         '../fuzz/protocol/login_full',
         '../fuzz/protocol/login_tls',
-        '../fuzz/protocol/squeezed',
+        '../fuzz/protocol/compressed_packets',
     ),
     suite: ['unit', 'protocol'], timeout: 120)

@@ -204,7 +204,7 @@ Test(program, texts_are_cut_and_change_case) {
     }
 }
 
-Test(program, a_sieve_has_all_that_was_put_in_and_little_else) {
+Test(program, a_bloom_filter_has_all_added_keys_and_few_others) {
     struct bench b;
     uint8_t bits[1024] = {0};
     const uint32_t bytes = bloom_filter_bytes(1000);
@@ -620,7 +620,7 @@ static void filter_like(struct bench *b, uint32_t count) {
     b->params[0] = text_value("%x%", 255);
 }
 
-Test(program, effort_adds_up_over_rows_and_a_row_is_given_up_at_its_limit) {
+Test(program, work_adds_up_over_rows_and_a_row_stops_at_the_budget) {
     struct bench b;
     bool result;
     bench_open(&b);

@@ -328,7 +328,7 @@ Test(collation, weights_come_in_pieces_when_each_character_has_several) {
     fixture_close(&fixture);
 }
 
-Test(collation, long_texts_have_the_same_order_when_the_effort_is_counted) {
+Test(collation, long_strings_have_the_same_order_under_a_work_budget) {
     static const char *const pieces[] = {"ch", "CH", "\u00e9", "e", " ", "\x01"};
     static const char *const ends[] = {"", " ", "a", "\t"};
     struct slice texts[ARRAY_COUNT(pieces) * ARRAY_COUNT(ends)];
