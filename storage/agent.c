@@ -184,8 +184,9 @@ static void agent_on_configuration(struct store *store, const struct message *me
     const struct configuration_node *own =
         configuration_node_find(configuration, store->common.options.node);
     if (own != NULL && own->incarnation > store->common.incarnation) {
+        /* another process has replaced this one (AGENT-3) */
         store->common.stop_reason = "a later incarnation of this node is registered. Check that no "
-                                    "second process runs with the same --node."; /* AGENT-3 */
+                                    "second process runs with the same --node.";
         return;
     }
     if (own == NULL || own->incarnation < store->common.incarnation)
@@ -217,7 +218,7 @@ static void agent_on_peer(struct store *store, const struct message *message, st
     bool is_meta_open =
         event->peer_state == PEER_OPEN && event->node == store->common.options.meta_node;
     if (is_meta_open && agent->machine.state != AGENT_RECOVERING)
-        agent_register(store, out); /* AGENT-1 */
+        agent_register(store, out); /* the controller may have restarted (AGENT-1) */
     struct agent_peer *peer = agent_peer_find(agent, event->node);
     bool is_it =
         peer != NULL && (event->incarnation == 0 || event->incarnation == peer->incarnation);

@@ -58,8 +58,8 @@ struct inspect_shard {
     uint32_t schema_work_count;
     uint64_t transaction_count, lock_count;
     uint64_t garbage_bytes;
-    /* Of long values, as committed last: that are there, that stubs name, and that are both. Equal
-     * unless a transaction is being applied (PARTICIPANT-PARTS-1). */
+    /* The committed parts of long values that exist, that a stub refers to, and that do both. The
+     * three counts are equal unless a transaction is partly applied (PARTICIPANT-PARTS-1). */
     uint64_t part_count, named_part_count, found_part_count;
     /* On a primary, bit n % 64 is set for each other node n that must confirm commits (R1). */
     uint64_t required;

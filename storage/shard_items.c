@@ -89,7 +89,8 @@ static void items_append_daemon(struct buffer *items, const struct outcome_daemo
     for (const struct list_link *link = daemon->outcomes.head.next; link != &daemon->outcomes.head;
          link = link->next) {
         const struct outcome_entry *entry = CONTAINER_OF(link, struct outcome_entry, link);
-        if (entry->kind == OUTCOME_KIND_ENDED) continue; /* OUTCOME-3 */
+        /* such an entry has no log record (OUTCOME-3) */
+        if (entry->kind == OUTCOME_KIND_ENDED) continue;
         struct item outcome = {.kind = ITEM_OUTCOME,
                                .outcome = {entry->id.incarnation, entry->id.txn_number,
                                            entry->timestamp, entry->position, entry->matched,
@@ -201,9 +202,9 @@ static void items_append_table(struct shard_items *scan, struct buffer *items) {
     const struct shard_table *table = schema_next(&scan->shard->schema, scan->table_id);
     if (table == NULL) {
         const struct shard_log *log = &scan->shard->log;
-        struct item end = {
-            .kind = ITEM_SHARD_END,
-            .shard_end = {scan->shard->id, MAX(log->applied, log->reach)}}; /* STATE-LOG-3 */
+        struct item end = {.kind = ITEM_SHARD_END,
+                           /* rows may be ahead of `applied` (STATE-LOG-3) */
+                           .shard_end = {scan->shard->id, MAX(log->applied, log->reach)}};
         item_append(items, &end);
         scan->stage = ITEMS_DONE;
         return;
@@ -225,7 +226,7 @@ static void items_append_batch(struct shard_items *scan, const struct fragment_b
         /* A very old row gets a later position than its own (VERSION-5). That is harmless, because
          * the row has not changed since. */
         uint64_t position = version_widen(row->position, POSITION_MASK, position_max);
-        CHECK(position <= position_max); /* R3, (STATE-LOG-3) */
+        CHECK(position <= position_max); /* rows contain only confirmed changes (R3) */
         struct item item = {.kind = ITEM_ROW,
                             .row = {.table_id = scan->table_id,
                                     .term = shard_log_term(scan->shard, position),
@@ -254,7 +255,8 @@ static bool items_append_rows(struct shard_items *scan, struct buffer *items, si
     struct fragment_batch batch = {.rows = rows,
                                    .row_capacity =
                                        (uint32_t)MIN(room / ITEMS_ROW_BYTES + 1, ITEMS_BATCH_ROWS),
-                                   .bytes_max = room, /* SHARD-ITEMS-1 */
+                                   /* bounds the size of the result (SHARD-ITEMS-1) */
+                                   .bytes_max = room,
                                    .examine_max = STEP_ROWS_MAX / 4,
                                    .arena = items->arena};
     enum scan_result result = fragment_scan_next(&rows_scan, &batch);
@@ -314,7 +316,8 @@ enum status shard_apply_item(struct shard *shard, const struct item *item) {
     case ITEM_SHARD: return apply_shard_item(shard, &item->shard);
     case ITEM_SHARD_END:
         if (shard->log.applied > 0 && shard->log.term_count == 0) backup_give_up(shard);
-        return STATUS_OK; /* SHARD-ITEMS-3 */
+        /* a position without a term means that a copy is needed (SHARD-ITEMS-3) */
+        return STATUS_OK;
     case ITEM_TABLE:
         return schema_restore(&shard->schema, item->table.table_id, item->table.version,
                               item->table.definition);

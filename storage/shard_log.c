@@ -96,7 +96,8 @@ bool shard_log_apply(struct shard *shard, struct effects *out) {
     log->is_apply_due = false;
     /* the copy must be complete before the log is applied */
     if (!backup_follows_log(shard)) return true;
-    if (shard->participants->leaving_committed > 0) return false; /* PARTICIPANT-REPLICA-2 */
+    /* Earlier commits must be stamped first (PARTICIPANT-REPLICA-2). */
+    if (shard->participants->leaving_committed > 0) return false;
     /* A checkpoint must not contain a change that the redo log lacks. */
     uint64_t until = MIN(log->confirmed, log->fed);
     size_t bytes = 0;
@@ -109,8 +110,8 @@ bool shard_log_apply(struct shard *shard, struct effects *out) {
     }
     redo_applied(shard->store->redo, shard->id, log->applied);
     bool has_peers = shard->configured.replica_count > 1 || shard->replication->peer_count > 0;
-    log_tail_trim(&log->tail, MIN(log->applied, log->kept), /* REPLICA-GAP-1 */
-                  has_peers ? tail_bytes(shard) : 0);
+    /* only records that are on disk may go (REPLICA-GAP-1) */
+    log_tail_trim(&log->tail, MIN(log->applied, log->kept), has_peers ? tail_bytes(shard) : 0);
     /* A long transaction may now log its next part (PARTICIPANT-COMMIT-5). */
     if (bytes > 0 && !list_is_empty(&shard->participants->awaiting_log))
         store_want_turn_end(shard->store);

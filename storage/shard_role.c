@@ -190,7 +190,8 @@ void shard_on_fenced(struct shard *shard, const struct message *message, struct 
     if (fenced->status != STATUS_OK || !shard_leads(shard)) return;
     if (fenced->counter > TIMESTAMP_MAX) return;
     bool is_fence = message->header.request_id % 2 == 1;
-    if (is_fence && shard->role.state == SHARD_FENCING) { /* T9 */
+    /* fence off the old primary's readers (T9) */
+    if (is_fence && shard->role.state == SHARD_FENCING) {
         times_raise_max_read(&shard->times, fenced->counter);
         times_raise_fence(&shard->times, fenced->fence);
         shard->failover->fence_asked_us = 0;

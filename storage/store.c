@@ -290,7 +290,7 @@ static void store_recover(struct store *store, const struct event *event, struct
     case RECOVERY_REFUSED:
     case RECOVERY_CORRUPT:
         store->common.stop_reason = recovery_reason(store->recovery);
-        return; /* D3 */
+        return; /* a store never serves from a damaged log (D3) */
     }
     UNREACHABLE();
 }

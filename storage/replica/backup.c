@@ -91,7 +91,8 @@ static uint64_t backup_held(const struct shard *shard) {
 static void backup_confirm(struct shard *shard, uint64_t held, struct effects *out) {
     struct following *following = shard->following;
     struct confirm *confirm = backup_answer(shard, STATUS_OK, out);
-    confirm->position = backup_is_complete(shard) ? held : 0; /* BACKUP-4 */
+    /* An incomplete copy must not count as a replica (BACKUP-4). */
+    confirm->position = backup_is_complete(shard) ? held : 0;
     confirm->held_position = held;
     following->confirm_sent = MAX(following->confirm_sent, held);
     following->is_confirm_owed = held < following->matched;
@@ -112,7 +113,7 @@ static uint64_t backup_agree_at_most(const struct shard *shard, uint64_t positio
     uint64_t agreed = 0;
     for (uint32_t i = 0; i < log->term_count; i++)
         if (log->terms[i].first_position <= position) agreed = log->terms[i].first_position - 1;
-    return MAX(agreed, log->confirmed); /* BACKUP-2 */
+    return MAX(agreed, log->confirmed); /* confirmed records always agree (BACKUP-2) */
 }
 
 static void backup_cut(struct shard *shard, uint64_t position) {
@@ -134,7 +135,8 @@ static bool backup_take_records(struct shard *shard, const struct append *append
             return false;
         if (position <= shard->log.appended) {
             if (shard_log_term(shard, position) == record.term) continue; /* a duplicate */
-            if (position <= shard->log.confirmed) return false;           /* BACKUP-2 */
+            /* never truncate these (BACKUP-2) */
+            if (position <= shard->log.confirmed) return false;
             backup_cut(shard, position - 1);
         }
         if (record.term < shard_log_term(shard, shard->log.appended)) return false;
@@ -190,7 +192,7 @@ void backup_on_append(struct shard *shard, const struct message *message, struct
     CHECK(message->header.kind == MESSAGE_APPEND);
     const struct append *append = &message->append;
     struct following *following = shard->following;
-    if (shard_term_is_old(shard, message->header.term)) { /* BACKUP-1 */
+    if (shard_term_is_old(shard, message->header.term)) { /* a deposed primary (BACKUP-1) */
         struct message *refusal = shard_answer(shard, message, MESSAGE_CONFIRM, out);
         refusal->confirm.status = STATUS_OLD_TERM;
         refusal->confirm.round = append->round;
@@ -230,7 +232,8 @@ void backup_join(struct shard *shard, struct effects *out) {
     message->join.last_position = backup_is_complete(shard) ? shard->log.appended : JOIN_NOTHING;
     if (backup_is_complete(shard))
         message->join.term_history = shard_log_history(shard, out->arena);
-    message->header.request_id = following->join_sent_us; /* BACKUP-5 */
+    /* identifies the reply to this JOIN (BACKUP-5) */
+    message->header.request_id = following->join_sent_us;
 }
 
 void backup_on_joined(struct shard *shard, const struct message *message) {
@@ -241,7 +244,8 @@ void backup_on_joined(struct shard *shard, const struct message *message) {
     following->joined_us = message->header.request_id;
     backup_follow(shard, message);
     following->heard_us = shard->store->now_us;
-    if (joined->copy && following->copy_stage != COPY_EMPTY) { /* BACKUP-6 */
+    /* A copy needs an empty replica (BACKUP-6). */
+    if (joined->copy && following->copy_stage != COPY_EMPTY) {
         backup_give_up(shard);
         return;
     }
@@ -251,7 +255,7 @@ void backup_on_joined(struct shard *shard, const struct message *message) {
         following->copy_part = 0;
         return;
     }
-    if (joined->cut_position < following->matched) return; /* BACKUP-5 */
+    if (joined->cut_position < following->matched) return; /* the reply is outdated (BACKUP-5) */
     if (joined->cut_position < shard->log.confirmed || joined->cut_position > shard->log.appended) {
         backup_give_up(shard); /* the logs have diverged, so only a copy can repair this replica */
         return;
@@ -316,7 +320,7 @@ void backup_on_checkpoint(struct shard *shard, struct effects *out) {
         store_want_checkpoint(shard->store);
         return;
     }
-    following->copy_stage = COPY_COMPLETE; /* BACKUP-4 */
+    following->copy_stage = COPY_COMPLETE; /* the copy is now durable (BACKUP-4) */
     following->heard_us = shard->store->now_us;
     /* confirm everything again, because only now may the primary count it */
     following->confirm_sent = 0;

@@ -196,7 +196,8 @@ void replica_on_nodes(struct shard *shard, const struct cluster_configuration *c
 /* ---- joining ---- */
 
 static void replica_copy_begin(struct shard *shard, struct replica_peer *peer) {
-    CHECK(peer->machine.state == REPLICA_COPYING && peer->gap.is_open); /* REPLICA-GAP-2 */
+    /* The reader retains the log that must follow the copy (REPLICA-GAP-2). */
+    CHECK(peer->machine.state == REPLICA_COPYING && peer->gap.is_open);
     struct chunk_source *source = shard->store->options.source;
     replica_copy_end(peer);
     struct arena *arena = source->take(source, sizeof *arena);

@@ -93,7 +93,8 @@ void shard_log_append(struct shard *shard, struct slice record) {
 
 void shard_log_cut(struct shard *shard, uint64_t position) {
     struct shard_log *log = &shard->log;
-    CHECK(position >= log->confirmed && position >= log->applied); /* R3 */
+    /* Confirmed records are never truncated (R3). */
+    CHECK(position >= log->confirmed && position >= log->applied);
     if (position >= log->appended) return;
     log_tail_cut(&log->tail, position);
     log->appended = position;
@@ -176,6 +177,6 @@ struct log_waiter *shard_log_waiter_at(struct shard *shard, uint64_t position) {
     struct list_link *link = list_first(&shard->log.waiters);
     if (link == NULL) return NULL;
     struct log_waiter *waiter = CONTAINER_OF(link, struct log_waiter, link);
-    CHECK(waiter->position >= position); /* (STATE-LOG-2) */
+    CHECK(waiter->position >= position); /* no waiter was skipped (STATE-LOG-2) */
     return waiter->position == position ? waiter : NULL;
 }

@@ -101,8 +101,9 @@ MUST_USE enum status shard_apply_ops(struct shard *shard, struct slice ops, uint
 /* Returns whether the controller has declared this incarnation of a SQL daemon dead. The shard must
  * then start no transaction for it. */
 bool shard_daemon_is_ended(const struct shard *shard, uint32_t incarnation);
-/* Whether this configuration or a later one is in force here. The shard has then rolled back the
- * unprepared transactions of the incarnations that it ends, and refuses new ones (V5). */
+/* Returns whether this node has the given configuration revision or a later one. The shard has then
+ * aborted the unprepared transactions of the SQL daemons that are dead in it, and refuses new ones
+ * (V5). */
 bool shard_knows_revision(const struct shard *shard, uint64_t revision);
 
 #endif

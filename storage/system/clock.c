@@ -84,7 +84,7 @@ uint64_t clock_floor(struct shard *shard, struct effects *out) {
     clock_reserve_ahead(shard, out);
     if (!clock_has_range(clock)) return clock->counter;
     clock->floor_count = 0;
-    clock->counter++; /* CLOCK-1 */
+    clock->counter++; /* rises even without snapshots (CLOCK-1) */
     horizon_on_time(shard);
     return clock->counter;
 }
@@ -115,13 +115,13 @@ static void clock_on_snapshot(struct shard *shard, const struct message *message
     struct system_clock *clock = &shard->system->clock;
     CHECK(clock->is_serving);
     if (horizon_is_forgotten(shard, message)) return;
-    if (clock->counter >= COUNTER_END) { /* CLOCK-2 */
+    if (clock->counter >= COUNTER_END) { /* the counter is exhausted (CLOCK-2) */
         shard_refuse(shard, message, STATUS_OUT_OF_RANGE, out);
         return;
     }
     struct message answer;
     shard_answer_open(shard, message, MESSAGE_GIVEN, &answer);
-    uint64_t snapshot = clock->counter++; /* T1 */
+    uint64_t snapshot = clock->counter++; /* every snapshot is a new value (T1) */
     answer.given = (struct given){STATUS_OK, snapshot, clock_fence(shard)};
     answer.header.fence = clock_fence(shard);
     answer.header.timestamp_seen = MAX(answer.header.timestamp_seen, snapshot);

@@ -61,7 +61,8 @@ struct graph_node {
 struct graph_arc {
     struct graph_arc *next;
     struct graph_node *to;
-    /* The rest describes a wait, so it is set only on an arc from a transaction. */
+    /* The following fields describe a lock wait, so they are set only on an arc that leaves a
+     * transaction. */
     uint64_t wait_id;
     int64_t since_us; /* when the wait began, converted to the detector's clock */
     uint32_t weight;
@@ -217,8 +218,9 @@ static void build_next(struct shard *shard) {
     }
     struct wait_group *group = CONTAINER_OF(deadlock->next_group, struct wait_group, link);
     deadlock->next_group = list_next(&deadlock->groups, &group->link);
+    /* the shard has stopped repeating this list (DEADLOCK-3) */
     if (shard->store->now_us > group->received_us + LIST_EXPIRY_US)
-        group_remove(shard->system, group); /* DEADLOCK-3 */
+        group_remove(shard->system, group);
     else
         build_group(deadlock, group);
 }

@@ -23,7 +23,7 @@ struct named_request {
     struct list_link link; /* in the lock's `waiters`, or in `answers` */
     struct message_header header;
     struct named_holder from;
-    struct named_lock_entry *lock; /* while the request waits */
+    struct named_lock_entry *lock; /* the lock that the request waits for */
     struct deadline deadline;
     struct done answer;
     uint64_t position; /* the answer is sent when the log is applied up to here */
@@ -331,7 +331,7 @@ static enum status request_admit(struct shard *shard, const struct message *mess
     if (named_lock_daemon_is_dead(shard, ask->incarnation)) return STATUS_ABORTED;
     struct named_daemon *daemon = daemon_of(&shard->system->named, ask->incarnation);
     if (daemon == NULL || ask->sequence < daemon->sequence_max)
-        return STATUS_BUSY; /* NAMED-LOCK-2 */
+        return STATUS_BUSY; /* a later request has overtaken this one (NAMED-LOCK-2) */
     if (ask->sequence == daemon->sequence_max) return STATUS_END;
     daemon->sequence_max = ask->sequence;
     return STATUS_OK;

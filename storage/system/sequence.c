@@ -73,7 +73,8 @@ void sequence_apply(struct shard *shard, uint32_t table_id, uint64_t next_value)
     }
     sequence->limit = MAX(sequence->limit, next_value);
     sequence->appended = MAX(sequence->appended, sequence->limit);
-    if (!system_is_serving(shard)) sequence->next = sequence->limit; /* SYSTEM-SHARD-3 */
+    /* A backup assumes that the primary has used the whole range (SYSTEM-SHARD-3). */
+    if (!system_is_serving(shard)) sequence->next = sequence->limit;
 }
 
 static void sequence_remove(struct system_sequences *sequences, uint32_t name) {
@@ -140,7 +141,8 @@ static void sequence_answer(struct shard *shard, const struct message_header *he
     struct message answer;
     shard_answer_open(shard, &request, MESSAGE_DRAWN, &answer);
     answer.drawn = (struct drawn){STATUS_OK, first, count};
-    leader_check_answer(shard, &answer, ANSWER_AFTER_CHECK, out); /* SYSTEM-SEQUENCE-1 */
+    /* A deposed primary must not hand out values (SYSTEM-SEQUENCE-1). */
+    leader_check_answer(shard, &answer, ANSWER_AFTER_CHECK, out);
 }
 
 /* Appends a record that raises the limit. The reserve doubles each time, so that a failover skips

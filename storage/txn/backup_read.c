@@ -165,7 +165,8 @@ static void batch_ask(struct shard *shard, struct effects *out) {
 void backup_read_on_cover(struct shard *shard, const struct message *message, struct effects *out) {
     struct message answer;
     if (message->read_index.snapshot > TIMESTAMP_MAX) return;
-    times_raise_max_read(&shard->times, message->read_index.snapshot); /* T2 */
+    /* Later commits must stay invisible to the backup's readers (T2). */
+    times_raise_max_read(&shard->times, message->read_index.snapshot);
     shard_answer_open(shard, message, MESSAGE_READ_INDEX_REPLY, &answer);
     answer.read_index_reply.position = shard->log.appended;
     replica_announce_soon(shard);

@@ -143,7 +143,8 @@ static void answer_ended(struct shard *shard, const struct message *message, str
 }
 
 static void branch_commit(struct shard *shard, struct shard_txn *txn, struct effects *out) {
-    orphan_resolver_decide(shard, txn, txn_propose_timestamp(shard, txn), out); /* T3 */
+    /* The proposal lies above every snapshot that was allowed to skip the branch (T3). */
+    orphan_resolver_decide(shard, txn, txn_propose_timestamp(shard, txn), out);
 }
 
 void branch_on_all_prepared(struct shard *shard, struct shard_txn *txn, struct effects *out) {
@@ -168,7 +169,8 @@ void branch_on_decide(struct shard *shard, const struct message *message, struct
     }
     txn->reply = message->header;
     txn->reply_kind = MESSAGE_DONE;
-    txn->floor = MAX(txn->floor, message->header.timestamp_seen); /* T4 */
+    /* the SQL daemon supplies the timestamp floor (T4) */
+    txn->floor = MAX(txn->floor, message->header.timestamp_seen);
     if (decide->is_commit == 0) {
         orphan_resolver_decide(shard, txn, 0, out);
     } else if (txn->branch_state == BRANCH_ALL_PREPARED) {

@@ -424,7 +424,7 @@ static void orphan_resolver_answer(struct shard *shard, const struct message *me
     if (is_unknown && outcome_is_over(&shard->outcomes, id)) {
         /* a stale inquiry from below the low watermark (X5) */
         if (!outcome_is_presumed_aborted(&shard->outcomes, id)) return;
-        verdict.state = OUTCOME_ABORTED; /* OUTCOME-2 */
+        verdict.state = OUTCOME_ABORTED; /* presumed abort (OUTCOME-2) */
     }
     if (verdict_is_missing(&verdict) && marker_policy == MARKER_IF_MISSING) {
         abort_marker_place(shard, id, out);
@@ -445,7 +445,8 @@ void orphan_resolver_on_inquire(struct shard *shard, const struct message *messa
     struct shard_txn *txn = participant_find(shard, id);
     bool is_held = txn != NULL && txn->machine.state == TXN_PREPARED && txn->slot != WRITER_NONE &&
                    branch_is_decided_here(shard, txn);
-    if (is_held) branch_promise(shard, txn, inquire->snapshot); /* BRANCH-3 */
+    /* Promise to commit above the inquiring shard's readers (BRANCH-3). */
+    if (is_held) branch_promise(shard, txn, inquire->snapshot);
     orphan_resolver_answer(shard, message, id, marker_policy_of(inquire->place_abort_marker), out);
 }
 

@@ -69,7 +69,8 @@ static enum status txn_enter_unknown(struct run *run, const struct txn_request *
     CHECK(run->txn == NULL);
     struct shard *shard = run->shard;
     if (outcome_is_over(&shard->outcomes, request->id)) return STATUS_WRONG_ORDER;
-    /* OUTCOME-2 */
+    /* The outcomes of a dead SQL daemon are forgotten, so it must not start a transaction
+     * (OUTCOME-2). */
     if (shard_daemon_is_ended(shard, request->id.incarnation)) return STATUS_WRONG_ORDER;
     const struct outcome_entry *outcome = outcome_find(&shard->outcomes, request->id);
     if (outcome != NULL)
@@ -93,7 +94,7 @@ enum status txn_enter(struct run *run, const struct txn_request *request) {
         if (status != STATUS_OK) return status;
     }
     if (run->txn->machine.state != TXN_ACTIVE) return STATUS_WRONG_ORDER;
-    if (run->txn->suspended != NULL) return STATUS_END; /* PARTICIPANT-2 */
+    if (run->txn->suspended != NULL) return STATUS_END; /* one request at a time (PARTICIPANT-2) */
     if (request->request_number != run->txn->request_count + 1) return STATUS_WRONG_ORDER;
     run->txn->request_count++;
     run->txn->gate_since_us = 0;

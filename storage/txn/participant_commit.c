@@ -173,7 +173,8 @@ uint64_t txn_propose_timestamp(struct shard *shard, const struct shard_txn *txn)
 static enum log_waiter_kind txn_append(struct shard *shard, struct shard_txn *txn, struct slice ops,
                                        uint32_t op_count, struct effects *out) {
     CHECK(writer_at(shard->writers, txn->slot)->state == WRITER_PREPARED);
-    if (txn->is_for_prepare && transaction_is_branch(txn)) { /* BRANCH-2 */
+    /* The PREPARE record of an XA branch must carry its XID (BRANCH-2). */
+    if (txn->is_for_prepare && transaction_is_branch(txn)) {
         ops = branch_ops(txn, ops, out->arena);
         op_count++;
     }
@@ -242,14 +243,15 @@ static void txn_log(struct shard *shard, struct shard_txn *txn, struct effects *
         return;
     }
     struct record_part part = {.op_count = ops.count, .ops = buffer_slice(&ops.ops)};
-    if (status == STATUS_END) { /* PARTICIPANT-COMMIT-2 */
+    if (status == STATUS_END) { /* more parts follow (PARTICIPANT-COMMIT-2) */
         txn_append_part(shard, txn, part, out);
         txn_wait_for_log(shard, txn, TXN_AWAIT_NEXT_TURN);
         store_want_turn_end(shard->store);
         return;
     }
     txn->timestamp = txn_propose_timestamp(shard, txn);
-    writer_prepare(shard->writers, txn->slot, txn->timestamp); /* PARTICIPANT-COMMIT-3 */
+    /* From here on, readers wait for these rows (PARTICIPANT-COMMIT-3). */
+    writer_prepare(shard->writers, txn->slot, txn->timestamp);
     if (txn->chain_first != 0) {
         part.state = PART_LAST;
         txn_append_part(shard, txn, part, out);
@@ -489,7 +491,8 @@ struct run_end participant_on_complete(struct run *run) {
 static void on_commit_confirmed(struct shard *shard, struct shard_txn *txn, struct effects *out) {
     CHECK(txn->machine.state == TXN_COMMITTING && txn->timestamp > 0);
     uint64_t position = txn->waiter.position;
-    times_raise_max_commit(&shard->times, txn->timestamp); /* PARTICIPANT-END-1 */
+    /* This must precede the release of the locks (PARTICIPANT-END-1). */
+    times_raise_max_commit(&shard->times, txn->timestamp);
     if (store_has_fault(shard->store, FAULT_RAISE_TO_COMMIT))
         times_raise_max_read(&shard->times, txn->timestamp);
     writer_decide_commit(shard->writers, txn->slot, txn->timestamp, position);

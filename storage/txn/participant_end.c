@@ -139,7 +139,8 @@ void participant_end(struct shard *shard, struct shard_txn *txn, enum status sta
         struct message request = {.header = txn->reply};
         shard_refuse(shard, &request, status, out);
     }
-    txn_note_outcome(shard, txn, OUTCOME_KIND_ENDED, 0); /* PARTICIPANT-END-2 */
+    /* A delayed request must not start the transaction again (PARTICIPANT-END-2). */
+    txn_note_outcome(shard, txn, OUTCOME_KIND_ENDED, 0);
     writer_decide_abort(shard->writers, txn->slot);
     shard->participants->abort_count++;
     struct writer_id id = txn->id;
@@ -159,7 +160,8 @@ struct run_end participant_on_abort(struct run *run) {
     if (id.incarnation == 0) {
         status = STATUS_INVALID; /* no SQL daemon has incarnation 0 */
     } else if (txn == NULL) {
-        struct outcome_entry ended = {.id = id, .kind = OUTCOME_KIND_ENDED}; /* PARTICIPANT-END-2 */
+        /* The ABORT may have overtaken the transaction's first request (PARTICIPANT-END-2). */
+        struct outcome_entry ended = {.id = id, .kind = OUTCOME_KIND_ENDED};
         if (!outcome_is_over(&run->shard->outcomes, id) && id.txn_number != 0 &&
             outcome_find(&run->shard->outcomes, id) == NULL)
             status = outcome_put(&run->shard->outcomes, &ended);

@@ -96,7 +96,8 @@ static enum status read_view_plain(struct run *run, struct version_view *view_ou
     enum status status = read_check_snapshot(shard, read->snapshot);
     if (status != STATUS_OK) return status;
     view_out->snapshot = read->snapshot;
-    times_raise_max_read(&shard->times, read->snapshot); /* PARTICIPANT-READ-1 */
+    /* Later commits must stay invisible to this snapshot (PARTICIPANT-READ-1). */
+    times_raise_max_read(&shard->times, read->snapshot);
     times_raise_fence(&shard->times, run->message->header.fence);
     return STATUS_OK;
 }
@@ -297,9 +298,9 @@ static void read_give(struct run *run, struct position_scan *scan, struct read_a
     struct message answer;
     shard_answer_open(run->shard, run->message, MESSAGE_ROWS, &answer);
     const struct read *read = &run->message->read;
+    /* The reply reveals nothing newer than the snapshot (T4). */
     if (read->snapshot != 0 && read->lock_mode == LOCK_NONE)
-        answer.header.timestamp_seen =
-            MAX(read->snapshot, run->message->header.timestamp_seen); /* T4 */
+        answer.header.timestamp_seen = MAX(read->snapshot, run->message->header.timestamp_seen);
     answer.rows = (struct rows){.status = STATUS_OK,
                                 .more = (uint8_t)more,
                                 .has_stubs = rows->has_stubs,
@@ -330,7 +331,8 @@ static struct run_end read_stopped(struct run *run, struct position_scan *scan,
         if (!may_cut) return (struct run_end){RUN_WAIT_OUTCOME, scan->waits_for};
         break;
     case SCAN_STOP_FULL:
-        if (is_newest) return read_failed(run, STATUS_TOO_LARGE, 0); /* T8 */
+        /* A read without a snapshot must finish in one step (T8). */
+        if (is_newest) return read_failed(run, STATUS_TOO_LARGE, 0);
         break;
     case SCAN_STOP_NONE:
     case SCAN_STOP_LOCKED:

@@ -179,7 +179,8 @@ static bool write_lock_ops(struct run *run, struct shard_table *table, enum stat
         enum lock_outcome outcome = op_lock(run, table, next, &is_duplicate);
         *status_out = write_lock_status(outcome);
         if (outcome == LOCK_QUEUED) return false;
-        if (*status_out != STATUS_OK || is_duplicate) return true; /* PARTICIPANT-KEY-2 */
+        /* An insert locks no further key after a duplicate (PARTICIPANT-KEY-2). */
+        if (*status_out != STATUS_OK || is_duplicate) return true;
     }
     bool is_damaged = walk.reader.failed || *at_out != write->op_count;
     *status_out = is_damaged ? STATUS_CORRUPT : STATUS_OK;
@@ -276,7 +277,7 @@ struct run_end participant_write(struct run *run) {
     if (status != STATUS_OK) return write_failed(run, status, at);
     status = write_apply_ops(run, table, &at);
     if (status != STATUS_OK) {
-        /* PARTICIPANT-WRITE-1 */
+        /* A failed request leaves no writes (PARTICIPANT-WRITE-1). */
         txn_undo_request(run->shard, run->txn, write->request_number);
         return write_failed(run, status, at);
     }
@@ -375,7 +376,8 @@ static struct run_end change_stopped(struct run *run, struct position_scan *scan
     bool has_more = false;
     switch (stop) {
     case SCAN_STOP_FAILED:
-        txn_undo_request(run->shard, run->txn, number); /* PARTICIPANT-WRITE-1 */
+        /* A failed request leaves no writes (PARTICIPANT-WRITE-1). */
+        txn_undo_request(run->shard, run->txn, number);
         return write_failed(run, scan->status, scan->error_detail);
     case SCAN_STOP_LOCK:
     case SCAN_STOP_OUTCOME:

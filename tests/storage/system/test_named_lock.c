@@ -83,7 +83,7 @@ Test(named_lock, a_get_that_is_given_up_leaves_nothing) {
     struct message *late = request_of(world, NAMED_LOCK_GET, 3, "job", 0);
     release(world, 3, "job");
     release(world, 1, "job");
-    cr_assert_eq(run(world, late), STATUS_BUSY); /* NAMED-LOCK-2 */
+    cr_assert_eq(run(world, late), STATUS_BUSY); /* its RELEASE has overtaken it (NAMED-LOCK-2) */
     cr_assert_eq(holder_of(world, "job"), 0);
     world_close(world);
 }

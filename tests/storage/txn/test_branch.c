@@ -64,7 +64,8 @@ Test(branch, is_finished_by_nobody_but_its_manager) {
     world_run_for(world, 5000000);
     cr_assert_eq(list_size(world), 4 + 8 + 1 + NAME.size + 2 + 4 + 2);
     uint64_t before = world_snapshot(world);
-    cr_assert_eq(world_read(world, 2, 2, before), 20); /* BRANCH-3 */
+    /* A read skips the prepared branch (BRANCH-3). */
+    cr_assert_eq(world_read(world, 2, 2, before), 20);
     struct done done = decide(world, 5, 1);
     cr_assert_eq(done.status, STATUS_OK);
     cr_assert_gt(done.timestamp, 0);
@@ -105,7 +106,7 @@ Test(branch, that_is_prepared_in_one_shard_alone_is_an_orphan) {
     cr_assert_eq(enter(world, 5, NAME), STATUS_OK);
     cr_assert_eq(world_put(world, 2, 5, 2, 21), STATUS_OK);
     cr_assert_eq(prepare(world, 1, 5), STATUS_OK);
-    world_run_for(world, 1000000); /* X4 */
+    world_run_for(world, 1000000); /* long enough to resolve an orphan (X4) */
     cr_assert_eq(list_size(world), 0);
     cr_assert_eq(prepare(world, 2, 5), STATUS_ABORTED);
     struct done done = decide(world, 5, 1);
