@@ -2,8 +2,8 @@
  * AUTO_INCREMENT values, the GC horizon, deadlock detection and named locks.
  *
  *   (SYSTEM-SHARD-1) The snapshot counter rises with every snapshot (T1). Its ranges are reserved
- *       in the log. A new primary starts above the reserved range and above every timestamp on
- *       disk.
+ *       in the log, and those records are always synced. A new primary starts above the reserved
+ *       range and above every timestamp on disk.
  *   (SYSTEM-SHARD-2) The fence is (term << 32 | count), so the fences of a new term exceed all
  *       earlier ones without being logged (T9). A snapshot and its fence are read in the same step,
  *       and the reply waits for a leader check (T10).

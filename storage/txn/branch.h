@@ -1,8 +1,8 @@
 /* storage/txn/branch.h: XA branches, which are prepared transactions that an external transaction
  * manager decides (X13).
  *
- *     open --prepared in all shards--> all prepared --DECIDE--> completing
- *       '----------DECIDE------------> decided --prepared in all shards--^
+ *     open --prepared in all shards--> all prepared --DECIDE---> completing
+ *       '--DECIDE--> decided --prepared in all shards---------------^
  *
  * These states apply in the branch's first shard, which alone logs the decision. In the other
  * participants, the branch stays open until they learn the outcome. The XID is reserved by a lock

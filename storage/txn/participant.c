@@ -69,8 +69,7 @@ static enum status txn_enter_unknown(struct run *run, const struct txn_request *
     CHECK(run->txn == NULL);
     struct shard *shard = run->shard;
     if (outcome_is_over(&shard->outcomes, request->id)) return STATUS_WRONG_ORDER;
-    /* The outcomes of a dead SQL daemon are forgotten, so it must not start a transaction
-     * (OUTCOME-2). */
+    /* A SQL daemon that was declared dead must not start a transaction (OUTCOME-2). */
     if (shard_daemon_is_ended(shard, request->id.incarnation)) return STATUS_WRONG_ORDER;
     const struct outcome_entry *outcome = outcome_find(&shard->outcomes, request->id);
     if (outcome != NULL)

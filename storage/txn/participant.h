@@ -158,8 +158,8 @@ struct participants {
     uint32_t leaving_first;
     uint32_t leaving_committed; /* how many of those slots are committed (PARTICIPANT-REPLICA-2) */
     uint32_t work_left;         /* the rest of this step's work budget, in rows */
-    bool
-        is_budget_spent; /* the work budget is spent, so further work waits for the end of the turn */
+    /* whether further work must wait for the end of the turn */
+    bool is_budget_spent;
     uint64_t floor_requested_us; /* when the outstanding FETCH was sent, or 0 */
     uint64_t floor_request_id;
     struct wait_report report;

@@ -48,7 +48,7 @@ struct position_scan {
     bool only_counts; /* rows of ranges go to program_count, not to `accept` */
 
     /* Called for each row that passes the filter: READ returns the row and CHANGE writes it. It is
-     * also called, with `is_unfiltered` set, for a row on which the filter could not be evaluated. */
+     * also called, with `is_unfiltered` set, for a row that the filter cannot evaluate. */
     enum scan_stop (*accept)(struct position_scan *scan, struct slice key, struct slice row);
     void *context;
 
