@@ -30,7 +30,7 @@
 
 /* The order of the passed descriptors. The two doorbells come first, indexed by the enum
  * channel_origin of the end that they wake, and then the memory file. */
-enum { GIFT_MEMORY = 2, GIFT_COUNT };
+enum { PASSED_MEMORY = 2, PASSED_COUNT };
 
 struct channel_rings {
     struct channel *channel;
@@ -58,18 +58,18 @@ static void rings_on_room(struct loop_ring *out) {
 static void rings_on_bell(struct loop_watch *bell, enum loop_interest what) {
     (void)what;
     struct channel_rings *rings = CONTAINER_OF(bell, struct channel_rings, bell);
-    loop_ring_rouse(&rings->in);
-    loop_ring_rouse(&rings->out);
+    loop_ring_wake(&rings->in);
+    loop_ring_wake(&rings->out);
 }
 
 /* ---- switching to shared memory ---- */
 
 /* Maps the rings' memory file. Returns NULL unless it has the expected size and seals (CHANNEL-1).
  */
-static uint8_t *gift_map(const struct socket_gift *gift) {
+static uint8_t *rings_map(const struct socket_fds *passed) {
     struct stat facts;
-    if (gift->count != GIFT_COUNT) return NULL;
-    int fd = gift->fds[GIFT_MEMORY], seals = fcntl(fd, F_GET_SEALS);
+    if (passed->count != PASSED_COUNT) return NULL;
+    int fd = passed->fds[PASSED_MEMORY], seals = fcntl(fd, F_GET_SEALS);
     if (seals < 0 || (seals & SEALS) != SEALS) return NULL;
     if (fstat(fd, &facts) != 0 || facts.st_size != MEMORY_BYTES) return NULL;
     void *memory = mmap(NULL, MEMORY_BYTES, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
@@ -78,31 +78,32 @@ static uint8_t *gift_map(const struct socket_gift *gift) {
 
 /* Creates the memory file and the doorbells, and returns the mapped memory, or NULL on failure. The
  * caller closes the descriptors after a failure. */
-static uint8_t *gift_make(struct socket_gift *gift_out) {
+static uint8_t *rings_create(struct socket_fds *passed_out) {
     int fd = memfd_create("tessera-rings", MFD_CLOEXEC | MFD_ALLOW_SEALING);
-    *gift_out = (struct socket_gift){.count = GIFT_COUNT, .fds[GIFT_MEMORY] = fd};
-    for (int i = 0; i < GIFT_MEMORY; i++) gift_out->fds[i] = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    for (int i = 0; i < GIFT_COUNT; i++)
-        if (gift_out->fds[i] < 0) return NULL;
+    *passed_out = (struct socket_fds){.count = PASSED_COUNT, .fds[PASSED_MEMORY] = fd};
+    for (int i = 0; i < PASSED_MEMORY; i++)
+        passed_out->fds[i] = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    for (int i = 0; i < PASSED_COUNT; i++)
+        if (passed_out->fds[i] < 0) return NULL;
     if (ftruncate(fd, MEMORY_BYTES) != 0 || fcntl(fd, F_ADD_SEALS, SEALS) != 0) return NULL;
-    return gift_map(gift_out);
+    return rings_map(passed_out);
 }
 
 /* Switches the channel to rings. It takes ownership of the descriptors and of the mapping. */
-static void rings_open(struct channel *channel, const struct socket_gift *gift, uint8_t *memory) {
+static void rings_open(struct channel *channel, const struct socket_fds *passed, uint8_t *memory) {
     struct loop *loop = channel->socket.loop;
     size_t own = channel->origin, other = 1 - own;
     struct channel_rings *rings = channel->rings = calloc(1, sizeof *rings);
     if (rings == NULL) die_no_memory("a channel");
-    close(gift->fds[GIFT_MEMORY]);
+    close(passed->fds[PASSED_MEMORY]);
     rings->channel = channel;
     rings->memory = memory;
-    rings->other_bell_fd = gift->fds[other];
+    rings->other_bell_fd = passed->fds[other];
     loop_ring_open(&rings->in, loop, rings_on_bytes);
     loop_ring_open(&rings->out, loop, rings_on_room);
     ring_open(&rings->in.ring, RING_READER, memory + own * ONE_WAY_BYTES, CHANNEL_RING_BYTES);
     ring_open(&rings->out.ring, RING_WRITER, memory + other * ONE_WAY_BYTES, CHANNEL_RING_BYTES);
-    loop_bell_open(&rings->bell, loop, gift->fds[own], rings_on_bell);
+    loop_bell_open(&rings->bell, loop, passed->fds[own], rings_on_bell);
     loop_ring_watch(&rings->in);
     /* Detect when the other end has gone (CHANNEL-2). */
     loop_watch_want(&channel->socket, LOOP_READ);
@@ -121,24 +122,24 @@ static void rings_close(struct channel_rings *rings) {
 enum status channel_hand_over(struct channel *channel, struct slice bytes) {
     CHECK(channel->origin == CHANNEL_ACCEPTED && channel->rings == NULL);
     if (!socket_is_unix(channel->socket.fd)) return STATUS_UNAVAILABLE;
-    struct socket_gift gift;
-    uint8_t *memory = gift_make(&gift);
-    if (memory != NULL && socket_send_gift(channel->socket.fd, bytes, &gift) == STATUS_OK) {
-        rings_open(channel, &gift, memory);
+    struct socket_fds passed;
+    uint8_t *memory = rings_create(&passed);
+    if (memory != NULL && socket_send_fds(channel->socket.fd, bytes, &passed) == STATUS_OK) {
+        rings_open(channel, &passed, memory);
         return STATUS_OK;
     }
     if (memory != NULL) munmap(memory, MEMORY_BYTES);
-    socket_gift_close(&gift);
+    socket_fds_close(&passed);
     return STATUS_UNAVAILABLE;
 }
 
-static enum status channel_take_over(struct channel *channel, const struct socket_gift *gift) {
-    uint8_t *memory = gift_map(gift);
+static enum status channel_take_over(struct channel *channel, const struct socket_fds *passed) {
+    uint8_t *memory = rings_map(passed);
     if (memory == NULL) {
-        socket_gift_close(gift);
+        socket_fds_close(passed);
         return STATUS_END;
     }
-    rings_open(channel, gift, memory);
+    rings_open(channel, passed, memory);
     return STATUS_OK;
 }
 
@@ -191,9 +192,9 @@ enum status channel_receive(struct channel *channel, uint8_t *memory, size_t siz
     int fd = channel->socket.fd;
     /* The accepting end takes no descriptors (CHANNEL-3). */
     if (channel->origin == CHANNEL_ACCEPTED) return socket_receive(fd, memory, size, size_out);
-    struct socket_gift gift;
-    enum status status = socket_receive_gift(fd, memory, size, size_out, &gift);
-    return status == STATUS_OK && gift.count > 0 ? channel_take_over(channel, &gift) : status;
+    struct socket_fds passed;
+    enum status status = socket_receive_fds(fd, memory, size, size_out, &passed);
+    return status == STATUS_OK && passed.count > 0 ? channel_take_over(channel, &passed) : status;
 }
 
 enum status channel_send(struct channel *channel, struct slice bytes, size_t *size_out) {

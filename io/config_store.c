@@ -344,7 +344,7 @@ enum status config_store_open(struct loop *loop, const char *path,
     char copy[PATH_MAX];
     snprintf(copy, sizeof copy, "%s", path);
     snprintf(store->directory, sizeof store->directory, "%s", dirname(copy));
-    directory_distrust(store->directory, NULL);
+    directory_drop_unsynced_pages(store->directory, NULL);
     enum status status = config_make_private(path);
     if (status == STATUS_OK) status = config_status(sqlite3_open(path, &store->database));
     if (status == STATUS_OK) status = config_prepare(store);

@@ -25,7 +25,7 @@
  *       the thread and back, so the event loop may do it itself. It writes only to the file that
  *       the thread wrote last, which exists durably (IO-DISK-2), and only while the thread has no
  *       writes queued, which keeps the order. If such a write is slow, the thread gets all writes
- *       for AT_ONCE_REST times its duration.
+ *       for INLINE_BACKOFF times its duration.
  */
 #include "io/disk.h"
 
@@ -54,7 +54,7 @@ enum { OPEN_FILES_MAX = 3 };
 #define CACHED_BYTES ((uint64_t)2 << 20)
 
 /* The limits for writes on the loop's thread (IO-DISK-7). */
-enum { AT_ONCE_BYTES_MAX = 64 << 10, AT_ONCE_US_MAX = 1000, AT_ONCE_REST = 20 };
+enum { INLINE_BYTES_MAX = 64 << 10, INLINE_US_MAX = 1000, INLINE_BACKOFF = 20 };
 
 struct open_file {
     char name[DISK_NAME_BYTES_MAX]; /* Empty if this slot is unused. */
@@ -67,7 +67,7 @@ struct open_file {
 };
 
 /* The state for small writes that the loop's thread does itself (IO-DISK-7). */
-struct at_once {
+struct inline_writes {
     char name[DISK_NAME_BYTES_MAX]; /* The file that the disk thread wrote last. */
     int fd; /* The loop's own descriptor of that file, or -1 if it is not open yet. */
     uint64_t writing_at;
@@ -83,7 +83,7 @@ struct disk {
     struct liveness_page *liveness_page;
     char directory[PATH_MAX];
     int directory_fd;
-    struct at_once at_once; /* Only the loop's thread uses this. */
+    struct inline_writes inline_writes; /* Only the loop's thread uses this. */
     /* Only the disk thread uses the remaining fields. */
     struct open_file files[OPEN_FILES_MAX];
     uint64_t use_count;
@@ -394,32 +394,34 @@ static bool job_writes(const struct disk_job *job) {
     return job->kind == DISK_JOB_WRITE || job->kind == DISK_JOB_WRITE_SYNC;
 }
 
-static void at_once_forget(struct at_once *at_once) {
-    if (at_once->fd >= 0) close(at_once->fd);
-    at_once->fd = -1;
-    at_once->name[0] = '\0';
+static void inline_writes_close(struct inline_writes *inline_writes) {
+    if (inline_writes->fd >= 0) close(inline_writes->fd);
+    inline_writes->fd = -1;
+    inline_writes->name[0] = '\0';
 }
 
-static void at_once_on_written(struct at_once *at_once, const struct disk_job *job) {
-    at_once->thread_writes--;
-    at_once->writing_at = job->offset;
-    if (strcmp(at_once->name, job->name) == 0) return;
-    at_once_forget(at_once);
-    memcpy(at_once->name, job->name, sizeof at_once->name);
+static void inline_writes_on_written(struct inline_writes *inline_writes,
+                                     const struct disk_job *job) {
+    inline_writes->thread_writes--;
+    inline_writes->writing_at = job->offset;
+    if (strcmp(inline_writes->name, job->name) == 0) return;
+    inline_writes_close(inline_writes);
+    memcpy(inline_writes->name, job->name, sizeof inline_writes->name);
 }
 
-bool disk_write_at_once(struct disk *disk, const struct disk_job *job) {
-    struct at_once *at_once = &disk->at_once;
-    if (job->kind != DISK_JOB_WRITE || job->bytes.size > AT_ONCE_BYTES_MAX) return false;
-    if (at_once->thread_writes > 0 || strcmp(at_once->name, job->name) != 0) return false;
+bool disk_write_inline(struct disk *disk, const struct disk_job *job) {
+    struct inline_writes *inline_writes = &disk->inline_writes;
+    if (job->kind != DISK_JOB_WRITE || job->bytes.size > INLINE_BYTES_MAX) return false;
+    if (inline_writes->thread_writes > 0 || strcmp(inline_writes->name, job->name) != 0)
+        return false;
     uint64_t begin_us = clock_monotonic_us();
-    if (begin_us < at_once->rest_until_us) return false;
-    if (at_once->fd < 0) at_once->fd = disk_open_name(disk, job->name, O_WRONLY);
-    if (at_once->fd < 0) return false;
-    disk_write_bytes(disk, at_once->fd, job);
-    at_once->writing_at = job->offset;
+    if (begin_us < inline_writes->rest_until_us) return false;
+    if (inline_writes->fd < 0) inline_writes->fd = disk_open_name(disk, job->name, O_WRONLY);
+    if (inline_writes->fd < 0) return false;
+    disk_write_bytes(disk, inline_writes->fd, job);
+    inline_writes->writing_at = job->offset;
     uint64_t took_us = clock_monotonic_us() - begin_us;
-    if (took_us > AT_ONCE_US_MAX) at_once->rest_until_us = begin_us + AT_ONCE_REST * took_us;
+    if (took_us > INLINE_US_MAX) inline_writes->rest_until_us = begin_us + INLINE_BACKOFF * took_us;
     return true;
 }
 
@@ -430,7 +432,7 @@ static void disk_on_finished(struct loop_watch *watch, enum loop_interest what) 
     while (mail != NULL) {
         struct disk_job *job = CONTAINER_OF(mail, struct disk_job, mail);
         mail = mail->next;
-        if (job_writes(job)) at_once_on_written(&disk->at_once, job);
+        if (job_writes(job)) inline_writes_on_written(&disk->inline_writes, job);
         job->done(job);
     }
 }
@@ -446,7 +448,7 @@ struct disk *disk_open(struct loop *loop, const char *directory,
     if (disk->directory_fd < 0) die_errno("cannot open the directory %s", directory);
     disk->unanswered_end = &disk->unanswered;
     disk->liveness_page = liveness_page;
-    disk->at_once.fd = -1;
+    disk->inline_writes.fd = -1;
     mailbox_open(&disk->requests);
     mailbox_open(&disk->finished);
     loop_watch_open(&disk->watch, loop, mailbox_fd(&disk->finished), disk_on_finished);
@@ -461,7 +463,7 @@ void disk_close(struct disk *disk) {
     loop_watch_close(&disk->watch);
     mailbox_close(&disk->requests);
     mailbox_close(&disk->finished);
-    at_once_forget(&disk->at_once);
+    inline_writes_close(&disk->inline_writes);
     close(disk->directory_fd);
     free(disk);
 }
@@ -473,10 +475,11 @@ void disk_submit(struct disk *disk, struct disk_job *job) {
     job->size_read = 0;
     job->entries = NULL;
     job->entry_count = 0;
-    disk->at_once.thread_writes += job_writes(job);
+    disk->inline_writes.thread_writes += job_writes(job);
     /* Tell the thread how far the loop has written, so that it can drop cached pages (IO-DISK-6).
      */
     if (job->kind == DISK_JOB_SYNC)
-        job->offset = strcmp(disk->at_once.name, job->name) == 0 ? disk->at_once.writing_at : 0;
+        job->offset =
+            strcmp(disk->inline_writes.name, job->name) == 0 ? disk->inline_writes.writing_at : 0;
     mailbox_post(&disk->requests, &job->mail);
 }

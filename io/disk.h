@@ -67,6 +67,6 @@ void disk_submit(struct disk *disk, struct disk_job *job);
 /* Tries to do a small DISK_JOB_WRITE on the calling thread, without waiting for a sync that is in
  * progress. Returns true if the write is done, and done() is then not called. After false, the
  * caller must use disk_submit. It must not be used for a file that will be renamed. */
-bool disk_write_at_once(struct disk *disk, const struct disk_job *job);
+bool disk_write_inline(struct disk *disk, const struct disk_job *job);
 
 #endif

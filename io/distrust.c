@@ -55,7 +55,7 @@ void die_unsynced(const char *directory, const char *format, ...) {
 }
 
 /* Returns whether any page of this range of the file is in the page cache. */
-static bool window_is_held(int fd, off_t offset, size_t size) {
+static bool window_is_cached(int fd, off_t offset, size_t size) {
     size_t page_bytes = (size_t)sysconf(_SC_PAGESIZE), held = 0;
     size_t page_count = (size + page_bytes - 1) / page_bytes;
     unsigned char *pages = malloc(page_count);
@@ -68,16 +68,16 @@ static bool window_is_held(int fd, off_t offset, size_t size) {
     return held > 0;
 }
 
-static bool file_is_held(int fd) {
+static bool file_is_cached(int fd) {
     struct stat stat_buffer;
     if (fstat(fd, &stat_buffer) != 0) die_errno("cannot get the size of a file");
     size_t size = (size_t)stat_buffer.st_size;
     for (size_t at = 0; at < size; at += WINDOW_BYTES)
-        if (window_is_held(fd, (off_t)at, MIN(WINDOW_BYTES, size - at))) return true;
+        if (window_is_cached(fd, (off_t)at, MIN(WINDOW_BYTES, size - at))) return true;
     return false;
 }
 
-static void file_distrust(const char *directory, int directory_fd, const char *name) {
+static void file_drop_pages(const char *directory, int directory_fd, const char *name) {
     const struct timespec pause = {.tv_nsec = 20000000};
     struct stat stat_buffer;
     if (fstatat(directory_fd, name, &stat_buffer, AT_SYMLINK_NOFOLLOW) != 0) return;
@@ -87,7 +87,7 @@ static void file_distrust(const char *directory, int directory_fd, const char *n
     for (int tries = 0;; tries++) {
         if (fdatasync(fd) != 0) die_unsynced(directory, "cannot sync %s/%s", directory, name);
         posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
-        if (!file_is_held(fd)) break;
+        if (!file_is_cached(fd)) break;
         if (tries == TRIES_MAX) /* Refuse to start (DISTRUST-2). */
             die("cannot drop the cached pages of %s/%s after a failed fsync, and they may not be "
                 "on disk. Reboot the host before starting this node.",
@@ -97,15 +97,16 @@ static void file_distrust(const char *directory, int directory_fd, const char *n
     close(fd);
 }
 
-static void files_distrust(const char *directory) {
+static void files_drop_pages(const char *directory) {
     struct dirent *entry;
     DIR *files = opendir(directory);
     if (files == NULL) die_errno("cannot list %s", directory);
-    while ((entry = readdir(files)) != NULL) file_distrust(directory, dirfd(files), entry->d_name);
+    while ((entry = readdir(files)) != NULL)
+        file_drop_pages(directory, dirfd(files), entry->d_name);
     closedir(files);
 }
 
-void directory_distrust(const char *directory, const char *subdirectory) {
+void directory_drop_unsynced_pages(const char *directory, const char *subdirectory) {
     char path[PATH_MAX];
     int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0 || faccessat(fd, MARK, F_OK, 0) != 0) {
@@ -115,12 +116,12 @@ void directory_distrust(const char *directory, const char *subdirectory) {
     log_warning("the last fsync in %s failed. Dropping the cached pages of its files, so that "
                 "recovery reads them from the disk.",
                 directory);
-    files_distrust(directory);
+    files_drop_pages(directory);
     if (subdirectory != NULL) {
         snprintf(path, sizeof path, "%s/%s", directory, subdirectory);
         if (!ownership_check_entry(path))
             die("cannot use the directory %s. Correct the problem in the previous line.", path);
-        if (file_exists(path)) files_distrust(path);
+        if (file_exists(path)) files_drop_pages(path);
     }
     if (unlinkat(fd, MARK, 0) != 0) die_errno("cannot remove %s/" MARK, directory);
     close(fd);

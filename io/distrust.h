@@ -15,6 +15,6 @@ _Noreturn void die_unsynced(const char *directory, const char *format, ...) PRIN
 /* Drops the cached pages of the directory's files if die_unsynced has marked it, so that reads come
  * from the disk. Call it before reading any file there. It also covers `subdirectory`, unless that
  * is NULL. The process exits if the pages cannot be dropped. */
-void directory_distrust(const char *directory, const char *subdirectory);
+void directory_drop_unsynced_pages(const char *directory, const char *subdirectory);
 
 #endif

@@ -156,20 +156,21 @@ static bool lock_byte_is_taken(int fd, enum lock_byte byte) {
 
 /* Writes the pid and the status line as two lines. The file is truncated only afterwards, so that a
  * reader always finds a pid. */
-static enum status file_lock_write(int fd, const char *said) {
-    char text[FILE_SAID_BYTES_MAX + 16];
-    int size = snprintf(text, sizeof text, "%d\n%s\n", (int)getpid(), said);
+static enum status file_lock_write(int fd, const char *status_line) {
+    char text[FILE_STATUS_BYTES_MAX + 16];
+    int size = snprintf(text, sizeof text, "%d\n%s\n", (int)getpid(), status_line);
     CHECK(size < (int)sizeof text);
     return pwrite(fd, text, (size_t)size, 0) == size && ftruncate(fd, size) == 0 ? STATUS_OK
                                                                                  : STATUS_FULL;
 }
 
-static int file_lock_read(int fd, char said_out[FILE_SAID_BYTES_MAX]) {
-    char text[FILE_SAID_BYTES_MAX + 16] = "", *rest = text;
+static int file_lock_read(int fd, char status_line_out[FILE_STATUS_BYTES_MAX]) {
+    char text[FILE_STATUS_BYTES_MAX + 16] = "", *rest = text;
     if (pread(fd, text, sizeof text - 1, 0) <= 0) return 0;
     int pid = (int)strtol(strsep(&rest, "\n"), NULL, 10);
-    const char *said = rest == NULL ? "" : strsep(&rest, "\n");
-    snprintf(said_out, FILE_SAID_BYTES_MAX, "%.*s", FILE_SAID_BYTES_MAX - 1, said);
+    const char *status_line = rest == NULL ? "" : strsep(&rest, "\n");
+    snprintf(status_line_out, FILE_STATUS_BYTES_MAX, "%.*s", FILE_STATUS_BYTES_MAX - 1,
+             status_line);
     return pid;
 }
 
@@ -177,8 +178,8 @@ enum status file_lock(const char *path, int *fd_out, int *pid_out) {
     int fd = ownership_open(path, O_RDWR | O_CREAT);
     if (fd < 0) return file_status(errno);
     if (!lock_byte_take(fd, LOCK_TAKEN)) {
-        char said[FILE_SAID_BYTES_MAX];
-        if (pid_out != NULL) *pid_out = file_lock_read(fd, said);
+        char status_line[FILE_STATUS_BYTES_MAX];
+        if (pid_out != NULL) *pid_out = file_lock_read(fd, status_line);
         close(fd);
         return STATUS_BUSY;
     }
@@ -201,29 +202,29 @@ enum status file_lock_wait(const char *path, uint32_t timeout_ms, int *fd_out) {
     return status;
 }
 
-void file_lock_say(int fd, const char *said) {
-    if (file_lock_write(fd, said) != STATUS_OK)
+void file_lock_set_status(int fd, const char *status_line) {
+    if (file_lock_write(fd, status_line) != STATUS_OK)
         log_warning("cannot write \"%s\" to a lock file, so `tessera status` may be out of date. "
                     "Free space on the disk.",
-                    said);
+                    status_line);
 }
 
 void file_unlock(int fd) { close(fd); }
 
-int file_lock_look(const char *path, char said_out[FILE_SAID_BYTES_MAX]) {
-    said_out[0] = '\0';
+int file_lock_inspect(const char *path, char status_line_out[FILE_STATUS_BYTES_MAX]) {
+    status_line_out[0] = '\0';
     int fd = ownership_open(path, O_RDONLY);
     if (fd < 0 && errno == EPERM) die_errno("cannot tell which process holds %s", path);
     if (fd < 0) return 0;
     bool is_held = lock_byte_is_taken(fd, LOCK_NUMBERED);
-    int pid = file_lock_read(fd, said_out);
+    int pid = file_lock_read(fd, status_line_out);
     close(fd);
     return is_held ? pid : 0;
 }
 
 int file_lock_holder(const char *path) {
-    char said[FILE_SAID_BYTES_MAX];
-    return file_lock_look(path, said);
+    char status_line[FILE_STATUS_BYTES_MAX];
+    return file_lock_inspect(path, status_line);
 }
 
 uint64_t descriptors_raise(uint64_t wanted) {

@@ -42,13 +42,13 @@ MUST_USE enum status file_lock(const char *path, int *fd_out, int *pid_out);
 MUST_USE enum status file_lock_wait(const char *path, uint32_t timeout_ms, int *fd_out);
 void file_unlock(int fd);
 /* The size of the buffer for a lock file's status line. */
-#define FILE_SAID_BYTES_MAX 256
+#define FILE_STATUS_BYTES_MAX 256
 /* Replaces the status line that the holder of a lock file shows to other processes. */
-void file_lock_say(int fd, const char *said);
+void file_lock_set_status(int fd, const char *status_line);
 /* Returns the process id of a lock file's holder, or 0 if there is none, and copies the last status
- * line to `said_out`. It takes no lock itself, so it cannot make file_lock fail. The process exits
- * if the file is unsafe, because the answer 0 would be a guess. */
-int file_lock_look(const char *path, char said_out[FILE_SAID_BYTES_MAX]);
+ * line to `status_line_out`. It takes no lock itself, so it cannot make file_lock fail. The process
+ * exits if the file is unsafe, because the answer 0 would be a guess. */
+int file_lock_inspect(const char *path, char status_line_out[FILE_STATUS_BYTES_MAX]);
 int file_lock_holder(const char *path);
 
 /* Raises RLIMIT_NOFILE to `wanted`, or as far as it is allowed. Returns the resulting limit. */

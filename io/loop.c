@@ -124,10 +124,10 @@ void loop_ring_open(struct loop_ring *ring, struct loop *loop,
 
 void loop_ring_watch(struct loop_ring *ring) {
     ring->is_watched = true;
-    loop_ring_rouse(ring);
+    loop_ring_wake(ring);
 }
 
-void loop_ring_rouse(struct loop_ring *ring) {
+void loop_ring_wake(struct loop_ring *ring) {
     if (!ring->is_watched || list_holds(&ring->link)) return;
     ring->used_us = ring->loop->woken_us;
     list_push_last(&ring->loop->warm, &ring->link);

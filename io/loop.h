@@ -73,10 +73,10 @@ void loop_bell_open(struct loop_watch *watch, struct loop *loop, int fd,
 void loop_ring_open(struct loop_ring *ring, struct loop *loop,
                     void (*ready)(struct loop_ring *ring));
 /* Makes the loop call `ready` in each turn in which the ring is ready. The loop stops polling an
- * idle ring, so the owner must call loop_ring_rouse whenever the other end sends a wakeup
+ * idle ring, so the owner must call loop_ring_wake whenever the other end sends a wakeup
  * (ring_must_wake). */
 void loop_ring_watch(struct loop_ring *ring);
-void loop_ring_rouse(struct loop_ring *ring);
+void loop_ring_wake(struct loop_ring *ring);
 void loop_ring_ignore(struct loop_ring *ring);
 
 /* Makes SIGTERM and SIGINT set loop_is_asked_to_stop instead of ending the process, and ignores

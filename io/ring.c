@@ -25,18 +25,18 @@
 
 /* The control block that one end publishes. It takes two cache lines to avoid false sharing,
  * because processors prefetch lines in pairs. */
-struct ring_post {
+struct ring_control {
     _Alignas(128) _Atomic uint64_t mark; /* checksum << 32 | position */
     _Atomic uint32_t awake;
 };
-static_assert(2 * sizeof(struct ring_post) == RING_HEAD_BYTES, "shared format");
+static_assert(2 * sizeof(struct ring_control) == RING_HEAD_BYTES, "shared format");
 static_assert(ATOMIC_LLONG_LOCK_FREE == 2, "a lock would be of one process");
 
 void ring_open(struct ring *ring, enum ring_role role, void *memory, uint32_t capacity) {
     CHECK(capacity > 0 && (capacity & (capacity - 1)) == 0);
-    struct ring_post *posts = memory;
-    *ring = (struct ring){.own = &posts[role],
-                          .other = &posts[1 - role],
+    struct ring_control *controls = memory;
+    *ring = (struct ring){.own = &controls[role],
+                          .other = &controls[1 - role],
                           .bytes = (uint8_t *)memory + RING_HEAD_BYTES,
                           .role = role,
                           .capacity = capacity};

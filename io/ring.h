@@ -19,7 +19,7 @@ enum ring_role { RING_WRITER, RING_READER };
 
 /* One end of a ring. This struct is in private memory. */
 struct ring {
-    struct ring_post *own, *other;
+    struct ring_control *own, *other;
     uint8_t *bytes;
     enum ring_role role;
     uint32_t capacity;

@@ -290,23 +290,24 @@ void socket_close(int fd) { close(fd); }
 /* ---- passing file descriptors ---- */
 
 /* A message for sendmsg or recvmsg, with space for descriptors in its control data. */
-struct parcel {
+struct fd_message {
     struct iovec part;
-    _Alignas(struct cmsghdr) char control[CMSG_SPACE(SOCKET_GIFT_MAX * sizeof(int))];
+    _Alignas(struct cmsghdr) char control[CMSG_SPACE(SOCKET_FDS_MAX * sizeof(int))];
     struct msghdr message;
 };
 
-static void parcel_open(struct parcel *parcel, void *memory, size_t size, uint32_t fd_count) {
-    *parcel = (struct parcel){.part = {.iov_base = memory, .iov_len = size}};
-    parcel->message = (struct msghdr){.msg_iov = &parcel->part,
-                                      .msg_iovlen = 1,
-                                      .msg_control = parcel->control,
-                                      .msg_controllen = CMSG_SPACE(fd_count * sizeof(int))};
+static void fd_message_open(struct fd_message *fd_message, void *memory, size_t size,
+                            uint32_t fd_count) {
+    *fd_message = (struct fd_message){.part = {.iov_base = memory, .iov_len = size}};
+    fd_message->message = (struct msghdr){.msg_iov = &fd_message->part,
+                                          .msg_iovlen = 1,
+                                          .msg_control = fd_message->control,
+                                          .msg_controllen = CMSG_SPACE(fd_count * sizeof(int))};
 }
 
-void socket_gift_close(const struct socket_gift *gift) {
-    for (uint32_t i = 0; i < gift->count; i++)
-        if (gift->fds[i] >= 0) close(gift->fds[i]);
+void socket_fds_close(const struct socket_fds *passed) {
+    for (uint32_t i = 0; i < passed->count; i++)
+        if (passed->fds[i] >= 0) close(passed->fds[i]);
 }
 
 bool socket_is_unix(int fd) {
@@ -315,33 +316,33 @@ bool socket_is_unix(int fd) {
     return getsockopt(fd, SOL_SOCKET, SO_DOMAIN, &domain, &size) == 0 && domain == AF_UNIX;
 }
 
-enum status socket_send_gift(int fd, struct slice bytes, const struct socket_gift *gift) {
-    struct parcel parcel;
-    CHECK(bytes.size > 0 && gift->count > 0 && gift->count <= SOCKET_GIFT_MAX);
-    parcel_open(&parcel, (void *)(uintptr_t)bytes.data, bytes.size, gift->count);
-    struct cmsghdr *header = CMSG_FIRSTHDR(&parcel.message);
+enum status socket_send_fds(int fd, struct slice bytes, const struct socket_fds *passed) {
+    struct fd_message fd_message;
+    CHECK(bytes.size > 0 && passed->count > 0 && passed->count <= SOCKET_FDS_MAX);
+    fd_message_open(&fd_message, (void *)(uintptr_t)bytes.data, bytes.size, passed->count);
+    struct cmsghdr *header = CMSG_FIRSTHDR(&fd_message.message);
     header->cmsg_level = SOL_SOCKET;
     header->cmsg_type = SCM_RIGHTS;
-    header->cmsg_len = CMSG_LEN(gift->count * sizeof(int));
-    memcpy(CMSG_DATA(header), gift->fds, gift->count * sizeof(int));
-    ssize_t sent = sendmsg(fd, &parcel.message, MSG_NOSIGNAL);
+    header->cmsg_len = CMSG_LEN(passed->count * sizeof(int));
+    memcpy(CMSG_DATA(header), passed->fds, passed->count * sizeof(int));
+    ssize_t sent = sendmsg(fd, &fd_message.message, MSG_NOSIGNAL);
     return sent == (ssize_t)bytes.size ? STATUS_OK : STATUS_END;
 }
 
-enum status socket_receive_gift(int fd, void *memory, size_t size, size_t *size_out,
-                                struct socket_gift *gift_out) {
-    struct parcel parcel;
-    parcel_open(&parcel, memory, size, SOCKET_GIFT_MAX);
-    gift_out->count = 0;
-    ssize_t got = recvmsg(fd, &parcel.message, MSG_CMSG_CLOEXEC);
+enum status socket_receive_fds(int fd, void *memory, size_t size, size_t *size_out,
+                               struct socket_fds *passed_out) {
+    struct fd_message fd_message;
+    fd_message_open(&fd_message, memory, size, SOCKET_FDS_MAX);
+    passed_out->count = 0;
+    ssize_t got = recvmsg(fd, &fd_message.message, MSG_CMSG_CLOEXEC);
     if (got < 0) return errno == EAGAIN || errno == EINTR ? STATUS_BUSY : STATUS_END;
-    const struct cmsghdr *header = CMSG_FIRSTHDR(&parcel.message);
+    const struct cmsghdr *header = CMSG_FIRSTHDR(&fd_message.message);
     if (header != NULL && header->cmsg_level == SOL_SOCKET && header->cmsg_type == SCM_RIGHTS) {
-        gift_out->count = (uint32_t)((header->cmsg_len - CMSG_LEN(0)) / sizeof(int));
-        memcpy(gift_out->fds, CMSG_DATA(header), gift_out->count * sizeof(int));
+        passed_out->count = (uint32_t)((header->cmsg_len - CMSG_LEN(0)) / sizeof(int));
+        memcpy(passed_out->fds, CMSG_DATA(header), passed_out->count * sizeof(int));
     }
-    if (got == 0 || (parcel.message.msg_flags & MSG_CTRUNC) != 0) {
-        socket_gift_close(gift_out);
+    if (got == 0 || (fd_message.message.msg_flags & MSG_CTRUNC) != 0) {
+        socket_fds_close(passed_out);
         return STATUS_END;
     }
     *size_out = (size_t)got;
@@ -349,27 +350,27 @@ enum status socket_receive_gift(int fd, void *memory, size_t size, size_t *size_
 }
 
 enum status socket_give(int fd, const int *given, uint32_t count) {
-    struct socket_gift gift = {.count = count};
-    CHECK(count <= SOCKET_GIFT_MAX);
-    memcpy(gift.fds, given, count * sizeof *given);
-    return socket_send_gift(fd, SLICE_LITERAL("\1"), &gift);
+    struct socket_fds passed = {.count = count};
+    CHECK(count <= SOCKET_FDS_MAX);
+    memcpy(passed.fds, given, count * sizeof *given);
+    return socket_send_fds(fd, SLICE_LITERAL("\1"), &passed);
 }
 
 enum status socket_take(const char *address, uint32_t timeout_ms, int *taken_out, uint32_t count) {
-    struct socket_gift gift;
+    struct socket_fds passed;
     uint8_t byte;
     size_t size;
     int fd;
     if (socket_connect_daemon(address, &fd) != STATUS_OK) return STATUS_UNAVAILABLE;
     struct pollfd wait = {.fd = fd, .events = POLLIN};
     bool is_there = poll(&wait, 1, (int)timeout_ms) == 1 &&
-                    socket_receive_gift(fd, &byte, 1, &size, &gift) == STATUS_OK;
+                    socket_receive_fds(fd, &byte, 1, &size, &passed) == STATUS_OK;
     close(fd);
     if (!is_there) return STATUS_UNAVAILABLE;
-    if (gift.count != count) {
-        socket_gift_close(&gift);
+    if (passed.count != count) {
+        socket_fds_close(&passed);
         return STATUS_UNAVAILABLE;
     }
-    memcpy(taken_out, gift.fds, count * sizeof *taken_out);
+    memcpy(taken_out, passed.fds, count * sizeof *taken_out);
     return STATUS_OK;
 }

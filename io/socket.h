@@ -55,20 +55,20 @@ MUST_USE enum status socket_send(int fd, struct slice bytes, size_t *size_out);
 void socket_close(int fd);
 
 /* The most file descriptors that one message on a Unix socket can pass (SCM_RIGHTS). */
-#define SOCKET_GIFT_MAX 4
-struct socket_gift {
-    int fds[SOCKET_GIFT_MAX];
+#define SOCKET_FDS_MAX 4
+struct socket_fds {
+    int fds[SOCKET_FDS_MAX];
     uint32_t count;
 };
-void socket_gift_close(const struct socket_gift *gift);
+void socket_fds_close(const struct socket_fds *passed);
 bool socket_is_unix(int fd);
 /* Sends a few bytes together with file descriptors, which also stay open in this process. Returns
  * STATUS_END unless the socket takes all bytes at once. */
-MUST_USE enum status socket_send_gift(int fd, struct slice bytes, const struct socket_gift *gift);
+MUST_USE enum status socket_send_fds(int fd, struct slice bytes, const struct socket_fds *passed);
 /* Works like socket_receive, and also returns any descriptors that came with the bytes. The caller
  * owns them. Returns STATUS_END if descriptors were lost. */
-MUST_USE enum status socket_receive_gift(int fd, void *memory, size_t size, size_t *size_out,
-                                         struct socket_gift *gift_out);
+MUST_USE enum status socket_receive_fds(int fd, void *memory, size_t size, size_t *size_out,
+                                        struct socket_fds *passed_out);
 /* Sends descriptors to a process that waits in socket_take. */
 MUST_USE enum status socket_give(int fd, const int *given, uint32_t count);
 /* Connects to a Unix socket and waits for `count` descriptors from socket_give. Returns

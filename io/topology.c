@@ -104,7 +104,7 @@ void topology_read(struct topology *topology_out) {
     topology_out->memory_bytes = MIN(machine_memory_bytes(), bounds.memory_bytes);
 }
 
-enum status topology_invent(const char *description, struct topology *topology_out) {
+enum status topology_parse(const char *description, struct topology *topology_out) {
     *topology_out = (struct topology){.quota_milli = UINT32_MAX};
     enum status status = topology_load(description, topology_out);
     return topology_out->memory_bytes == 0 ? STATUS_INVALID : status;

@@ -31,7 +31,7 @@ void topology_read(struct topology *topology_out);
 uint64_t topology_memory_bytes(void);
 /* Builds a topology from a description in hwloc's synthetic format, such as "numa:2(memory=64GiB)
  * l3:2 core:4 pu:2". Returns STATUS_INVALID if it is malformed or has no memory. */
-MUST_USE enum status topology_invent(const char *description, struct topology *topology_out);
+MUST_USE enum status topology_parse(const char *description, struct topology *topology_out);
 
 /* The size of the buffer for core_list. */
 #define CORE_LIST_BYTES_MAX (CORE_PROCESSORS_MAX * 6 + 1)

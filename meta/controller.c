@@ -211,28 +211,28 @@ static bool node_is_expected(const struct placement *placement, const struct reg
  * (CONTROLLER-1). A new nonce gets a new incarnation, which replaces the node's previous one. */
 static enum status registration_decide(struct decision *decision,
                                        const struct register_node *request) {
-    struct placement *draft = &decision->draft;
-    if (!node_is_expected(draft, request)) return STATUS_DENIED;
+    struct placement *proposed = &decision->proposed;
+    if (!node_is_expected(proposed, request)) return STATUS_DENIED;
     /* The node has seen a newer configuration, so the store is an old copy (R6). */
-    if (request->seen_revision > draft->revision) return STATUS_INVALID;
-    struct meta_node *node = draft_node(decision, request->node);
+    if (request->seen_revision > proposed->revision) return STATUS_INVALID;
+    struct meta_node *node = proposed_node(decision, request->node);
     if (node != NULL && node->nonce == request->nonce && node->incarnation != 0) {
-        if (incarnation_is_ended(draft, node->incarnation)) return STATUS_UNAVAILABLE;
+        if (incarnation_is_ended(proposed, node->incarnation)) return STATUS_UNAVAILABLE;
         if (node->is_live) return STATUS_OK;
         node->is_live = true;
         decision_put_node(decision, node);
         return STATUS_OK;
     }
-    if (node == NULL && draft->node_count == META_NODES_STORED_MAX) return STATUS_FULL;
-    if (draft->incarnation_last == UINT32_MAX) return STATUS_FULL;
-    if (node == NULL) node = draft_add_node(decision, request->node);
+    if (node == NULL && proposed->node_count == META_NODES_STORED_MAX) return STATUS_FULL;
+    if (proposed->incarnation_last == UINT32_MAX) return STATUS_FULL;
+    if (node == NULL) node = proposed_add_node(decision, request->node);
     if (node->role == ROLE_SQL && node->incarnation != 0)
         decision_end_incarnation(decision, node->incarnation);
     *node = (struct meta_node){
         .node = request->node,
         .role = request->role,
         .is_live = true,
-        .incarnation = ++draft->incarnation_last,
+        .incarnation = ++proposed->incarnation_last,
         .group = node->group, /* 0 until all storage nodes have registered (PLACEMENT-6). */
         .nonce = request->nonce,
         .name = request->name,
@@ -351,15 +351,15 @@ static void inbox_answer(struct controller *controller) {
 }
 
 static void maps_form(struct decision *decision) {
-    struct placement *draft = &decision->draft;
+    struct placement *proposed = &decision->proposed;
     uint16_t *shards = arena_array(decision->arena, uint16_t, BUCKET_COUNT);
     uint16_t *system = arena_array(decision->arena, uint16_t, BUCKET_COUNT);
     for (uint32_t i = 0; i < BUCKET_COUNT; i++) {
-        shards[i] = (uint16_t)(1 + i * draft->shard_count / BUCKET_COUNT);
+        shards[i] = (uint16_t)(1 + i * proposed->shard_count / BUCKET_COUNT);
         system[i] = SHARD_SYSTEM;
     }
-    draft->maps[MAP_DEFAULT] = (struct configuration_map){1, shards};
-    draft->maps[MAP_SYSTEM] = (struct configuration_map){1, system};
+    proposed->maps[MAP_DEFAULT] = (struct configuration_map){1, shards};
+    proposed->maps[MAP_SYSTEM] = (struct configuration_map){1, system};
     decision_put_map(decision, MAP_DEFAULT);
     decision_put_map(decision, MAP_SYSTEM);
 }
@@ -368,20 +368,21 @@ static void maps_form(struct decision *decision) {
  * configuration store is still empty. */
 static void cluster_form(struct controller *controller, struct decision *decision) {
     const struct controller_options *options = &controller->options;
-    struct placement *draft = &decision->draft;
-    draft->is_formed = true;
-    draft->durability = (uint8_t)options->durability;
-    draft->replicas_wanted = (uint8_t)MAX(options->replica_count, 1);
-    draft->storage_nodes = (uint16_t)MAX(options->storage_node_count, 1);
-    CHECK(draft->storage_nodes % draft->replicas_wanted == 0);
+    struct placement *proposed = &decision->proposed;
+    proposed->is_formed = true;
+    proposed->durability = (uint8_t)options->durability;
+    proposed->replicas_wanted = (uint8_t)MAX(options->replica_count, 1);
+    proposed->storage_nodes = (uint16_t)MAX(options->storage_node_count, 1);
+    CHECK(proposed->storage_nodes % proposed->replicas_wanted == 0);
     uint32_t group_shards = MAX(options->shards_per_group, 1);
-    uint32_t shard_count = (uint32_t)(draft->storage_nodes / draft->replicas_wanted) * group_shards;
-    CHECK(group_shards <= SHARDS_MAX && shard_count <= draft->shard_capacity);
+    uint32_t shard_count =
+        (uint32_t)(proposed->storage_nodes / proposed->replicas_wanted) * group_shards;
+    CHECK(group_shards <= SHARDS_MAX && shard_count <= proposed->shard_capacity);
     for (uint32_t i = 0; i < shard_count; i++) {
         struct configuration_shard shard = {.shard = (uint16_t)(i + 1),
                                             .group = (uint16_t)(i / group_shards + 1),
-                                            .durability = draft->durability};
-        draft_add_shard(decision, &shard);
+                                            .durability = proposed->durability};
+        proposed_add_shard(decision, &shard);
         decision_put_shard(decision, &shard);
     }
     maps_form(decision);
@@ -407,7 +408,7 @@ static void controller_decide(struct controller *controller) {
     struct decision *decision = &controller->decision;
     arena_reset(&controller->load_arena);
     decision_open(decision, &controller->state, &controller->load_arena);
-    if (!decision->draft.is_formed) cluster_form(controller, decision);
+    if (!decision->proposed.is_formed) cluster_form(controller, decision);
     controller_register(controller, decision);
     inbox_decide(controller, decision, MESSAGE_REGISTER);
     members_decide(controller, decision);
@@ -426,7 +427,7 @@ static void controller_decide(struct controller *controller) {
 
 /* Logs when the disk of the configuration store becomes full, and when it is writable again.
  * Requesters only see a delay, so the log is the operator's way to learn the cause. */
-static void note_room(struct controller *controller, enum status status) {
+static void log_store_full(struct controller *controller, enum status status) {
     bool was_full = controller->full_since_us != 0, is_full = status == STATUS_FULL;
     if (was_full == is_full || (was_full && status != STATUS_OK)) return;
     controller->full_since_us = is_full ? controller->now_us : 0;
@@ -438,7 +439,7 @@ static void note_room(struct controller *controller, enum status status) {
 
 static void on_changed(struct controller *controller, const struct config_store_done *done) {
     struct decision *decision = &controller->decision;
-    note_room(controller, done->status);
+    log_store_full(controller, done->status);
     if (done->status != STATUS_OK) {
         /* The write may or may not have committed, or another controller has changed the store.
          * Reload it to find out (CONTROLLER-1). */
@@ -447,7 +448,7 @@ static void on_changed(struct controller *controller, const struct config_store_
             controller->retry_at_us = controller->now_us + RETRY_US;
         return;
     }
-    news_tell(controller, decision);
+    decision_log(controller, decision);
     bool is_pushed = !decision->is_dictionary_changed || dictionary_push(controller, decision);
     for (uint32_t i = 0; i < decision->pair_count; i++) {
         struct config_store_pair pair = decision->pairs[i];
@@ -470,7 +471,8 @@ static void on_changed(struct controller *controller, const struct config_store_
 
 /* ---- events ---- */
 
-static void on_store_done(struct controller *controller, const struct config_store_done *done) {
+static void on_config_store_done(struct controller *controller,
+                                 const struct config_store_done *done) {
     if (done->tag != controller->operation_tag) return;
     controller->operation_tag = 0;
     if (done->kind == STORE_READ && controller->machine.state == LOADING)
@@ -571,11 +573,13 @@ void controller_step(struct controller *controller, const struct event *event,
     controller->now_us = event->now_us;
     bool is_late =
         controller->expected_us != UINT64_MAX && event->now_us > controller->expected_us + STALL_US;
-    if (is_late) members_forgive(controller);
+    if (is_late) members_restart_timers(controller);
     switch (event->kind) {
     case EVENT_DEADLINE: break;
     case EVENT_MESSAGE: on_message(controller, event->message); break;
-    case EVENT_CONFIG_STORE_DONE: on_store_done(controller, &event->config_store_done); break;
+    case EVENT_CONFIG_STORE_DONE:
+        on_config_store_done(controller, &event->config_store_done);
+        break;
     case EVENT_DISK_DONE: UNREACHABLE(); /* The controller issues no disk operations. */
     }
     on_deadline(controller);

@@ -65,7 +65,7 @@ void members_on_suspect(struct controller *controller, const struct suspect *sus
 void members_on_load(struct controller *controller);
 /* Restarts the failure timers after the controller itself has stalled, so that no node is declared
  * dead because of that pause. */
-void members_forgive(struct controller *controller);
+void members_restart_timers(struct controller *controller);
 void members_on_deadline(struct controller *controller);
 uint64_t members_deadline(const struct controller *controller);
 /* Returns whether this incarnation of a SQL daemon was declared dead or has been replaced. */
@@ -80,8 +80,8 @@ bool members_have_learned(struct controller *controller, uint32_t version);
 bool members_have_left(struct controller *controller, uint32_t version);
 
 /* Logs a line for each node and shard that the decision changes. Call it before the decision is
- * applied (news.c). */
-void news_tell(struct controller *controller, const struct decision *decision);
+ * applied (decision_log.c). */
+void decision_log(struct controller *controller, const struct decision *decision);
 
 /* ---- primaries and in-sync sets (placement.c) ---- */
 
@@ -192,7 +192,7 @@ struct changes {
     /* The requester must check that the existing rows satisfy the new constraints. */
     bool needs_validation;
     /* The requester has been told to fill index tables, copy rows or validate constraints. */
-    bool is_fill_asked;
+    bool is_fill_requested;
     /* The requester's result: DDL_FILLED, DDL_UNFILLABLE, or 0 for none yet. */
     uint8_t fill_answer;
     enum status given_up; /* STATUS_CANCELLED if the requester has cancelled the job (JOB-4). */
@@ -284,8 +284,8 @@ struct job job_open(const struct message *request);
 struct slice job_encode(const struct job *job, struct arena *arena);
 /* Assigns ids to the new indexes, index tables and partitions of a requested definition (JOB-2).
  * `before` is the table's previous definition, whose ids are kept, or NULL. */
-void job_number(struct decision *decision, struct table_definition *definition,
-                const struct table_definition *before, uint32_t *next_index_id);
+void job_assign_ids(struct decision *decision, struct table_definition *definition,
+                    const struct table_definition *before, uint32_t *next_index_id);
 /* Makes `definition` the job's current step, with the job's version, and adds the job to the
  * decision. */
 void job_put(struct decision *decision, struct job *job, struct table_definition *definition);
@@ -295,11 +295,11 @@ void job_finish(struct decision *decision, const struct job *job);
  * requester has cancelled it, has waited too long, or died before it validated the rows (JOB-4). */
 MUST_USE enum status job_given_up(const struct controller *controller);
 /* Returns the time at which the job's current phase times out, or UINT64_MAX. */
-uint64_t job_late_at(const struct changes *changes);
+uint64_t job_timeout_at(const struct changes *changes);
 /* Returns whether no statement that was planned with a version before the job's can still write. */
 bool job_is_drained(struct controller *controller);
 /* Returns whether the SQL daemon that requested the job is still live, in the same incarnation. */
-bool job_is_wanted(const struct controller *controller, const struct job *job);
+bool job_requester_is_live(const struct controller *controller, const struct job *job);
 
 /* ---- the intermediate definitions of an online ALTER TABLE (alter.c) ---- */
 
@@ -343,15 +343,15 @@ struct partition_definition *stored_own_partitions(struct table_definition *defi
                                                    struct arena *arena);
 /* Assigns table ids to the partitions, and to their index tables, that `before` does not have.
  * `before` may be NULL. */
-void stored_number(struct decision *decision, struct table_definition *definition,
-                   const struct table_definition *before);
+void stored_assign_ids(struct decision *decision, struct table_definition *definition,
+                       const struct table_definition *before);
 /* Rebuilds each partition's array of index table ids, which is ordered like the index list.
  * `definition` is a copy of `target` with a different index list. Each id comes from `target`, or
  * else from `now`. */
 void stored_follow(struct table_definition *definition, const struct table_definition *target,
                    const struct table_definition *now, struct arena *arena);
 /* Clears the ids of all partitions and indexes, so that they get new ones. */
-void stored_forget(struct table_definition *definition, struct arena *arena);
+void stored_clear_ids(struct table_definition *definition, struct arena *arena);
 /* Describes the SCHEMA messages for a definition. Physical tables that `before` lacks get `make`,
  * and `before` may be NULL. Existing tables other than index tables get `alter`, unless that is 0.
  */
@@ -373,7 +373,8 @@ bool stored_are_kept(const struct table_definition *before, const struct table_d
  * index. */
 bool stored_may_change(const struct table_definition *before, const struct table_definition *after);
 /* Returns whether the change drops a partition, and thus its rows. */
-bool stored_rows_go(const struct table_definition *before, const struct table_definition *after);
+bool stored_drops_partition(const struct table_definition *before,
+                            const struct table_definition *after);
 
 /* ---- ALTER TABLE by copying the rows (rebuild.c) ---- */
 

@@ -1,7 +1,7 @@
 /* decision.c: builds one compare-and-set for the configuration store.
  *
  * A decision collects all changes that are due as key-value pairs. Nodes and shards are first
- * changed in a copy of the placement (`draft`), and the caller then adds a pair for each change.
+ * changed in a copy of the placement (`proposed`), and the caller then adds a pair for each change.
  * Dictionary entries become pairs directly. If a key is written twice, the later value wins.
  *
  * Nothing in this file changes the controller's state. The pairs are applied to it only after the
@@ -16,46 +16,47 @@ void decision_open(struct decision *decision, struct meta_state *state, struct a
     const struct placement *from = &state->placement;
     *decision = (struct decision){.state = state,
                                   .arena = arena,
-                                  .draft = *from,
+                                  .proposed = *from,
                                   .dictionary_version = state->dictionary.version,
                                   .next_table_id = state->dictionary.next_table_id};
     slice_map_open(&decision->by_key, state->source, 0);
-    struct placement *draft = &decision->draft;
+    struct placement *proposed = &decision->proposed;
     /* A formed cluster gets no new shards. */
-    if (from->is_formed) draft->shard_capacity = from->shard_count;
-    draft->nodes = arena_array(arena, struct meta_node, META_NODES_STORED_MAX);
-    draft->shards = arena_array(arena, struct configuration_shard, draft->shard_capacity);
-    draft->ended = arena_array(arena, uint32_t, META_ENDED_MAX);
-    memcpy(draft->nodes, from->nodes, from->node_count * sizeof *from->nodes);
-    memcpy(draft->shards, from->shards, from->shard_count * sizeof *from->shards);
-    memcpy(draft->ended, from->ended, from->ended_count * sizeof *from->ended);
+    if (from->is_formed) proposed->shard_capacity = from->shard_count;
+    proposed->nodes = arena_array(arena, struct meta_node, META_NODES_STORED_MAX);
+    proposed->shards = arena_array(arena, struct configuration_shard, proposed->shard_capacity);
+    proposed->ended = arena_array(arena, uint32_t, META_ENDED_MAX);
+    memcpy(proposed->nodes, from->nodes, from->node_count * sizeof *from->nodes);
+    memcpy(proposed->shards, from->shards, from->shard_count * sizeof *from->shards);
+    memcpy(proposed->ended, from->ended, from->ended_count * sizeof *from->ended);
 }
 
 /* ---- the proposed placement ---- */
 
-struct meta_node *draft_node(struct decision *decision, uint16_t node) {
-    return (struct meta_node *)(uintptr_t)placement_node(&decision->draft, node);
+struct meta_node *proposed_node(struct decision *decision, uint16_t node) {
+    return (struct meta_node *)(uintptr_t)placement_node(&decision->proposed, node);
 }
 
-struct configuration_shard *draft_shard(struct decision *decision, uint16_t shard) {
-    return (struct configuration_shard *)(uintptr_t)placement_shard(&decision->draft, shard);
+struct configuration_shard *proposed_shard(struct decision *decision, uint16_t shard) {
+    return (struct configuration_shard *)(uintptr_t)placement_shard(&decision->proposed, shard);
 }
 
-struct meta_node *draft_add_node(struct decision *decision, uint16_t node) {
-    struct placement *draft = &decision->draft;
-    CHECK(draft->node_count < META_NODES_STORED_MAX && draft_node(decision, node) == NULL);
-    uint32_t place = draft->node_count++;
-    for (; place > 0 && draft->nodes[place - 1].node > node; place--)
-        draft->nodes[place] = draft->nodes[place - 1];
-    draft->nodes[place] = (struct meta_node){.node = node};
-    return &draft->nodes[place];
+struct meta_node *proposed_add_node(struct decision *decision, uint16_t node) {
+    struct placement *proposed = &decision->proposed;
+    CHECK(proposed->node_count < META_NODES_STORED_MAX && proposed_node(decision, node) == NULL);
+    uint32_t place = proposed->node_count++;
+    for (; place > 0 && proposed->nodes[place - 1].node > node; place--)
+        proposed->nodes[place] = proposed->nodes[place - 1];
+    proposed->nodes[place] = (struct meta_node){.node = node};
+    return &proposed->nodes[place];
 }
 
-void draft_add_shard(struct decision *decision, const struct configuration_shard *shard) {
-    struct placement *draft = &decision->draft;
-    CHECK(draft->shard_count < draft->shard_capacity);
-    CHECK(draft->shard_count == 0 || draft->shards[draft->shard_count - 1].shard < shard->shard);
-    draft->shards[draft->shard_count++] = *shard;
+void proposed_add_shard(struct decision *decision, const struct configuration_shard *shard) {
+    struct placement *proposed = &decision->proposed;
+    CHECK(proposed->shard_count < proposed->shard_capacity);
+    CHECK(proposed->shard_count == 0 ||
+          proposed->shards[proposed->shard_count - 1].shard < shard->shard);
+    proposed->shards[proposed->shard_count++] = *shard;
 }
 
 /* ---- key-value pairs ---- */
@@ -130,7 +131,7 @@ void decision_put_shard(struct decision *decision, const struct configuration_sh
 }
 
 void decision_put_map(struct decision *decision, uint32_t number) {
-    const struct configuration_map *map = &decision->draft.maps[number];
+    const struct configuration_map *map = &decision->proposed.maps[number];
     struct buffer value = buffer_of(decision->arena), runs = buffer_of(decision->arena);
     uint16_t run_count = 0;
     for (uint32_t at = 0; at < BUCKET_COUNT; run_count++) {
@@ -150,22 +151,23 @@ void decision_put_map(struct decision *decision, uint32_t number) {
 /* Adds an incarnation of a SQL daemon to the sorted list of ended incarnations. When the list is
  * full, the oldest is dropped, on the assumption that no shard still has any state of it. */
 void decision_end_incarnation(struct decision *decision, uint32_t incarnation) {
-    struct placement *draft = &decision->draft;
-    uint32_t place = draft->ended_count;
-    for (; place > 0 && draft->ended[place - 1] >= incarnation; place--)
-        if (draft->ended[place - 1] == incarnation) return;
-    if (draft->ended_count == META_ENDED_MAX) {
-        memmove(draft->ended, draft->ended + 1, (META_ENDED_MAX - 1) * sizeof *draft->ended);
-        draft->ended_count--;
+    struct placement *proposed = &decision->proposed;
+    uint32_t place = proposed->ended_count;
+    for (; place > 0 && proposed->ended[place - 1] >= incarnation; place--)
+        if (proposed->ended[place - 1] == incarnation) return;
+    if (proposed->ended_count == META_ENDED_MAX) {
+        memmove(proposed->ended, proposed->ended + 1,
+                (META_ENDED_MAX - 1) * sizeof *proposed->ended);
+        proposed->ended_count--;
         if (place > 0) place--;
     }
-    memmove(draft->ended + place + 1, draft->ended + place,
-            (draft->ended_count - place) * sizeof *draft->ended);
-    draft->ended[place] = incarnation;
-    draft->ended_count++;
+    memmove(proposed->ended + place + 1, proposed->ended + place,
+            (proposed->ended_count - place) * sizeof *proposed->ended);
+    proposed->ended[place] = incarnation;
+    proposed->ended_count++;
     decision->has_ended_daemon = true;
     struct buffer value = buffer_of(decision->arena);
-    for (uint32_t i = 0; i < draft->ended_count; i++) pack_u32(&value, draft->ended[i]);
+    for (uint32_t i = 0; i < proposed->ended_count; i++) pack_u32(&value, proposed->ended[i]);
     decision_put(decision, SLICE_LITERAL("ended"), buffer_slice(&value));
     decision->is_placement_changed = true;
 }
@@ -237,11 +239,11 @@ void decision_put_job(struct decision *decision, struct slice job) {
     decision->is_dictionary_changed = true;
 }
 
-void decision_put_drop(struct decision *decision, uint32_t table_id, const uint32_t *hidden,
-                       uint32_t hidden_count) {
+void decision_put_drop(struct decision *decision, uint32_t table_id, const uint32_t *index_tables,
+                       uint32_t index_table_count) {
     struct buffer value = buffer_of(decision->arena);
     pack_u32(&value, decision->dictionary_version);
-    for (uint32_t i = 0; i < hidden_count; i++) pack_u32(&value, hidden[i]);
+    for (uint32_t i = 0; i < index_table_count; i++) pack_u32(&value, index_tables[i]);
     decision_put(decision, key_numbered(decision, "drop/%010" PRIu64, table_id),
                  buffer_slice(&value));
     decision->is_dictionary_changed = true;
@@ -278,16 +280,16 @@ struct slice object_key(struct arena *arena, struct slice database, struct slice
 /* ---- finishing the decision ---- */
 
 static void put_cluster(struct decision *decision) {
-    struct placement *draft = &decision->draft;
+    struct placement *proposed = &decision->proposed;
     struct buffer value = buffer_of(decision->arena);
-    draft->revision++;
+    proposed->revision++;
     put_u8(&value, 1);
-    put_u8(&value, draft->durability);
-    put_u8(&value, draft->replicas_wanted);
-    pack_u16(&value, draft->storage_nodes);
+    put_u8(&value, proposed->durability);
+    put_u8(&value, proposed->replicas_wanted);
+    pack_u16(&value, proposed->storage_nodes);
     pack_u16(&value, 0); /* unused */
-    pack_u32(&value, draft->incarnation_last);
-    pack_u64(&value, draft->revision);
+    pack_u32(&value, proposed->incarnation_last);
+    pack_u64(&value, proposed->revision);
     decision_put(decision, SLICE_LITERAL("cluster"), buffer_slice(&value))->revision =
         decision->state->cluster_revision;
 }

@@ -93,7 +93,7 @@ static void on_fill_answer(struct controller *controller, const struct message *
     changes->job_request = message->header;
     bool gives_up = message->ddl.ddl_kind == DDL_UNFILLABLE;
     bool is_copy = changes->job.kind == DDL_REBUILD_TABLE;
-    if (changes->is_fill_asked || (gives_up && is_copy))
+    if (changes->is_fill_requested || (gives_up && is_copy))
         changes->fill_answer = message->ddl.ddl_kind;
     else if (gives_up && changes->fill_answer == 0)
         changes->given_up = STATUS_CANCELLED; /* The job will roll back (JOB-4). */
@@ -109,7 +109,7 @@ static void pending_request_end(struct controller *controller,
     pending_request_give(controller, pending_request);
 }
 
-static uint64_t pending_request_late_at(const struct pending_request *pending_request) {
+static uint64_t pending_request_timeout_at(const struct pending_request *pending_request) {
     uint64_t wait_us = (uint64_t)pending_request->message->ddl.wait_s * 1000000;
     return wait_us == 0 || pending_request->is_decided ? UINT64_MAX
                                                        : pending_request->since_us + wait_us;
@@ -161,7 +161,7 @@ void dictionary_on_ddl(struct controller *controller, const struct message *mess
     if (is_of_job) {
         changes->job_request = message->header;
         changes->wait_s = message->ddl.wait_s;
-        changes->is_fill_asked = false;
+        changes->is_fill_requested = false;
         return;
     }
     LIST_EACH(link, &changes->queue) {
@@ -232,7 +232,8 @@ static bool queue_decide(struct controller *controller, struct decision *decisio
     uint32_t refused = 0;
     uint32_t pairs_before = decision->by_key.count;
     enum status status = numbers_are_used_up(decision, ddl) ? STATUS_FULL : STATUS_OK;
-    if (incarnation_is_ended(&decision->draft, pending_request->message->header.from_incarnation))
+    if (incarnation_is_ended(&decision->proposed,
+                             pending_request->message->header.from_incarnation))
         status = STATUS_ABORTED; /* The requester was declared dead (DICTIONARY-7). */
     if (status == STATUS_OK) status = ddl_decide(decision, pending_request->message, &refused);
     pending_request->done = (struct ddl_done){
@@ -262,8 +263,8 @@ static void drop_begin(struct controller *controller, const struct meta_drop *dr
     struct schema_item item = {
         .change = SCHEMA_DROP, .table_id = drop->table_id, .version = drop->version};
     run_add(&changes->drop_run, &item);
-    for (uint32_t i = 0; i < drop->hidden_count; i++) {
-        item.table_id = drop->hidden[i];
+    for (uint32_t i = 0; i < drop->index_table_count; i++) {
+        item.table_id = drop->index_tables[i];
         run_add(&changes->drop_run, &item);
     }
     changes->drop_table_id = drop->table_id;
@@ -368,7 +369,7 @@ void dictionary_work(struct controller *controller) {
         bool is_given_up = pending_request->message->ddl.ddl_kind == DDL_UNFILLABLE;
         if (is_given_up && !pending_request->is_decided)
             pending_request_end(controller, pending_request, STATUS_CANCELLED);
-        else if (controller->now_us >= pending_request_late_at(pending_request))
+        else if (controller->now_us >= pending_request_timeout_at(pending_request))
             pending_request_end(controller, pending_request, STATUS_TIMEOUT);
         else if (controller->now_us >= pending_request_yields_at(changes, pending_request))
             pending_request_end(controller, pending_request, STATUS_LOCK_NOWAIT);
@@ -394,12 +395,12 @@ void dictionary_on_peer(struct controller *controller, const struct peer *peer) 
 uint64_t dictionary_deadline(const struct controller *controller) {
     const struct changes *changes = &controller->changes;
     uint64_t at_us = MIN(run_deadline(&changes->job_run), run_deadline(&changes->drop_run));
-    if (job_late_at(changes) > controller->now_us) at_us = MIN(at_us, job_late_at(changes));
+    if (job_timeout_at(changes) > controller->now_us) at_us = MIN(at_us, job_timeout_at(changes));
     at_us = MIN(at_us, run_deadline(&changes->fence_run));
     LIST_EACH(link, &changes->queue) {
         const struct pending_request *pending_request =
             CONTAINER_OF(link, struct pending_request, link);
-        at_us = MIN(at_us, MIN(pending_request_late_at(pending_request),
+        at_us = MIN(at_us, MIN(pending_request_timeout_at(pending_request),
                                pending_request_yields_at(changes, pending_request)));
     }
     return at_us;

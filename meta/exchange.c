@@ -36,17 +36,17 @@ static void swap_ids(struct table_definition *table, struct partition_definition
                      struct arena *arena) {
     struct index_definition *indexes =
         arena_array(arena, struct index_definition, table->index_count);
-    uint64_t *hidden = arena_array(arena, uint64_t, table->index_count);
+    uint64_t *index_tables = arena_array(arena, uint64_t, table->index_count);
     for (uint32_t i = 0; i < table->index_count; i++) {
         indexes[i] = table->indexes[i];
-        hidden[i] = indexes[i].index_table_id;
+        index_tables[i] = indexes[i].index_table_id;
         indexes[i].index_table_id = partition->index_table_ids[i];
     }
     uint64_t id = table->id;
     table->id = partition->table_id;
     table->indexes = indexes;
     partition->table_id = id;
-    partition->index_table_ids = hidden;
+    partition->index_table_ids = index_tables;
 }
 
 /* Stores in the job the definitions that the two tables will have after the exchange. */
@@ -61,12 +61,12 @@ static void plan_successors(struct decision *decision, struct job *job,
     } else {
         target.id = decision_next_table_id(decision);
         partition->table_id = 0;
-        stored_number(decision, &other, partitioned);
+        stored_assign_ids(decision, &other, partitioned);
         CHECK(other.partitioning->items[job->partition].table_id ==
               target.id + 1); /* The requester relies on consecutive ids (wire/meta.h). */
         uint32_t next_index_id = 1;
-        stored_forget(&target, arena);
-        job_number(decision, &target, NULL, &next_index_id);
+        stored_clear_ids(&target, arena);
+        job_assign_ids(decision, &target, NULL, &next_index_id);
     }
     job->table_id = (uint32_t)target.id;
     job->target = job_definition_bytes(&target, arena);

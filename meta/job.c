@@ -170,7 +170,7 @@ void job_on_decided(struct controller *controller) {
     arena_reset(&changes->job_arena);
     job_decode(controller->state.dictionary.job, &changes->job_arena, &changes->job);
     changes->job_run.is_active = false;
-    changes->is_backfilled = changes->is_fill_asked = false;
+    changes->is_backfilled = changes->is_fill_requested = false;
     changes->needs_validation =
         changes->job.kind == DDL_ALTER_TABLE &&
         table_has_constraint(job_definition(changes->job.target, &changes->job_arena),
@@ -194,7 +194,7 @@ void job_finish(struct decision *decision, const struct job *job) {
  * so it has to be refused. */
 static bool job_loses_rows(const struct table_definition *current, const struct meta_table *before,
                            struct arena *arena) {
-    return before != NULL && stored_rows_go(meta_table_definition(before, arena), current);
+    return before != NULL && stored_drops_partition(meta_table_definition(before, arena), current);
 }
 
 /* Publishes the step's definition in the dictionary, after all shards have accepted it. */
@@ -279,8 +279,8 @@ static void job_next_step(struct controller *controller, struct decision *decisi
 
 /* Turns `target` into the target of a rollback. It removes the indexes that are not public in
  * `now`, the pending constraints, and the indexes that were added with those constraints. */
-static void job_drop_coming(struct decision *decision, struct job *job,
-                            const struct table_definition *now, struct table_definition *target) {
+static void job_drop_pending(struct decision *decision, struct job *job,
+                             const struct table_definition *now, struct table_definition *target) {
     struct index_definition *kept =
         arena_array(decision->arena, struct index_definition, target->index_count);
     uint16_t count = 0;
@@ -305,7 +305,7 @@ static void job_give_up(struct controller *controller, struct decision *decision
     struct job job = controller->changes.job;
     struct table_definition *current = job_definition(job.current, decision->arena);
     struct table_definition *target = job_definition(job.target, decision->arena);
-    job_drop_coming(decision, &job, current, target);
+    job_drop_pending(decision, &job, current, target);
     job.status = (uint8_t)status;
     struct table_definition next = table_without_pending(current, decision->arena);
     job.version = decision_next_version(decision);
@@ -321,11 +321,11 @@ static void job_give_up(struct controller *controller, struct decision *decision
 /* The timeout does not run while the requester does its own part of the job. A requester may have
  * given up while the controller was down, so a job that needs its validation waits at most
  * UNHEARD_S to hear from it. */
-uint64_t job_late_at(const struct changes *changes) {
+uint64_t job_timeout_at(const struct changes *changes) {
     bool is_unheard = changes->needs_validation && changes->job_request.request_id == 0;
     uint32_t wait_s = is_unheard ? UNHEARD_S : changes->wait_s;
     bool waits = changes->job.kind != 0 && changes->job.status == STATUS_OK && wait_s != 0 &&
-                 !changes->is_fill_asked;
+                 !changes->is_fill_requested;
     return waits ? changes->since_us + (uint64_t)wait_s * 1000000 : UINT64_MAX;
 }
 
@@ -333,9 +333,9 @@ enum status job_given_up(const struct controller *controller) {
     const struct changes *changes = &controller->changes;
     if (changes->job.status != STATUS_OK) return STATUS_OK; /* The job is already rolling back. */
     if (changes->given_up != STATUS_OK) return changes->given_up;
-    if (changes->needs_validation && !job_is_wanted(controller, &changes->job))
+    if (changes->needs_validation && !job_requester_is_live(controller, &changes->job))
         return STATUS_ABORTED;
-    return controller->now_us >= job_late_at(changes) ? STATUS_TIMEOUT : STATUS_OK;
+    return controller->now_us >= job_timeout_at(changes) ? STATUS_TIMEOUT : STATUS_OK;
 }
 
 /* Rolls back a step that was not published, by sending the dictionary's definition to all shards
@@ -352,13 +352,13 @@ static void job_go_back(struct controller *controller, struct decision *decision
     job.holds_lock = 0;
     job.version = decision_next_version(decision);
     stored_drop(decision, job_definition(job.current, decision->arena), before);
-    job_drop_coming(decision, &job, before, target);
+    job_drop_pending(decision, &job, before, target);
     job_put(decision, &job, before);
 }
 
 /* Returns whether some index or constraint of the target is not public yet. */
-static bool job_is_coming(const struct table_definition *now,
-                          const struct table_definition *target) {
+static bool job_has_pending(const struct table_definition *now,
+                            const struct table_definition *target) {
     return !alter_has_indexes(now, target) || table_has_pending_constraints(now);
 }
 
@@ -376,7 +376,7 @@ static bool job_drain(struct controller *controller, struct decision *decision) 
     struct slice wanted = is_alter ? job.target : job.current;
     struct table_definition *current = job_definition(job.current, decision->arena);
     struct table_definition *target = job_definition(wanted, decision->arena);
-    if (!job_is_coming(current, target)) {
+    if (!job_has_pending(current, target)) {
         struct ddl_done done = {STATUS_OK, job.nonce, job.version, job.table_id, 0};
         dictionary_answer(controller, &changes->job_request, &done);
         changes->job_request.request_id = 0;
@@ -387,7 +387,7 @@ static bool job_drain(struct controller *controller, struct decision *decision) 
         job_give_up(controller, decision, status);
         return true;
     }
-    job_drop_coming(decision, &job, current, target);
+    job_drop_pending(decision, &job, current, target);
     job.status = (uint8_t)status;
     decision_put_job(decision, job_encode(&job, decision->arena));
     return true;
@@ -399,7 +399,7 @@ static bool job_decide_shards(struct controller *controller, struct decision *de
     const struct changes *changes = &controller->changes;
     enum status status = changes->job_run.failed;
     /* The lock of a dead requester no longer keeps transactions away from the table. */
-    if (changes->job.holds_lock && !job_is_wanted(controller, &changes->job))
+    if (changes->job.holds_lock && !job_requester_is_live(controller, &changes->job))
         status = STATUS_ABORTED;
     if (status == STATUS_OK && run_is_done(&changes->job_run)) {
         job_publish(controller, decision);
@@ -414,7 +414,7 @@ static bool job_decide_shards(struct controller *controller, struct decision *de
     return true;
 }
 
-bool job_is_wanted(const struct controller *controller, const struct job *job) {
+bool job_requester_is_live(const struct controller *controller, const struct job *job) {
     const struct meta_node *node = placement_node(&controller->state.placement, job->node);
     return node != NULL && node->is_live && node->incarnation == job->incarnation;
 }
@@ -466,7 +466,7 @@ static bool job_decide_drained(struct controller *controller, struct decision *d
     bool has_unique = alter_has_unfilled(current, target, INDEX_UNIQUE);
     bool has_ordered = alter_has_unfilled(current, target, INDEX_ORDERED);
     bool is_given_up = changes->given_up != STATUS_OK && changes->job.status == STATUS_OK;
-    if (is_given_up && job_is_coming(current, target)) {
+    if (is_given_up && job_has_pending(current, target)) {
         job_give_up(controller, decision, changes->given_up);
         return true;
     }
@@ -484,7 +484,7 @@ static bool job_decide_drained(struct controller *controller, struct decision *d
             job_give_up(controller, decision, STATUS_DUPLICATE);
             return true;
         }
-        if (!job_is_wanted(controller, &changes->job)) {
+        if (!job_requester_is_live(controller, &changes->job)) {
             job_give_up(controller, decision, STATUS_ABORTED);
             return true;
         }
@@ -508,25 +508,25 @@ bool job_decide(struct controller *controller, struct decision *decision) {
 
 /* Tells the requester to fill index tables, copy the rows or validate constraints. It does so once
  * for each time that the requester sends its request. */
-static void job_ask_fill(struct controller *controller) {
+static void job_request_fill(struct controller *controller) {
     struct changes *changes = &controller->changes;
-    if (changes->is_fill_asked || changes->fill_answer != 0) return;
+    if (changes->is_fill_requested || changes->fill_answer != 0) return;
     if (changes->job_request.request_id == 0) return;
     struct table_definition *current = job_definition(changes->job.current, &changes->job_arena);
     struct table_definition *target = job_definition(changes->job.target, &changes->job_arena);
     bool is_copy = changes->job.kind == DDL_REBUILD_TABLE;
-    bool is_proof = table_has_constraint(current, CONSTRAINT_UNPROVEN);
-    if (!is_copy && !is_proof && !alter_has_unfilled(current, target, INDEX_UNIQUE)) return;
-    struct ddl_done ask = {STATUS_BUSY, changes->job.nonce, changes->job.version,
-                           changes->job.table_id, 0};
-    dictionary_answer(controller, &changes->job_request, &ask);
-    changes->is_fill_asked = true;
+    bool is_validation = table_has_constraint(current, CONSTRAINT_UNPROVEN);
+    if (!is_copy && !is_validation && !alter_has_unfilled(current, target, INDEX_UNIQUE)) return;
+    struct ddl_done request = {STATUS_BUSY, changes->job.nonce, changes->job.version,
+                               changes->job.table_id, 0};
+    dictionary_answer(controller, &changes->job_request, &request);
+    changes->is_fill_requested = true;
 }
 
 /* Answers a cancelled or timed-out ALTER without waiting for its rollback (JOB-4). A rebuild is
  * answered only after its table is writable again. A step that sends nothing to the shards is also
  * completed first, because it takes no time. */
-static void job_let_go(struct controller *controller) {
+static void job_answer_early(struct controller *controller) {
     struct changes *changes = &controller->changes;
     enum status status = (enum status)changes->job.status;
     if (changes->job_request.request_id == 0 || changes->job.kind != DDL_ALTER_TABLE) return;
@@ -540,12 +540,12 @@ static void job_let_go(struct controller *controller) {
 void job_work(struct controller *controller) {
     struct changes *changes = &controller->changes;
     if (changes->job.kind == 0) return;
-    job_let_go(controller);
-    if (controller->now_us >= job_late_at(changes)) controller->is_decision_wanted = true;
+    job_answer_early(controller);
+    if (controller->now_us >= job_timeout_at(changes)) controller->is_decision_wanted = true;
     run_work(controller, &changes->job_run);
     /* All statements must know of the copy, which may be a child table (JOB-3). */
     bool is_copying = changes->job.kind == DDL_REBUILD_TABLE && changes->job.step == REBUILD_COPY &&
                       job_is_drained(controller);
     if (changes->job.phase == JOB_DRAIN && (changes->is_backfilled || is_copying))
-        job_ask_fill(controller);
+        job_request_fill(controller);
 }

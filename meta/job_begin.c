@@ -2,8 +2,8 @@
  * their schema change job (job.c). */
 #include "meta/controller_private.h"
 
-void job_number(struct decision *decision, struct table_definition *definition,
-                const struct table_definition *before, uint32_t *next_index_id) {
+void job_assign_ids(struct decision *decision, struct table_definition *definition,
+                    const struct table_definition *before, uint32_t *next_index_id) {
     struct index_definition *indexes =
         arena_array(decision->arena, struct index_definition, definition->index_count);
     memcpy(indexes, definition->indexes, definition->index_count * sizeof *indexes);
@@ -16,7 +16,7 @@ void job_number(struct decision *decision, struct table_definition *definition,
             indexes[i].index_table_id = decision_next_table_id(decision);
     }
     definition->indexes = indexes;
-    stored_number(decision, definition, before);
+    stored_assign_ids(decision, definition, before);
 }
 
 struct job job_open(const struct message *request) {
@@ -38,14 +38,14 @@ void job_put(struct decision *decision, struct job *job, struct table_definition
  * replaces, or 0. */
 static void new_table_begin(struct decision *decision, const struct message *request,
                             struct table_definition *definition, uint32_t old_table_id) {
-    stored_forget(definition, decision->arena);
+    stored_clear_ids(definition, decision->arena);
     struct job job = job_open(request);
     job.version = decision_next_version(decision);
     job.table_id = decision_next_table_id(decision);
     job.old_table_id = old_table_id;
     job.next_index_id = 1;
     definition->id = job.table_id;
-    job_number(decision, definition, NULL, &job.next_index_id);
+    job_assign_ids(decision, definition, NULL, &job.next_index_id);
     job_put(decision, &job, definition);
 }
 
@@ -112,7 +112,7 @@ static enum status alter_begin(struct decision *decision, const struct message *
     job.table_id = table->id;
     job.next_index_id = job.first_index_id = table->next_index_id;
     job.version = decision_next_version(decision);
-    job_number(decision, target, now, &job.next_index_id);
+    job_assign_ids(decision, target, now, &job.next_index_id);
     target->schema_version = job.version;
     job.target = job_definition_bytes(target, decision->arena);
     (void)alter_next(now, target, decision->arena, &next);

@@ -9,7 +9,7 @@
  * A node is suspected when a peer reports it, or when it misses a periodic heartbeat (BEAT). A
  * closed connection alone does not prove that the process is dead. A wrong verdict aborts
  * transactions but loses no data, because terms and incarnations fence off the node. Time during
- * which the controller itself was stalled does not count against any node (members_forgive).
+ * which the controller itself was stalled does not count against any node (members_restart_timers).
  *
  *   (MEMBERSHIP-1) When a SQL daemon is declared dead, its incarnation ends permanently, and so do
  *       all of its transactions. A daemon that is only silent may be busy with a long statement, so
@@ -172,7 +172,7 @@ void members_on_load(struct controller *controller) {
     if (controller->beat_at_us == NEVER_US) controller->beat_at_us = controller->now_us + BEAT_US;
 }
 
-void members_forgive(struct controller *controller) {
+void members_restart_timers(struct controller *controller) {
     for (uint32_t i = 0; i < controller->member_count; i++) {
         struct member *member = &controller->members[i];
         if (member->closed_since_us != NEVER_US)
@@ -252,7 +252,7 @@ const char *member_evidence(struct controller *controller, const struct meta_nod
 void members_decide(struct controller *controller, struct decision *decision) {
     for (uint32_t i = 0; i < controller->member_count; i++) {
         struct member *member = &controller->members[i];
-        struct meta_node *node = draft_node(decision, member->node);
+        struct meta_node *node = proposed_node(decision, member->node);
         if (node == NULL) continue;
         const struct meta_node *stored = node_of(controller, member->node);
         bool is_new = stored == NULL || stored->incarnation != node->incarnation;

@@ -10,7 +10,7 @@ meta_sources = files(
     'job.c',
     'job_begin.c',
     'membership.c',
-    'news.c',
+    'decision_log.c',
     'owner.c',
     'placement.c',
     'rebuild.c',

@@ -69,11 +69,11 @@ static int compare_hosts(const void *left, const void *right) {
  * that already have a group. */
 static uint32_t nodes_by_host(struct decision *decision, struct meta_node **nodes_out,
                               uint32_t *grouped_out) {
-    struct placement *draft = &decision->draft;
+    struct placement *proposed = &decision->proposed;
     uint32_t count = 0;
     *grouped_out = 0;
-    for (uint32_t i = 0; i < draft->node_count; i++) {
-        struct meta_node *node = &draft->nodes[i];
+    for (uint32_t i = 0; i < proposed->node_count; i++) {
+        struct meta_node *node = &proposed->nodes[i];
         if (node->role != ROLE_STORAGE) continue;
         nodes_out[count++] = node;
         *grouped_out += node->group != 0;
@@ -83,17 +83,18 @@ static uint32_t nodes_by_host(struct decision *decision, struct meta_node **node
 }
 
 static void groups_form(struct decision *decision) {
-    const struct placement *draft = &decision->draft;
-    struct meta_node **nodes = arena_array(decision->arena, struct meta_node *, draft->node_count);
+    const struct placement *proposed = &decision->proposed;
+    struct meta_node **nodes =
+        arena_array(decision->arena, struct meta_node *, proposed->node_count);
     uint32_t grouped, count = nodes_by_host(decision, nodes, &grouped);
-    if (count < draft->storage_nodes || grouped == count) return;
+    if (count < proposed->storage_nodes || grouped == count) return;
     /* Nodes with consecutive numbers form a group if there is only one host. They also do if an
      * earlier release has already formed some groups that way. */
     bool is_by_number = grouped > 0 || slice_equal(nodes[0]->host, nodes[count - 1]->host);
-    uint32_t group_count = count / draft->replicas_wanted;
+    uint32_t group_count = count / proposed->replicas_wanted;
     for (uint32_t i = 0; i < count; i++) {
         uint32_t place = (uint32_t)(nodes[i]->node - NODE_STORAGE_FIRST);
-        uint32_t group = is_by_number ? place / draft->replicas_wanted : i % group_count;
+        uint32_t group = is_by_number ? place / proposed->replicas_wanted : i % group_count;
         nodes[i]->group = (uint16_t)(1 + group);
         decision_put_node(decision, nodes[i]);
     }
@@ -102,15 +103,15 @@ static void groups_form(struct decision *decision) {
 /* ---- a shard's first primary (PLACEMENT-3) ---- */
 
 static void shard_form(struct decision *decision, struct configuration_shard *shard) {
-    const struct placement *draft = &decision->draft;
+    const struct placement *proposed = &decision->proposed;
     shard->replica_count = 0;
-    for (uint32_t i = 0; i < draft->node_count; i++) {
-        const struct meta_node *node = &draft->nodes[i];
+    for (uint32_t i = 0; i < proposed->node_count; i++) {
+        const struct meta_node *node = &proposed->nodes[i];
         if (node->role != ROLE_STORAGE || node->group != shard->group || !node->is_live) continue;
         shard->replicas[shard->replica_count++] =
             (struct configuration_replica){node->node, node->incarnation};
     }
-    if (shard->replica_count < draft->replicas_wanted) {
+    if (shard->replica_count < proposed->replicas_wanted) {
         shard->replica_count = 0;
         return;
     }
@@ -137,11 +138,11 @@ static const struct configuration_replica *shard_candidate(struct controller *co
     *is_any_live_out = false;
     for (uint32_t i = 0; i < shard->replica_count; i++) {
         const struct configuration_replica *replica = &shard->replicas[i];
-        if (!replica_is_live(&decision->draft, replica->node, replica->incarnation)) continue;
+        if (!replica_is_live(&decision->proposed, replica->node, replica->incarnation)) continue;
         *is_any_live_out = true;
         if (!node_is_present(controller, replica->node)) continue;
-        if (best == NULL || primary_count(&decision->draft, replica->node) <
-                                primary_count(&decision->draft, best->node))
+        if (best == NULL || primary_count(&decision->proposed, replica->node) <
+                                primary_count(&decision->proposed, best->node))
             best = replica;
     }
     return best;
@@ -152,7 +153,7 @@ static void shard_remove_dead_from_in_sync(const struct decision *decision,
     uint8_t kept = 0;
     for (uint32_t i = 0; i < shard->replica_count; i++) {
         struct configuration_replica replica = shard->replicas[i];
-        if (replica_is_live(&decision->draft, replica.node, replica.incarnation))
+        if (replica_is_live(&decision->proposed, replica.node, replica.incarnation))
             shard->replicas[kept++] = replica;
     }
     shard->replica_count = kept;
@@ -172,26 +173,26 @@ static bool store_is_higher(const struct member_store *a, const struct member_st
 }
 
 /* Returns whether no table was ever created. A replica without a log has then lost no rows. */
-static bool cluster_is_virgin(const struct decision *decision) {
+static bool cluster_never_had_tables(const struct decision *decision) {
     return decision->state->dictionary.next_table_id == 1;
 }
 
 /* Chooses a primary from the in-sync replicas that have restarted, if enough of them are back. */
 static void shard_restart(struct controller *controller, struct decision *decision,
                           struct configuration_shard *shard) {
-    const struct placement *draft = &decision->draft;
+    const struct placement *proposed = &decision->proposed;
     const struct meta_node *best = NULL;
     const struct member_store *best_store = NULL;
     uint32_t back = 0;
     static const struct member_store nothing;
     for (uint32_t i = 0; i < shard->replica_count; i++) {
-        const struct meta_node *node = placement_node(draft, shard->replicas[i].node);
+        const struct meta_node *node = placement_node(proposed, shard->replicas[i].node);
         if (node == NULL || !node->is_live || node->incarnation == shard->replicas[i].incarnation)
             continue; /* The node has not restarted yet. */
         const struct member *member = member_of(controller, node->node);
         const struct member_store *store = member_store_find(member, shard->shard);
         if (store != NULL && store->position == 0) store = NULL; /* Its log is empty. */
-        if (store == NULL && cluster_is_virgin(decision)) store = &nothing;
+        if (store == NULL && cluster_never_had_tables(decision)) store = &nothing;
         if (store == NULL) continue; /* The node has returned without its data. */
         back++;
         if (best != NULL && !store_is_higher(store, best_store)) continue;
@@ -214,7 +215,7 @@ static void shard_decide(struct controller *controller, struct decision *decisio
         shard_form(decision, shard);
         return;
     }
-    if (replica_is_live(&decision->draft, shard->primary, shard->primary_incarnation)) return;
+    if (replica_is_live(&decision->proposed, shard->primary, shard->primary_incarnation)) return;
     bool is_any_live;
     const struct configuration_replica *candidate =
         shard_candidate(controller, decision, shard, &is_any_live);
@@ -231,21 +232,21 @@ static void shard_decide(struct controller *controller, struct decision *decisio
  * node, or NULL (PLACEMENT-5). */
 static const struct configuration_replica *shard_better(const struct decision *decision,
                                                         const struct configuration_shard *shard) {
-    const struct placement *draft = &decision->draft;
+    const struct placement *proposed = &decision->proposed;
     for (uint32_t i = 0; i < shard->replica_count; i++) {
         const struct configuration_replica *replica = &shard->replicas[i];
         if (replica->node == shard->primary) continue;
-        if (!replica_is_live(draft, replica->node, replica->incarnation)) continue;
-        if (primary_count(draft, shard->primary) >= primary_count(draft, replica->node) + 2)
+        if (!replica_is_live(proposed, replica->node, replica->incarnation)) continue;
+        if (primary_count(proposed, shard->primary) >= primary_count(proposed, replica->node) + 2)
             return replica;
     }
     return NULL;
 }
 
 static void placement_balance(struct decision *decision) {
-    struct placement *draft = &decision->draft;
-    for (uint32_t i = 0; i < draft->shard_count; i++) {
-        struct configuration_shard *shard = &draft->shards[i];
+    struct placement *proposed = &decision->proposed;
+    for (uint32_t i = 0; i < proposed->shard_count; i++) {
+        struct configuration_shard *shard = &proposed->shards[i];
         const struct configuration_replica *better = shard_better(decision, shard);
         if (better == NULL) continue;
         shard_elect(decision, shard, better->node, better->incarnation);
@@ -254,7 +255,7 @@ static void placement_balance(struct decision *decision) {
 }
 
 bool placement_is_unbalanced(const struct placement *placement) {
-    struct decision probe = {.draft = *placement};
+    struct decision probe = {.proposed = *placement};
     for (uint32_t i = 0; i < placement->shard_count; i++)
         if (shard_better(&probe, &placement->shards[i]) != NULL) return true;
     return false;
@@ -262,10 +263,10 @@ bool placement_is_unbalanced(const struct placement *placement) {
 
 /* The system shard is first in the list, so its failover is decided first. */
 void placement_decide(struct controller *controller, struct decision *decision) {
-    struct placement *draft = &decision->draft;
+    struct placement *proposed = &decision->proposed;
     groups_form(decision);
-    for (uint32_t i = 0; i < draft->shard_count; i++)
-        shard_decide(controller, decision, &draft->shards[i]);
+    for (uint32_t i = 0; i < proposed->shard_count; i++)
+        shard_decide(controller, decision, &proposed->shards[i]);
     bool is_quiet = controller->now_us >= controller->placement_changed_us + BALANCE_US;
     if (is_quiet && !decision->is_placement_changed) placement_balance(decision);
 }
@@ -276,9 +277,9 @@ uint64_t placement_deadline(const struct controller *controller) {
 
 /* ---- proposals (PLACEMENT-4) ---- */
 
-static enum status propose_list(struct decision *decision, struct configuration_shard *shard,
-                                const struct propose *propose) {
-    const struct meta_node *node = placement_node(&decision->draft, propose->node);
+static enum status propose_add_in_sync(struct decision *decision, struct configuration_shard *shard,
+                                       const struct propose *propose) {
+    const struct meta_node *node = placement_node(&decision->proposed, propose->node);
     bool is_member = node != NULL && node->is_live && node->group == shard->group &&
                      node->incarnation == propose->node_incarnation;
     if (!is_member) return STATUS_INVALID;
@@ -292,7 +293,7 @@ static enum status propose_list(struct decision *decision, struct configuration_
     }
     *place = (struct configuration_replica){propose->node, propose->node_incarnation};
     shard->version++;
-    if (shard->replica_count > 1) shard->durability = decision->draft.durability;
+    if (shard->replica_count > 1) shard->durability = decision->proposed.durability;
     decision_put_shard(decision, shard);
     return STATUS_OK;
 }
@@ -324,7 +325,7 @@ enum status placement_propose(struct controller *controller, struct decision *de
                               const struct message *message) {
     (void)controller;
     const struct propose *propose = &message->propose;
-    struct configuration_shard *shard = draft_shard(decision, message->header.shard);
+    struct configuration_shard *shard = proposed_shard(decision, message->header.shard);
     if (shard == NULL) return STATUS_NOT_FOUND;
     bool is_primary = shard->primary == message->header.from_node &&
                       shard->primary_incarnation == message->header.from_incarnation;
@@ -332,7 +333,7 @@ enum status placement_propose(struct controller *controller, struct decision *de
     if (shard->term != message->header.term || shard->version != message->header.config_version)
         return STATUS_OLD_TERM; /* The proposal is based on an outdated configuration (R2). */
     switch ((enum proposal_kind)propose->proposal_kind) {
-    case PROPOSAL_ADD_IN_SYNC: return propose_list(decision, shard, propose);
+    case PROPOSAL_ADD_IN_SYNC: return propose_add_in_sync(decision, shard, propose);
     case PROPOSAL_REMOVE_IN_SYNC: return propose_remove_in_sync(decision, shard, propose);
     case PROPOSAL_SYNC:
         if (shard->durability == DURABILITY_SYNC) return STATUS_OK;

@@ -62,8 +62,8 @@ enum status rebuild_begin(struct decision *decision, const struct message *reque
     target->database = now->database;
     target->name = now->name;
     target->options = now->options;
-    stored_forget(target, decision->arena);
-    job_number(decision, target, NULL, &job.next_index_id);
+    stored_clear_ids(target, decision->arena);
+    job_assign_ids(decision, target, NULL, &job.next_index_id);
     job.target = job_definition_bytes(target, decision->arena);
     rebuild_freeze(decision, &job, now);
     return STATUS_OK;
@@ -199,7 +199,7 @@ bool rebuild_decide(struct controller *controller, struct decision *decision) {
         give_up(controller, decision, STATUS_CANCELLED);
         return true;
     }
-    if (!job_is_wanted(controller, &changes->job)) {
+    if (!job_requester_is_live(controller, &changes->job)) {
         give_up(controller, decision, STATUS_ABORTED);
         return true;
     }

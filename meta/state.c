@@ -287,8 +287,8 @@ static enum status apply_drop(struct meta_state *state, uint64_t id, struct read
     drop = state->source->take(state->source, sizeof *drop);
     *drop = (struct meta_drop){.table_id = (uint32_t)id};
     drop->version = reader_u32(reader);
-    while (reader_left(reader) > 0 && drop->hidden_count < TABLE_INDEX_COUNT_MAX)
-        drop->hidden[drop->hidden_count++] = reader_u32(reader);
+    while (reader_left(reader) > 0 && drop->index_table_count < TABLE_INDEX_COUNT_MAX)
+        drop->index_tables[drop->index_table_count++] = reader_u32(reader);
     map_put(drops, id, drop);
     return read_end(reader);
 }

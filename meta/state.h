@@ -90,8 +90,8 @@ struct meta_object {
 struct meta_drop {
     uint32_t table_id;
     uint32_t version;
-    uint32_t hidden[TABLE_INDEX_COUNT_MAX];
-    uint32_t hidden_count;
+    uint32_t index_tables[TABLE_INDEX_COUNT_MAX];
+    uint32_t index_table_count;
 };
 /* The result of a finished DDL request, kept so that a repeated request gets the same reply. */
 struct meta_done {
@@ -134,7 +134,7 @@ MUST_USE enum status state_apply(struct meta_state *state, const struct config_s
 struct decision {
     struct meta_state *state;
     struct arena *arena;
-    struct placement draft;
+    struct placement proposed;
     bool is_placement_changed, is_dictionary_changed;
     bool has_ended_daemon; /* The decision ends the incarnation of a SQL daemon. */
     uint32_t dictionary_version, next_table_id; /* The values after this decision. */
@@ -146,11 +146,11 @@ struct decision {
 void decision_open(struct decision *decision, struct meta_state *state, struct arena *arena);
 /* These return a node or shard of the proposed placement, or NULL. After changing it, the caller
  * must call decision_put_node or decision_put_shard. */
-struct meta_node *draft_node(struct decision *decision, uint16_t node);
-struct configuration_shard *draft_shard(struct decision *decision, uint16_t shard);
+struct meta_node *proposed_node(struct decision *decision, uint16_t node);
+struct configuration_shard *proposed_shard(struct decision *decision, uint16_t shard);
 /* These add a node or shard to the proposed placement, which must have capacity for it. */
-struct meta_node *draft_add_node(struct decision *decision, uint16_t node);
-void draft_add_shard(struct decision *decision, const struct configuration_shard *shard);
+struct meta_node *proposed_add_node(struct decision *decision, uint16_t node);
+void proposed_add_shard(struct decision *decision, const struct configuration_shard *shard);
 void decision_put_node(struct decision *decision, const struct meta_node *node);
 void decision_put_shard(struct decision *decision, const struct configuration_shard *shard);
 void decision_put_map(struct decision *decision, uint32_t number);
@@ -172,10 +172,10 @@ void decision_drop_object(struct decision *decision, struct slice key);
  */
 void decision_put_owner(struct decision *decision, struct slice key, struct slice owner);
 void decision_put_job(struct decision *decision, struct slice job);
-/* Schedules a table and its index tables (`hidden`) to be dropped in the shards, once no SQL daemon
- * uses a version before this decision's. */
-void decision_put_drop(struct decision *decision, uint32_t table_id, const uint32_t *hidden,
-                       uint32_t hidden_count);
+/* Schedules a table and its index tables (`index_tables`) to be dropped in the shards, once no SQL
+ * daemon uses a version before this decision's. */
+void decision_put_drop(struct decision *decision, uint32_t table_id, const uint32_t *index_tables,
+                       uint32_t index_table_count);
 /* Schedules the drop of the physical tables that `before` has and `after` lacks. If `after` is
  * NULL, all are dropped (stored.c). */
 void stored_drop(struct decision *decision, const struct table_definition *before,

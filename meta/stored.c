@@ -32,28 +32,29 @@ static const struct partition_definition *partition_by_id(const struct table_def
 
 /* Returns the id of the index table that a unique index has in a partition of `before`, or 0 if it
  * has none. */
-static uint64_t hidden_before(const struct table_definition *before,
-                              const struct partition_definition *partition, uint32_t index_id) {
+static uint64_t index_table_id_in(const struct table_definition *before,
+                                  const struct partition_definition *partition, uint32_t index_id) {
     if (partition == NULL || partition->index_table_ids == NULL) return 0;
     for (uint32_t i = 1; i < before->index_count; i++)
         if (before->indexes[i].id == index_id) return partition->index_table_ids[i];
     return 0;
 }
 
-static void partition_number(struct decision *decision, const struct table_definition *definition,
-                             const struct table_definition *before,
-                             struct partition_definition *partition) {
+static void partition_assign_ids(struct decision *decision,
+                                 const struct table_definition *definition,
+                                 const struct table_definition *before,
+                                 struct partition_definition *partition) {
     const struct partition_definition *same = partition_by_id(before, partition->table_id);
-    uint64_t *hidden = arena_array(decision->arena, uint64_t, definition->index_count);
+    uint64_t *index_tables = arena_array(decision->arena, uint64_t, definition->index_count);
     if (same == NULL) partition->table_id = decision_next_table_id(decision);
     for (uint32_t i = 0; i < definition->index_count; i++) {
         const struct index_definition *index = &definition->indexes[i];
-        hidden[i] = 0;
+        index_tables[i] = 0;
         if (index->kind != INDEX_UNIQUE) continue;
-        hidden[i] = hidden_before(before, same, index->id);
-        if (hidden[i] == 0) hidden[i] = decision_next_table_id(decision);
+        index_tables[i] = index_table_id_in(before, same, index->id);
+        if (index_tables[i] == 0) index_tables[i] = decision_next_table_id(decision);
     }
-    partition->index_table_ids = hidden;
+    partition->index_table_ids = index_tables;
 }
 
 struct partition_definition *stored_own_partitions(struct table_definition *definition,
@@ -68,12 +69,12 @@ struct partition_definition *stored_own_partitions(struct table_definition *defi
     return items;
 }
 
-void stored_number(struct decision *decision, struct table_definition *definition,
-                   const struct table_definition *before) {
+void stored_assign_ids(struct decision *decision, struct table_definition *definition,
+                       const struct table_definition *before) {
     if (definition->partitioning == NULL) return;
     struct partition_definition *items = stored_own_partitions(definition, decision->arena);
     for (uint32_t i = 0; i < definition->partitioning->count; i++)
-        partition_number(decision, definition, before, &items[i]);
+        partition_assign_ids(decision, definition, before, &items[i]);
 }
 
 void stored_follow(struct table_definition *definition, const struct table_definition *target,
@@ -82,17 +83,18 @@ void stored_follow(struct table_definition *definition, const struct table_defin
     struct partition_definition *items = stored_own_partitions(definition, arena);
     for (uint32_t i = 0; i < definition->partitioning->count; i++) {
         const struct partition_definition *same = partition_by_id(now, items[i].table_id);
-        uint64_t *hidden = arena_array(arena, uint64_t, definition->index_count);
+        uint64_t *index_tables = arena_array(arena, uint64_t, definition->index_count);
         for (uint32_t p = 0; p < definition->index_count; p++) {
             uint32_t id = definition->indexes[p].id;
-            hidden[p] = p == 0 ? 0 : hidden_before(target, &target->partitioning->items[i], id);
-            if (p > 0 && hidden[p] == 0) hidden[p] = hidden_before(now, same, id);
+            index_tables[p] =
+                p == 0 ? 0 : index_table_id_in(target, &target->partitioning->items[i], id);
+            if (p > 0 && index_tables[p] == 0) index_tables[p] = index_table_id_in(now, same, id);
         }
-        items[i].index_table_ids = hidden;
+        items[i].index_table_ids = index_tables;
     }
 }
 
-void stored_forget(struct table_definition *definition, struct arena *arena) {
+void stored_clear_ids(struct table_definition *definition, struct arena *arena) {
     struct index_definition *indexes =
         arena_array(arena, struct index_definition, definition->index_count);
     for (uint32_t i = 0; i < definition->index_count; i++) {
@@ -235,26 +237,27 @@ void stored_enter(struct schema_run *run, const struct stored_change *change) {
  * alone gets its own record. */
 void stored_drop(struct decision *decision, const struct table_definition *before,
                  const struct table_definition *after) {
-    uint32_t hidden[TABLE_INDEX_COUNT_MAX], count = 0;
-    uint32_t rows_id = 0; /* The dropped table to which the ids in `hidden` belong. */
+    uint32_t index_tables[TABLE_INDEX_COUNT_MAX], count = 0;
+    uint32_t rows_id = 0; /* The dropped table to which the ids in `index_tables` belong. */
     const struct stored_ids kept = ids_of(after, decision->arena);
     struct stored_table stored = {0};
     while (table_next_stored(before, &stored)) {
         bool is_gone = !ids_have(&kept, stored.id);
         if (stored.index == 0) {
-            if (rows_id != 0) decision_put_drop(decision, rows_id, hidden, count);
+            if (rows_id != 0) decision_put_drop(decision, rows_id, index_tables, count);
             rows_id = is_gone ? (uint32_t)stored.id : 0;
             count = 0;
         } else if (is_gone && rows_id != 0) {
-            hidden[count++] = (uint32_t)stored.id;
+            index_tables[count++] = (uint32_t)stored.id;
         } else if (is_gone) {
             decision_put_drop(decision, (uint32_t)stored.id, NULL, 0);
         }
     }
-    if (rows_id != 0) decision_put_drop(decision, rows_id, hidden, count);
+    if (rows_id != 0) decision_put_drop(decision, rows_id, index_tables, count);
 }
 
-bool stored_rows_go(const struct table_definition *before, const struct table_definition *after) {
+bool stored_drops_partition(const struct table_definition *before,
+                            const struct table_definition *after) {
     const struct partitioning *partitioning = before->partitioning;
     for (uint32_t i = 0; partitioning != NULL && i < partitioning->count; i++)
         if (partition_by_id(after, partitioning->items[i].table_id) == NULL) return true;

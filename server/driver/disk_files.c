@@ -112,7 +112,7 @@ struct disk_files *disk_files_open(const struct disk_files_options *options) {
     files->options = *options;
     list_open(&files->idle);
     list_open(&files->made);
-    directory_distrust(options->directory, REDO_DIRECTORY);
+    directory_drop_unsynced_pages(options->directory, REDO_DIRECTORY);
     redo_directory_prepare(options->directory);
     for (int lane = 0; lane < LANE_COUNT; lane++)
         files->lanes[lane] = disk_open(options->loop, options->directory, options->liveness_page);
@@ -183,7 +183,7 @@ void disk_files_submit(struct disk_files *files, const struct disk_op *op) {
         if (op_is_before_publish(op)) snprintf(job->name + size, sizeof job->name - size, ".new");
     }
     enum lane lane = lane_of(op);
-    if (lane == LANE_LOG && disk_write_at_once(files->lanes[lane], job))
+    if (lane == LANE_LOG && disk_write_inline(files->lanes[lane], job))
         list_push_last(&files->made, &file_job->link);
     else
         disk_submit(files->lanes[lane], job);

@@ -215,7 +215,7 @@ static void driven_on_disk_done(void *context, const struct disk_done *done) {
     driven_step(driven, &event);
 }
 
-static void driven_on_store_done(void *context, const struct config_store_done *done) {
+static void driven_on_config_store_done(void *context, const struct config_store_done *done) {
     struct driven *driven = context;
     struct event event = {.kind = EVENT_CONFIG_STORE_DONE, .config_store_done = *done};
     driven->driver->now_us = clock_monotonic_us();
@@ -274,7 +274,7 @@ enum status driver_add(struct driver *driver, const struct machine_options *opti
     effects_open(&driven->effects, &driver->turn_arena);
     if (options->store_path != NULL) {
         const struct config_store_jobs_options store = {driver->options.loop, options->store_path,
-                                                        driven_on_store_done, driven};
+                                                        driven_on_config_store_done, driven};
         enum status status = config_store_jobs_open(&store, &driven->ops);
         if (status != STATUS_OK) return status;
     }
@@ -407,7 +407,7 @@ static void driver_forget_turn(struct driver *driver) {
 
 void driver_turn(struct driver *driver, uint64_t until_us) {
     until_us = deadline_min(until_us, driver_wake_at_us(driver));
-    peers_work_off(driver->peers);
+    peers_process_backlog(driver->peers);
     driver->now_us = loop_turn(driver->options.loop, until_us);
     if (peers_deadline_us(driver->peers) <= driver->now_us)
         peers_on_deadline(driver->peers, driver->now_us);

@@ -57,8 +57,8 @@ static bool page_path(struct slice address, char path_out[PATH_BYTES_MAX]) {
     return true;
 }
 
-static void liveness_monitor_meet(struct liveness_monitor *liveness_monitor,
-                                  const struct configuration_node *node) {
+static void liveness_monitor_open_page(struct liveness_monitor *liveness_monitor,
+                                       const struct configuration_node *node) {
     struct known_page *known = &liveness_monitor->by_node[node->node];
     char path[PATH_BYTES_MAX];
     if (known->incarnation == node->incarnation || !page_path(node->address, path)) return;
@@ -76,7 +76,7 @@ void liveness_monitor_learn(struct liveness_monitor *liveness_monitor,
         const struct configuration_node *node = &configuration->nodes[i];
         if (node->role == ROLE_STORAGE && node->is_live &&
             node->node < ARRAY_COUNT(liveness_monitor->by_node))
-            liveness_monitor_meet(liveness_monitor, node);
+            liveness_monitor_open_page(liveness_monitor, node);
     }
 }
 

@@ -7,8 +7,8 @@
  *   any state --failure--> CLOSED
  *
  *   (PEERS-1) Until it is OPEN, a link accepts only the two short messages of the handshake, and it
- *       is closed after GREETING_US. At most PEERS_STRANGERS_MAX accepted links are not OPEN. One
- *       more closes the oldest, so that idle connections cannot keep a real peer out.
+ *       is closed after GREETING_US. At most PEERS_UNAUTHENTICATED_MAX accepted links are not OPEN.
+ *       One more closes the oldest, so that idle connections cannot keep a real peer out.
  *   (PEERS-2) A second connection from a node replaces the first. The state machines see
  *       PEER_CLOSED and then PEER_OPEN.
  *   (PEERS-3) The state machines hear of a link when it becomes OPEN, and exactly once when it
@@ -23,8 +23,7 @@
  *       and stay sockets.
  *   (PEERS-7) Each link's messages get SLICE_US of a turn. The rest stays in its backlog, and the
  *       link receives nothing more until that is processed. So a burst of scans on one link does
- *       not hold up the replies or the other links.
- */
+ *       not hold up the replies or the other links. */
 #include "server/driver/peers.h"
 
 #include <stdlib.h>
@@ -65,7 +64,7 @@ struct link {
     struct peers *peers;
     struct neighbour *peer; /* NULL for a tool, and for an accepted link before its HELLO. */
     struct channel channel;
-    struct list_link all, dirty, backlog, stranger;
+    struct list_link all, dirty, backlog, unauthenticated;
     struct peer_auth handshake;
     struct stream_bytes in, out;
     uint64_t greet_until_us;
@@ -76,7 +75,7 @@ struct link {
 struct neighbour {
     struct list_link known; /* The link in peers.neighbours. */
     uint16_t node;
-    uint32_t listed_incarnation;
+    uint32_t configured_incarnation;
     bool is_local; /* The node is a state machine of this process. */
     bool is_connected_by_us;
     char address[SOCKET_ADDRESS_BYTES_MAX];
@@ -90,8 +89,8 @@ struct peers {
     struct peers_options options;
     uint32_t incarnation; /* This process's incarnation, which is sent in HELLO (PEERS-5). */
     struct list listeners, links, dirty, backlogs;
-    struct list strangers; /* The accepted links that are not OPEN, oldest first (PEERS-1). */
-    uint32_t stranger_count;
+    struct list unauthenticated; /* The accepted links that are not OPEN, oldest first (PEERS-1). */
+    uint32_t unauthenticated_count;
     struct list neighbours; /* The entries of by_node as a list, because that array is sparse. */
     struct neighbour *by_node[NODE_NUMBERS_MAX];
     uint8_t *secret;
@@ -196,10 +195,10 @@ static void link_free(struct link *link) {
     free(link);
 }
 
-static void link_leave_strangers(struct link *link) {
-    if (!list_holds(&link->stranger)) return;
-    list_remove(&link->stranger);
-    link->peers->stranger_count--;
+static void link_leave_unauthenticated(struct link *link) {
+    if (!list_holds(&link->unauthenticated)) return;
+    list_remove(&link->unauthenticated);
+    link->peers->unauthenticated_count--;
 }
 
 /* Closes and frees a link. The state machines are notified last, because their effects may send on
@@ -211,7 +210,7 @@ static void link_close(struct link *link) {
     uint32_t incarnation = link->incarnation;
     machine_move(&link->machine, CLOSED);
     list_remove(&link->all);
-    link_leave_strangers(link);
+    link_leave_unauthenticated(link);
     if (list_holds(&link->dirty)) list_remove(&link->dirty);
     if (list_holds(&link->backlog)) list_remove(&link->backlog);
     link_free(link);
@@ -267,7 +266,7 @@ static bool link_accept_hello(struct link *link, const struct message *message) 
         link->peer = peer;
     }
     machine_move(&link->machine, OPEN);
-    link_leave_strangers(link);
+    link_leave_unauthenticated(link);
     if (is_accepted) link_greet_back(link, hello->node);
     if (link->peer == NULL) return true;
     link->peer->retry_us = RETRY_US_MIN;
@@ -427,10 +426,10 @@ static void listener_on_ready(struct loop_watch *watch, enum loop_interest what)
     if (socket_accept(watch->fd, &fd, &from) != STATUS_OK) return;
     struct peers *peers = listener->peers;
     /* Close the oldest unauthenticated link (PEERS-1). */
-    if (peers->stranger_count == PEERS_STRANGERS_MAX)
-        link_close(CONTAINER_OF(list_first(&peers->strangers), struct link, stranger));
-    list_push_last(&peers->strangers, &link_open(peers, fd, CHALLENGING)->stranger);
-    peers->stranger_count++;
+    if (peers->unauthenticated_count == PEERS_UNAUTHENTICATED_MAX)
+        link_close(CONTAINER_OF(list_first(&peers->unauthenticated), struct link, unauthenticated));
+    list_push_last(&peers->unauthenticated, &link_open(peers, fd, CHALLENGING)->unauthenticated);
+    peers->unauthenticated_count++;
 }
 
 struct peers *peers_open(const struct peers_options *options) {
@@ -445,7 +444,7 @@ struct peers *peers_open(const struct peers_options *options) {
     list_open(&peers->links);
     list_open(&peers->dirty);
     list_open(&peers->backlogs);
-    list_open(&peers->strangers);
+    list_open(&peers->unauthenticated);
     list_open(&peers->neighbours);
     return peers;
 }
@@ -499,8 +498,8 @@ void peers_learn(struct peers *peers, const struct cluster_configuration *config
         if (node->node >= NODE_NUMBERS_MAX || !peers_connects_to(peers, node)) continue;
         peers_add(peers, node->node, node->address);
         struct neighbour *peer = peer_of(peers, node->node);
-        bool is_restarted = peer->listed_incarnation != node->incarnation;
-        peer->listed_incarnation = node->incarnation;
+        bool is_restarted = peer->configured_incarnation != node->incarnation;
+        peer->configured_incarnation = node->incarnation;
         if (!is_restarted || peer->link != NULL || !peer->is_connected_by_us) continue;
         peer->retry_us = RETRY_US_MIN; /* The node has restarted, so reset the backoff. */
         peer_connect(peers, peer);
@@ -527,7 +526,7 @@ void peers_flush(struct peers *peers) {
         link_flush(CONTAINER_OF(place, struct link, dirty));
 }
 
-void peers_work_off(struct peers *peers) {
+void peers_process_backlog(struct peers *peers) {
     struct list backlogs;
     list_open(&backlogs);
     list_append(&backlogs, &peers->backlogs);

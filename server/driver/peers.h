@@ -13,7 +13,7 @@
 struct json_builder;
 
 /* The most accepted connections that may be unauthenticated at a time. */
-#define PEERS_STRANGERS_MAX 256
+#define PEERS_UNAUTHENTICATED_MAX 256
 
 struct peers;
 
@@ -50,8 +50,8 @@ void peers_send(struct peers *peers, const struct message *message);
 void peers_flush(struct peers *peers);
 /* Delivers received messages that earlier turns had no time for, up to a time limit for each
  * connection. */
-void peers_work_off(struct peers *peers);
-/* Returns whether peers_flush or peers_work_off has anything to do. */
+void peers_process_backlog(struct peers *peers);
+/* Returns whether peers_flush or peers_process_backlog has anything to do. */
 bool peers_has_work(const struct peers *peers);
 /* Returns when peers_on_deadline has to be called, or UINT64_MAX for never. */
 uint64_t peers_deadline_us(const struct peers *peers);

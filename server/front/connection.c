@@ -31,7 +31,7 @@
 
 #define WRITE_TIMEOUT_US 60000000 /* MySQL's default net_write_timeout. */
 /* How long a closing connection may take to send its last bytes. */
-#define FAREWELL_US     1000000
+#define LINGER_US       1000000
 #define TLS_PIECE_BYTES ((size_t)128 * 1024)
 
 enum { CALM, WORKING, LEAVING };
@@ -179,7 +179,7 @@ static bool connection_goes_on(const struct connection *connection) {
 }
 
 /* Closes the session (FRONT-CONNECTION-4), and then waits briefly for the last bytes to be sent. */
-static void connection_say_goodbye(struct connection *connection) {
+static void connection_shut_down(struct connection *connection) {
     waiter_clear_cancel(&connection->waiter);
     credential_note_end(connection);
     if (connection->session != NULL) {
@@ -187,7 +187,7 @@ static void connection_say_goodbye(struct connection *connection) {
         session_close(connection->session);
         connection->session = NULL;
     }
-    if (connection_push(connection, 0, FAREWELL_US) != STATUS_OK) return;
+    if (connection_push(connection, 0, LINGER_US) != STATUS_OK) return;
 }
 
 /* The body of a connection's task. It handles login steps and commands until none is ready
@@ -201,7 +201,7 @@ static void connection_work(struct task *task, void *argument) {
     }
     if (connection->machine.state == WORKING && connection->effect.kind == PROTOCOL_CLOSE)
         machine_move(&connection->machine, LEAVING);
-    if (connection->machine.state == LEAVING) connection_say_goodbye(connection);
+    if (connection->machine.state == LEAVING) connection_shut_down(connection);
 }
 
 static void connection_free(struct connection *connection) {

@@ -17,7 +17,7 @@
  * a slot, and stays able to kill runs. */
 enum { EVENTS_AT_ONCE_MAX = SQL_EVENT_RUNS_MAX + 1 };
 
-struct event_place {
+struct event_slot {
     struct front_events *events;
     struct waiter waiter;
     struct sql_event *event; /* NULL if the slot is free. */
@@ -28,34 +28,34 @@ struct event_place {
 struct front_events {
     struct front *front;
     struct waiter waiter; /* The waiter of the scheduler task. */
-    bool waits_for_place;
-    struct event_place places[EVENTS_AT_ONCE_MAX];
+    bool waits_for_slot;
+    struct event_slot slots[EVENTS_AT_ONCE_MAX];
 };
 
-static void place_run(struct task *task, void *argument) {
-    struct event_place *place = argument;
-    place->events->front->counters->threads_running++;
-    sql_event_run(place->event, task->waiter, place->connection_id);
-    place->events->front->counters->threads_running--;
+static void slot_run(struct task *task, void *argument) {
+    struct event_slot *slot = argument;
+    slot->events->front->counters->threads_running++;
+    sql_event_run(slot->event, task->waiter, slot->connection_id);
+    slot->events->front->counters->threads_running--;
 }
 
-static void place_on_finished(void *argument) {
-    struct event_place *place = argument;
-    struct front_events *events = place->events;
-    sql_event_close(place->event);
-    place->event = NULL;
-    if (events->waits_for_place) waiter_wake(&events->waiter);
+static void slot_on_finished(void *argument) {
+    struct event_slot *slot = argument;
+    struct front_events *events = slot->events;
+    sql_event_close(slot->event);
+    slot->event = NULL;
+    if (events->waits_for_slot) waiter_wake(&events->waiter);
 }
 
 /* Waits for a free slot (FRONT-EVENTS-1). Returns NULL if the scheduler is cancelled. */
-static struct event_place *free_place(struct front_events *events) {
+static struct event_slot *await_free_slot(struct front_events *events) {
     enum wait_result result = WAIT_WOKEN;
     while (result == WAIT_WOKEN) {
-        for (size_t i = 0; i < ARRAY_COUNT(events->places); i++)
-            if (events->places[i].event == NULL) return &events->places[i];
-        events->waits_for_place = true;
+        for (size_t i = 0; i < ARRAY_COUNT(events->slots); i++)
+            if (events->slots[i].event == NULL) return &events->slots[i];
+        events->waits_for_slot = true;
         result = waiter_wait(&events->waiter, WAIT_WORKER);
-        events->waits_for_place = false;
+        events->waits_for_slot = false;
     }
     return NULL;
 }
@@ -63,13 +63,13 @@ static struct event_place *free_place(struct front_events *events) {
 static void take_runs(struct task *task, void *argument) {
     struct front_events *events = argument;
     struct front *front = events->front;
-    for (struct event_place *place; (place = free_place(events)) != NULL;) {
-        const struct task_entry entry = {place_run, place_on_finished, place};
+    for (struct event_slot *slot; (slot = await_free_slot(events)) != NULL;) {
+        const struct task_entry entry = {slot_run, slot_on_finished, slot};
         struct sql_event *event = sql_event_next(front->server, task->waiter);
         if (event == NULL) return;
-        place->event = event;
-        place->connection_id = front_next_connection_id(front);
-        task_start(&front->tasks, &place->waiter, &entry);
+        slot->event = event;
+        slot->connection_id = front_next_connection_id(front);
+        task_start(&front->tasks, &slot->waiter, &entry);
     }
 }
 
@@ -79,9 +79,9 @@ struct front_events *front_events_open(struct front *front) {
     struct front_events *events = calloc(1, sizeof *events);
     if (events == NULL) die_no_memory("events");
     events->front = front;
-    for (size_t i = 0; i < ARRAY_COUNT(events->places); i++) {
-        events->places[i].events = events;
-        tasks_waiter_open(&front->tasks, &events->places[i].waiter);
+    for (size_t i = 0; i < ARRAY_COUNT(events->slots); i++) {
+        events->slots[i].events = events;
+        tasks_waiter_open(&front->tasks, &events->slots[i].waiter);
     }
     tasks_waiter_open(&front->tasks, &events->waiter);
     const struct task_entry entry = {take_runs, on_finished, events};
@@ -93,11 +93,11 @@ bool front_events_stop(struct front_events *events) {
     bool is_over = true;
     if (!tasks_waiter_is_parked(&events->front->tasks, &events->waiter))
         waiter_cancel(&events->waiter, CANCEL_SHUTDOWN);
-    for (size_t i = 0; i < ARRAY_COUNT(events->places); i++) {
-        struct event_place *place = &events->places[i];
-        if (place->event == NULL) continue;
-        if (!place->is_stopping) waiter_cancel(&place->waiter, CANCEL_CONNECTION);
-        place->is_stopping = true;
+    for (size_t i = 0; i < ARRAY_COUNT(events->slots); i++) {
+        struct event_slot *slot = &events->slots[i];
+        if (slot->event == NULL) continue;
+        if (!slot->is_stopping) waiter_cancel(&slot->waiter, CANCEL_CONNECTION);
+        slot->is_stopping = true;
         is_over = false;
     }
     return is_over;
@@ -106,10 +106,10 @@ bool front_events_stop(struct front_events *events) {
 void front_events_close(struct front_events *events) {
     struct tasks *tasks = &events->front->tasks;
     task_abandon(tasks, &events->waiter);
-    for (size_t i = 0; i < ARRAY_COUNT(events->places); i++) {
-        struct event_place *place = &events->places[i];
-        task_abandon(tasks, &place->waiter);
-        if (place->event != NULL) sql_event_close(place->event);
+    for (size_t i = 0; i < ARRAY_COUNT(events->slots); i++) {
+        struct event_slot *slot = &events->slots[i];
+        task_abandon(tasks, &slot->waiter);
+        if (slot->event != NULL) sql_event_close(slot->event);
     }
     free(events);
 }

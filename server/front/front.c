@@ -175,25 +175,25 @@ static void listener_on_ready(struct loop_watch *watch, enum loop_interest what)
     struct front *front = listener->front;
     /* front->now_us is stale if the daemon has been idle. */
     uint64_t now_us = clock_monotonic_us();
-    if (!listener->is_shared || shared_listener_is_ours(front->shared_listener, now_us)) {
+    if (!listener->is_shared || shared_listener_should_accept(front->shared_listener, now_us)) {
         listener_take(listener);
         return;
     }
     /* Leave the client to a less busy daemon for a moment (FRONT-3). */
     loop_watch_want(watch, LOOP_NOTHING);
-    front->look_again_us = MIN(front->look_again_us, now_us + SHARED_LISTENER_PATIENCE_US);
+    front->recheck_us = MIN(front->recheck_us, now_us + SHARED_LISTENER_PATIENCE_US);
 }
 
 /* Accepts a client that the less busy daemons have not taken in time, and watches the shared
  * sockets again (FRONT-3). */
-static void front_look_again(struct front *front) {
-    front->look_again_us = UINT64_MAX;
+static void front_recheck_listeners(struct front *front) {
+    front->recheck_us = UINT64_MAX;
     LIST_EACH(link, &front->listeners) {
         struct listener *listener = CONTAINER_OF(link, struct listener, link);
         if (!listener->is_shared || listener->watch.interest != LOOP_NOTHING) continue;
-        if (!shared_listener_is_ours(front->shared_listener, front->now_us) &&
+        if (!shared_listener_should_accept(front->shared_listener, front->now_us) &&
             listener_take(listener))
-            shared_listener_wait_was_vain(front->shared_listener);
+            shared_listener_on_missed_accept(front->shared_listener);
         listener_arm(listener);
     }
 }
@@ -237,7 +237,7 @@ static bool front_run(void *context, uint64_t now_us) {
     struct front *front = context;
     front->now_us = now_us;
     front_take_deadlines(front);
-    if (front->look_again_us <= now_us) front_look_again(front);
+    if (front->recheck_us <= now_us) front_recheck_listeners(front);
     if (tasks_deadline_us(&front->tasks) > now_us) return false;
     sql_server_set_clock(front->server, clock_wall_us());
     cluster_bind(front->options.cluster, driven_effects(front->options.driven), now_us);
@@ -260,7 +260,7 @@ static uint64_t front_deadline_us(void *context) {
     if (!list_is_empty(&front->dirty)) return 0;
     uint64_t deadline_us =
         deadline_min(tasks_deadline_us(&front->tasks), deadline_earliest_us(&front->deadlines));
-    return MIN(deadline_us, front->look_again_us);
+    return MIN(deadline_us, front->recheck_us);
 }
 
 static void front_describe(void *context, struct json_builder *json) {
@@ -323,7 +323,7 @@ struct front *front_open(const struct front_options *options) {
     front->options = *options;
     front->scratch = scratch;
     front->connection_serial = 7; /* As in MySQL, whose internal threads use the first ids. */
-    front->look_again_us = UINT64_MAX;
+    front->recheck_us = UINT64_MAX;
     front->now_us = clock_monotonic_us();
     tasks_open(&front->tasks, options->source, connection_on_parked_wake);
     front->tasks.queue.side = side_open(options->loop);

@@ -37,7 +37,7 @@ struct front {
     /* NULL if this daemon shares no port with others. */
     struct shared_listener *shared_listener;
     /* When to check for clients that were left to a less busy daemon, or UINT64_MAX. */
-    uint64_t look_again_us;
+    uint64_t recheck_us;
     uint32_t connection_serial; /* The low bits of the last connection id. */
     uint64_t now_us;
     uint32_t connection_count;

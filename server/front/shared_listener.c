@@ -11,16 +11,15 @@
  *       waiting client is lost when one daemon exits. A starting daemon fetches the sockets from a
  *       running one.
  *   (SHARED-LISTENER-2) Load words are only hints. A dead, paused or stalled daemon keeps its word,
- *       and so delays clients by 1 ms. After VAIN_WAITS such delays, the others ignore it until its
- *       word changes. Each live daemon also locks its own byte of PATH.load, so that the clients of
- *       a dead one do not count towards max_connections.
+ *       and so delays clients by 1 ms. After MISSED_ACCEPTS_MAX such delays, the others ignore it
+ *       until its word changes. Each live daemon also locks its own byte of PATH.load, so that the
+ *       clients of a dead one do not count towards max_connections.
  *   (SHARED-LISTENER-3) Load is compared first by the number of clients that were active in this
  *       second or the previous one, and then by the number of all clients. So one active client
  *       outweighs any number of idle ones.
  *
  * SO_REUSEPORT would be simpler, but the kernel then assigns clients by hash. Eight clients may
- * thus land on three daemons, and the queue of a daemon that exits is lost.
- */
+ * thus land on three daemons, and the queue of a daemon that exits is lost. */
 #include "server/front/shared_listener.h"
 
 #include <fcntl.h>
@@ -31,9 +30,9 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#define SECOND_US       1000000
-#define VAIN_WAITS      8
-#define TAKE_TIMEOUT_MS 200
+#define SECOND_US          1000000
+#define MISSED_ACCEPTS_MAX 8
+#define TAKE_TIMEOUT_MS    200
 /* For a second attempt, because the other daemon may still be starting. */
 #define LATE_TIMEOUT_MS 10000
 #define LOCK_TIMEOUT_MS 30000
@@ -53,7 +52,7 @@ struct shared_listener_page {
 
 /* Counts how often a daemon with this load word has failed to accept a client (SHARED-LISTENER-2).
  */
-struct vain {
+struct missed_accepts {
     uint64_t word;
     uint32_t waits;
 };
@@ -61,15 +60,15 @@ struct vain {
 struct shared_listener {
     struct shared_listener_options options;
     int fds[SHARED_LISTENER_SOCKETS];
-    struct loop_watch giving;
+    struct loop_watch handover;
     struct shared_listener_page *page;
     int page_fd; /* Holds the byte lock that shows that this daemon is alive (SHARED-LISTENER-2). */
-    uint64_t born;
+    uint64_t start_stamp;
     uint64_t second; /* The second that busy_now refers to. It is never 0. */
     /* The clients last active in this second, those last active in the previous one, and all
      * clients. */
     uint64_t busy_now, busy_before, count;
-    struct vain vain[SQL_NODES_MAX];
+    struct missed_accepts missed[SQL_NODES_MAX];
 };
 
 static void shared_listener_path(const struct shared_listener *shared_listener, const char *suffix,
@@ -77,20 +76,21 @@ static void shared_listener_path(const struct shared_listener *shared_listener, 
     snprintf(path_out, PATH_MAX, "%s.%s", shared_listener->options.path, suffix);
 }
 
-static void shared_listener_gift_address(const struct shared_listener *shared_listener,
-                                         uint32_t place,
-                                         char address_out[SOCKET_ADDRESS_BYTES_MAX]) {
+static void shared_listener_handover_address(const struct shared_listener *shared_listener,
+                                             uint32_t place,
+                                             char address_out[SOCKET_ADDRESS_BYTES_MAX]) {
     snprintf(address_out, SOCKET_ADDRESS_BYTES_MAX, "unix:%.107s.%u", shared_listener->options.path,
              place);
 }
 
 /* ---- this daemon's load ---- */
 
-static void shared_listener_tell(struct shared_listener *shared_listener) {
+static void shared_listener_publish_load(struct shared_listener *shared_listener) {
     uint64_t busy = MIN(shared_listener->busy_now + shared_listener->busy_before, COUNT_MAX);
     uint64_t load = busy << COUNT_BITS | MIN(shared_listener->count, COUNT_MAX);
     atomic_store_explicit(&shared_listener->page->words[shared_listener->options.place],
-                          shared_listener->born << (2 * COUNT_BITS) | load, memory_order_relaxed);
+                          shared_listener->start_stamp << (2 * COUNT_BITS) | load,
+                          memory_order_relaxed);
 }
 
 /* Rolls the counts of active clients over when a new second has begun (SHARED-LISTENER-3). `now_us`
@@ -107,7 +107,7 @@ static void shared_listener_keep_time(struct shared_listener *shared_listener, u
 void shared_listener_on_client(struct shared_listener *shared_listener, uint64_t now_us) {
     shared_listener_keep_time(shared_listener, now_us);
     shared_listener->count++;
-    shared_listener_tell(shared_listener);
+    shared_listener_publish_load(shared_listener);
 }
 
 void shared_listener_on_client_gone(struct shared_listener *shared_listener, uint64_t second) {
@@ -115,7 +115,7 @@ void shared_listener_on_client_gone(struct shared_listener *shared_listener, uin
     if (second == shared_listener->second) shared_listener->busy_now--;
     if (second == shared_listener->second - 1 && shared_listener->busy_before > 0)
         shared_listener->busy_before--;
-    shared_listener_tell(shared_listener);
+    shared_listener_publish_load(shared_listener);
 }
 
 void shared_listener_on_work(struct shared_listener *shared_listener, uint64_t now_us,
@@ -126,7 +126,7 @@ void shared_listener_on_work(struct shared_listener *shared_listener, uint64_t n
         shared_listener->busy_before--;
     *second = shared_listener->second;
     shared_listener->busy_now++;
-    shared_listener_tell(shared_listener);
+    shared_listener_publish_load(shared_listener);
 }
 
 /* ---- choosing the daemon ---- */
@@ -139,28 +139,28 @@ static uint64_t shared_listener_word(const struct shared_listener *shared_listen
 static uint64_t shared_listener_load(const struct shared_listener *shared_listener,
                                      uint32_t place) {
     uint64_t word = shared_listener_word(shared_listener, place);
-    const struct vain *vain = &shared_listener->vain[place];
-    bool is_passed_over = word == vain->word && vain->waits >= VAIN_WAITS;
+    const struct missed_accepts *missed = &shared_listener->missed[place];
+    bool is_passed_over = word == missed->word && missed->waits >= MISSED_ACCEPTS_MAX;
     return word == 0 || is_passed_over ? UINT64_MAX : word & LOAD_MASK;
 }
 
-bool shared_listener_is_ours(struct shared_listener *shared_listener, uint64_t now_us) {
+bool shared_listener_should_accept(struct shared_listener *shared_listener, uint64_t now_us) {
     shared_listener_keep_time(shared_listener, now_us);
-    shared_listener_tell(shared_listener);
+    shared_listener_publish_load(shared_listener);
     uint64_t own = shared_listener_load(shared_listener, shared_listener->options.place);
     for (uint32_t i = 0; i < SQL_NODES_MAX; i++)
         if (shared_listener_load(shared_listener, i) < own) return false;
     return true;
 }
 
-void shared_listener_wait_was_vain(struct shared_listener *shared_listener) {
+void shared_listener_on_missed_accept(struct shared_listener *shared_listener) {
     uint64_t own = shared_listener_load(shared_listener, shared_listener->options.place);
     for (uint32_t i = 0; i < SQL_NODES_MAX; i++) {
-        struct vain *vain = &shared_listener->vain[i];
+        struct missed_accepts *missed = &shared_listener->missed[i];
         uint64_t word = shared_listener_word(shared_listener, i);
         if (shared_listener_load(shared_listener, i) >= own) continue;
-        vain->waits = vain->word == word ? vain->waits + 1 : 1;
-        vain->word = word;
+        missed->waits = missed->word == word ? missed->waits + 1 : 1;
+        missed->word = word;
     }
 }
 
@@ -201,7 +201,7 @@ static bool shared_listener_take(struct shared_listener *shared_listener, uint32
     char address[SOCKET_ADDRESS_BYTES_MAX];
     for (uint32_t i = 0; i < SQL_NODES_MAX; i++) {
         if (i == shared_listener->options.place || shared_listener->page->words[i] == 0) continue;
-        shared_listener_gift_address(shared_listener, i, address);
+        shared_listener_handover_address(shared_listener, i, address);
         if (socket_take(address, timeout_ms, shared_listener->fds, SHARED_LISTENER_SOCKETS) ==
             STATUS_OK)
             return true;
@@ -237,9 +237,9 @@ static void shared_listener_map(struct shared_listener *shared_listener) {
                     "daemon its own --node.");
 }
 
-static void shared_listener_on_visitor(struct loop_watch *watch, enum loop_interest what) {
+static void shared_listener_on_handover(struct loop_watch *watch, enum loop_interest what) {
     (void)what;
-    struct shared_listener *shared_listener = CONTAINER_OF(watch, struct shared_listener, giving);
+    struct shared_listener *shared_listener = CONTAINER_OF(watch, struct shared_listener, handover);
     struct socket_peer peer;
     int fd;
     if (socket_accept(watch->fd, &fd, &peer) != STATUS_OK) return;
@@ -248,12 +248,12 @@ static void shared_listener_on_visitor(struct loop_watch *watch, enum loop_inter
     socket_close(fd);
 }
 
-static void shared_listener_begin_giving(struct shared_listener *shared_listener) {
+static void shared_listener_open_handover(struct shared_listener *shared_listener) {
     char address[SOCKET_ADDRESS_BYTES_MAX];
-    shared_listener_gift_address(shared_listener, shared_listener->options.place, address);
-    loop_watch_open(&shared_listener->giving, shared_listener->options.loop,
-                    socket_must_listen(address, SOCKET_OWNER), shared_listener_on_visitor);
-    loop_watch_want(&shared_listener->giving, LOOP_READ);
+    shared_listener_handover_address(shared_listener, shared_listener->options.place, address);
+    loop_watch_open(&shared_listener->handover, shared_listener->options.loop,
+                    socket_must_listen(address, SOCKET_OWNER), shared_listener_on_handover);
+    loop_watch_want(&shared_listener->handover, LOOP_READ);
 }
 
 /* ---- opening ---- */
@@ -274,10 +274,10 @@ struct shared_listener *shared_listener_open(const struct shared_listener_option
         !shared_listener_take(shared_listener, LATE_TIMEOUT_MS))
         shared_listener_make(shared_listener);
     if (options->port_fd >= 0) close(options->port_fd);
-    shared_listener_begin_giving(shared_listener);
-    shared_listener->born = (clock_wall_us() / SECOND_US & 0xffffff) | 1 << 23;
+    shared_listener_open_handover(shared_listener);
+    shared_listener->start_stamp = (clock_wall_us() / SECOND_US & 0xffffff) | 1 << 23;
     shared_listener_keep_time(shared_listener, clock_monotonic_us());
-    shared_listener_tell(shared_listener);
+    shared_listener_publish_load(shared_listener);
     file_unlock(lock);
     return shared_listener;
 }

@@ -49,9 +49,9 @@ uint64_t shared_listener_logged_in_count(const struct shared_listener *shared_li
 /* Returns whether this daemon should accept the next client, because no other is less busy. If not,
  * the caller waits for SHARED_LISTENER_PATIENCE_US and then accepts a client that is still there.
  */
-bool shared_listener_is_ours(struct shared_listener *shared_listener, uint64_t now_us);
+bool shared_listener_should_accept(struct shared_listener *shared_listener, uint64_t now_us);
 /* Records that the less busy daemons have failed to accept a client in time. After several such
  * failures, they are ignored until their load changes. */
-void shared_listener_wait_was_vain(struct shared_listener *shared_listener);
+void shared_listener_on_missed_accept(struct shared_listener *shared_listener);
 
 #endif

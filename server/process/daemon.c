@@ -196,7 +196,7 @@ struct slice daemon_host(const struct daemon *daemon) {
 /* Records in the pid file that the daemon serves (DAEMON-1). */
 static void daemon_tell_ready(struct daemon *daemon) {
     daemon->is_ready = true;
-    file_lock_say(daemon->lock_fd, DAEMON_SERVES);
+    file_lock_set_status(daemon->lock_fd, DAEMON_SERVES);
     log_info("ready to serve");
 }
 

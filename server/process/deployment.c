@@ -114,10 +114,10 @@ int deployment_node_pid(const struct deployment *deployment, const struct deploy
 
 bool deployment_node_serves(const struct deployment *deployment,
                             const struct deployment_node *node) {
-    char path[DEPLOYMENT_PATH_BYTES_MAX], said[FILE_SAID_BYTES_MAX];
+    char path[DEPLOYMENT_PATH_BYTES_MAX], status_line[FILE_STATUS_BYTES_MAX];
     deployment_path(deployment, node, "pid", path);
-    int pid = file_lock_look(path, said);
-    return pid != 0 && strcmp(said, DAEMON_SERVES) == 0 && !process_is_ending(pid);
+    int pid = file_lock_inspect(path, status_line);
+    return pid != 0 && strcmp(status_line, DAEMON_SERVES) == 0 && !process_is_ending(pid);
 }
 
 const char *deployment_role_name(const struct deployment *deployment,

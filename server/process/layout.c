@@ -9,7 +9,8 @@
  *       the machine gets the smallest cluster that survives the loss of a storage daemon, and the
  *       daemons share cores.
  *   (LAYOUT-2) Disk I/O, the network and the controller run on the cores' second hardware threads.
- *       Without such threads, or under a CPU quota, one core in CORES_A_FREE_ONE is left for them.
+ *       Without such threads, or under a CPU quota, one core in CORES_PER_FREE_CORE is left for
+ *       them.
  *   (LAYOUT-3) A machine with more cores and the same memory never gets fewer daemons.
  *   (LAYOUT-4) Neither kind of daemon outnumbers the other by more than the factor PARTNERS_MAX.
  *   (LAYOUT-5) Loops are pinned if there are at least BOUND_CORES cores and each loop gets one.
@@ -23,13 +24,12 @@
  *       unless the user asks for more.
  *   (LAYOUT-8) Each storage daemon is the primary of one shard, so that all of them serve clients.
  *       Below SMALL_LOOPS the primaries would only compete for cores, so a node group has one
- *       shard. A range scan then needs one request and a commit needs one log record.
- */
+ *       shard. A range scan then needs one request and a commit needs one log record. */
 #include "server/process/layout.h"
 
 enum {
     SMALL_LOOPS = 4,
-    CORES_A_FREE_ONE = 8,
+    CORES_PER_FREE_CORE = 8,
     BOUND_CORES = 8,
     PARTNERS_MAX = 2,
     STORAGE_MAX = 64, /* The most storage daemons that are chosen for one machine. */
@@ -62,32 +62,32 @@ static void layout_count_loops(const struct topology *topology, struct layout *l
     uint32_t cores = MIN(topology->core_count, MAX(topology->quota_milli / 1000, 1));
     bool has_threads = topology->processor_count >= 2 * topology->core_count;
     bool is_shared = has_threads && !has_quota(topology);
-    layout->free_cores = is_shared ? 0 : cores / CORES_A_FREE_ONE;
+    layout->free_cores = is_shared ? 0 : cores / CORES_PER_FREE_CORE;
     layout->loops = cores - layout->free_cores;
 }
 
-static uint64_t replicas_of(const struct layout_wish *wish) {
-    if (wish->replicas != 0) return wish->replicas;
-    return wish->storage % 2 == 0 ? 2 : 1;
+static uint64_t replicas_of(const struct layout_options *options) {
+    if (options->replicas != 0) return options->replicas;
+    return options->storage % 2 == 0 ? 2 : 1;
 }
 
-static struct bound storage_of(const struct layout_wish *wish, const struct layout *layout) {
+static struct bound storage_of(const struct layout_options *options, const struct layout *layout) {
     uint64_t replicas = layout->replicas, least = MAX(replicas, 2);
-    uint64_t by_sql = wish->sql == 0 ? STORAGE_MAX : wish->sql * PARTNERS_MAX;
+    uint64_t by_sql = options->sql == 0 ? STORAGE_MAX : options->sql * PARTNERS_MAX;
     const struct bound bounds[] = {
         {(layout->loops + replicas / 2) / 2, LAYOUT_CORES},
         {layout->memory_bytes / 10 * 7 / ROW_BYTES_WANTED, LAYOUT_MEMORY},
         {by_sql, LAYOUT_PARTNER},
         {STORAGE_MAX, LAYOUT_LIMIT},
     };
-    if (wish->storage != 0) return (struct bound){wish->storage, LAYOUT_WISH};
+    if (options->storage != 0) return (struct bound){options->storage, LAYOUT_REQUESTED};
     if (layout->loops < SMALL_LOOPS) return (struct bound){least, LAYOUT_SMALL};
     struct bound chosen = tightest(bounds, ARRAY_COUNT(bounds));
     chosen.count = MAX(chosen.count / replicas * replicas, least);
     return chosen;
 }
 
-static struct bound sql_of(const struct topology *topology, const struct layout_wish *wish,
+static struct bound sql_of(const struct topology *topology, const struct layout_options *options,
                            const struct layout *layout) {
     const struct bound bounds[] = {
         {layout->loops - MIN(layout->loops, layout->storage), LAYOUT_CORES},
@@ -95,7 +95,7 @@ static struct bound sql_of(const struct topology *topology, const struct layout_
         {layout->storage * PARTNERS_MAX, LAYOUT_PARTNER},
         {DEPLOYMENT_SQL_MAX, LAYOUT_LIMIT},
     };
-    if (wish->sql != 0) return (struct bound){wish->sql, LAYOUT_WISH};
+    if (options->sql != 0) return (struct bound){options->sql, LAYOUT_REQUESTED};
     if (layout->loops < SMALL_LOOPS) return (struct bound){1, LAYOUT_SMALL};
     struct bound chosen = tightest(bounds, ARRAY_COUNT(bounds));
     chosen.count = MAX(chosen.count, 1);
@@ -103,8 +103,8 @@ static struct bound sql_of(const struct topology *topology, const struct layout_
 }
 
 /* Chooses the number of shards in each node group (LAYOUT-8). */
-static struct bound shards_of(const struct layout_wish *wish, const struct layout *layout) {
-    if (wish->shards != 0) return (struct bound){wish->shards, LAYOUT_WISH};
+static struct bound shards_of(const struct layout_options *options, const struct layout *layout) {
+    if (options->shards != 0) return (struct bound){options->shards, LAYOUT_REQUESTED};
     if (layout->loops < SMALL_LOOPS) return (struct bound){1, LAYOUT_SMALL};
     return (struct bound){layout->replicas, LAYOUT_CORES};
 }
@@ -148,14 +148,14 @@ static uint16_t core_take(const struct topology *topology, struct taken *taken) 
 
 /* Decides whether the event loops are pinned, and gives the reason if they are not (LAYOUT-5). */
 static enum layout_placement placement_of(const struct topology *topology,
-                                          const struct layout_wish *wish,
+                                          const struct layout_options *options,
                                           const struct layout *layout) {
-    bool is_whole = wish->storage == 0 && wish->sql == 0;
+    bool is_whole = options->storage == 0 && options->sql == 0;
     if (has_quota(topology)) return LAYOUT_FREE_QUOTA;
     if (topology->core_count < BOUND_CORES || layout->storage + layout->sql > layout->loops)
         return LAYOUT_FREE_FEW_CORES;
-    if (wish->binding == LAYOUT_BIND_NOT || (wish->binding == LAYOUT_BIND_WHOLE && !is_whole))
-        return LAYOUT_FREE_WISH;
+    if (options->binding == LAYOUT_BIND_NOT || (options->binding == LAYOUT_BIND_WHOLE && !is_whole))
+        return LAYOUT_FREE_REQUESTED;
     return LAYOUT_BOUND;
 }
 
@@ -166,23 +166,23 @@ static void layout_bind(const struct topology *topology, struct layout *layout) 
     for (uint64_t i = 0; i < layout->sql; i++) layout->sql_cores[i] = core_take(topology, &taken);
 }
 
-void layout_make(const struct topology *topology, const struct layout_wish *wish,
+void layout_make(const struct topology *topology, const struct layout_options *options,
                  struct layout *layout_out) {
     *layout_out =
-        (struct layout){.replicas = replicas_of(wish), .memory_bytes = wish->memory_bytes};
-    if (wish->memory_bytes == 0)
+        (struct layout){.replicas = replicas_of(options), .memory_bytes = options->memory_bytes};
+    if (options->memory_bytes == 0)
         layout_out->memory_bytes = MAX(topology->memory_bytes / 4 * 3, MEMORY_BYTES_MIN);
     layout_count_loops(topology, layout_out);
-    struct bound storage = storage_of(wish, layout_out);
+    struct bound storage = storage_of(options, layout_out);
     layout_out->storage = storage.count;
     layout_out->storage_reason = storage.reason;
-    struct bound sql = sql_of(topology, wish, layout_out);
+    struct bound sql = sql_of(topology, options, layout_out);
     layout_out->sql = sql.count;
     layout_out->sql_reason = sql.reason;
-    struct bound shards = shards_of(wish, layout_out);
+    struct bound shards = shards_of(options, layout_out);
     layout_out->shards = shards.count;
     layout_out->shards_reason = shards.reason;
     layout_share_memory(topology, layout_out);
-    layout_out->placement = placement_of(topology, wish, layout_out);
+    layout_out->placement = placement_of(topology, options, layout_out);
     if (layout_out->placement == LAYOUT_BOUND) layout_bind(topology, layout_out);
 }

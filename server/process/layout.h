@@ -14,7 +14,7 @@ enum layout_binding {
 };
 
 /* The user's options. A value of 0 lets layout_make choose. */
-struct layout_wish {
+struct layout_options {
     uint64_t storage, replicas, sql, memory_bytes;
     enum layout_binding binding;
     uint64_t shards; /* The number of shards in each node group. */
@@ -22,17 +22,17 @@ struct layout_wish {
 
 /* The limit that has determined a number of daemons or shards. `tessera plan` prints it. */
 enum layout_reason {
-    LAYOUT_WISH,    /* The user gave the number. */
-    LAYOUT_SMALL,   /* The machine has few cores, so it gets the smallest cluster. */
-    LAYOUT_CORES,   /* There is one event loop for each core. */
-    LAYOUT_MEMORY,  /* More daemons would each get too little memory. */
-    LAYOUT_PARTNER, /* There are too few daemons of the other kind to keep more busy. */
-    LAYOUT_LIMIT,   /* This is the maximum for one machine. */
+    LAYOUT_REQUESTED, /* The user gave the number. */
+    LAYOUT_SMALL,     /* The machine has few cores, so it gets the smallest cluster. */
+    LAYOUT_CORES,     /* There is one event loop for each core. */
+    LAYOUT_MEMORY,    /* More daemons would each get too little memory. */
+    LAYOUT_PARTNER,   /* There are too few daemons of the other kind to keep more busy. */
+    LAYOUT_LIMIT,     /* This is the maximum for one machine. */
 };
 
 enum layout_placement {
     LAYOUT_BOUND,          /* Each event loop is pinned to its own core. */
-    LAYOUT_FREE_WISH,      /* Not pinned, because the cluster may share the machine. */
+    LAYOUT_FREE_REQUESTED, /* Not pinned, because the cluster may share the machine. */
     LAYOUT_FREE_FEW_CORES, /* Not pinned, because there are too few cores. */
     LAYOUT_FREE_QUOTA,     /* Not pinned, because a CPU quota is the limit. */
 };
@@ -53,7 +53,7 @@ struct layout {
 
 /* Computes the layout. The result depends only on the arguments, so every process that starts a
  * daemon gets the same one. If `topology` has only the memory size, no daemon is pinned. */
-void layout_make(const struct topology *topology, const struct layout_wish *wish,
+void layout_make(const struct topology *topology, const struct layout_options *options,
                  struct layout *layout_out);
 
 #endif

@@ -57,14 +57,14 @@ static void arguments_of_layout(const struct deployment *deployment,
     struct topology topology = {.memory_bytes = topology_memory_bytes()};
     struct layout layout;
     char processors[CORE_LIST_BYTES_MAX];
-    const struct layout_wish wish = {deployment->storage,
-                                     deployment->replicas,
-                                     deployment->sql,
-                                     deployment->memory_bytes,
-                                     deployment->is_bound ? LAYOUT_BIND : LAYOUT_BIND_NOT,
-                                     deployment->shards};
+    const struct layout_options options = {deployment->storage,
+                                           deployment->replicas,
+                                           deployment->sql,
+                                           deployment->memory_bytes,
+                                           deployment->is_bound ? LAYOUT_BIND : LAYOUT_BIND_NOT,
+                                           deployment->shards};
     if (deployment->is_bound) topology_read(&topology);
-    layout_make(&topology, &wish, &layout);
+    layout_make(&topology, &options, &layout);
     if (node->role == ROLE_STORAGE || deployment->is_embedded)
         argument_add(arguments, "--memory=%lu", (unsigned long)layout.row_bytes);
     if (node->role != ROLE_STORAGE)
@@ -145,7 +145,8 @@ static _Noreturn void child_run(const struct arguments *arguments, const char *l
     setsid();
     int log = ownership_open(log_path, O_WRONLY | O_CREAT | O_APPEND);
     int nothing = open("/dev/null", O_RDWR | O_CLOEXEC);
-    const int outputs[] = {[PROCESS_LOGS] = log, [PROCESS_SPEAKS] = 1, [PROCESS_SILENT] = nothing};
+    const int outputs[] = {
+        [PROCESS_LOGS] = log, [PROCESS_INHERITS_STDOUT] = 1, [PROCESS_SILENT] = nothing};
     if (log < 0 || nothing < 0 || dup2(nothing, 0) < 0 || dup2(outputs[inherited->output], 1) < 0 ||
         dup2(log, 2) < 0)
         die_errno("cannot open %s", log_path);

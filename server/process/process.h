@@ -9,7 +9,7 @@
 
 /* The destination of a child's stdout: the node's log, the parent's stdout, or /dev/null. Its
  * stderr always goes to the node's log. */
-enum process_output { PROCESS_LOGS, PROCESS_SPEAKS, PROCESS_SILENT };
+enum process_output { PROCESS_LOGS, PROCESS_INHERITS_STDOUT, PROCESS_SILENT };
 /* The listening TCP sockets that a SQL daemon inherits. -1 means none. */
 struct inherited_ports {
     int own;    /* The daemon's own port. */

@@ -74,7 +74,7 @@ bool tool_end_all(const struct deployment *deployment) {
     for (uint32_t i = deployment_nodes(deployment, nodes); i-- > 0;) {
         struct supervisor_view supervisor;
         int pid = deployment_node_pid(deployment, &nodes[i]);
-        supervisor_look(deployment, &nodes[i], &supervisor);
+        supervisor_inspect(deployment, &nodes[i], &supervisor);
         if (pid == 0 && supervisor.pid == 0) continue;
         printf("  stopping %s (pid %d)\n", nodes[i].name, pid != 0 ? pid : supervisor.pid);
         fflush(stdout);
@@ -124,7 +124,7 @@ static int node_signal(const struct node_call *call, int pid, int number, const 
 static int node_do(const struct node_call *call, const char *command) {
     struct supervisor_view supervisor;
     int pid = deployment_node_pid(&call->deployment, &call->node);
-    supervisor_look(&call->deployment, &call->node, &supervisor);
+    supervisor_inspect(&call->deployment, &call->node, &supervisor);
     bool is_end = strcmp(command, "stop") == 0 || strcmp(command, "kill") == 0;
     if (pid == 0 && (!is_end || supervisor.pid == 0)) {
         log_error("%s is not running. `tessera start` starts it.", call->node.name);

@@ -12,14 +12,14 @@ static const char usage[] =
 
 enum { SETTING_COUNT = 7, TEXT_BYTES_MAX = 40 };
 
-bool tool_make_layout(const struct topology *topology, const struct layout_wish *wish,
+bool tool_make_layout(const struct topology *topology, const struct layout_options *options,
                       struct layout *layout_out) {
-    layout_make(topology, wish, layout_out);
+    layout_make(topology, options, layout_out);
     if (layout_out->storage % layout_out->replicas != 0) {
         log_error("--storage must be a multiple of --replicas");
         return false;
     }
-    if (wish->binding != LAYOUT_BIND || layout_out->placement == LAYOUT_BOUND) return true;
+    if (options->binding != LAYOUT_BIND || layout_out->placement == LAYOUT_BOUND) return true;
     log_error("--bind needs 8 cores or more, one core for each daemon, and no CPU quota. Omit "
               "--bind, or start fewer daemons.");
     return false;
@@ -63,7 +63,7 @@ static void print_machine(const struct topology *topology) {
 
 static const char *reason_text(enum layout_reason reason) {
     switch (reason) {
-    case LAYOUT_WISH: return "as requested";
+    case LAYOUT_REQUESTED: return "as requested";
     case LAYOUT_SMALL: return "the minimum, because there are fewer than 4 cores";
     case LAYOUT_CORES: return "one daemon per core, about half for storage and half for SQL";
     case LAYOUT_MEMORY: return "limited by memory: more daemons would get too little each";
@@ -74,7 +74,7 @@ static const char *reason_text(enum layout_reason reason) {
 }
 
 static const char *shards_text(enum layout_reason reason) {
-    if (reason == LAYOUT_WISH) return "in each node group, as requested";
+    if (reason == LAYOUT_REQUESTED) return "in each node group, as requested";
     if (reason == LAYOUT_SMALL) return "in each node group, because there are fewer than 4 cores";
     return "in each node group, so that each storage daemon is a primary";
 }
@@ -89,7 +89,7 @@ static void print_placement(const struct layout *layout) {
                      layout->free_cores);
         print_line("binding", "a core each", text);
         return;
-    case LAYOUT_FREE_WISH:
+    case LAYOUT_FREE_REQUESTED:
         print_line("binding", "none", "not requested, so the cluster can share this machine");
         return;
     case LAYOUT_FREE_FEW_CORES:
@@ -112,7 +112,7 @@ static void print_core(const char *kind, uint64_t index, const struct topology *
     printf("%-11s %-12s processors %s, NUMA node %u\n", name, where, list, core->memory_node);
 }
 
-static void print_layout(const struct topology *topology, const struct layout_wish *wish,
+static void print_layout(const struct topology *topology, const struct layout_options *options,
                          const struct layout *layout) {
     printf("\n");
     print_count("storage", layout->storage, reason_text(layout->storage_reason));
@@ -120,8 +120,8 @@ static void print_layout(const struct topology *topology, const struct layout_wi
     print_count("shards", layout->shards, shards_text(layout->shards_reason));
     print_count("sql", layout->sql, reason_text(layout->sql_reason));
     print_bytes("memory", layout->memory_bytes,
-                wish->memory_bytes == 0 ? "for the cluster: 3/4 of the available memory"
-                                        : "for the cluster, as requested");
+                options->memory_bytes == 0 ? "for the cluster: 3/4 of the available memory"
+                                           : "for the cluster, as requested");
     print_bytes("rows", layout->row_bytes,
                 "in each storage daemon: an equal share of 70% of the cluster's memory");
     print_bytes("statements", layout->statement_bytes,
@@ -137,12 +137,12 @@ static void print_layout(const struct topology *topology, const struct layout_wi
 /* ---- the command ---- */
 
 struct plan_call {
-    struct layout_wish wish;
+    struct layout_options options;
     char *description;
     bool binds, gave_bind;
 };
 
-static void deployment_settings(struct plan_call *call, struct setting rows_out[SETTING_COUNT]) {
+static void plan_settings(struct plan_call *call, struct setting rows_out[SETTING_COUNT]) {
     const struct setting rows[SETTING_COUNT] = {
         {.name = "topology",
          .kind = SETTING_TEXT,
@@ -152,35 +152,35 @@ static void deployment_settings(struct plan_call *call, struct setting rows_out[
                  "\"numa:2(memory=64GiB) core:8 pu:2\"."},
         {.name = "memory",
          .kind = SETTING_SIZE,
-         .value = &call->wish.memory_bytes,
+         .value = &call->options.memory_bytes,
          .least = 128 * MIB,
          .greatest = UINT64_MAX,
          .what = "SIZE",
          .help = "The memory of the whole cluster, such as 8G."},
         {.name = "storage",
          .kind = SETTING_NUMBER,
-         .value = &call->wish.storage,
+         .value = &call->options.storage,
          .least = 1,
          .greatest = NODES_MAX,
          .what = "N",
          .help = "The number of storage daemons."},
         {.name = "replicas",
          .kind = SETTING_NUMBER,
-         .value = &call->wish.replicas,
+         .value = &call->options.replicas,
          .least = 1,
          .greatest = REPLICAS_MAX,
          .what = "N",
          .help = "The number of copies of each row."},
         {.name = "shards",
          .kind = SETTING_NUMBER,
-         .value = &call->wish.shards,
+         .value = &call->options.shards,
          .least = 1,
          .greatest = SHARDS_MAX,
          .what = "N",
          .help = "The number of shards in each node group."},
         {.name = "sql",
          .kind = SETTING_NUMBER,
-         .value = &call->wish.sql,
+         .value = &call->options.sql,
          .least = 1,
          .greatest = DEPLOYMENT_SQL_MAX,
          .what = "N",
@@ -199,7 +199,7 @@ int tool_plan(int argument_count, char **arguments) {
     struct plan_call call = {0};
     struct topology topology;
     struct layout layout;
-    deployment_settings(&call, settings);
+    plan_settings(&call, settings);
     struct program_options program = {.name = "tessera plan",
                                       .group = "up",
                                       .usage = usage,
@@ -207,16 +207,16 @@ int tool_plan(int argument_count, char **arguments) {
                                       .setting_count = SETTING_COUNT};
     enum setting_outcome outcome = setting_read(&program, argument_count, arguments);
     if (outcome != SETTING_RUN) return outcome == SETTING_SHOWN ? 0 : 1;
-    if (call.gave_bind) call.wish.binding = call.binds ? LAYOUT_BIND : LAYOUT_BIND_NOT;
+    if (call.gave_bind) call.options.binding = call.binds ? LAYOUT_BIND : LAYOUT_BIND_NOT;
     if (call.description == NULL) {
         topology_read(&topology);
-    } else if (topology_invent(call.description, &topology) != STATUS_OK) {
+    } else if (topology_parse(call.description, &topology) != STATUS_OK) {
         log_error("cannot parse --topology \"%s\". `tessera plan --help` has an example.",
                   call.description);
         return 1;
     }
-    if (!tool_make_layout(&topology, &call.wish, &layout)) return 1;
+    if (!tool_make_layout(&topology, &call.options, &layout)) return 1;
     print_machine(&topology);
-    print_layout(&topology, &call.wish, &layout);
+    print_layout(&topology, &call.options, &layout);
     return 0;
 }

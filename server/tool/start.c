@@ -35,7 +35,7 @@ struct setting tool_safe_mode_setting(bool *value) {
                                     "variables, for repairs."};
 }
 
-void tool_say_safe_mode(const struct deployment *deployment) {
+void tool_print_safe_mode(const struct deployment *deployment) {
     struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
     uint32_t node_count = deployment_nodes(deployment, nodes), safe_count = 0;
     for (uint32_t i = 0; i < node_count; i++) {
@@ -53,7 +53,7 @@ void tool_say_safe_mode(const struct deployment *deployment) {
 static void end_unless_in_safe_mode(const struct deployment *deployment,
                                     const struct deployment_node *node) {
     struct supervisor_view supervisor;
-    supervisor_look(deployment, node, &supervisor);
+    supervisor_inspect(deployment, node, &supervisor);
     int pid = deployment_node_pid(deployment, node);
     if (pid == 0) pid = supervisor.pid;
     if (pid == 0 || process_is_in_safe_mode(pid)) return;
@@ -69,11 +69,11 @@ enum start_need start_need(const struct deployment *deployment,
     struct supervisor_view supervisor;
     if (deployment->is_safe_mode && node->role == ROLE_SQL)
         end_unless_in_safe_mode(deployment, node);
-    supervisor_look(deployment, node, &supervisor);
+    supervisor_inspect(deployment, node, &supervisor);
     if (deployment_node_pid(deployment, node) != 0)
         return supervisor.pid == 0 ? START_SUPERVISOR : START_NOTHING;
     /* A supervisor is just starting the daemon (START-1). */
-    if (supervisor.pid != 0 && supervisor.words[0] == '\0') return START_NOTHING;
+    if (supervisor.pid != 0 && supervisor.last_exit[0] == '\0') return START_NOTHING;
     if (supervisor.pid != 0) supervisor_end(deployment, node, SUPERVISOR_END_NODE);
     return START_NODE;
 }
@@ -87,7 +87,7 @@ bool start_begin(const struct deployment *deployment, struct start *start, enum 
     return pid >= 0;
 }
 
-static void signals_of_people(sigset_t *set_out) {
+static void stop_signals(sigset_t *set_out) {
     sigemptyset(set_out);
     sigaddset(set_out, SIGINT);
     sigaddset(set_out, SIGTERM);
@@ -95,7 +95,7 @@ static void signals_of_people(sigset_t *set_out) {
 
 void starts_hold_signals(void) {
     sigset_t set;
-    signals_of_people(&set);
+    stop_signals(&set);
     sigprocmask(SIG_BLOCK, &set, NULL);
 }
 
@@ -107,8 +107,8 @@ static enum start_outcome start_look(const struct deployment *deployment, struct
     bool is_ours = start->supervisor_pid != 0 && waitpid(start->supervisor_pid, NULL, WNOHANG) == 0;
     /* Another supervisor may have taken the node (START-1). */
     if (!is_ours) start->supervisor_pid = 0;
-    supervisor_look(deployment, &start->node, &supervisor);
-    bool has_ended = supervisor.words[0] != '\0' && supervisor.pid == start->supervisor_pid;
+    supervisor_inspect(deployment, &start->node, &supervisor);
+    bool has_ended = supervisor.last_exit[0] != '\0' && supervisor.pid == start->supervisor_pid;
     /* The daemon has exited under this command's supervisor (START-2). */
     if (is_ours) return has_ended && !start->was_running ? START_ENDED : START_LATE;
     bool is_there = supervisor.pid != 0 || deployment_node_pid(deployment, &start->node) != 0;
@@ -133,13 +133,13 @@ enum start_outcome starts_await(const struct deployment *deployment, struct star
     const struct timespec pause = {.tv_nsec = LOOK_NS};
     uint64_t began_us = clock_monotonic_us(), say_at_us = began_us + QUIET_US, said = 0;
     sigset_t set;
-    signals_of_people(&set);
+    stop_signals(&set);
     for (;;) {
         enum start_outcome outcome = starts_look(deployment, starts, count, failed_out);
         uint64_t now_us = clock_monotonic_us();
         if (outcome != START_LATE || now_us >= began_us + TIMEOUT_US) return outcome;
         if (now_us >= say_at_us) {
-            tool_say_reasons(deployment, &said);
+            tool_print_reasons(deployment, &said);
             say_at_us = now_us + QUIET_US;
         }
         if (sigtimedwait(&set, NULL, &pause) > 0) return START_INTERRUPTED;
@@ -153,7 +153,7 @@ static void await_supervisor(const struct deployment *deployment, const struct s
     uint64_t end_us = clock_monotonic_us() + TIMEOUT_US;
     while (waitpid(start->supervisor_pid, NULL, WNOHANG) == 0 && clock_monotonic_us() < end_us) {
         struct supervisor_view supervisor;
-        supervisor_look(deployment, &start->node, &supervisor);
+        supervisor_inspect(deployment, &start->node, &supervisor);
         if (supervisor.pid != 0) return;
         nanosleep(&pause, NULL);
     }

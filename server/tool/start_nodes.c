@@ -83,7 +83,7 @@ static int start_nodes(const struct deployment *deployment, const struct deploym
     starts_hold_signals();
     for (uint32_t i = 0; i < count; i++) start_add(all, &nodes[i]);
     int exit_status = starts_finish(all);
-    tool_say_safe_mode(&all->deployment);
+    tool_print_safe_mode(&all->deployment);
     free(all);
     return exit_status;
 }

@@ -78,7 +78,7 @@ static void node_look(struct status_report *report, struct node_state *node) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
     const struct deployment *deployment = &report->deployment;
     node->pid = deployment_node_pid(deployment, &node->node);
-    supervisor_look(deployment, &node->node, &node->supervisor);
+    supervisor_inspect(deployment, &node->node, &node->supervisor);
     if (node->node.role == ROLE_SQL) {
         snprintf(node->address, sizeof node->address, "127.0.0.1:%lu",
                  (unsigned long)node->node.port);
@@ -177,8 +177,8 @@ static bool has_full_config_store(const struct node_state *node) {
 
 static void report_note(struct status_report *report, struct node_state *node) {
     bool is_up = node->pid != 0;
-    if (!is_up && node->supervisor.words[0] != '\0')
-        node_note(node, "%s", node->supervisor.words);
+    if (!is_up && node->supervisor.last_exit[0] != '\0')
+        node_note(node, "%s", node->supervisor.last_exit);
     else if (node->mismatch != NULL)
         node_note(node, "%s. Run `tessera down`, then `tessera up`.", node->mismatch);
     else if (is_up && !process_is_paused(node->pid) &&
@@ -243,7 +243,7 @@ static size_t notes_print(const struct status_report *report, char *out, size_t 
     return MIN(used, size - 1);
 }
 
-void tool_say_reasons(const struct deployment *deployment, uint64_t *said_io) {
+void tool_print_reasons(const struct deployment *deployment, uint64_t *said_io) {
     char notes[4096];
     struct status_report *report = report_open(deployment);
     uint64_t hash = hash_bytes(slice_of(notes, notes_print(report, notes, sizeof notes)));
@@ -398,7 +398,7 @@ int tool_status(int argument_count, char **arguments) {
         report_print_json(report);
     else
         report_print(report);
-    if (!wants_json) tool_say_safe_mode(&call.deployment);
+    if (!wants_json) tool_print_safe_mode(&call.deployment);
     report_free(report);
     return 0;
 }

@@ -82,7 +82,7 @@ static bool supervisor_learn_end(int pid, char how_out[HOW_BYTES_MAX]) {
 /* Reports a daemon's exit in the lock file (SUPERVISOR-1), in the node's log, and on stdout. */
 static void supervisor_tell(const struct supervisor *supervisor, enum log_level level,
                             const char *text) {
-    file_lock_say(supervisor->lock_fd, text);
+    file_lock_set_status(supervisor->lock_fd, text);
     log_print(level, "%s %s", supervisor->node.name, text);
     printf("%s %s\n", supervisor->node.name, text);
     fflush(stdout);
@@ -100,7 +100,7 @@ enum supervisor_next { SUPERVISOR_GOES_ON, SUPERVISOR_IS_TOLD_TO_END, SUPERVISOR
 
 static enum supervisor_next supervisor_on_end(struct supervisor *supervisor, int pid,
                                               uint64_t began_us) {
-    char how[HOW_BYTES_MAX], count[40] = "", text[FILE_SAID_BYTES_MAX];
+    char how[HOW_BYTES_MAX], count[40] = "", text[FILE_STATUS_BYTES_MAX];
     if (!supervisor_learn_end(pid, how)) {
         supervisor_tell(supervisor, LOG_LEVEL_FATAL,
                         "exited after a failed fsync and is not restarted. Check its disk, and "
@@ -119,8 +119,8 @@ static enum supervisor_next supervisor_on_end(struct supervisor *supervisor, int
 
 /* Starts or adopts the daemon and waits until it exits. It then also waits out the restart delay.
  */
-static enum supervisor_next supervisor_live(struct supervisor *supervisor,
-                                            const struct inherited_ports *ports) {
+static enum supervisor_next supervisor_run_once(struct supervisor *supervisor,
+                                                const struct inherited_ports *ports) {
     uint64_t began_us = clock_monotonic_us();
     /* Adopt a running daemon (SUPERVISOR-3). */
     int pid = deployment_node_pid(&supervisor->deployment, &supervisor->node);
@@ -141,7 +141,7 @@ static enum supervisor_next supervisor_live(struct supervisor *supervisor,
  * supervisor's exit status. */
 static int supervisor_run(struct supervisor *supervisor, struct inherited_ports ports) {
     enum supervisor_next next;
-    while ((next = supervisor_live(supervisor, &ports)) == SUPERVISOR_GOES_ON) {
+    while ((next = supervisor_run_once(supervisor, &ports)) == SUPERVISOR_GOES_ON) {
         struct deployment deployment;
         ports = (struct inherited_ports){-1, -1}; /* Only the first start inherits the sockets. */
         if (deployment_read(supervisor->deployment.directory, &deployment) != STATUS_OK) continue;
@@ -151,7 +151,7 @@ static int supervisor_run(struct supervisor *supervisor, struct inherited_ports 
     }
     /* The reason stays in the lock file for `tessera status`. */
     if (next == SUPERVISOR_GIVES_UP) return 1;
-    file_lock_say(supervisor->lock_fd, "");
+    file_lock_set_status(supervisor->lock_fd, "");
     return 0;
 }
 
@@ -222,20 +222,20 @@ int tool_supervise(int argument_count, char **arguments) {
 
 /* ---- functions for other commands ---- */
 
-void supervisor_look(const struct deployment *deployment, const struct deployment_node *node,
-                     struct supervisor_view *view_out) {
+void supervisor_inspect(const struct deployment *deployment, const struct deployment_node *node,
+                        struct supervisor_view *view_out) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
     deployment_path(deployment, node, OLD_LOCK_FILE, path);
-    view_out->pid = file_lock_look(path, view_out->words);
+    view_out->pid = file_lock_inspect(path, view_out->last_exit);
     if (view_out->pid != 0) return;
     deployment_path(deployment, node, LOCK_FILE, path);
-    view_out->pid = file_lock_look(path, view_out->words);
+    view_out->pid = file_lock_inspect(path, view_out->last_exit);
 }
 
 bool supervisor_end(const struct deployment *deployment, const struct deployment_node *node,
                     enum supervisor_end way) {
     struct supervisor_view view;
-    supervisor_look(deployment, node, &view);
+    supervisor_inspect(deployment, node, &view);
     bool is_kill = way == SUPERVISOR_KILL_NODE;
     if (view.pid != 0 && !process_end(view.pid, is_kill ? SIGQUIT : SIGTERM, SUPERVISOR_TIMEOUT_MS))
         process_end(view.pid, SIGKILL, END_TIMEOUT_MS);

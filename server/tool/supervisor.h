@@ -8,10 +8,10 @@
 struct supervisor_view {
     int pid; /* The supervisor's process id, or 0 if none is running. */
     /* Describes the daemon's last exit under this supervisor. Empty if it has not exited. */
-    char words[FILE_SAID_BYTES_MAX];
+    char last_exit[FILE_STATUS_BYTES_MAX];
 };
-void supervisor_look(const struct deployment *deployment, const struct deployment_node *node,
-                     struct supervisor_view *view_out);
+void supervisor_inspect(const struct deployment *deployment, const struct deployment_node *node,
+                        struct supervisor_view *view_out);
 
 /* Whether a daemon is stopped with SIGTERM or with SIGKILL. */
 enum supervisor_end { SUPERVISOR_END_NODE, SUPERVISOR_KILL_NODE };

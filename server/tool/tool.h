@@ -42,19 +42,19 @@ bool tool_read_call(struct node_call *call, int argument_count, char **arguments
 
 /* Computes the layout for a machine. Returns false after printing a message if the options cannot
  * be satisfied. */
-bool tool_make_layout(const struct topology *topology, const struct layout_wish *wish,
+bool tool_make_layout(const struct topology *topology, const struct layout_options *options,
                       struct layout *layout_out);
 
 /* Returns the definition of the option --safe-mode. */
 struct setting tool_safe_mode_setting(bool *value);
 /* Prints which SQL daemons run in safe mode, if any do, and how to leave it. */
-void tool_say_safe_mode(const struct deployment *deployment);
+void tool_print_safe_mode(const struct deployment *deployment);
 
 /* Stops all running nodes in the reverse order of their start, and prints the progress. Returns
  * whether all have stopped. */
 bool tool_end_all(const struct deployment *deployment);
 /* Prints why nodes do not serve yet, unless the text is the same as in the previous call. *said_io
  * holds a hash of that text, and must start at 0. */
-void tool_say_reasons(const struct deployment *deployment, uint64_t *said_io);
+void tool_print_reasons(const struct deployment *deployment, uint64_t *said_io);
 
 #endif

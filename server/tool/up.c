@@ -194,11 +194,11 @@ static bool up_choose_layout(struct up *up) {
     struct deployment *deployment = &up->deployment;
     struct topology topology;
     struct layout layout;
-    const struct layout_wish wish = {deployment->storage, deployment->replicas,
-                                     deployment->sql,     deployment->memory_bytes,
-                                     up_binding(up),      deployment->shards};
+    const struct layout_options options = {deployment->storage, deployment->replicas,
+                                           deployment->sql,     deployment->memory_bytes,
+                                           up_binding(up),      deployment->shards};
     topology_read(&topology);
-    if (!tool_make_layout(&topology, &wish, &layout)) return false;
+    if (!tool_make_layout(&topology, &options, &layout)) return false;
     deployment->storage = layout.storage;
     deployment->replicas = layout.replicas;
     deployment->shards = layout.shards;
@@ -374,7 +374,7 @@ static bool up_start_all(struct up *up) {
             i < first_sql
                 ? none
                 : (struct inherited_ports){up->port_fds[i - first_sql], up->shared_port_fd},
-            up->is_in_background ? PROCESS_SILENT : PROCESS_SPEAKS};
+            up->is_in_background ? PROCESS_SILENT : PROCESS_INHERITS_STDOUT};
         up->starts[i].node = up->nodes[i];
         if (up->needs[i] == START_NODE) printf("  starting %s\n", up->nodes[i].name);
         if (!start_begin(&up->deployment, &up->starts[i], up->needs[i], &inherited)) return false;
@@ -419,7 +419,7 @@ static void up_print(const struct up *up) {
                (unsigned long)node->port, path);
     }
     if (!deployment->is_embedded) printf(TOOL_CONTROLLER_NOTE);
-    tool_say_safe_mode(deployment);
+    tool_print_safe_mode(deployment);
     fflush(stdout);
 }
 
@@ -433,14 +433,14 @@ static int up_stay(const struct up *up) {
     sigaddset(&set, SIGCHLD);
     sigprocmask(SIG_BLOCK, &set, NULL);
     for (;;) {
-        bool is_any_kept = false;
+        bool is_any_supervised = false;
         while (waitpid(-1, NULL, WNOHANG) > 0) continue;
         for (uint32_t i = 0; i < up->node_count; i++) {
             struct supervisor_view supervisor;
-            supervisor_look(&up->deployment, &up->nodes[i], &supervisor);
-            is_any_kept |= supervisor.pid != 0;
+            supervisor_inspect(&up->deployment, &up->nodes[i], &supervisor);
+            is_any_supervised |= supervisor.pid != 0;
         }
-        if (!is_any_kept) return 0;
+        if (!is_any_supervised) return 0;
         if (sigwaitinfo(&set, NULL) != SIGCHLD) return tool_end_all(&up->deployment) ? 0 : 1;
     }
 }

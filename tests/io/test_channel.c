@@ -66,15 +66,15 @@ static size_t send_some(struct end *end, size_t size) {
 }
 
 /* Sends hand-made ring descriptors with the given seals, as a faulty peer could. */
-static struct socket_gift give(struct end *from, int seals) {
-    struct socket_gift gift = {
+static struct socket_fds give(struct end *from, int seals) {
+    struct socket_fds passed = {
         {eventfd(0, EFD_NONBLOCK), eventfd(0, EFD_NONBLOCK), memfd_create("x", MFD_ALLOW_SEALING)},
         3};
-    cr_assert(ftruncate(gift.fds[2], RINGS_BYTES) == 0 &&
-              fcntl(gift.fds[2], F_ADD_SEALS, seals) == 0);
-    cr_assert_eq(socket_send_gift(from->channel.socket.fd, SLICE_LITERAL("x"), &gift), STATUS_OK);
+    cr_assert(ftruncate(passed.fds[2], RINGS_BYTES) == 0 &&
+              fcntl(passed.fds[2], F_ADD_SEALS, seals) == 0);
+    cr_assert_eq(socket_send_fds(from->channel.socket.fd, SLICE_LITERAL("x"), &passed), STATUS_OK);
     loop_turn(loop, UINT64_MAX);
-    return gift;
+    return passed;
 }
 #define SEALED (F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_SEAL)
 
@@ -106,19 +106,19 @@ Test(channel, the_last_bytes_come_before_the_end) {
     cr_assert_eq(accepted.received, 100);
 }
 
-Test(channel, only_who_sleeps_is_woken) {
-    struct socket_gift gift = give(&accepted, SEALED);
+Test(channel, only_a_sleeping_end_is_woken) {
+    struct socket_fds passed = give(&accepted, SEALED);
     eventfd_t rung;
     for (int i = 0; i < 10; i++) send_some(&connected, 1);
-    cr_assert(eventfd_read(gift.fds[CHANNEL_ACCEPTED], &rung) == 0 && rung == 1);
+    cr_assert(eventfd_read(passed.fds[CHANNEL_ACCEPTED], &rung) == 0 && rung == 1);
 }
 
 Test(channel, a_damaged_ring_is_a_closed_connection) {
-    struct socket_gift gift = give(&accepted, SEALED);
+    struct socket_fds passed = give(&accepted, SEALED);
     cr_assert(channel_has_rings(&connected.channel));
     /* Corrupt the position of a ring. */
-    cr_assert_eq(pwrite(gift.fds[2], "\x50", 1, RINGS_BYTES / 2), 1);
-    cr_assert_eq(eventfd_write(gift.fds[CHANNEL_CONNECTED], 1), 0);
+    cr_assert_eq(pwrite(passed.fds[2], "\x50", 1, RINGS_BYTES / 2), 1);
+    cr_assert_eq(eventfd_write(passed.fds[CHANNEL_CONNECTED], 1), 0);
     while (!accepted.has_ended) loop_turn(loop, UINT64_MAX);
     cr_assert_eq(connected.received, 1);
 }
@@ -128,7 +128,7 @@ Test(channel, memory_that_may_shrink_is_refused) {
     cr_assert(connected.has_ended);
 }
 
-Test(channel, who_connects_hands_nothing_over) {
+Test(channel, the_connecting_end_cannot_pass_rings) {
     give(&connected, SEALED);
     cr_assert(accepted.received == 1 && !channel_has_rings(&accepted.channel));
 }

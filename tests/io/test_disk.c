@@ -76,14 +76,14 @@ Test(disk, the_loop_writes_where_that_overtakes_nothing) {
     world_open(&world);
     struct disk_job small = {
         .kind = DISK_JOB_WRITE, .name = "a", .offset = 5, .bytes = SLICE_LITERAL("!")};
-    cr_assert_not(disk_write_at_once(world.disk, &small), "the file is not there");
+    cr_assert_not(disk_write_inline(world.disk, &small), "the file is not there");
     disk_submit(world.disk, run(&world, DISK_JOB_WRITE, "a", "hello"));
-    cr_assert_not(disk_write_at_once(world.disk, &small), "the thread writes");
+    cr_assert_not(disk_write_inline(world.disk, &small), "the thread writes");
     while (world.done_count < 2) loop_turn(world.loop, UINT64_MAX);
     small.kind = DISK_JOB_WRITE_SYNC;
-    cr_assert_not(disk_write_at_once(world.disk, &small), "it is to be synced");
+    cr_assert_not(disk_write_inline(world.disk, &small), "it is to be synced");
     small.kind = DISK_JOB_WRITE;
-    cr_assert(disk_write_at_once(world.disk, &small));
+    cr_assert(disk_write_inline(world.disk, &small));
     struct disk_job *job = run(&world, DISK_JOB_READ, "a", "");
     cr_assert(slice_equal(slice_of(job->read_bytes, job->size_read), SLICE_LITERAL("hello!")));
     free(job->read_bytes);

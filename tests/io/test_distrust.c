@@ -54,7 +54,7 @@ static int status_of_a_failed_sync(void) {
 
 Test(distrust, files_are_read_from_memory_as_long_as_syncs_succeed) {
     cr_assert_gt(pages_held(), 0);
-    directory_distrust(directory, NULL);
+    directory_drop_unsynced_pages(directory, NULL);
     cr_assert_gt(pages_held(), 0);
 }
 
@@ -67,16 +67,16 @@ Test(distrust, a_failed_sync_also_covers_the_subdirectory) {
     memcpy(path, moved, sizeof path);
     cr_assert_eq(status_of_a_failed_sync(), EXIT_UNSYNCED);
     cr_assert_gt(pages_held(), 0);
-    directory_distrust(directory, "redo");
+    directory_drop_unsynced_pages(directory, "redo");
     cr_assert_eq(pages_held(), 0);
 }
 
-Test(distrust, after_a_failed_sync_memory_forgets_them_once) {
+Test(distrust, cached_pages_are_dropped_once_after_a_failed_sync) {
     struct slice bytes;
     cr_assert_eq(status_of_a_failed_sync(), EXIT_UNSYNCED);
     cr_assert(file_exists(mark));
     cr_assert_gt(pages_held(), 0);
-    directory_distrust(directory, NULL);
+    directory_drop_unsynced_pages(directory, NULL);
     cr_assert_eq(pages_held(), 0);
     cr_assert_not(file_exists(mark));
     cr_assert_eq(file_read(path, FILE_BYTES, &bytes), STATUS_OK);

@@ -64,21 +64,21 @@ Test(file, a_lock_is_held_once_and_names_its_holder) {
     file_unlock(second);
 }
 
-Test(file, a_lock_says_what_its_holder_said_last) {
+Test(file, a_lock_file_keeps_the_last_status_line) {
     int fd;
-    char said[FILE_SAID_BYTES_MAX];
+    char status_line[FILE_STATUS_BYTES_MAX];
     cr_assert_eq(file_lock(inside("lock"), &fd, NULL), STATUS_OK);
-    cr_assert_eq(file_lock_look(inside("lock"), said), getpid());
-    cr_assert_str_eq(said, "");
-    file_lock_say(fd, "a long text");
-    file_lock_say(fd, "serves");
-    cr_assert_eq(file_lock_look(inside("lock"), said), getpid());
-    cr_assert_str_eq(said, "serves");
+    cr_assert_eq(file_lock_inspect(inside("lock"), status_line), getpid());
+    cr_assert_str_eq(status_line, "");
+    file_lock_set_status(fd, "a long text");
+    file_lock_set_status(fd, "serves");
+    cr_assert_eq(file_lock_inspect(inside("lock"), status_line), getpid());
+    cr_assert_str_eq(status_line, "serves");
     file_unlock(fd);
-    cr_assert_eq(file_lock_look(inside("lock"), said), 0);
-    cr_assert_str_eq(said, "serves");
+    cr_assert_eq(file_lock_inspect(inside("lock"), status_line), 0);
+    cr_assert_str_eq(status_line, "serves");
     cr_assert_eq(file_lock(inside("lock"), &fd, NULL), STATUS_OK);
-    cr_assert_eq(file_lock_look(inside("lock"), said), getpid());
-    cr_assert_str_eq(said, "");
+    cr_assert_eq(file_lock_inspect(inside("lock"), status_line), getpid());
+    cr_assert_str_eq(status_line, "");
     file_unlock(fd);
 }

@@ -54,7 +54,7 @@ Test(socket, a_socket_in_use_is_busy_and_a_left_over_one_is_replaced) {
     socket_close(second);
 }
 
-Test(socket, nobody_listens_means_unavailable) {
+Test(socket, connecting_without_a_listener_is_unavailable) {
     int fd;
     cr_assert_eq(socket_connect(address, &fd), STATUS_UNAVAILABLE);
 }
@@ -98,7 +98,7 @@ Test(socket, a_listening_socket_is_given_to_another_process) {
     cr_expect_eq(status, 0);
 }
 
-Test(socket, nothing_is_taken_from_who_is_silent_or_gives_too_much) {
+Test(socket, taking_descriptors_fails_on_a_timeout_or_a_wrong_count) {
     int giving, to, taken;
     struct socket_peer peer;
     const int two[] = {0, 1};

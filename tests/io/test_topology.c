@@ -37,7 +37,7 @@ Test(topology, what_the_affinity_mask_forbids_is_left_out) {
     cr_assert_eq(topology.cores[0].processors[0], first);
 }
 
-Test(topology, nobody_is_bound_against_the_affinity_mask) {
+Test(topology, pinning_respects_the_affinity_mask) {
     char own[16], other[16];
     int first = first_processor();
     snprintf(other, sizeof other, "%d", first + 1);
@@ -55,7 +55,7 @@ Test(topology, nobody_is_bound_against_the_affinity_mask) {
 Test(topology, an_invented_machine_is_as_described) {
     struct topology topology;
     char list[CORE_LIST_BYTES_MAX];
-    cr_assert_eq(topology_invent("numa:2(memory=4GiB) l3:2 core:3 pu:2", &topology), STATUS_OK);
+    cr_assert_eq(topology_parse("numa:2(memory=4GiB) l3:2 core:3 pu:2", &topology), STATUS_OK);
     cr_assert_eq(topology.core_count, 12);
     cr_assert_eq(topology.processor_count, 24);
     cr_assert_eq(topology.quota_milli, UINT32_MAX);
@@ -70,14 +70,14 @@ Test(topology, an_invented_machine_is_as_described) {
 
 Test(topology, a_machine_that_says_nothing_of_cores_has_one_for_each_processor) {
     struct topology topology;
-    cr_assert_eq(topology_invent("pu:3", &topology), STATUS_OK);
+    cr_assert_eq(topology_parse("pu:3", &topology), STATUS_OK);
     cr_assert_eq(topology.core_count, 3);
-    cr_assert_eq(topology_invent("no machine", &topology), STATUS_INVALID);
+    cr_assert_eq(topology_parse("no machine", &topology), STATUS_INVALID);
 }
 
 Test(topology, more_cores_than_there_is_room_for_are_left_out) {
     struct topology topology;
-    cr_assert_eq(topology_invent("l3:200 core:10 pu:1", &topology), STATUS_OK);
+    cr_assert_eq(topology_parse("l3:200 core:10 pu:1", &topology), STATUS_OK);
     cr_assert_eq(topology.core_count, TOPOLOGY_CORES_MAX);
     cr_assert_eq(topology.processor_count, TOPOLOGY_CORES_MAX);
 }

@@ -63,62 +63,64 @@ static void through_a_ring(void) {
 
 /* ---- a channel, on which both ends send and receive the same amount in each round ---- */
 
-struct talker {
+struct endpoint {
     struct loop *loop;
     struct channel channel;
     size_t due, sent, received;
     uint8_t got[CHANNEL_RING_BYTES];
 };
 
-static void talker_send(struct talker *talker) {
-    size_t size = MIN(talker->due - talker->sent, (size_t)CHANNEL_RING_BYTES);
-    CHECK(channel_send(&talker->channel, stream_at(talker->sent, size), &size) != STATUS_END);
-    talker->sent += size;
-    channel_want(&talker->channel, talker->sent < talker->due ? LOOP_READ | LOOP_WRITE : LOOP_READ);
+static void endpoint_send(struct endpoint *endpoint) {
+    size_t size = MIN(endpoint->due - endpoint->sent, (size_t)CHANNEL_RING_BYTES);
+    CHECK(channel_send(&endpoint->channel, stream_at(endpoint->sent, size), &size) != STATUS_END);
+    endpoint->sent += size;
+    channel_want(&endpoint->channel,
+                 endpoint->sent < endpoint->due ? LOOP_READ | LOOP_WRITE : LOOP_READ);
 }
 
-static void talker_on_ready(struct channel *channel, enum loop_interest what) {
-    struct talker *talker = CONTAINER_OF(channel, struct talker, channel);
+static void endpoint_on_ready(struct channel *channel, enum loop_interest what) {
+    struct endpoint *endpoint = CONTAINER_OF(channel, struct endpoint, channel);
     size_t size = 0;
     if (what == LOOP_WRITE) {
-        talker_send(talker);
+        endpoint_send(endpoint);
         return;
     }
-    CHECK(channel_receive(channel, talker->got, sizeof talker->got, &size) != STATUS_END);
-    CHECK(slice_equal(slice_of(talker->got, size), stream_at(talker->received, size)));
-    talker->received += size;
+    CHECK(channel_receive(channel, endpoint->got, sizeof endpoint->got, &size) != STATUS_END);
+    CHECK(slice_equal(slice_of(endpoint->got, size), stream_at(endpoint->received, size)));
+    endpoint->received += size;
 }
 
-static void *talker_main(void *argument) {
-    struct talker *talker = argument;
+static void *endpoint_main(void *argument) {
+    struct endpoint *endpoint = argument;
     struct random random;
     random_open(&random, 1);
-    while (!channel_has_rings(&talker->channel)) loop_turn(talker->loop, UINT64_MAX);
+    while (!channel_has_rings(&endpoint->channel)) loop_turn(endpoint->loop, UINT64_MAX);
     for (int round = 0; round < ROUNDS; round++) {
-        if (round == ROUNDS / 2) loop_allow_spinning(talker->loop);
-        talker->due += 2 + random_u64(&random) % (round % 200 == 0 ? 4 * CHANNEL_RING_BYTES : 200);
-        talker_send(talker);
-        while (MIN(talker->sent, talker->received) < talker->due)
-            loop_turn(talker->loop, UINT64_MAX);
+        if (round == ROUNDS / 2) loop_allow_spinning(endpoint->loop);
+        endpoint->due +=
+            2 + random_u64(&random) % (round % 200 == 0 ? 4 * CHANNEL_RING_BYTES : 200);
+        endpoint_send(endpoint);
+        while (MIN(endpoint->sent, endpoint->received) < endpoint->due)
+            loop_turn(endpoint->loop, UINT64_MAX);
     }
     return NULL;
 }
 
 static void through_a_channel(void) {
-    static struct talker talkers[2];
+    static struct endpoint endpoints[2];
     int fds[2];
     CHECK(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds) == 0);
     for (enum channel_origin i = CHANNEL_ACCEPTED; i <= CHANNEL_CONNECTED; i++) {
-        talkers[i].loop = loop_open();
-        channel_open(&talkers[i].channel, talkers[i].loop, fds[i], i, talker_on_ready);
-        channel_want(&talkers[i].channel, LOOP_READ);
+        endpoints[i].loop = loop_open();
+        channel_open(&endpoints[i].channel, endpoints[i].loop, fds[i], i, endpoint_on_ready);
+        channel_want(&endpoints[i].channel, LOOP_READ);
     }
-    CHECK(channel_hand_over(&talkers[CHANNEL_ACCEPTED].channel, stream_at(0, 1)) == STATUS_OK);
-    talkers[CHANNEL_ACCEPTED].sent = 1;
-    side_by_side(talker_main, &talkers[0], &talkers[1]);
+    CHECK(channel_hand_over(&endpoints[CHANNEL_ACCEPTED].channel, stream_at(0, 1)) == STATUS_OK);
+    endpoints[CHANNEL_ACCEPTED].sent = 1;
+    side_by_side(endpoint_main, &endpoints[0], &endpoints[1]);
     for (int i = 0; i < 2; i++) {
-        channel_close(&talkers[i].channel);
-        loop_close(talkers[i].loop);
+        channel_close(&endpoints[i].channel);
+        loop_close(endpoints[i].loop);
     }
 }
 

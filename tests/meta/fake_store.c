@@ -69,7 +69,7 @@ static enum status change(struct fake_store *store, const struct config_store_op
     return loss == LOSE_ANSWER ? STATUS_UNKNOWN_OUTCOME : STATUS_OK;
 }
 
-static void read_pairs(const struct fake_store *store, struct fake_store_done *out) {
+static void read_pairs(const struct fake_store *store, struct fake_completion *out) {
     out->pairs = calloc(store->pair_count + 1, sizeof *out->pairs);
     for (uint32_t i = 0; i < store->pair_count; i++) {
         const struct fake_pair *pair = &store->pairs[i];
@@ -80,19 +80,19 @@ static void read_pairs(const struct fake_store *store, struct fake_store_done *o
     out->done.pairs = out->pairs;
 }
 
-static void done_free(struct fake_store_done *done) {
+static void done_free(struct fake_completion *done) {
     for (uint32_t i = 0; i < done->done.pair_count; i++) {
         bytes_free(done->pairs[i].key);
         bytes_free(done->pairs[i].value);
     }
     free(done->pairs);
-    *done = (struct fake_store_done){0};
+    *done = (struct fake_completion){0};
 }
 
 static void perform(struct fake_store *store, const struct config_store_op *op) {
     CHECK(store->done_count < ARRAY_COUNT(store->dones));
-    struct fake_store_done *out = &store->dones[store->done_count++];
-    *out = (struct fake_store_done){.done = {.tag = op->tag, .kind = op->kind}};
+    struct fake_completion *out = &store->dones[store->done_count++];
+    *out = (struct fake_completion){.done = {.tag = op->tag, .kind = op->kind}};
     if (store->is_full && op->kind == STORE_CHANGE)
         out->done.status = STATUS_FULL;
     else if (op->kind == STORE_CHANGE)
@@ -109,7 +109,7 @@ void fake_store_take(struct fake_store *store, const struct effects *effects) {
 }
 
 bool fake_store_next(struct fake_store *store, struct event *event_out) {
-    static struct fake_store_done current;
+    static struct fake_completion current;
     done_free(&current);
     if (store->done_count == 0) return false;
     current = store->dones[0];

@@ -12,7 +12,7 @@ struct fake_pair {
     struct slice key, value;
     uint64_t revision;
 };
-struct fake_store_done {
+struct fake_completion {
     struct config_store_done done;
     /* An array from malloc. Its keys and values are valid until the store's next change. */
     struct config_store_pair *pairs;
@@ -25,7 +25,7 @@ struct fake_store {
     struct fake_pair *pairs;
     uint32_t pair_count, pair_capacity;
     uint64_t revision;
-    struct fake_store_done dones[64];
+    struct fake_completion dones[64];
     uint32_t done_count;
     enum fake_loss loss;
     uint32_t lose_count; /* The number of upcoming changes to which `loss` applies. */

@@ -71,7 +71,7 @@ static void answer_after(uint64_t us) {
 }
 
 /* A node's timeout grows with the latency of its heartbeats (MEMBERSHIP-2). */
-Test(membership, who_answers_slowly_gets_more_time) {
+Test(membership, a_node_with_slow_heartbeats_gets_more_time) {
     open_pair();
     meta_world_pass(&world, 10000);
     answer_after(150000);
@@ -174,7 +174,7 @@ Test(membership, a_store_that_is_older_than_a_node_is_refused) {
     meta_world_close(&world);
 }
 
-Test(membership, time_in_which_the_controller_did_not_run_counts_for_nobody) {
+Test(membership, a_stall_of_the_controller_kills_no_node) {
     open_pair();
     meta_world_suspect(&world, B, A, 0);
     world.now_us += 5000000; /* The controller was paused. */
@@ -308,7 +308,7 @@ Test(membership, a_host_that_is_silent_is_one_decision) {
     expect_one_decision(revision);
 }
 
-Test(membership, whoever_answers_outlives_a_silent_node_of_his_host) {
+Test(membership, a_node_that_answers_outlives_a_silent_node_of_its_host) {
     open_hosts();
     meta_world_suspect(&world, A, B, 0);
     for (uint16_t i = 3; i < 8; i += 2) answer(A + i);

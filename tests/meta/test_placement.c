@@ -66,7 +66,7 @@ Test(placement, a_proposal_of_an_older_version_is_refused) {
     meta_world_close(&world);
 }
 
-Test(placement, the_last_backup_is_unlisted_only_after_the_switch_to_sync) {
+Test(placement, the_last_backup_is_removed_only_after_the_switch_to_sync) {
     open_pair(DURABILITY_REPLICATED);
     uint32_t b = meta_world_incarnation(&world, B);
     cr_assert_eq(meta_world_propose(&world, PROPOSAL_REMOVE_IN_SYNC, B, b), STATUS_INVALID);

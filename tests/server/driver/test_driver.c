@@ -8,7 +8,7 @@
 #include "server/driver/peer_auth.h"
 #include "server/driver/peers.h"
 
-enum { NODE_ASKER = 201, NODE_TOY = 11, BLOCK_BYTES = 8 };
+enum { NODE_REQUESTER = 201, NODE_TOY = 11, BLOCK_BYTES = 8 };
 
 /* A state machine that writes the number of each BEAT message to a file, and replies when that is
  * durable. */
@@ -54,26 +54,27 @@ static void toy_step(void *machine, const struct event *event, struct effects *o
 
 /* A state machine that sends `wanted` BEAT messages when its peer connects, and counts the replies.
  */
-struct asker {
+struct requester {
     uint64_t wanted, answered, deadlines, deadline_us;
 };
 
-static void asker_step(void *machine, const struct event *event, struct effects *out) {
-    struct asker *asker = machine;
-    if (event->kind == EVENT_DEADLINE) asker->deadlines++;
-    if (asker->deadlines == 0 && asker->deadline_us > 0) effects_deadline(out, asker->deadline_us);
+static void requester_step(void *machine, const struct event *event, struct effects *out) {
+    struct requester *requester = machine;
+    if (event->kind == EVENT_DEADLINE) requester->deadlines++;
+    if (requester->deadlines == 0 && requester->deadline_us > 0)
+        effects_deadline(out, requester->deadline_us);
     if (event->kind != EVENT_MESSAGE) return;
     const struct message *message = event->message;
-    if (message->header.kind == MESSAGE_BEAT) asker->answered += message->beat.answer;
+    if (message->header.kind == MESSAGE_BEAT) requester->answered += message->beat.answer;
     if (message->header.kind != MESSAGE_PEER || message->peer.peer_state != PEER_OPEN) return;
-    for (uint64_t i = 0; i < asker->wanted; i++) {
+    for (uint64_t i = 0; i < requester->wanted; i++) {
         struct message *beat = effects_message(out, MESSAGE_BEAT);
-        beat->header.from_node = NODE_ASKER;
+        beat->header.from_node = NODE_REQUESTER;
         beat->header.to_node = NODE_TOY;
         beat->beat.sequence = i;
     }
-    asker->deadline_us = event->now_us + 1000;
-    effects_deadline(out, asker->deadline_us);
+    requester->deadline_us = event->now_us + 1000;
+    effects_deadline(out, requester->deadline_us);
 }
 
 struct world {
@@ -116,23 +117,24 @@ static void toy_start(struct world *world, struct driver *driver, struct toy *to
     driven_start(driven, toy);
 }
 
-static void asker_start(struct driver *driver, struct asker *asker) {
+static void requester_start(struct driver *driver, struct requester *requester) {
     struct driven *driven;
     const struct machine_options options = {
-        .node = NODE_ASKER, .step = asker_step, .name = "asker"};
+        .node = NODE_REQUESTER, .step = requester_step, .name = "asker"};
     cr_assert_eq(driver_add(driver, &options, &driven), STATUS_OK);
-    driven_start(driven, asker);
+    driven_start(driven, requester);
 }
 
 Test(driver, machines_of_one_process_reach_each_other_and_their_disk) {
     struct world world;
     struct toy toy = {0};
-    struct asker asker = {.wanted = 100};
+    struct requester requester = {.wanted = 100};
     world_open(&world);
-    struct driver *driver = world_driver(&world, NODE_ASKER, "secret");
+    struct driver *driver = world_driver(&world, NODE_REQUESTER, "secret");
     toy_start(&world, driver, &toy);
-    asker_start(driver, &asker);
-    while (asker.answered < asker.wanted || asker.deadlines == 0) driver_turn(driver, UINT64_MAX);
+    requester_start(driver, &requester);
+    while (requester.answered < requester.wanted || requester.deadlines == 0)
+        driver_turn(driver, UINT64_MAX);
     cr_assert_eq(toy.written, 100);
     driver_close(driver);
 
@@ -157,14 +159,14 @@ static struct driver *toy_serve(struct world *world, struct toy *toy) {
 Test(driver, machines_of_two_processes_reach_each_other_again_after_a_restart) {
     struct world world;
     struct toy toy = {0};
-    struct asker asker = {.wanted = 50};
+    struct requester requester = {.wanted = 50};
     world_open(&world);
-    struct driver *asking = world_driver(&world, NODE_ASKER, "secret");
-    asker_start(asking, &asker);
+    struct driver *asking = world_driver(&world, NODE_REQUESTER, "secret");
+    requester_start(asking, &requester);
     peers_add(driver_peers(asking), NODE_TOY, slice_of_text(world.address));
     for (int start = 1; start <= 2; start++) {
         struct driver *serving = toy_serve(&world, &toy);
-        while (asker.answered < (uint64_t)start * 50) {
+        while (requester.answered < (uint64_t)start * 50) {
             driver_turn(asking, clock_monotonic_us() + 500);
             driver_turn(serving, clock_monotonic_us() + 500);
         }
@@ -179,10 +181,10 @@ Test(driver, machines_of_two_processes_reach_each_other_again_after_a_restart) {
 Test(driver, a_wrong_secret_opens_no_peer) {
     struct world world;
     struct toy toy = {0};
-    struct asker asker = {.wanted = 1};
+    struct requester requester = {.wanted = 1};
     world_open(&world);
-    struct driver *asking = world_driver(&world, NODE_ASKER, "Secret");
-    asker_start(asking, &asker);
+    struct driver *asking = world_driver(&world, NODE_REQUESTER, "Secret");
+    requester_start(asking, &requester);
     struct driver *serving = toy_serve(&world, &toy);
     peers_add(driver_peers(asking), NODE_TOY, slice_of_text(world.address));
     for (int i = 0; i < 100; i++) {
@@ -190,7 +192,7 @@ Test(driver, a_wrong_secret_opens_no_peer) {
         driver_turn(serving, clock_monotonic_us() + 500);
     }
     cr_assert_eq(toy.opened, 0);
-    cr_assert_eq(asker.answered, 0);
+    cr_assert_eq(requester.answered, 0);
     driver_close(asking);
     driver_close(serving);
     world_close(&world);
@@ -204,11 +206,11 @@ static bool socket_is_closed(int fd) {
 
 /* The number of unauthenticated connections is limited, and the oldest is closed first (PEERS-1).
  */
-Test(driver, idle_strangers_are_bounded_and_keep_no_peer_out) {
+Test(driver, unauthenticated_connections_are_bounded_and_keep_no_peer_out) {
     struct world world;
     struct toy toy = {0};
-    struct asker asker = {.wanted = 1};
-    int fds[PEERS_STRANGERS_MAX + 10];
+    struct requester requester = {.wanted = 1};
+    int fds[PEERS_UNAUTHENTICATED_MAX + 10];
     world_open(&world);
     struct driver *serving = toy_serve(&world, &toy);
     for (size_t i = 0; i < ARRAY_COUNT(fds); i++) {
@@ -216,10 +218,10 @@ Test(driver, idle_strangers_are_bounded_and_keep_no_peer_out) {
         driver_turn(serving, 0);
     }
     for (size_t i = 0; i < 10; i++) cr_assert(socket_is_closed(fds[i]), "stranger %zu", i);
-    struct driver *asking = world_driver(&world, NODE_ASKER, "secret");
-    asker_start(asking, &asker);
+    struct driver *asking = world_driver(&world, NODE_REQUESTER, "secret");
+    requester_start(asking, &requester);
     peers_add(driver_peers(asking), NODE_TOY, slice_of_text(world.address));
-    while (asker.answered == 0) {
+    while (requester.answered == 0) {
         driver_turn(asking, clock_monotonic_us() + 500);
         driver_turn(serving, clock_monotonic_us() + 500);
     }
@@ -230,7 +232,7 @@ Test(driver, idle_strangers_are_bounded_and_keep_no_peer_out) {
 }
 
 /* An unauthenticated connection may send only short frames (PEERS-1). */
-Test(driver, a_stranger_cannot_announce_a_long_frame) {
+Test(driver, an_unauthenticated_peer_cannot_announce_a_long_frame) {
     struct world world;
     struct toy toy = {0};
     uint8_t size_bytes[4];
@@ -270,14 +272,14 @@ static void chatterer_step(void *machine, const struct event *event, struct effe
 
 Test(driver, a_machine_that_is_never_silent_takes_no_more_memory_and_others_have_deadlines) {
     struct world world;
-    struct asker other = {0};
+    struct requester other = {0};
     struct chatterer chatterer = {0};
     struct driven *driven;
     const struct machine_options options = {
         .node = NODE_TOY, .step = chatterer_step, .name = "chatterer"};
     world_open(&world);
-    struct driver *driver = world_driver(&world, NODE_ASKER, "secret");
-    asker_start(driver, &other);
+    struct driver *driver = world_driver(&world, NODE_REQUESTER, "secret");
+    requester_start(driver, &other);
     cr_assert_eq(driver_add(driver, &options, &driven), STATUS_OK);
     driven_start(driven, &chatterer); /* Its first message is the PEER_OPEN of the other machine. */
     for (int i = 0; i < 60; i++) driver_turn(driver, UINT64_MAX);
@@ -299,22 +301,22 @@ static void slow_step(void *machine, const struct event *event, struct effects *
 /* A connection's backlog must not delay the replies to its first messages (PEERS-7). */
 Test(driver, the_first_answers_leave_before_a_long_queue_is_worked_off) {
     struct world world;
-    struct asker asker = {.wanted = 100};
+    struct requester requester = {.wanted = 100};
     struct driven *driven;
     uint64_t served = 0;
     world_open(&world);
-    struct driver *asking = world_driver(&world, NODE_ASKER, "secret");
+    struct driver *asking = world_driver(&world, NODE_REQUESTER, "secret");
     struct driver *serving = world_driver(&world, NODE_TOY, "secret");
     const struct machine_options options = {.node = NODE_TOY, .step = slow_step, .name = "slow"};
     cr_assert_eq(driver_add(serving, &options, &driven), STATUS_OK);
     driven_start(driven, &served);
     peers_accept_on(driver_peers(serving), socket_must_listen(world.address, SOCKET_OWNER));
-    asker_start(asking, &asker);
+    requester_start(asking, &requester);
     peers_add(driver_peers(asking), NODE_TOY, slice_of_text(world.address));
-    while (asker.answered < asker.wanted) {
+    while (requester.answered < requester.wanted) {
         driver_turn(asking, 0);
         driver_turn(serving, 0);
-        cr_assert_leq(served, asker.answered + 10);
+        cr_assert_leq(served, requester.answered + 10);
     }
     driver_close(asking);
     driver_close(serving);

@@ -17,9 +17,9 @@ static void machine_make(struct topology *topology, uint32_t core_count, uint32_
                                                     .memory_node = (uint16_t)(i / 16)};
 }
 
-static struct layout layout_of(const struct topology *topology, struct layout_wish wish) {
+static struct layout layout_of(const struct topology *topology, struct layout_options options) {
     struct layout layout;
-    layout_make(topology, &wish, &layout);
+    layout_make(topology, &options, &layout);
     return layout;
 }
 
@@ -45,8 +45,8 @@ static const struct {
 Test(layout, machines_of_1_to_256_processors) {
     struct topology topology;
     for (size_t i = 0; i < ARRAY_COUNT(machines); i++) {
-        cr_assert_eq(topology_invent(machines[i].machine, &topology), STATUS_OK);
-        struct layout layout = layout_of(&topology, (struct layout_wish){0});
+        cr_assert_eq(topology_parse(machines[i].machine, &topology), STATUS_OK);
+        struct layout layout = layout_of(&topology, (struct layout_options){0});
         cr_expect_eq(layout.replicas, 2);
         cr_expect_eq(layout.storage, machines[i].storage, "%s: %lu storage", machines[i].machine,
                      (unsigned long)layout.storage);
@@ -94,7 +94,7 @@ Test(layout, rules_hold_on_every_machine) {
             uint64_t before = 0;
             for (uint32_t cores = 1; cores <= 300; cores++) {
                 machine_make(&topology, cores, threads, gib * GIB);
-                struct layout layout = layout_of(&topology, (struct layout_wish){0});
+                struct layout layout = layout_of(&topology, (struct layout_options){0});
                 expect_sane(&topology, &layout);
                 if (layout.placement == LAYOUT_BOUND) expect_apart(&topology, &layout);
                 cr_assert_geq(layout.storage + layout.sql, before, "%u cores", cores);
@@ -104,26 +104,26 @@ Test(layout, rules_hold_on_every_machine) {
         }
 }
 
-Test(layout, a_quota_counts_as_cores_and_binds_nobody) {
+Test(layout, a_quota_limits_the_cores_and_disables_pinning) {
     struct topology topology;
     machine_make(&topology, 64, 2, 256 * GIB);
     for (topology.quota_milli = 500; topology.quota_milli < 128000; topology.quota_milli += 500) {
-        struct layout layout = layout_of(&topology, (struct layout_wish){0});
+        struct layout layout = layout_of(&topology, (struct layout_options){0});
         expect_sane(&topology, &layout);
         cr_assert_eq(layout.placement, LAYOUT_FREE_QUOTA);
     }
     topology.quota_milli = 1500;
-    struct layout layout = layout_of(&topology, (struct layout_wish){0});
+    struct layout layout = layout_of(&topology, (struct layout_options){0});
     cr_assert_eq(layout.storage + layout.sql, 3);
     topology.quota_milli = 128000; /* A quota for all processors is no limit. */
-    layout = layout_of(&topology, (struct layout_wish){0});
+    layout = layout_of(&topology, (struct layout_options){0});
     cr_assert_eq(layout.placement, LAYOUT_BOUND);
 }
 
 Test(layout, little_memory_makes_few_daemons) {
     struct topology topology;
     machine_make(&topology, 64, 2, 4 * GIB);
-    struct layout layout = layout_of(&topology, (struct layout_wish){0});
+    struct layout layout = layout_of(&topology, (struct layout_options){0});
     cr_assert_eq(layout.storage, 4);
     cr_assert_eq(layout.storage_reason, LAYOUT_MEMORY);
     cr_assert_eq(layout.sql, 4);
@@ -135,25 +135,25 @@ Test(layout, little_memory_makes_few_daemons) {
 Test(layout, what_is_asked_for_wins) {
     struct topology topology;
     machine_make(&topology, 32, 2, 128 * GIB);
-    struct layout layout = layout_of(&topology, (struct layout_wish){.storage = 2});
+    struct layout layout = layout_of(&topology, (struct layout_options){.storage = 2});
     cr_assert_eq(layout.storage, 2);
     cr_assert_eq(layout.sql, 4); /* LAYOUT-4 */
-    cr_assert_eq(layout.placement, LAYOUT_FREE_WISH);
-    layout = layout_of(&topology, (struct layout_wish){.sql = 3});
+    cr_assert_eq(layout.placement, LAYOUT_FREE_REQUESTED);
+    layout = layout_of(&topology, (struct layout_options){.sql = 3});
     cr_assert_eq(layout.storage, 6);
     cr_assert_eq(layout.sql, 3);
-    layout = layout_of(&topology, (struct layout_wish){.replicas = 3});
+    layout = layout_of(&topology, (struct layout_options){.replicas = 3});
     cr_assert_eq(layout.replicas, 3);
     cr_assert_eq(layout.storage, 15);
-    layout = layout_of(&topology, (struct layout_wish){.storage = 3, .memory_bytes = 10 * GIB});
+    layout = layout_of(&topology, (struct layout_options){.storage = 3, .memory_bytes = 10 * GIB});
     cr_assert_eq(layout.replicas, 1);
     cr_assert_eq(layout.memory_bytes, 10 * GIB);
     cr_assert_eq(layout.row_bytes, 10 * GIB / 10 * 7 / 3);
     cr_assert_eq(layout.statement_bytes, 10 * GIB / 10 * 3 / layout.sql);
-    layout = layout_of(&topology, (struct layout_wish){.sql = 1, .memory_bytes = 256 * MIB});
+    layout = layout_of(&topology, (struct layout_options){.sql = 1, .memory_bytes = 256 * MIB});
     cr_assert_eq(layout.statement_bytes, 256 * MIB);
     machine_make(&topology, 1, 1, GIB / 2);
-    layout = layout_of(&topology, (struct layout_wish){.storage = 16, .sql = 32});
+    layout = layout_of(&topology, (struct layout_options){.storage = 16, .sql = 32});
     cr_assert_eq(layout.row_bytes, 64 * MIB); /* The layout never goes below these minimums. */
     cr_assert_eq(layout.statement_bytes, 16 * MIB);
 }
@@ -161,24 +161,24 @@ Test(layout, what_is_asked_for_wins) {
 Test(layout, a_group_has_one_shard_where_its_daemons_take_turns) { /* LAYOUT-8 */
     struct topology topology;
     machine_make(&topology, 3, 2, 64 * GIB);
-    cr_assert_eq(layout_of(&topology, (struct layout_wish){0}).shards, 1);
-    cr_assert_eq(layout_of(&topology, (struct layout_wish){.storage = 8}).shards, 1);
-    cr_assert_eq(layout_of(&topology, (struct layout_wish){.shards = 4}).shards, 4);
+    cr_assert_eq(layout_of(&topology, (struct layout_options){0}).shards, 1);
+    cr_assert_eq(layout_of(&topology, (struct layout_options){.storage = 8}).shards, 1);
+    cr_assert_eq(layout_of(&topology, (struct layout_options){.shards = 4}).shards, 4);
     machine_make(&topology, 4, 1, 64 * GIB);
-    cr_assert_eq(layout_of(&topology, (struct layout_wish){0}).shards, 2);
-    cr_assert_eq(layout_of(&topology, (struct layout_wish){.replicas = 3}).shards, 3);
-    cr_assert_eq(layout_of(&topology, (struct layout_wish){.shards = 1}).shards, 1);
+    cr_assert_eq(layout_of(&topology, (struct layout_options){0}).shards, 2);
+    cr_assert_eq(layout_of(&topology, (struct layout_options){.replicas = 3}).shards, 3);
+    cr_assert_eq(layout_of(&topology, (struct layout_options){.shards = 1}).shards, 1);
 }
 
-Test(layout, binding_is_a_wish_that_needs_cores) {
+Test(layout, pinning_needs_enough_cores) {
     struct topology topology;
-    struct layout_wish wish = {.storage = 4, .sql = 4, .binding = LAYOUT_BIND};
+    struct layout_options options = {.storage = 4, .sql = 4, .binding = LAYOUT_BIND};
     machine_make(&topology, 8, 2, 64 * GIB);
-    cr_assert_eq(layout_of(&topology, wish).placement, LAYOUT_BOUND);
-    wish.sql = 5;
-    cr_assert_eq(layout_of(&topology, wish).placement, LAYOUT_FREE_FEW_CORES);
-    wish = (struct layout_wish){.binding = LAYOUT_BIND_NOT};
-    cr_assert_eq(layout_of(&topology, wish).placement, LAYOUT_FREE_WISH);
+    cr_assert_eq(layout_of(&topology, options).placement, LAYOUT_BOUND);
+    options.sql = 5;
+    cr_assert_eq(layout_of(&topology, options).placement, LAYOUT_FREE_FEW_CORES);
+    options = (struct layout_options){.binding = LAYOUT_BIND_NOT};
+    cr_assert_eq(layout_of(&topology, options).placement, LAYOUT_FREE_REQUESTED);
 }
 
 /* A restarted daemon's layout is computed from the numbers in cluster.conf, and must give it the
@@ -187,10 +187,10 @@ Test(layout, a_cluster_that_was_laid_out_finds_the_same_cores_again) {
     struct topology topology;
     for (uint32_t cores = 8; cores <= 200; cores += 3) {
         machine_make(&topology, cores, 1, 512 * GIB);
-        struct layout first = layout_of(&topology, (struct layout_wish){0});
+        struct layout first = layout_of(&topology, (struct layout_options){0});
         struct layout again = layout_of(
-            &topology, (struct layout_wish){first.storage, first.replicas, first.sql,
-                                            first.memory_bytes, LAYOUT_BIND, first.shards});
+            &topology, (struct layout_options){first.storage, first.replicas, first.sql,
+                                               first.memory_bytes, LAYOUT_BIND, first.shards});
         cr_assert_eq(first.placement, LAYOUT_BOUND);
         cr_assert_eq(again.placement, LAYOUT_BOUND);
         cr_assert_eq(again.row_bytes, first.row_bytes);
@@ -199,11 +199,11 @@ Test(layout, a_cluster_that_was_laid_out_finds_the_same_cores_again) {
     }
 }
 
-Test(layout, where_only_the_memory_is_known_nobody_is_bound) {
+Test(layout, no_daemon_is_pinned_if_only_the_memory_is_known) {
     const struct topology topology = {.memory_bytes = 16 * GIB};
     struct layout layout = layout_of(
         &topology,
-        (struct layout_wish){.storage = 8, .replicas = 2, .sql = 8, .binding = LAYOUT_BIND});
+        (struct layout_options){.storage = 8, .replicas = 2, .sql = 8, .binding = LAYOUT_BIND});
     cr_assert_eq(layout.placement, LAYOUT_FREE_FEW_CORES);
     cr_assert_eq(layout.row_bytes, 12 * GIB / 10 * 7 / 8);
 }

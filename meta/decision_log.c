@@ -1,43 +1,43 @@
-/* news.c: writes log lines for the controller's decisions about nodes and shards.
+/* decision_log.c: writes log lines for the controller's decisions about nodes and shards.
  *
  * A decision is logged after the store has committed it and before it is applied. At that moment,
  * both the old placement and the new one are in memory and can be compared.
  */
 #include "meta/controller_private.h"
 
-struct news {
+struct report {
     struct controller *controller;
     const struct placement *before, *after;
 };
 
-static struct buffer news_begin(const struct news *news) {
-    return buffer_of(news->controller->out->arena);
+static struct buffer line_begin(const struct report *report) {
+    return buffer_of(report->controller->out->arena);
 }
-static void news_end(const struct news *news, enum log_level level, const struct buffer *text) {
-    effects_log(news->controller->out, level, buffer_slice(text));
+static void line_end(const struct report *report, enum log_level level, const struct buffer *text) {
+    effects_log(report->controller->out, level, buffer_slice(text));
 }
 
-static void append_node(const struct news *news, uint16_t number, struct buffer *text) {
-    const struct meta_node *node = placement_node(news->after, number);
+static void append_node(const struct report *report, uint16_t number, struct buffer *text) {
+    const struct meta_node *node = placement_node(report->after, number);
     if (node == NULL || node->name.size == 0)
         buffer_printf(text, "node %u", number);
     else
         buffer_append(text, node->name);
 }
 
-static void tell_node(const struct news *news, const struct meta_node *node) {
-    const struct meta_node *before = placement_node(news->before, node->node);
+static void log_node(const struct report *report, const struct meta_node *node) {
+    const struct meta_node *before = placement_node(report->before, node->node);
     bool is_new = before == NULL || before->incarnation != node->incarnation;
     if (!is_new && before->is_live == node->is_live) return;
-    struct buffer text = news_begin(news);
-    append_node(news, node->node, &text);
+    struct buffer text = line_begin(report);
+    append_node(report, node->node, &text);
     if (is_new)
         buffer_printf(&text, " has registered as incarnation %u", node->incarnation);
     else if (node->is_live)
         buffer_printf(&text, " is reachable again");
     else
-        buffer_printf(&text, " is declared dead: %s", member_evidence(news->controller, node));
-    news_end(news, is_new || node->is_live ? LOG_LEVEL_INFO : LOG_LEVEL_WARNING, &text);
+        buffer_printf(&text, " is declared dead: %s", member_evidence(report->controller, node));
+    line_end(report, is_new || node->is_live ? LOG_LEVEL_INFO : LOG_LEVEL_WARNING, &text);
 }
 
 static bool is_same_shard(const struct configuration_shard *a,
@@ -50,21 +50,21 @@ static bool is_same_shard(const struct configuration_shard *a,
     return true;
 }
 
-static void tell_shard(const struct news *news, const struct configuration_shard *shard) {
-    const struct configuration_shard *before = placement_shard(news->before, shard->shard);
+static void log_shard(const struct report *report, const struct configuration_shard *shard) {
+    const struct configuration_shard *before = placement_shard(report->before, shard->shard);
     if (before != NULL && is_same_shard(before, shard)) return;
-    struct buffer text = news_begin(news);
+    struct buffer text = line_begin(report);
     buffer_printf(&text, "shard %u, term %u: ", shard->shard, shard->term);
     buffer_printf(&text, shard->primary == 0 ? "there is no primary" : "the primary is ");
-    if (shard->primary != 0) append_node(news, shard->primary, &text);
+    if (shard->primary != 0) append_node(report, shard->primary, &text);
     if (shard->replica_count > 0) buffer_printf(&text, ", in sync:");
     for (uint32_t i = 0; i < shard->replica_count; i++) {
         buffer_append_byte(&text, ' ');
-        append_node(news, shard->replicas[i].node, &text);
+        append_node(report, shard->replicas[i].node, &text);
     }
     bool is_degraded =
         before != NULL && (shard->primary == 0 || shard->replica_count < before->replica_count);
-    news_end(news, is_degraded ? LOG_LEVEL_WARNING : LOG_LEVEL_INFO, &text);
+    line_end(report, is_degraded ? LOG_LEVEL_WARNING : LOG_LEVEL_INFO, &text);
 }
 
 static uint32_t live_on_host(const struct placement *placement, struct slice host) {
@@ -78,26 +78,28 @@ static uint32_t live_on_host(const struct placement *placement, struct slice hos
 
 /* Logs that a host is down, if `node` is its last storage node and has just died along with all
  * others. Nothing is logged for a host without a name. */
-static void tell_host(const struct news *news, const struct meta_node *node) {
-    const struct meta_node *before = placement_node(news->before, node->node);
+static void log_host(const struct report *report, const struct meta_node *node) {
+    const struct meta_node *before = placement_node(report->before, node->node);
     bool has_died = node->role == ROLE_STORAGE && !node->is_live && before != NULL &&
                     before->is_live && node->host.size > 0;
-    if (!has_died || live_on_host(news->after, node->host) > 0) return;
+    if (!has_died || live_on_host(report->after, node->host) > 0) return;
     for (const struct meta_node *next = node + 1;
-         next < news->after->nodes + news->after->node_count; next++)
+         next < report->after->nodes + report->after->node_count; next++)
         if (next->role == ROLE_STORAGE && slice_equal(next->host, node->host)) return;
-    struct buffer text = news_begin(news);
+    struct buffer text = line_begin(report);
     buffer_printf(&text, "host %.*s is down: its last %u storage nodes are declared dead",
                   (int)node->host.size, (const char *)node->host.data,
-                  live_on_host(news->before, node->host));
-    news_end(news, LOG_LEVEL_WARNING, &text);
+                  live_on_host(report->before, node->host));
+    line_end(report, LOG_LEVEL_WARNING, &text);
 }
 
-void news_tell(struct controller *controller, const struct decision *decision) {
+void decision_log(struct controller *controller, const struct decision *decision) {
     if (!decision->is_placement_changed) return;
-    const struct news news = {controller, &controller->state.placement, &decision->draft};
-    for (uint32_t i = 0; i < news.after->node_count; i++) tell_node(&news, &news.after->nodes[i]);
-    for (uint32_t i = 0; i < news.after->node_count; i++) tell_host(&news, &news.after->nodes[i]);
-    for (uint32_t i = 0; i < news.after->shard_count; i++)
-        tell_shard(&news, &news.after->shards[i]);
+    const struct report report = {controller, &controller->state.placement, &decision->proposed};
+    for (uint32_t i = 0; i < report.after->node_count; i++)
+        log_node(&report, &report.after->nodes[i]);
+    for (uint32_t i = 0; i < report.after->node_count; i++)
+        log_host(&report, &report.after->nodes[i]);
+    for (uint32_t i = 0; i < report.after->shard_count; i++)
+        log_shard(&report, &report.after->shards[i]);
 }
