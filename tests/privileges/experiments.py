@@ -185,6 +185,17 @@ def reader_hides_columns(mysql, difference):
     return after_changes(mysql, difference, empty_caches, replace_roles, move_grants_to_tables, revoke_from_reader)
 
 
+def revoked_role(mysql, difference):
+    """Each session reads its privileges anew before every step, because a lost role may have changed what an earlier step did."""
+    if not difference.follows(r"^(DROP ROLE|DROP USER|REVOKE \w+ FROM)"):
+        return None
+    mysql.play(difference.case.first_steps(0))
+    for step in difference.case.steps[:difference.at + 1]:
+        refresh(mysql.sessions.get(step.account))
+        outcome = mysql.play_step(step)
+    return outcome
+
+
 def own_definer_roles(mysql, difference):
     """The session switches to its default roles, with which a program of its own should have run in the first place."""
     account, program = difference.step.account, "(TRIGGER|PROCEDURE|FUNCTION)"
@@ -214,11 +225,13 @@ def explain_runs_functions(mysql, difference):
     return after_steps(mysql, difference, (step for step in steps if not EXPLAINS_VIEW.match(step.sql)))
 
 
-def broken_functions(mysql, difference):
-    """The stored functions lose their statements, so that dropping a table cannot make MySQL mark their views as invalid."""
-    if not re.search(r"^SHOW COLUMNS|information_schema\.COLUMNS", difference.step.sql) or not difference.follows(r"VIEW .*\.f\d\("):
+def views_marked_invalid(mysql, difference):
+    """No definer is dropped and the stored functions lose their statements, so MySQL marks a view as invalid for no such reason."""
+    if not re.search(r"^SHOW COLUMNS|information_schema\.COLUMNS", difference.step.sql) or not difference.follows("^CREATE .*VIEW"):
         return None
-    return after_steps(mysql, difference, with_empty_functions(difference.case.steps[:difference.at]))
+    drops_other = re.compile(rf"(DROP|RENAME) USER (?!{difference.step.account})")
+    steps = (step for step in difference.case.steps[:difference.at] if not drops_other.match(step.sql))
+    return after_steps(mysql, difference, with_empty_functions(steps))
 
 
 def failed_statements(mysql, difference):
@@ -234,10 +247,11 @@ EXPERIMENTS = {
     "roles-as-grants": roles_as_grants,
     "mixed-levels": mixed_levels,
     "reader-hides-columns": reader_hides_columns,
+    "revoked-role": revoked_role,
     "own-definer-roles": own_definer_roles,
     "functions-of-inner-views": functions_of_inner_views,
     "explain-runs-functions": explain_runs_functions,
-    "broken-functions": broken_functions,
+    "views-marked-invalid": views_marked_invalid,
     "failed-statements": failed_statements,
 }
 

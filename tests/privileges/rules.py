@@ -13,7 +13,7 @@ DATABASE_DENIED, ACCOUNT_DENIED, TABLE_DENIED, COLUMN_DENIED, NEEDS_PRIVILEGE, R
 DENIALS = (DATABASE_DENIED, ACCOUNT_DENIED, TABLE_DENIED, COLUMN_DENIED, NEEDS_PRIVILEGE, ROUTINE_DENIED)
 NO_SUCH_DATABASE, CANNOT_REOPEN, NOT_UPDATABLE, NO_SUCH_ROUTINE, NO_EXPLAIN, VIEW_INVALID = 1049, 1137, 1288, 1305, 1345, 1356
 NAMED_TWICE, NO_SUCH_GRANT, WRONG_OBJECT, TEMPORARY_IN_VIEW, ACCOUNT_FAULT = 1066, 1147, 1347, 1352, 1396
-VIEW_READS_TARGET = 1443
+SUBQUERY_READS_TARGET, VIEW_READS_TARGET = 1093, 1443
 UNWRITABLE = (NOT_UPDATABLE, 1348, 1393, 1394, 1395, 1471)  # Each of these errors gives a reason why a view cannot be changed.
 
 
@@ -102,7 +102,8 @@ def both_refuse(difference):
     if mysql is None or tessera is None:
         return False
     names_no_more = names_of(difference.tessera) <= names_of(difference.mysql)
-    if names_of(difference.mysql) and difference.may_run_others and not names_no_more:
+    has_reached_object = names_of(difference.mysql) or mysql == ACCOUNT_DENIED  # That error means that a view's definer is missing.
+    if has_reached_object and difference.may_run_others and not names_no_more:
         # A stored program failed. The servers may check its tables in another order, but neither may name what is inside a view.
         names_no_more = all(difference.follows(rf"^CREATE .*(FUNCTION|PROCEDURE|TRIGGER) \S+ .*\.{name}\b")
                             for name in names_of(difference.tessera) - names_of(difference.mysql))
@@ -169,6 +170,8 @@ def update_semantics(difference):
     """The servers differ in which views an UPDATE can change, and in the order of its rows. Privileges play no part in this."""
     if number_of(difference.mysql) == VIEW_READS_TARGET:
         return difference.runs(r"UPDATE \S+ x JOIN \S+\.v\d") and difference.follows(r"VIEW .* FROM (\S+) y\) AS col_b FROM \1")
+    if difference.is_refused_with(SUBQUERY_READS_TARGET, VIEW_READS_TARGET):
+        return difference.runs(r"UPDATE (\S+\.v\d x,|\S+ x, \S+\.v\d)") and difference.follows(r"VIEW .* y\) AS col_b")
     if difference.is_refused_with(NOT_UPDATABLE):
         reads_itself_or_view = r"VIEW .* FROM ((\S+) y\) AS col_b FROM \2|\S+\.v\d y\)|\S+ y\) AS col_b FROM \S+\.v\d|\S+\.v\d x JOIN|\S+ x JOIN \S+\.v\d)"
         return difference.runs(r"UPDATE \S+\.v\d |, \S+\.v\d y SET") and difference.follows(reads_itself_or_view)
