@@ -6,7 +6,7 @@
  * to remove in a single decision. */
 #define ENTRY_OVERHEAD_BYTES 512
 /* The most vacant owner records that one request deletes. Only DROP DATABASE can leave more than
- * this behind. */
+ * this many. */
 #define SWEEP_COUNT_MAX 4096
 
 struct owner {

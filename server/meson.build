@@ -41,7 +41,7 @@ server_sources = files(
 server_below = [
     io_dep, protocol_dep, sql_dep, cluster_dep, meta_dep, storage_dep, wire_dep, row_dep, base_dep,
 ]
-# It is compiled with everything below, but what it is linked with is each program's choice.
+# The library is compiled with the headers of all modules, but each program links only those that it uses.
 server_compiled_with = []
 foreach below : server_below
     server_compiled_with += below.partial_dependency(compile_args: true, includes: true)
@@ -50,8 +50,7 @@ server_lib = static_library('tessera_server', server_sources, sql_headers,
     c_args: frame_args, dependencies: server_compiled_with)
 server_dep = declare_dependency(link_with: server_lib, dependencies: server_below)
 
-# The programs: each main() is in a file of its own, which is not part of the library, and each links
-# the parts of the tree that it is made of.
+# Each program has its main() in a file outside the library, and lists the modules that it links.
 server_programs = {
     'tessera-stored': ['stored.c', [io_dep, storage_dep, wire_dep, row_dep, base_dep]],
     'tessera-metad': ['metad.c', [io_dep, meta_dep, wire_dep, row_dep, base_dep]],

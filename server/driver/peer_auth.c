@@ -17,9 +17,11 @@ static void peer_auth_prove(const struct peer_auth *handshake, enum peer_auth_si
     uint8_t memory[128];
     struct writer writer = writer_of(memory, sizeof memory);
     writer_bytes(&writer, SLICE_LITERAL(PROOF_LABEL));
-    writer_bytes(&writer, slice_of(handshake->nonces, sizeof handshake->nonces)); /* PEER-AUTH-1 */
-    writer_u8(&writer, (uint8_t)sender);                                          /* PEER-AUTH-2 */
-    writer_u16(&writer, message->header.to_node);                                 /* PEER-AUTH-3 */
+    /* The nonces, the side and the receiver prevent replay, reflection and relay (PEER-AUTH-1,
+     * PEER-AUTH-2, PEER-AUTH-3). */
+    writer_bytes(&writer, slice_of(handshake->nonces, sizeof handshake->nonces));
+    writer_u8(&writer, (uint8_t)sender);
+    writer_u16(&writer, message->header.to_node);
     writer_u16(&writer, message->hello.node);
     writer_u8(&writer, message->hello.role);
     writer_u32(&writer, message->hello.incarnation);
@@ -67,7 +69,8 @@ struct message peer_auth_hello(struct peer_auth *handshake, uint8_t role, uint32
 bool peer_auth_verify(const struct peer_auth *handshake, const struct message *message) {
     uint8_t expected[DIGEST_SHA256_BYTES];
     if (message->header.kind != MESSAGE_HELLO) return false;
-    if (message->header.to_node != handshake->node) return false; /* PEER-AUTH-3 */
+    /* A proof that was made for another node must not be accepted here (PEER-AUTH-3). */
+    if (message->header.to_node != handshake->node) return false;
     if (message->hello.wire_version != WIRE_VERSION) return false;
     peer_auth_prove(handshake, peer_auth_peer_side(handshake), message, expected);
     return digest_equal(message->hello.proof, slice_of(expected, sizeof expected));

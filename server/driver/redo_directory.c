@@ -121,8 +121,8 @@ void redo_directory_prepare(const char *directory) {
     if (log_count < 0) die_errno("cannot list %s", directory);
     if (!file_exists(redo))
         create_redo(directory, logs, log_count);
-    else if (log_count > 0)
-        refuse_two_logs(directory, logs[0]->d_name, REDO_DIRECTORY); /* REDO-DIRECTORY-1 */
+    else if (log_count > 0) /* An old log has appeared after the move (REDO-DIRECTORY-1). */
+        refuse_two_logs(directory, logs[0]->d_name, REDO_DIRECTORY);
     /* This syncs step 4, also if an earlier process was killed right after that step. */
     directory_sync(directory);
     if (!ownership_check_entries(redo))

@@ -1,5 +1,5 @@
-/* server/front/events.h: runs scheduled events (CREATE EVENT) on fibers. sql/statement/event_plan.c
- * decides which are due. */
+/* server/front/events.h: runs scheduled events (CREATE EVENT) on fibers.
+ * sql/statement/event_scheduler.c decides which are due. */
 #ifndef SERVER_FRONT_EVENTS_H
 #define SERVER_FRONT_EVENTS_H
 

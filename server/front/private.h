@@ -1,4 +1,3 @@
-/* The cache of password digests for fast authentication (credential.c). */
 /* server/front/private.h: the state that the files of server/front/ share. */
 #ifndef SERVER_FRONT_PRIVATE_H
 #define SERVER_FRONT_PRIVATE_H
@@ -26,7 +25,7 @@ struct front {
     struct tls_context *tls;
     struct worker *worker;
     struct rsa_pair *rsa;       /* NULL until the worker has loaded or generated it. */
-    struct slice_map passwords; /* the fast-path cache, see credential.c */
+    struct slice_map passwords; /* The cache of password digests for fast logins (credential.c). */
     struct compressor *compressor;
     struct list listeners, connections, dirty;
     struct deadline_heap deadlines; /* The login and idle timeouts of the connections. */

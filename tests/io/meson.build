@@ -1,4 +1,4 @@
-# Each name is a file test_<name>.c here and the tests of io/<name>.c.
+# The file test_<name>.c tests io/<name>.c.
 io_tests = [
     'cgroup',
     'channel',
@@ -23,8 +23,8 @@ foreach name : io_tests
         suite: ['unit', 'io'], timeout: 120)
 endforeach
 
-# Threads are tested by plain programs thread_<name>.c, which run under TSan as well: Criterion would run
-# nothing there.
+# Tests with threads are plain programs named thread_<name>.c, because Criterion runs no tests under
+# ThreadSanitizer.
 io_thread_tests = [
     'channel',
     'liveness',

@@ -1,5 +1,5 @@
-# Each name is a file test_<name>.c here and the tests of meta/<name>.c. Schema changes are tested with real shards and
-# SQL daemons: tests/cluster/dictionary/test_ddl.c.
+# The file test_<name>.c tests meta/<name>.c. Schema changes need real shards and SQL daemons, so
+# their tests are in tests/cluster/dictionary/test_ddl.c.
 meta_tests = [
     'decision',
     'membership',

@@ -1,13 +1,13 @@
-# Each name is a file <room>/test_<name>.c here and the tests of server/<room>/<name>.c.
+# The file <module>/test_<name>.c tests server/<module>/<name>.c.
 server_tests = {
     'driver': ['disk_files', 'driver', 'peer_auth'],
     'process': ['layout', 'setting'],
     'front': ['front', 'zone'],
 }
 
-# server/ is tested without the machines that it runs.
+# server/ is tested without the state machines that it runs.
 server_test_below = [io_dep, protocol_dep, wire_dep, row_dep, base_dep, criterion_dep]
-# What stands in for sql/ and cluster/ is linked before their archives.
+# The fakes for sql/ and cluster/ are linked before those archives, so that they replace them.
 server_fakes = {'front': files('fake_cluster.c', 'fake_sql.c')}
 
 foreach room, names : server_tests

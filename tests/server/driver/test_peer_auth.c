@@ -44,7 +44,8 @@ Test(peer_auth, both_sides_reject_another_secret) {
     cr_assert_not(peer_auth_verify(&connector, &second));
 }
 
-Test(peer_auth, a_recorded_connection_cannot_be_replayed) { /* PEER-AUTH-1 */
+/* A proof covers the nonces of both sides (PEER-AUTH-1). */
+Test(peer_auth, a_recorded_connection_cannot_be_replayed) {
     struct message first = connector_hello(), second = acceptor_hello();
     struct peer_auth later;
     struct message challenge = peer_auth_challenge(&connector);
@@ -58,13 +59,15 @@ Test(peer_auth, a_recorded_connection_cannot_be_replayed) { /* PEER-AUTH-1 */
     cr_assert_not(peer_auth_verify(&later, &second));
 }
 
-/* The proof names its own sender as the receiver, so only the side tells it apart. */
-Test(peer_auth, a_proof_cannot_be_reflected) { /* PEER-AUTH-2 */
+/* The proof names its own sender as the receiver, so only the side tells it apart
+ * (PEER-AUTH-2). */
+Test(peer_auth, a_proof_cannot_be_reflected) {
     struct message own = peer_auth_hello(&connector, ROLE_SQL, 7, CONNECTOR_NODE);
     cr_assert_not(peer_auth_verify(&connector, &own));
 }
 
-Test(peer_auth, a_proof_for_one_node_opens_no_other) { /* PEER-AUTH-3 */
+/* A proof covers the receiver's node number (PEER-AUTH-3). */
+Test(peer_auth, a_proof_for_one_node_opens_no_other) {
     struct message hello = peer_auth_hello(&connector, ROLE_SQL, 7, ACCEPTOR_NODE + 1);
     cr_assert_not(peer_auth_verify(&acceptor, &hello));
     hello.header.to_node = ACCEPTOR_NODE;

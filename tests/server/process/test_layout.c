@@ -64,11 +64,11 @@ static void expect_sane(const struct topology *topology, const struct layout *la
     cr_assert_eq(layout->storage % layout->replicas, 0);
     cr_assert_geq(layout->storage, 2);
     cr_assert_geq(layout->sql, 1);
-    cr_assert_leq(daemons, MAX(topology->core_count, 3)); /* LAYOUT-1 */
+    cr_assert_leq(daemons, MAX(topology->core_count, 3)); /* A core each (LAYOUT-1). */
     cr_assert_leq(daemons, MAX(topology->quota_milli / 1000, 3));
-    cr_assert_leq(layout->storage, 2 * layout->sql); /* LAYOUT-4 */
+    cr_assert_leq(layout->storage, 2 * layout->sql); /* The kinds are balanced (LAYOUT-4). */
     cr_assert_leq(layout->sql, 2 * layout->storage);
-    cr_assert_leq(bytes, topology->memory_bytes / 5 * 4); /* LAYOUT-7 */
+    cr_assert_leq(bytes, topology->memory_bytes / 5 * 4); /* A fifth stays free (LAYOUT-7). */
 }
 
 /* Checks that each daemon has its own core, and that replicas share no cache (LAYOUT-6). */
@@ -137,7 +137,7 @@ Test(layout, what_is_asked_for_wins) {
     machine_make(&topology, 32, 2, 128 * GIB);
     struct layout layout = layout_of(&topology, (struct layout_options){.storage = 2});
     cr_assert_eq(layout.storage, 2);
-    cr_assert_eq(layout.sql, 4); /* LAYOUT-4 */
+    cr_assert_eq(layout.sql, 4); /* At most twice the storage daemons (LAYOUT-4). */
     cr_assert_eq(layout.placement, LAYOUT_FREE_REQUESTED);
     layout = layout_of(&topology, (struct layout_options){.sql = 3});
     cr_assert_eq(layout.storage, 6);
@@ -158,7 +158,8 @@ Test(layout, what_is_asked_for_wins) {
     cr_assert_eq(layout.statement_bytes, 16 * MIB);
 }
 
-Test(layout, a_group_has_one_shard_where_its_daemons_take_turns) { /* LAYOUT-8 */
+/* Below four cores, a node group has a single shard (LAYOUT-8). */
+Test(layout, a_group_has_one_shard_where_its_daemons_take_turns) {
     struct topology topology;
     machine_make(&topology, 3, 2, 64 * GIB);
     cr_assert_eq(layout_of(&topology, (struct layout_options){0}).shards, 1);
