@@ -1,16 +1,16 @@
-# The tree is one static library for each directory, linked in the order of the arrows in
-# docs/internals/modules.md. A directory's meson.build lists its sources and names the directories below it;
-# tests/<dir>/meson.build lists its tests.
+# Each directory builds static libraries, which are linked in the dependency order of
+# docs/internals/modules.md. A directory's meson.build lists its sources and the directories that it
+# depends on. tests/<dir>/meson.build lists its tests.
 project('tessera', 'c',
     version: '0.1.0',
     meson_version: '>= 1.0.0',
     default_options: [
         'c_std=gnu17',
-        'optimization=2', # CHECK is on in every build: there is no other "release"
+        'optimization=2', # CHECK stays on in every build, so there is no separate release mode.
         'debug=true',
         'warning_level=2',
         'werror=true',
-        'b_staticpic=false', # nothing becomes a shared library, so calls in a file may be inlined
+        'b_staticpic=false', # Tessera has no shared library, and without PIC more calls are inlined.
     ],
 )
 
@@ -28,7 +28,8 @@ add_project_arguments(
     language: 'c')
 if get_option('b_sanitize') != 'none'
     add_project_arguments('-fno-sanitize-recover=all', language: 'c')
-    if cc.get_id() == 'clang' # it takes NULL + 0 of an empty slice for an overflow; gcc's check does not
+    # clang reports NULL + 0, which an empty slice computes, as a pointer overflow. gcc does not.
+    if cc.get_id() == 'clang'
         add_project_arguments('-fno-sanitize=pointer-overflow', language: 'c')
     endif
 endif

@@ -26,7 +26,7 @@ base_sources = files(
     'wait.c',
 )
 
-# xxhash is compiled in (XXH_INLINE_ALL): its header is all that is needed.
+# xxhash is inlined (XXH_INLINE_ALL), so the build needs its header but not its library.
 cc.has_header('xxhash.h', required: true)
 base_below = [
     root_dep,

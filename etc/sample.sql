@@ -45,7 +45,7 @@ INSERT INTO products (code, name, price, stock) VALUES
     ('PRSM', 'Prism', 33.00, 60), ('RULE', 'Slide rule', 45.00, 40),
     ('SEXT', 'Sextant', 249.00, 6), ('TILE', 'Box of tiles', 9.80, 500);
 
--- 200 orders of one to four lines, the same every time.
+-- Generates 200 orders with one to four lines each. The data is the same in every run.
 INSERT INTO orders (id, customer_id, placed, state)
     WITH RECURSIVE n (i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM n WHERE i < 199)
     SELECT i + 1, 1 + i * 7 % 10, '2025-01-01 08:00:00' + INTERVAL i * 37 HOUR,

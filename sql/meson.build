@@ -1,5 +1,6 @@
-# One static library a room, in the order of the arrows in ARCHITECTURE.md: each is linked to those before
-# it. A room's meson.build sets `sources`, and adds to `objects` and `sql_headers` what it generates.
+# Each module is a static library that is linked to the modules before it in this list. The order is
+# that of docs/internals/modules.md. A module's meson.build sets `sources`, and adds its generated
+# files to `objects` and `sql_headers`.
 sql_headers = []
 sql_dep = declare_dependency(dependencies: [cluster_dep, row_dep, base_dep, dependency('icu-i18n')])
 foreach room : ['common', 'parse', 'expr', 'function', 'bind', 'plan', 'exec', 'dml', 'explain', 'session',

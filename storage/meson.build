@@ -1,5 +1,5 @@
-# One static library a room, in the order of the arrows in ARCHITECTURE.md: each is linked to those before
-# it. A room's meson.build sets `sources`.
+# Each module is a static library that is linked to the modules before it in this list. The order is
+# that of docs/internals/modules.md. A module's meson.build sets `sources`.
 storage_dep = declare_dependency(dependencies: [wire_dep, row_dep, base_dep])
 foreach room : ['log', 'rows', 'state', 'replica', 'system', 'txn']
     subdir(room)
@@ -7,7 +7,7 @@ foreach room : ['log', 'rows', 'state', 'replica', 'system', 'txn']
     storage_dep = declare_dependency(link_with: room_lib, dependencies: storage_dep)
 endforeach
 
-# Above all rooms: the machines of a shard and of a store.
+# The state machines of a shard and of a storage node use all the modules above.
 storage_lib = static_library('tessera_storage',
     'agent.c',
     'inspect.c',

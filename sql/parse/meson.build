@@ -56,7 +56,7 @@ grammar_lib = static_library('tessera_sql_grammar', grammar,
 objects += grammar_lib.extract_all_objects(recursive: false)
 sql_headers += grammar[1]
 
-# A perfect hash of the words in keyword.def, for keyword.c alone.
+# Generates a perfect hash of the words in keyword.def. Only keyword.c includes it.
 sql_headers += custom_target('keyword_hash',
     input: ['keyword_hash.py', 'keyword.def'],
     output: 'keyword_hash.h',

@@ -1,4 +1,5 @@
-# Each name is a file test_<name>.c here and the tests of cluster/<name>.c, in a pool of real machines.
+# An entry such as dir/name stands for dir/test_name.c, which tests that part of cluster/. The tests
+# run against the real state machines of the storage nodes and of the controller (fixture.c).
 cluster_tests = [
     'txn/absent',
     'txn/change',

@@ -1,5 +1,5 @@
-# Each name is a file fuzz_<name>.c here: a LLVMFuzzerTestOneInput for one reader of foreign bytes, and
-# the library it is in. Seeds, if any, are the files in <name>/.
+# Each entry names a libFuzzer target fuzz_<name>.c and the library that it tests. A target feeds
+# one decoder of untrusted input. Its seed inputs, if it has any, are the files in <name>/.
 fuzzers = {
     'geometry': sql_dep,
     'json': row_dep,

@@ -75,7 +75,7 @@ FUNCTION_TYPE = re.compile(r"typedef[^;(]*?(\w+)\(([^()]*)\)\s*;")
 
 
 def types_of(parameters):
-    """Drops the names of the parameters."""
+    """Returns the types of the parameters without their names."""
     return tuple(re.sub(r"\s+|\w+\s*$", "", parameter.strip()) for parameter in parameters)
 
 
@@ -119,7 +119,7 @@ def call_graph(sources):
 
 
 def cycles(keys, calls):
-    """Tarjan's strongly connected components of the graph on `keys`, without the single functions that are no cycle."""
+    """Returns the strongly connected components of the graph on `keys` that contain a cycle (Tarjan's algorithm)."""
     number, low, stack, found = {}, {}, [], []
 
     def visit(key):

@@ -1,17 +1,20 @@
 #!/usr/bin/env python3
-"""symbols.py: what decides is pure. Proved on the archives, not promised.
+"""symbols.py: checks in the compiled libraries that the deterministic directories do not call the operating system.
 
-    tests/lint/symbols.py BUILD_DIR    checks <BUILD_DIR>/<dir>/libtessera_<dir>.a of every pure directory, and
-                                  libtessera_<dir>_<module>.a of every module that has one
-    tests/lint/symbols.py --self-test  checks the check on a few lines that break it
+    tests/lint/symbols.py BUILD_DIR    checks the static libraries of the directories in PURE and of their modules
+    tests/lint/symbols.py --self-test  checks that the script finds the violations in a few lines of C
 
-Every undefined symbol of an archive is defined in the archive of a directory that it may include, in a
-library that the table in docs/internals/modules.md gives it (and there among the calls that LIBRARIES admits), or
-named in tests/lint/symbols.allow with a reason. No clock, socket, file, thread or random call can be: those
-names are refused in symbols.allow too. And no archive has a variable outside functions.
+The simulator can replay a run only if this code is pure, which means that it depends on nothing but its inputs. So
+each undefined symbol of a static library must be one of the following:
+- a symbol of a directory or module that the library may depend on (docs/internals/modules.md),
+- a function of an external library that the same document allows, if LIBRARIES lists the function as pure,
+- a name in tests/lint/symbols.allow.
 
-symbols.allow: a line "<dir> <dir>: <reason>" or "all: <reason>", then indented lines of names. `*` at the end
-of a name stands for anything.
+Functions for clocks, sockets, files, threads and randomness are refused even in symbols.allow. Writable global and
+static variables are refused unless symbols.allow names them.
+
+A group in symbols.allow starts with a line "<dir> <dir>: <reason>" or "all: <reason>". The indented lines below it
+list the names. A `*` in a name matches any characters.
 """
 import fnmatch
 import os
@@ -24,7 +27,7 @@ import tidy
 
 PURE = ["base", "row", "wire", "storage", "meta", "cluster", "sql", "protocol"]
 
-# name in docs/internals/modules.md: (shared objects, calls that are pure)
+# Maps a library's name in docs/internals/modules.md to its shared objects and a pattern for its pure functions.
 LIBRARIES = {
     "ISA-L": (["libisal.so"], r"crc\w+"),
     "libcrypto": (["libcrypto.so"],
@@ -49,7 +52,7 @@ def is_forbidden(name):
 
 
 def read_allow(text):
-    """([(directories, name pattern)], errors)."""
+    """Parses symbols.allow. Returns a list of (directory, name pattern) and a list of errors."""
     groups, errors, directories = [], [], []
     for number, line in enumerate(text.splitlines(), 1):
         if not line.strip() or line.startswith("#"):
@@ -68,7 +71,7 @@ def read_allow(text):
 
 
 def read_archive(path):
-    """(defined names, undefined names, names of variables) of an archive."""
+    """Returns the defined symbols, the undefined symbols and the writable variables of a static library."""
     defined, undefined, variables = set(), set(), set()
     for line in run("objdump", "-t", path).splitlines():
         match = re.match(r"[0-9a-f]{16} (.{7}) (\S+)\t[0-9a-f]+\s+(?:\.hidden )?(\S+)$", line)
@@ -103,12 +106,13 @@ def path_of(build, place):
 
 
 def within(place, archives):
-    """The place itself and its modules."""
+    """Returns the directory or module `place` and the modules inside it, as far as they have a static library."""
     return [name for name in archives if name == place or name.startswith(place + "/")]
 
 
 def may_call(place, table, archives):
-    """Whose symbols a directory or a module may use: a directory all modules of its own, a module those named beside it."""
+    """Returns the directories and modules whose symbols `place` may use. Besides the lower directories, a directory
+    may use all its own modules, and a module may use the sibling modules that the table lists for it."""
     parent = place.partition("/")[0]
     lower = [name for directory in table[parent][0] for name in within(directory, archives)]
     if place == parent:
@@ -117,7 +121,7 @@ def may_call(place, table, archives):
 
 
 def check_archive(place, archives, known, allow):
-    """The complaints about one archive; known: the names that lower archives and libraries define."""
+    """Yields the violations in one static library. `known` has the symbols that its allowed dependencies define."""
     _, undefined, variables = archives[place]
     patterns = [name for where, name in allow if where == place.partition("/")[0]]
 
@@ -134,7 +138,7 @@ def check_archive(place, archives, known, allow):
 
 
 def check(build, table, allow):
-    """(archives that are clean, complaints)."""
+    """Returns the number of static libraries without violations, and the list of violations."""
     complaints, clean, libraries = [], 0, {}
     places = [place for place in table if place.partition("/")[0] in PURE]
     archives = {place: read_archive(path_of(build, place)) for place in places if os.path.exists(path_of(build, place))}

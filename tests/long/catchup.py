@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
-"""catchup.py SECONDS [MEGABYTES]: a store that was killed is in sync again while the writers go on.
+"""catchup.py SECONDS [MEGABYTES]: tests that a restarted storage daemon catches up under a heavy write load.
 
-Two storage daemons hold MEGABYTES (1000) of rows. Writers update them as fast as they can. Again and again, until SECONDS are
-over and at least once, a storage daemon is killed and started. The last line is "N passed, N failed".
+Two storage daemons hold MEGABYTES of rows (default 1000), which writers update as fast as they can. The test kills
+and restarts the two daemons alternately, until SECONDS have passed but at least once. Each time the daemon must
+rejoin the in-sync set. The last line is "N passed, M failed".
 """
 import os
 import sys
@@ -20,7 +21,8 @@ def log_bytes(cluster):
 
 
 def usual_rate(cluster):
-    """MB of log a second while nobody catches up; who does takes processors, and may slow commits."""
+    """Returns the megabytes of redo log written per second while no replica is catching up. This is the baseline,
+    because a catch-up uses processor time and may slow commits down."""
     since, log = time.monotonic(), log_bytes(cluster)
     time.sleep(3)
     return (log_bytes(cluster) - log) / (time.monotonic() - since) / 1e6

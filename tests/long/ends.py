@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""ends.py SECONDS [ROUNDS]: everything acknowledged is there after all daemons were killed in a full memory.
+"""ends.py SECONDS [ROUNDS]: tests that acknowledged updates survive a crash of all daemons with nearly full memory.
 
-Two storage daemons with 256 MB hold rows in four fifths of it, and clients update them. Then every daemon gets SIGKILL at the
-same time, and the cluster starts again in the same memory: each row has at least the updates that were acknowledged, and at most
-those that were asked for. So ROUNDS (10) times, or until SECONDS are over. The last line is "N passed, N failed".
+Rows fill 80% of the 256 MB of two storage daemons, and clients update them. Then every daemon gets SIGKILL, and the
+cluster must restart within the same memory. Each row must have at least the acknowledged updates and at most the
+attempted ones. The test repeats this ROUNDS times (default 10), or until SECONDS have passed. The last line is "N
+passed, M failed".
 """
 import collections
 import multiprocessing
@@ -26,7 +27,7 @@ def share_used(cluster):
 
 
 def fill_up(cluster):
-    """How many rows that were."""
+    """Inserts rows until they fill the fraction SHARE of the memory, and returns their number."""
     cursor, rows = connect(cluster.port).cursor(), 0
     while share_used(cluster) < SHARE:
         for _ in range(5):
@@ -39,7 +40,8 @@ def fill_up(cluster):
 
 
 def update(port, number, rows, told):
-    """Its own rows, each with a count beside it, until the server is gone."""
+    """Updates this writer's share of the rows until the connection is lost. The table n counts the updates of each
+    row. The acknowledged and attempted counts then go into the queue `told`."""
     acknowledged, asked, refused = collections.Counter(), collections.Counter(), 0
     connection = connect(port)
     while True:

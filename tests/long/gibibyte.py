@@ -1,9 +1,12 @@
 #!/usr/bin/env python3
-"""gibibyte.py SECONDS: a value of nearly 1 GiB on two storage daemons that hold the same rows.
+"""gibibyte.py SECONDS: tests a value of nearly 1 GiB on two replicas.
 
-It comes as a literal, as long data and from CONCAT, and is read as it was sent: at an old snapshot, after kill -9 of each storage
-daemon, and after that of all daemons. Meanwhile another session writes, and does not wait long. It takes as long as it takes,
-some minutes, and 14 GiB; a machine with less is given a smaller value. The last line is "N passed, N failed".
+The value is written as a literal, with COM_STMT_SEND_LONG_DATA, and with CONCAT. Meanwhile the writes of another
+session must not wait long. The value must read back unchanged from an old snapshot, after SIGKILL of each storage
+daemon, and after SIGKILL of all daemons.
+
+The test ignores SECONDS. It takes some minutes and about 14 GiB of memory, and it uses a smaller value on a machine
+with less than 22 GiB. The last line is "N passed, M failed".
 """
 import os
 import sys
@@ -16,8 +19,8 @@ from queries import error_of, run  # noqa: E402
 
 GIB = 1 << 30
 MACHINE_BYTES = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES")
-SIZE = min(GIB - (16 << 20), MACHINE_BYTES // 22)  # its literal, with escapes, is a packet
-WAIT_S_MAX = 3  # of another session, on a machine that does nothing else
+SIZE = min(GIB - (16 << 20), MACHINE_BYTES // 22)  # The escaped literal must fit into a packet of 1 GiB.
+WAIT_S_MAX = 3  # The longest allowed wait of another session. It assumes an otherwise idle machine.
 STORES = ("store1", "store2")
 FIRST, SECOND = Value(SIZE, 1), Value(SIZE, 2)
 SELECT = "SELECT bytes FROM t WHERE id = 1"
@@ -78,7 +81,7 @@ def restarts(c):
 
 
 def too_much(c):
-    """Of the rows' memory."""
+    """Copies the value until the memory is full, which must give ER_RECORD_FILE_FULL (1114)."""
     connection, errors = longs.connect(c.port), []
     while len(errors) < 8 and not any(errors):
         errors.append(error_of(connection, f"INSERT INTO t SELECT {len(errors) + 2}, n, bytes FROM t WHERE id = 1"))

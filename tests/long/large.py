@@ -1,9 +1,11 @@
 #!/usr/bin/python3
-"""large.py SECONDS: inputs that once ended daemons or kept a cluster from starting, at their whole size.
+"""large.py SECONDS: tests that very large tables, transactions and statements do not crash a daemon.
 
-Smaller tests stand for each of them in every run. Here they meet a pool with two replicas; behind each case no daemon has ended
-and no shard has failed over, and those that store something find it again after kill -9 of everything. It takes some minutes,
-whatever SECONDS it is given. The last line is "N passed, N failed".
+Each case runs on a new cluster with two replicas. Afterwards no daemon may have restarted, and no shard may have
+failed over. Most cases also check that their data survives SIGKILL of all daemons. The live tests have smaller
+versions of these cases.
+
+The test ignores SECONDS and takes some minutes. The last line is "N passed, M failed".
 """
 import concurrent.futures
 import os
@@ -30,7 +32,7 @@ class Session:
         self.cursor = connect(cluster.port, read_timeout=600).cursor()
 
     def __call__(self, *statements):
-        """The rows of the last one."""
+        """Runs the statements, and returns the rows of the last one."""
         for statement in statements:
             self.cursor.execute(statement)
         return self.cursor.fetchall()
@@ -47,7 +49,7 @@ class Session:
         return None
 
 
-# A case that stores something returns a statement whose answer must be the same after a restart.
+# Each case takes the cluster and a session. It may return a query whose answer must be the same after a restart.
 
 
 def blobs(_, sql):

@@ -1,14 +1,17 @@
 #!/usr/bin/env python3
-"""mariadb.py SECONDS [--suite NAME] [--show] [NAME..]: statements of MariaDB's own tests, one by one.
+"""mariadb.py SECONDS [--suite NAME] [--show] [NAME...]: runs MariaDB's test suite and compares each statement.
 
-Debian's package mariadb-test-data has .test files and what they wrote. Each file is played (tests/live/lib/mysqltest.py)
-against a cluster in one process; where its echo of a statement is found in MariaDB's output, the rows, or the error's
-number, have to be the same. ENGINE is taken out. Left out is what describes the server that wrote it (EXPLAIN, SHOW CREATE,
-SHOW STATUS and kin), and the files that mariadb.known names. Warnings are not compared: their texts are MariaDB's.
+Debian's package mariadb-test-data has MariaDB's .test files and their recorded output. This script runs each file
+against an embedded cluster, using tests/live/lib/mysqltest.py. It finds each statement in the recorded output, and
+compares the rows or the error number. Warnings are not compared, because their texts are specific to MariaDB.
+mariadb.known lists the files and statements that are excluded because they do not apply to MySQL.
 
-A whole run (mariadb.py 3600) takes about 26 minutes on two busy cores.
-It reports each file, what answers most often differ by, and ends with the share; less than SHARE_MIN is a failure.
-NAME is a file of main/ without its ending; --show prints the statements that differ. The last line is "N passed, N failed".
+The script prints a line for each file, the most common causes of differences, and the fraction of right answers. A
+fraction below SHARE_MIN is a failure. No further file is started after SECONDS, and 3600 is enough for the whole
+suite.
+
+NAME is a file of the suite (default: main) without its extension. --show prints the statements that differ. The
+last line is "N passed, M failed".
 """
 import argparse
 import collections
@@ -27,14 +30,15 @@ from mariadb_apart import Apart, causes, file_cause, is_apart  # noqa: E402
 from mysqltest import Player, Unsupported  # noqa: E402
 
 TESTS = "/usr/share/mysql/mysql-test"
-SHARE_MIN = 0.91  # 95,711 of 103,021 came out right when this was written
+SHARE_MIN = 0.91  # The test fails if a smaller fraction of the statements has the right answer.
 FILE_SECONDS = 40
 ANSWER_SECONDS = 15
 UNKNOWN_TABLE = 1051
 SQL_MODE = "STRICT_TRANS_TABLES,ERROR_FOR_DIVISION_BY_ZERO,NO_ENGINE_SUBSTITUTION"
 ENGINE = re.compile(r"\s*,?\s*\bengine\s*=\s*['\"]?(myisam|innodb|heap|memory|merge|aria|maria|csv|archive|\w*tree\w*)['\"]?", re.I)
 WIDTH = re.compile(r"\b((?:tiny|small|medium|big)?int)\((?!1\))\d+\)")
-BESIDE = re.compile(r"(affected rows|info): |Catalog\tDatabase\tTable\t|def\t")  # what enable_info and enable_metadata add
+# Matches the lines that mysqltest's commands enable_info and enable_metadata add to the output.
+BESIDE = re.compile(r"(affected rows|info): |Catalog\tDatabase\tTable\t|def\t")
 
 Outcome = collections.namedtuple("Outcome", "step expected came is_right cause")
 
@@ -45,7 +49,7 @@ def error_numbers():
 
 
 class InMysqlsWords(Player):
-    """MariaDB's short ways are said as MySQL has them; engines are no business of a statement's."""
+    """Translates MariaDB's shorthands into MySQL's syntax, and removes ENGINE clauses."""
 
     @classmethod
     def start(cls, connection, text):
@@ -70,7 +74,8 @@ class InMysqlsWords(Player):
 
     @classmethod
     def with_settings(cls, connection, settings, text):
-        """SET STATEMENT a = b FOR ..; what else than sql_mode is set steers the optimizer."""
+        """Emulates MariaDB's SET STATEMENT ... FOR. Only sql_mode is applied, because the tests use the other
+        variables to steer MariaDB's optimizer."""
         mode = re.search(r"sql_mode\s*=\s*('[^']*'|\"[^\"]*\"|default)", settings, re.I)
         if mode:
             Player.start(connection, f"SET @aside = @@sql_mode, sql_mode = {mode.group(1)}")
@@ -84,7 +89,8 @@ class InMysqlsWords(Player):
 
     @staticmethod
     def with_account(connection, text, granted):
-        """MariaDB's GRANT makes the account, and gives it its password."""
+        """Creates the account that a GRANT names, as MariaDB does implicitly. Returns the GRANT without its
+        IDENTIFIED BY clause."""
         name, password = granted.group(1), granted.group(2) or ""
         with contextlib.suppress(pymysql.err.MySQLError):
             Player.start(connection, f"create user if not exists {name}{password}")
@@ -92,7 +98,8 @@ class InMysqlsWords(Player):
 
     @staticmethod
     def drop_the_others(connection, text, number):
-        """DROP TABLE of several that fails has dropped those that there were."""
+        """Drops the existing tables after a DROP TABLE failed on a missing one. MariaDB drops them in spite of the
+        error, whereas MySQL drops none."""
         several = re.match(r"\s*drop\s+((?:temporary\s+)?table|view)\s+(?!if\s)(.*,.*)", text, re.I | re.S)
         if number == UNKNOWN_TABLE and several:
             with contextlib.suppress(pymysql.err.MySQLError):
@@ -105,7 +112,7 @@ def globals_of(cursor):
 
 
 def prepare(port):
-    """The variables that every file begins with."""
+    """Sets the global variables that MariaDB's tests assume, and returns the values of all global variables."""
     connection = pymysql.connect(host="127.0.0.1", port=port, user="root", autocommit=True)
     cursor = connection.cursor()
     for statement in (f"SET GLOBAL sql_mode = '{SQL_MODE}'", "SET GLOBAL character_set_server = latin1",
@@ -117,7 +124,7 @@ def prepare(port):
 
 
 def set_back(cursor, variables):
-    """What the file before has set."""
+    """Restores the global variables that the previous test file changed."""
     for name, value in globals_of(cursor).items():
         if variables.get(name, value) != value:
             is_number = variables[name].lstrip("-").isdigit()
@@ -125,7 +132,7 @@ def set_back(cursor, variables):
 
 
 def comes_back(port):
-    """A daemon that a file has ended starts again."""
+    """Returns a new connection. It retries for 30 seconds, because the previous file may have crashed the daemon."""
     until = time.monotonic() + 30
     while True:
         try:
@@ -158,13 +165,13 @@ def connector(port):
     def connect(user, password, database):
         connection = pymysql.connect(host="127.0.0.1", port=port, user=user, password=password, database=database, charset="latin1",
                                      autocommit=None, read_timeout=ANSWER_SECONDS, conv={}, client_flag=pymysql.constants.CLIENT.MULTI_STATEMENTS)
-        connection.encoding = "latin1"  # each byte a character, whatever the server means by it
+        connection.encoding = "latin1"  # Latin-1 maps each byte to one character, so any character set passes through.
         return connection
     return connect
 
 
 def play(path, root, port, numbers, variables):
-    """The steps of a file, and why it ended before its end."""
+    """Runs a test file on an emptied server. Returns its steps, and the reason if it stopped early."""
     empty(port, variables)
     player = InMysqlsWords(connector(port), root, numbers, FILE_SECONDS)
     player.connections["default"] = player.connect("root", "", "test")
@@ -188,7 +195,8 @@ def plain(line):
 
 
 def places(steps, lines):
-    """(step, first line, line behind) of each echo that is found in MariaDB's output, in order."""
+    """Locates the echo of each statement in MariaDB's recorded output. Returns (step, first line, line after the
+    last) for each statement that is found, in order."""
     at, found = 0, []
     index = collections.defaultdict(list)
     lines = [plain(line) for line in lines]
@@ -199,7 +207,8 @@ def places(steps, lines):
             found.append((step, None, None))
             continue
         echo = [plain(line) for line in step.echo.split("\n")]
-        alone = [plain(line) for line in step.sql.split("\n")] + [step.echo[len(step.sql):]]  # the delimiter on a line of its own
+        # The recorded output may have the delimiter on a line of its own.
+        alone = [plain(line) for line in step.sql.split("\n")] + [step.echo[len(step.sql):]]
         ways = [(n, way) for way in (echo, alone) for n in index.get(way[0], ()) if n >= at and lines[n:n + len(way)] == way]
         if ways:
             place, way = min(ways, key=lambda found: found[0])
@@ -209,7 +218,7 @@ def places(steps, lines):
 
 
 def compared(steps, lines, apart):
-    """The Outcome of each statement that is found in MariaDB's output."""
+    """Yields the Outcome of each statement that is found in MariaDB's recorded output."""
     found = places(steps, lines)
     ends = [place for _, place, _ in found] + [len(lines)]
     for i, (step, _, behind) in enumerate(found):
@@ -233,7 +242,8 @@ def is_right(step, expected, came):
 
 
 def rows_of(step, lines):
-    """Without ORDER BY MySQL promises no order, and MariaDB sorts groups. The spaces in a JSON text are nobody's business, nor is the sign of 0."""
+    """Normalizes output lines for comparison. It removes warnings, integer display widths, the sign of zero and the
+    spaces in JSON text. Rows without ORDER BY are sorted, because MySQL promises no order for them."""
     if "Warnings:" in lines:
         lines = lines[:lines.index("Warnings:")]
     rows = [re.sub(r"(^|\t)-0(?=\t|$)", r"\g<1>0", WIDTH.sub(r"\1", line)).rstrip() for line in lines if line and not BESIDE.match(line)]
@@ -245,7 +255,7 @@ def rows_of(step, lines):
 
 
 def outside(sql):
-    """The statement without what stands in parentheses."""
+    """Returns the statement without the text inside parentheses."""
     parts, depth = [], 0
     for part in re.split(r"([()])", sql):
         depth += {"(": 1, ")": -1}.get(part, 0)
@@ -274,7 +284,7 @@ def arguments():
 
 
 def files(options, known):
-    """(test, what MariaDB wrote) of each file that is asked for."""
+    """Yields the paths of the .test file and the .result file of each selected test."""
     root = os.path.join(options.tests, options.suite)
     for path in sorted(glob.glob(f"{root}/*.test") + glob.glob(f"{root}/t/*.test")):
         name, result = os.path.basename(path)[:-5], path.replace("/t/", "/r/")[:-5] + ".result"
@@ -283,7 +293,7 @@ def files(options, known):
 
 
 def report(name, outcomes, ended, shows):
-    """A line for the file; and what differs."""
+    """Prints the counts for one file. With `shows`, it also prints the statements that differ."""
     counted = [outcome for outcome in outcomes if not is_apart(outcome.cause)]
     wrong = [outcome for outcome in counted if not outcome.is_right]
     print(f"{name}: {len(counted) - len(wrong)} of {len(counted)}, {len(outcomes) - len(counted)} apart {ended}", flush=True)
@@ -292,7 +302,7 @@ def report(name, outcomes, ended, shows):
 
 
 def run(options, port):
-    """The share of statements that come out right."""
+    """Runs the selected files, and returns the fraction of statements with the right answer."""
     numbers, until, variables, known = error_numbers(), time.monotonic() + options.seconds, prepare(port), causes()
     all_of_them = []
     for path, result in files(options, known):
@@ -307,7 +317,8 @@ def run(options, port):
 
 
 def summary(outcomes):
-    """Prints what is apart by cause, what differs by reason, and the share of the rest; returns it."""
+    """Prints the numbers of excluded and of wrong statements by cause. Returns the fraction of right answers among
+    the statements that are not excluded."""
     def list_of(counts):
         return ", ".join(f"{count} {name}" for name, count in counts.most_common(40))
     counted = [(is_right, why) for is_right, cause, why in outcomes if not is_apart(cause)]

@@ -1,14 +1,20 @@
-"""What of MariaDB's tests says nothing about MySQL: mariadb.known has the causes, each with its reason and patterns.
+"""Decides which statements of MariaDB's test suite mariadb.py excludes, because they do not apply to MySQL.
 
-A cause begins with `name: reason`. The indented lines below are its patterns, one a line, without regard to case:
-    file PATTERN..    names of files, as a shell matches them, that are not played at all
-    sql REGEX         is found in the statement
-    answer REGEX      is found in one of the first lines that MariaDB answered, an error's text included
-    both REGEX ~ REGEX    the first in the statement, the second in the answer
-    error NUMBER..    is what the statement ends with here, and MariaDB takes it
-A cause whose name begins with "open" is a difference from MySQL: its statements count, and are wrong; it only says why.
-A statement of a cause that comes out differently here leaves something behind: a table with other rows, a function that
-is not there, a session with another character set. What asks for that is apart, too, for the same cause, until the thing is made anew.
+mariadb.known lists the causes for exclusion. An entry starts with a line `name: reason`, and each indented line
+below it is a pattern. The regular expressions ignore case.
+
+    file GLOB...        The test files with these names are skipped.
+    sql REGEX           The statement matches.
+    answer REGEX        One of the first lines of MariaDB's answer or error message matches.
+    both REGEX ~ REGEX  The statement matches the first expression, and the answer matches the second.
+    error NUMBER...     Tessera fails with one of these errors, while MariaDB accepts the statement.
+
+A cause whose name starts with "open" is a known difference between Tessera and MySQL. It excludes nothing, and only
+labels the wrong answers in the report.
+
+An excluded statement can leave a different state behind, such as other rows in a table, a missing function or
+another character set. Later statements that use such an object are excluded for the same cause, until the object is
+dropped or created again.
 """
 import fnmatch
 import os
@@ -22,11 +28,12 @@ ENDS = re.compile(r"\s*drop\s+(?:temporary\s+)?(?:table|view|function|procedure|
 CHANGES = re.compile(r"\s*(?:alter\s+(?:ignore\s+)?(?:table|view|database|schema)|insert\s+(?:\w+\s+)*?into|insert(?:\s+(?:ignore|delayed|low_priority|high_priority))*"
                      r"|replace(?:\s+into)?|update(?:\s+ignore|\s+low_priority)*|delete\s+(?:\w+\s+)*?from|truncate(?:\s+table)?|rename\s+table"
                      r"|load\s+data.*?into\s+table|create\s+(?:\w+\s+)?index\s+\S+\s+on)\s+" + NAME, re.I | re.S)
-PROGRAM = re.compile(r"\s*(prepare\b|create\b[^(]*?\b(view|function|procedure|trigger|event)\b)", re.I)  # differs when it is used
+# Matches statements that define code. A difference in that code shows only when a later statement runs it.
+PROGRAM = re.compile(r"\s*(prepare\b|create\b[^(]*?\b(view|function|procedure|trigger|event)\b)", re.I)
 VARIABLES = re.compile(r"(@\w+)\s*:?=|into\s+(@\w+)", re.I)
 NAMES = re.compile(r"\s*set\s+(names|character\s+set|sql_mode|(?:@@)?(?:session\.|local\.)?(?:collation_connection|character_set_\w+|sql_mode))\b", re.I)
 WORDS = re.compile(r"@?[\w$]+")
-LINES, CHARACTERS = 12, 4000  # of an answer and of a statement that are looked at
+LINES, CHARACTERS = 12, 4000  # Patterns see this many lines of an answer and characters of a statement.
 
 
 class Cause:
@@ -71,18 +78,20 @@ def is_apart(cause):
 
 
 def file_cause(all_of_them, name):
-    """Why a file is not played; None: it is."""
+    """Returns the name of the cause for which the test file is skipped, or None."""
     return next((cause.name for cause in all_of_them if any(fnmatch.fnmatch(name, pattern) for pattern in cause.files)), None)
 
 
 class Apart:
-    """The statements of one file in their order, and what those that are apart have left behind: {name: cause}."""
+    """Follows the statements of one test file in order. `left` maps each object that an excluded statement may have
+    left in a different state to the cause of that exclusion."""
 
     def __init__(self, all_of_them):
         self.causes, self.left = all_of_them, {}
 
     def why(self, step, expected, is_right):
-        """The cause of a statement that is apart, else None."""
+        """Returns the name of the cause that applies to the statement, or None, and records the statement's
+        effects."""
         text = re.sub(r"/\*[^!M].*?\*/|^\s*set\s+statement\s.*?\sfor\s", " ", step.sql[:CHARACTERS], flags=re.I | re.S)
         cause = next((cause.name for cause in self.causes if cause.is_about(text, expected, step.error)), None)
         follows = None if cause else self.of_words(text)
@@ -90,7 +99,8 @@ class Apart:
         return cause or follows
 
     def of_words(self, text):
-        """What a statement makes anew it does not ask for."""
+        """Returns the cause that the statement inherits from an object that it uses, or None. Creating an object
+        does not count as using it."""
         if "names" in self.left and not NAMES.match(text):
             return self.left["names"]
         words = {word.lower() for word in WORDS.findall(text)}.difference(self.made(text)) if self.left else ()

@@ -1,8 +1,9 @@
 #!/usr/bin/python3
-"""MediaWiki as Debian packages it, on a replicated pool: installed, written, searched, all special pages, its scripts.
+"""mediawiki.py SECONDS: tests Debian's MediaWiki on a cluster with two replicas.
 
-Wherever it reports an error of the database (a page, its log, a script's output), that is a fault of ours. It takes about a minute,
-whatever SECONDS it is given.
+The test installs a wiki, edits and searches pages, visits the special pages, and runs the maintenance scripts. A
+database error in a page, in MediaWiki's log or in the output of a script is a failure. The test ignores SECONDS and
+takes about a minute.
 """
 import json
 import os
@@ -15,7 +16,7 @@ from pages import Site, plain, shows  # noqa: E402
 
 FILES, PASSWORD = "/usr/share/mediawiki", "dk39slw0dk39"
 ERROR = re.compile(r"Database error|DBQueryError|DBUnexpectedError|Error \d{4}")
-NOT_VISITED = {"Userlogout", "RunJobs", "GoToInterwiki", "Recentchangeslinked"}  # the last two want the name of a page
+NOT_VISITED = {"Userlogout", "RunJobs", "GoToInterwiki", "Recentchangeslinked"}  # The last two need the name of a page.
 SETTINGS = """
 $wgServer = '{address}'; $wgDBerrorLog = '{log}'; $wgShowExceptionDetails = true;
 $wgRateLimits = []; $wgMiserMode = false; $wgJobRunRate = 0;
@@ -29,7 +30,7 @@ SCRIPTS = [
 
 
 class Wiki:
-    """Its scripts, and its API as somebody who is logged in."""
+    """Installs a wiki, runs its maintenance scripts, and calls its API as a logged-in user."""
 
     def __init__(self, cluster):
         self.directory, self.token, self.site = cluster.directory, "", None

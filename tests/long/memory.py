@@ -1,9 +1,12 @@
 #!/usr/bin/env python3
-"""memory.py SECONDS: an update loop keeps the memory of all daemons flat.
+"""memory.py SECONDS: tests that the memory of the daemons does not grow under continuous updates.
 
-Clients update the same rows, with an indexed column and a text whose length changes, delete and insert; another holds
-snapshots open for a second at a time. Resident memory of each process is sampled once a second: the median of the last
-quarter may exceed that of the second one by 5% and 4 MiB (the first is warming up). The last line is "N passed, N failed".
+Clients update, delete and reinsert the same rows. The updates change an indexed column and the length of a string.
+Another client holds each of its snapshots open for a second, which delays garbage collection.
+
+The test samples the resident memory of each daemon at least once a second. The median of the last quarter of the
+samples may exceed that of the second quarter by 5% plus 4 MiB. The first quarter is the warm-up. The last line is
+"N passed, M failed".
 """
 import os
 import random

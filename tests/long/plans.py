@@ -1,15 +1,15 @@
 #!/usr/bin/python3
-"""plans.py SECONDS: queries that a planner has to think about take no longer than they may, on a pool with two replicas.
+"""plans.py SECONDS: tests time limits for queries that need a good plan, and for the planning of large joins.
 
-Each time is the best of some runs, as a client sees it. It takes some seconds, whatever SECONDS it is given, and wants a machine that
-does nothing else. The last line is "N passed, N failed".
+The cluster has two replicas. Each time is the best of several runs, measured at the client. The test ignores
+SECONDS, takes a few seconds, and needs an otherwise idle machine. The last line is "N passed, M failed".
 """
 import itertools
 import os
 import sys
 import time
 
-import MySQLdb  # the driver in C: it adds least to the times
+import MySQLdb  # This driver is written in C, so it adds little to the measured times.
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from large import Cases, Cluster, expect, numbers  # noqa: E402
@@ -17,7 +17,7 @@ from large import Cases, Cluster, expect, numbers  # noqa: E402
 FACTS, DIMENSION, JOINED_MAX = 200000, 100, 61
 STAR = """SELECT x.kind, y.kind, z.kind, SUM(amount) FROM d0 x, d1 y, d2 z, fact
     WHERE fact.a = x.id AND fact.b = y.id AND fact.c = z.id GROUP BY 1, 2, 3"""
-# Which tables are compared with each other.
+# The shapes of join graphs. Each function returns the pairs of tables that have a join condition.
 SHAPES = {
     "chain": lambda count: zip(range(count), range(1, count)),
     "star": lambda count: ((0, i) for i in range(1, count)),
@@ -51,7 +51,7 @@ def within(cursor, statements, most_ms):
 
 
 def planned(shape, count):
-    """EXPLAINs of one join, with other names each time: no kept plan serves them."""
+    """Yields EXPLAIN statements for one join. Each uses other aliases, so that the plan cache cannot serve it."""
     for run in "abcdefg":
         tables = ", ".join(f"d{i} {run}{i}" for i in range(count))
         equal = " AND ".join(f"{run}{i}.other + {j} = {run}{j}.id" for i, j in SHAPES[shape](count))

@@ -1,8 +1,9 @@
 #!/usr/bin/python3
-"""Schemas of large applications load as their Debian packages have them, and hold what they hold on a MariaDB.
+"""schemas.py SECONDS: loads the schemas of large applications into Tessera and MariaDB, and compares the contents.
 
-The packages are unpacked, not installed. Kea's is the largest program (some 60 triggers and procedures) and is put to work on both
-servers; Zabbix' has the most tables and rows. It takes some minutes, whatever SECONDS it is given.
+The test downloads the applications' Debian packages and unpacks them without installing them. Kea has the most
+stored code (about 60 triggers and procedures), so the test also runs that code on both servers. Zabbix has the most
+tables and rows. The test ignores SECONDS and takes some minutes.
 """
 import glob
 import gzip
@@ -14,7 +15,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from live import Cases, Cluster, expect, mariadb, output_of  # noqa: E402
 from database_contents import Server, expect_same  # noqa: E402
 
-SCHEMAS = {  # by package: the files, in their order
+SCHEMAS = {  # The SQL files of each package, in the order in which they are loaded.
     "kea-admin": ["usr/share/kea/scripts/mysql/dhcpdb_create.mysql"],
     "zabbix-server-mysql": [f"usr/share/zabbix-server-mysql/{name}.sql.gz" for name in ("schema", "images", "data")],
     "bacula-director-mysql": ["usr/share/dbconfig-common/data/bacula-director-mysql/install/mysql"],
@@ -55,7 +56,9 @@ def unpack(package, directory):
 
 
 def compared(server, name):
-    """MariaDB shows literals in bodies without their backslashes, and takes REFERENCES behind a column for a foreign key."""
+    """Returns the contents of the database without the parts in which MariaDB differs from MySQL. MariaDB shows
+    literals in stored programs without backslashes, and it treats REFERENCES in a column definition as a foreign
+    key."""
     found = server.contents(name)
     for part in ("routines", "triggers"):
         found[part] = [row.replace("\\", "") for row in found[part]]

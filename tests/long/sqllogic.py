@@ -1,31 +1,36 @@
 #!/usr/bin/env python3
-"""sqllogic.py [--slower RATIO] [--seconds S] FILE..: files of the sqllogictest corpus, here and on MariaDB.
+"""sqllogic.py [--slower RATIO] [--seconds S] FILE...: runs files of the sqllogictest corpus on Tessera and MariaDB.
 
-The corpus (https://www.sqlite.org/sqllogictest, the folder test/) is not part of this tree: name its files. Each record is sent to
-a cluster in one process and to a MariaDB of our own, one after the other, and the answer here has to be the one that the file says.
-Printed are, a file, how many answers are right and the time that both took; all files together may not take RATIO times as long as
-on MariaDB (1 unless it is said). A file is left after S seconds. What both refuse since it joins more than 61 tables is not counted,
-nor a statement that is right in SQLite alone (evidence/ has some), if both give the same answer to it.
-The last line is "N passed, N failed"."""
+The corpus is not part of this tree. It is the folder test/ of https://www.sqlite.org/sqllogictest.
+
+Each record goes first to an embedded cluster and then to a private MariaDB. Tessera must give the answer that the
+file records. For each file the script prints the number of right answers and the time of both servers. It abandons
+a file after S seconds (default 600). Over all files, Tessera may take at most RATIO times as long as MariaDB
+(default 1).
+
+Two kinds of record are not counted if both servers give the same answer: a join of more than 61 tables, and a
+statement whose recorded outcome holds only for SQLite (evidence/ has some). The last line is "N passed, M failed".
+"""
 import argparse
 import hashlib
 import os
 import sys
 import time
 
-import MySQLdb  # the driver in C: it adds least to the times
+import MySQLdb  # This driver is written in C, so it adds little to the measured times.
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "live", "lib"))
 from live import Cluster, mariadb  # noqa: E402
 
 ENGINE = "mysql"
-MODE = "REAL_AS_FLOAT,PIPES_AS_CONCAT,ANSI_QUOTES,IGNORE_SPACE"  # ANSI when the corpus was made: without ONLY_FULL_GROUP_BY
+# This is what the sql_mode ANSI meant when the corpus was recorded. It lacked ONLY_FULL_GROUP_BY.
+MODE = "REAL_AS_FLOAT,PIPES_AS_CONCAT,ANSI_QUOTES,IGNORE_SPACE"
 TOO_MANY_TABLES = 1116
 
 
 def records(path):
-    """(kind, types and sorting, statement, expected lines) of those that are for this engine."""
+    """Yields (kind, arguments of the header line, statement, expected lines) for each record that applies to MySQL."""
     with open(path, encoding="utf-8", errors="replace") as file:
         for block in file.read().split("\n\n"):
             lines = [line for line in block.split("\n") if line and not line.startswith("#")]
@@ -80,7 +85,7 @@ class Server:
             self.cursor.execute(statement)
 
     def ask(self, statement):
-        """Rows, or an error's number."""
+        """Runs the statement and adds its time to `seconds`. Returns the rows, or the error number."""
         begin = time.perf_counter()
         try:
             self.cursor.execute(statement)

@@ -1,10 +1,12 @@
 #!/usr/bin/env python3
-"""stalls.py SECONDS [MEGABYTES]: nobody notices a checkpoint.
+"""stalls.py SECONDS [MEGABYTES]: tests that checkpoints do not stall commits.
 
-Two storage daemons hold MEGABYTES (500) of rows that do not compress. Writers update many of them, so that checkpoints
-follow each other, while one client updates a single row again and again. Its longest wait is printed, and no backup may
-leave the in-sync set. What the machine keeps a process waiting that only sleeps is printed, too, and allowed for. The last line
-is "N passed, N failed".
+Two storage daemons hold MEGABYTES of rows (default 500) with random text. Writers update many rows to cause one
+checkpoint after another, while one client keeps updating a single row. No backup may leave the in-sync set, and
+each single-row update must take less than STALL_SECONDS.
+
+The client also measures how long its short sleeps really take. The longest one is added to the limit, because it
+shows the scheduling delay of the machine. The last line is "N passed, M failed".
 """
 import multiprocessing
 import os
@@ -40,7 +42,7 @@ def fill(port, first, end):
 
 
 def write(port, rows, until, pause=0):
-    """500 rows at a time get another text, with a pause of so many seconds."""
+    """Updates 500 consecutive rows at a time until the time `until`, and sleeps for `pause` seconds in between."""
     connection = None
     while time.monotonic() < until:
         first = random.randrange(rows)
@@ -55,7 +57,8 @@ def write(port, rows, until, pause=0):
 
 
 def measure(port, until, waits):
-    """How many there were, the longest ones, and the longest sleep."""
+    """Updates one row repeatedly. Puts the number of updates, the ten longest latencies and the longest sleep into
+    the queue `waits`."""
     cursor = connect(port).cursor()
     longest, count, slept = [], 0, 0
     while time.monotonic() < until:
@@ -85,7 +88,7 @@ def ended(processes):
 
 
 def stores(cluster):
-    """What the storage daemons that answer tell of themselves."""
+    """Returns the status report of each storage daemon that responds."""
     return [node["detail"] for node in cluster.status() if "store" in node["detail"]]
 
 

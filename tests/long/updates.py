@@ -1,8 +1,9 @@
 #!/usr/bin/python3
-"""updates.py SECONDS: sysbench's updates of an index never fill a small memory, nor do they beside an idle transaction.
+"""updates.py SECONDS: tests that garbage collection keeps up with sysbench's oltp_update_index.
 
-32 threads on a pool with two replicas and 256 MB, half of the time each way. No statement may fail, and the storage daemons hold
-hardly more at the end than in the middle. The last line is "N passed, N failed".
+sysbench runs 32 threads against two replicas with 256 MB each. It runs alone for half of the time, and beside an
+idle open transaction for the other half. No statement may fail. In each case the resident memory of a storage
+daemon may grow by at most 10% between the middle and the end. The last line is "N passed, M failed".
 """
 import os
 import re

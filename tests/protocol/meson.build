@@ -1,4 +1,4 @@
-# Each name is a file test_<name>.c here and the tests of protocol/<name>.c.
+# Each entry stands for test_<name>.c, which tests protocol/<name>.c.
 protocol_tests = [
     'connection',
     'conversation',
@@ -18,7 +18,7 @@ foreach name : protocol_tests
         suite: ['unit', 'protocol'], timeout: 120)
 endforeach
 
-# The fuzzer's seeds, without the fuzzer.
+# Runs the protocol fuzzer's seed inputs once each, in a program that does not need libFuzzer.
 test('replay',
     executable('replay_protocol', '../fuzz/fuzz_protocol.c', '../fuzz/replay.c',
         dependencies: [protocol_dep]),

@@ -1,4 +1,4 @@
-# Each name is the tests of row/<name>.c: test_<name>.c, in the same folder below this one.
+# An entry such as dir/name stands for dir/test_name.c, which tests that file of row/.
 row_tests = [
     'text/charset',
     'text/collation',

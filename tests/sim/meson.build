@@ -1,4 +1,4 @@
-# Each name is a file test_<name>.c here and the tests of sim/<name>.c.
+# Each entry stands for test_<name>.c, which tests sim/<name>.c.
 sim_tests = [
     'sim',
 ]

@@ -1,5 +1,5 @@
-# Each name is a file <room>/test_<name>.c here and the tests of sql/<room>/<name>.c; the program is
-# test_<room>_<name>.
+# Each entry stands for <module>/test_<name>.c, which tests that part of sql/<module>/. Its program
+# is named test_<module>_<name>.
 sql_tests = {
     'parse': ['ast_print', 'keyword', 'lexer', 'normalise', 'packed_rows', 'parse'],
     'expr': [
@@ -35,7 +35,7 @@ foreach room, names : sql_tests
     endforeach
 endforeach
 
-# These run statements on a whole cluster in one thread.
+# These fixtures let a test run statements on a whole cluster in one thread.
 sql_pool_lib = static_library('sql_pool', 'sql_pool.c', 'exec_world.c', 'session_world.c', 'spill_memory.c',
     dependencies: sim_dep)
 sql_pool_tests = {

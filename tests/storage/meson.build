@@ -1,5 +1,5 @@
-# Each name is a file <room>/test_<name>.c here and the tests of storage/<room>/<name>.c; the program is
-# test_<room>_<name>.
+# Each entry stands for <module>/test_<name>.c, which tests that part of storage/<module>/. Its
+# program is named test_<module>_<name>.
 foreach name : [
     'fragment',
     'fragment_collect',
@@ -20,7 +20,7 @@ foreach name : [
         suite: ['unit', 'storage'], timeout: 120)
 endforeach
 
-# These run on a fake disk, beside a model of what must survive.
+# The tests of the log run on a fake disk, with a model of the data that must survive a crash.
 log_world_lib = static_library('log_world', 'fake_disk.c', 'log_history.c', 'log_world.c', dependencies: storage_dep)
 foreach name : ['checkpoint', 'log_tail', 'record', 'recovery', 'redo']
     test('log/' + name,
@@ -29,7 +29,7 @@ foreach name : ['checkpoint', 'log_tail', 'record', 'recovery', 'redo']
         suite: ['unit', 'storage'], timeout: 300)
 endforeach
 
-# These drive whole storage nodes by events.
+# The tests of shards drive whole storage nodes by sending them events.
 shard_world_lib = static_library('shard_world', 'shard_world.c', dependencies: storage_dep)
 shard_tests = {
     'restart': 'test_restart.c',

@@ -1,4 +1,4 @@
-# Each name is a file test_<name>.c here and the tests of wire/<name>.c.
+# Each entry stands for test_<name>.c, which tests wire/<name>.c.
 wire_tests = [
     'configuration',
     'message',

@@ -161,7 +161,7 @@ class IntruderRunner(CaseRunner):
             for sql in *VAULT, "CREATE USER intruder", *self.grants:
                 self.as_root(sql)
             self.protected = [self.as_root(sql) for sql in PROTECTED]
-        self.as_root("USE zq7hush_database")  # a secret for the process list
+        self.as_root("USE zq7hush_database")  # The process list must not reveal this name to the intruder.
         self.as_root("DROP DATABASE IF EXISTS f")
         self.connection = self.watched.connect(user="intruder", connection_type=TappedConnection, read_timeout=PATIENCE_SECONDS)
         with self.connection.cursor() as cursor:
@@ -206,7 +206,7 @@ class IntruderRunner(CaseRunner):
         return answers
 
     def shows(self, steps, kind):
-        """Each try starts from the first state, because the steps leave objects behind."""
+        """Resets the server before each attempt, because the steps leave objects behind."""
         self.prepare()
         return super().shows(steps, kind)
 
@@ -217,7 +217,7 @@ class TenantLab(IntruderRunner):
 
 class Stranger:
     name, runner_type = "stranger", IntruderRunner
-    vault_share = 0.9  # of the names in a statement
+    vault_share = 0.9  # The fraction of a statement's names that point at the vault.
 
     def __init__(self, options, known):
         self.seed, self.system_tables = options.seed, []

@@ -1,4 +1,5 @@
-// go-sql-driver through database/sql: text (interpolated) and prepared, transactions, NULL.
+// Tests go-sql-driver through database/sql, with interpolated and prepared statements, transactions
+// and NULL.
 package main
 
 import (

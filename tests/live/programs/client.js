@@ -1,4 +1,5 @@
-// mysql2 and mariadb for Node: text and prepared, NULL, bigint, 4-byte characters, transactions.
+// Tests the Node.js drivers mysql2 and mariadb with text and prepared statements, NULL, BIGINT,
+// 4-byte characters and transactions.
 const [, , name, port] = process.argv;
 const settings = { host: '127.0.0.1', port: Number(port), user: 'root', database: 'live', charset: 'utf8mb4' };
 
@@ -12,7 +13,7 @@ async function open() {
   return require('mariadb').createConnection(rest);
 }
 
-// mysql2 answers [rows, fields], mariadb rows.
+// mysql2 returns [rows, fields], whereas mariadb returns only the rows.
 const rowsOf = (answer) => (name === 'mysql2' ? answer[0] : answer);
 
 async function main() {

@@ -1,5 +1,6 @@
 <?php
-// mysqli and PDO: text and prepared, NULL, unsigned, 4-byte characters.
+// Tests mysqli and PDO with text and prepared statements, NULL, unsigned integers and 4-byte
+// characters.
 mysqli_report(MYSQLI_REPORT_ERROR | MYSQLI_REPORT_STRICT);
 function expect($condition, $text) { if (!$condition) { echo "failed: $text\n"; exit(1); } }
 $port = (int)$argv[1];

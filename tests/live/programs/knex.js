@@ -1,4 +1,4 @@
-// Knex: its schema builder, with references and conditions, and queries by it.
+// Tests Knex's schema builder, including foreign keys and constraints, and its query builder.
 const { deepStrictEqual: same } = require('assert');
 
 const connection = { host: '127.0.0.1', port: Number(process.argv[2]), user: 'root', database: 'knex' };

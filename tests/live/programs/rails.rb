@@ -1,4 +1,5 @@
-# Rails' ActiveRecord: migrations forward and back, the schema that it dumps and loads again, and models with their relations.
+# Tests Rails' ActiveRecord: migrations and their rollback, dumping and reloading the schema, and
+# models with associations.
 require 'active_record'
 require 'stringio'
 
@@ -70,7 +71,7 @@ def migrate
   same(dump, whole)
   database = ActiveRecord::Base.connection
   database.disable_referential_integrity { database.tables.each { |table| database.drop_table(table) } }
-  eval(whole) # the schema as Rails keeps it, in Ruby
+  eval(whole) # A Rails schema dump is Ruby code, so evaluating it loads the schema.
   same(dump, whole)
 end
 

@@ -1,4 +1,4 @@
-// Sequelize: models with relations, alter, JSON, locks, upsert, soft deletion, changes of columns.
+// Tests Sequelize with associations, schema changes, JSON, locks, upserts and soft deletion.
 const { deepStrictEqual: same } = require('assert');
 const { Sequelize, DataTypes, Op } = require('sequelize');
 
@@ -20,7 +20,7 @@ async function rows() {
   const posts = [{ title: 'one', Tags: [{ name: 'a' }, { name: 'b' }] }, { title: 'two' }];
   const ann = await User.create({ name: 'ann', age: 5, meta: { y: { z: 3 } }, price: '12.50', Posts: posts }, { include: [{ model: Post, include: [Tag] }] });
   const where = { title: { [Op.like]: '%o%' } };
-  // Not by id: both posts are inserted at once, on two connections.
+  // The order of the ids is not fixed, because two connections insert the posts concurrently.
   const found = await User.findAll({ include: [{ model: Post, include: [Tag], where }], order: [[Post, 'title', 'DESC']] });
   same(found.map((u) => [u.price, u.Posts.map((p) => [p.title, p.Tags.length])]), [['12.50', [['two', 0], ['one', 2]]]]);
   same((await User.findAll({ where: { 'meta.y.z': 3 } })).length, 1);

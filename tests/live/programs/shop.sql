@@ -1,5 +1,6 @@
--- A shop, written for this test: 16 tables, 5 views, 3 functions, 4 procedures, 10 triggers, 1 event, some 50,000 rows. It is
--- the same on MySQL, on MariaDB and here: what the rows hold comes from their numbers, never from chance or the clock.
+-- A shop database with 16 tables, 5 views, 3 functions, 4 procedures, 10 triggers, 1 event and
+-- about 50,000 rows. All values are computed from row numbers, without randomness or the clock, so
+-- the contents are the same on MySQL, MariaDB and Tessera.
 SET NAMES utf8mb4 COLLATE utf8mb4_unicode_ci;
 SET time_zone = '+00:00';
 
@@ -61,7 +62,7 @@ CREATE TABLE review (
 CREATE TABLE coupon (code BINARY(4) PRIMARY KEY, percent FLOAT NOT NULL, ends DATE, spent TIME(2), note VARCHAR(20) CHARACTER SET latin1);
 CREATE TABLE daily_total (day DATE PRIMARY KEY, orders INT NOT NULL, total DECIMAL(14,2) NOT NULL);
 
--- Rows 1 to 1,000, as often as somebody needs them.
+-- The numbers from 1 to 1,000, from which the other tables are filled.
 CREATE TABLE number (i INT PRIMARY KEY);
 INSERT INTO number WITH RECURSIVE n AS (SELECT 1 AS i UNION ALL SELECT i + 1 FROM n WHERE i < 1000) SELECT i FROM n;
 
@@ -141,7 +142,8 @@ END//
 CREATE TRIGGER customer_changes BEFORE UPDATE ON customer FOR EACH ROW SET NEW.email = LOWER(NEW.email)//
 CREATE TRIGGER customer_names BEFORE UPDATE ON customer FOR EACH ROW FOLLOWS customer_changes SET NEW.last_name = TRIM(NEW.last_name)//
 
--- Takes the pieces from the warehouses in turn, or changes nothing.
+-- Places an order and takes its quantity from the warehouses, fullest first. If the stock is too
+-- small, it rolls back and raises an error.
 CREATE PROCEDURE place_order(IN customer INT UNSIGNED, IN product INT UNSIGNED, IN wanted INT, OUT order_made INT UNSIGNED)
 BEGIN
     DECLARE house TINYINT UNSIGNED;

@@ -1,4 +1,5 @@
-// TypeORM: entities with relations, a tree, generated columns, versions, and nothing left to change once its tables are made.
+// Tests TypeORM with relations, a tree entity, generated columns and version columns. After TypeORM
+// has created its tables, its schema comparison must find nothing to change.
 require('reflect-metadata');
 const { deepStrictEqual: same } = require('assert');
 const { DataSource, EntitySchema, TableColumn } = require('typeorm');

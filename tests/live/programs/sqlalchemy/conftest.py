@@ -1,4 +1,6 @@
-"""SQLAlchemy's own tests for dialects, told what MySQL 8.4 can: whatever is not named here they leave out."""
+"""Configures SQLAlchemy's dialect test suite with the features of MySQL 8.4. The suite skips the tests of optional
+features that are not declared here.
+"""
 from sqlalchemy.testing import exclusions
 from sqlalchemy.testing.plugin.pytestplugin import *  # noqa: F401, F403
 from sqlalchemy.testing.requirements import SuiteRequirements

@@ -1,3 +1,3 @@
 <?php
-/* Runs before each page: WordPress looks for its configuration in the test's directory, not in Debian's. */
+/* Runs before each page, so that WordPress reads the test's configuration instead of Debian's. */
 define('ABSPATH', getenv('SITE_PAGES') . '/');

@@ -1,7 +1,8 @@
 <?php
 /* Plugin Name: Visits
- * A plugin as many are: its table is made by WordPress' own dbDelta, which compares what it wants with what DESCRIBE and SHOW
- * INDEX say. The second wish has a column and a key more; made a third time, it must find nothing to do.
+ * A typical plugin. It creates its table with WordPress's dbDelta, which compares the desired schema
+ * with DESCRIBE and SHOW INDEX. The second schema adds a column and a key. A third call must find
+ * nothing to change.
  */
 function visits_wish($more_columns, $more_keys) {
     global $wpdb;

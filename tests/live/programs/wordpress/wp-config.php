@@ -1,5 +1,5 @@
 <?php
-/* The configuration of WordPress as it is tested: where the database is, and the directory of what it writes. */
+/* WordPress's configuration for the test. It names the database and a writable directory. */
 define('DB_NAME', 'wordpress');
 define('DB_USER', 'root');
 define('DB_PASSWORD', '');
