@@ -48,8 +48,8 @@ static struct arena_chunk *arena_take_chunk(struct arena *arena, size_t size) {
     arena->used_bytes += size;
     if (arena->budget_bytes != 0 && arena->used_bytes > arena->budget_bytes)
         arena->over_budget = true;
-    if (arena->source->is_short && meter_is_exhausted(arena->source)) /* ARENA-3 */
-        arena->over_budget = true;
+    /* The source's own limit counts as a budget too (ARENA-3). */
+    if (arena->source->is_short && meter_is_exhausted(arena->source)) arena->over_budget = true;
     return chunk;
 }
 
@@ -58,7 +58,8 @@ static void arena_share_chunk(struct arena *arena, struct arena_chunk *chunk) {
     CHECK(chunk->size == ARENA_CHUNK_BYTES);
     arena->at = (uint8_t *)(chunk + 1);
     arena->end = (uint8_t *)chunk + chunk->size;
-    sanitize_poison(arena->at, (size_t)(arena->end - arena->at)); /* ARENA-2 */
+    /* Let AddressSanitizer catch overruns (ARENA-2). */
+    sanitize_poison(arena->at, (size_t)(arena->end - arena->at));
 }
 
 static void arena_give_chunk(struct arena *arena, struct arena_chunk *chunk) {
@@ -109,7 +110,8 @@ void arena_release_slow(struct arena *arena, const struct arena_mark *mark) {
     arena->end = mark->end;
     arena->used_bytes = mark->used_bytes;
     arena->over_budget = mark->over_budget;
-    sanitize_poison(arena->at, (size_t)(arena->end - arena->at)); /* ARENA-2 */
+    /* Let AddressSanitizer catch overruns (ARENA-2). */
+    sanitize_poison(arena->at, (size_t)(arena->end - arena->at));
 }
 
 void *arena_alloc_slow(struct arena *arena, size_t size) {

@@ -44,7 +44,7 @@ static bool is_before(const struct deadline *a, const struct deadline *b) {
 
 static void deadline_set(struct deadline_heap *heap, uint32_t place, struct deadline *deadline) {
     heap->entries[place] = deadline;
-    deadline->place = place; /* DEADLINE-2 */
+    deadline->place = place; /* A deadline knows its heap position (DEADLINE-2). */
 }
 
 /* Stores the deadline at `place` and sifts it up, until its parent is not later (DEADLINE-1). */
@@ -80,7 +80,7 @@ void deadline_arm(struct deadline_heap *heap, struct deadline *deadline, uint64_
     deadline->at_us = at_us;
     deadline->order = heap->order_next++;
     if (deadline_is_armed(deadline)) {
-        CHECK(heap->entries[deadline->place] == deadline); /* DEADLINE-2 */
+        CHECK(heap->entries[deadline->place] == deadline);
         deadline_sift(heap, deadline->place, deadline);
         return;
     }
@@ -92,7 +92,7 @@ void deadline_arm(struct deadline_heap *heap, struct deadline *deadline, uint64_
 void deadline_disarm(struct deadline_heap *heap, struct deadline *deadline) {
     if (!deadline_is_armed(deadline)) return;
     uint32_t place = deadline->place;
-    CHECK(place <= heap->count && heap->entries[place] == deadline); /* DEADLINE-2 */
+    CHECK(place <= heap->count && heap->entries[place] == deadline);
     deadline->place = 0;
     struct deadline *last = heap->entries[heap->count--];
     if (last != deadline) deadline_sift(heap, place, last);

@@ -64,11 +64,13 @@ static inline __attribute__((always_inline)) void fiber_switch_sides(struct fibe
                                                                      struct fiber_side *to) {
     sanitize_stack_start(&from->fake_stack, to->stack_low, to->stack_size);
     sanitize_fiber_switch(to->thread_handle);
-    fiber_switch(&from->stack_pointer, to->stack_pointer); /* FIBER-1 */
+    /* Saves the registers on the stack that is being left (FIBER-1). */
+    fiber_switch(&from->stack_pointer, to->stack_pointer);
 }
 
 bool fiber_resume(struct fiber *fiber) {
-    machine_move(&fiber->machine, RUNNING); /* FIBER-2 */
+    /* This refuses a fiber that is running already (FIBER-2). */
+    machine_move(&fiber->machine, RUNNING);
     fiber->resumer.thread_handle = sanitize_fiber_current();
     fiber_switch_sides(&fiber->resumer, &fiber->own);
     sanitize_stack_finish(fiber->resumer.fake_stack, NULL, NULL);

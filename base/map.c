@@ -29,7 +29,7 @@ void map_close(struct map *map) {
 
 /* Returns the slot that holds the key, or the free slot where the key would be inserted. */
 static uint64_t map_probe(const struct map *map, uint64_t key) {
-    CHECK(map->count < map->slot_count); /* MAP-2 */
+    CHECK(map->count < map->slot_count); /* A free slot must end the search (MAP-2). */
     uint64_t mask = map->slot_count - 1;
     uint64_t at = hash_u64(key) & mask;
     while (map->slots[at].value != NULL && map->slots[at].key != key) at = (at + 1) & mask;
@@ -51,7 +51,8 @@ static void map_resize(struct map *map, uint64_t slot_count) {
 void map_reserve(struct map *map, uint64_t count) {
     CHECK(count <= UINT64_MAX / 8);
     uint64_t slot_count = MAX(map->slot_count, (uint64_t)MAP_SLOTS_MIN);
-    while (count > slot_count / 4 * 3) slot_count *= 2; /* MAP-2 */
+    /* Keep at least a quarter of the slots free (MAP-2). */
+    while (count > slot_count / 4 * 3) slot_count *= 2;
     if (slot_count != map->slot_count) map_resize(map, slot_count);
 }
 

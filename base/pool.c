@@ -63,14 +63,15 @@ void pool_close(struct pool *pool) {
 }
 
 static void pool_add_block(struct pool *pool) {
-    CHECK(pool->at == pool->end); /* POOL-1 */
+    CHECK(pool->at == pool->end); /* The previous block is used up (POOL-1). */
     struct pool_block *block = pool->source->take(pool->source, pool->block_size);
     CHECK(block != NULL && (uintptr_t)block % 16 == 0);
     *block = (struct pool_block){.next = pool->blocks, .size = pool->block_size};
     pool->blocks = block;
     pool->at = (uint8_t *)(block + 1);
     pool->end = (uint8_t *)block + pool->block_size;
-    sanitize_poison(pool->at, (size_t)(pool->end - pool->at)); /* POOL-2 */
+    /* Let AddressSanitizer catch any use of a free object (POOL-2). */
+    sanitize_poison(pool->at, (size_t)(pool->end - pool->at));
 }
 
 static void *pool_take_new(struct pool *pool) {
@@ -88,7 +89,7 @@ static void *pool_take_free(struct pool *pool) {
 }
 
 void *pool_take(struct pool *pool) {
-    CHECK(pool->count <= pool->count_max); /* POOL-3 */
+    CHECK(pool->count <= pool->count_max);
     if (pool->count == pool->count_max) return NULL;
     void *object = pool->free != NULL ? pool_take_free(pool) : pool_take_new(pool);
     pool->count++;
@@ -103,5 +104,6 @@ void pool_give(struct pool *pool, void *object) {
     freed->next = pool->free;
     pool->free = freed;
     pool->count--;
-    sanitize_poison(object, pool->object_size); /* POOL-2 */
+    /* Let AddressSanitizer catch a use after free (POOL-2). */
+    sanitize_poison(object, pool->object_size);
 }

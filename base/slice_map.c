@@ -55,7 +55,8 @@ static uint32_t slice_map_probe(const struct slice_map *map, struct slice key, u
 static void slice_map_add(struct slice_map *map, uint32_t place,
                           const struct slice_map_entry *entry) {
     CHECK(map->places[place] == 0);
-    CHECK(map->entry_count < entries_max(map->place_count)); /* SLICE-MAP-2 */
+    /* A free slot must end the search (SLICE-MAP-2). */
+    CHECK(map->entry_count < entries_max(map->place_count));
     map->entries[map->entry_count++] = *entry;
     map->places[place] = map->entry_count;
     map->count++;
@@ -122,7 +123,7 @@ void *slice_map_remove(struct slice_map *map, struct slice key) {
     if (map->places[place] == 0) return NULL;
     struct slice_map_entry *entry = &map->entries[map->places[place] - 1];
     void *removed = entry->value;
-    CHECK(removed != NULL); /* SLICE-MAP-3 */
+    CHECK(removed != NULL); /* No slot refers to a removed entry (SLICE-MAP-3). */
     *entry = (struct slice_map_entry){.value = NULL};
     map->places[place] = 0;
     map->count--;

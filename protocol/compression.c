@@ -53,7 +53,7 @@ enum status compression_take(struct protocol *protocol) {
     const uint8_t *header = from->data + from->start;
     size_t size = load_le24(header), unpacked_size = load_le24(header + 4);
     if (header[3] != protocol->compression_sequence && header[3] != 0)
-        return STATUS_WRONG_ORDER; /* COMPRESSION-1 */
+        return STATUS_WRONG_ORDER; /* The sequence number is wrong (COMPRESSION-1). */
     if (input_size(from) - COMPRESSION_HEADER_BYTES < size) return STATUS_END;
     struct slice bytes = slice_of(header + COMPRESSION_HEADER_BYTES, size);
     enum status status = STATUS_OK;

@@ -120,7 +120,8 @@ void protocol_receive(struct protocol *protocol, struct slice bytes) {
     bool uses_compression = protocol->compression != COMPRESSION_NONE;
     struct input *input = uses_compression ? &protocol->compressed : &protocol->input;
     if (is_unauthenticated(protocol) && input_size(input) + bytes.size > LOGIN_BUFFER_BYTES_MAX) {
-        connection_fail(protocol, ER_NET_PACKET_TOO_LARGE, SLICE_EMPTY); /* PROTOCOL-CONNECTION-3 */
+        /* Input is tightly limited until the client has logged in (PROTOCOL-CONNECTION-3). */
+        connection_fail(protocol, ER_NET_PACKET_TOO_LARGE, SLICE_EMPTY);
         return;
     }
     memcpy(input_room(input, bytes.size), bytes.data, bytes.size);
@@ -209,7 +210,7 @@ static void on_greeting_packet(struct protocol *protocol, struct slice payload) 
                         SLICE_EMPTY);
         return;
     }
-    input_pin(&protocol->input); /* PROTOCOL-CONNECTION-2 */
+    input_pin(&protocol->input); /* Decoded fields point into the packet (PROTOCOL-CONNECTION-2). */
     machine_move(&protocol->machine, LOGIN);
     login_begin(protocol);
 }
@@ -230,7 +231,7 @@ static void on_change_user(struct protocol *protocol, struct slice payload) {
         connection_fail(protocol, ER_MALFORMED_PACKET, SLICE_EMPTY);
         return;
     }
-    input_pin(&protocol->input); /* PROTOCOL-CONNECTION-2 */
+    input_pin(&protocol->input); /* Decoded fields point into the packet (PROTOCOL-CONNECTION-2). */
     machine_move(&protocol->machine, LOGIN);
     login_begin(protocol);
 }
@@ -249,7 +250,8 @@ static void on_command_packet(struct protocol *protocol, struct slice payload) {
     } else if (protocol->command.kind == COMMAND_CHANGE_USER) {
         on_change_user(protocol, slice_part(payload, 1, payload.size - 1));
     } else {
-        input_pin(&protocol->input); /* PROTOCOL-CONNECTION-2 */
+        /* Decoded fields point into the packet (PROTOCOL-CONNECTION-2). */
+        input_pin(&protocol->input);
         machine_move(&protocol->machine, EXECUTING);
         protocol->due = PROTOCOL_COMMAND;
     }
@@ -294,7 +296,9 @@ static void on_packet(struct protocol *protocol, struct slice payload) {
 static void effect_fill(struct protocol *protocol, struct protocol_effect *effect) {
     struct exchange *exchange = protocol->exchange;
     switch (effect->kind) {
-    case PROTOCOL_START_TLS: { /* PROTOCOL-CONNECTION-4 */
+    /* All buffered bytes go to the TLS library, so that an attacker cannot inject a clear-text
+     * command (PROTOCOL-CONNECTION-4). */
+    case PROTOCOL_START_TLS: {
         struct input *input = &protocol->input;
         effect->tls_bytes = slice_of(input->data + input->start, input_size(input));
         input->start = input->end;
@@ -323,7 +327,7 @@ void protocol_next(struct protocol *protocol, struct protocol_effect *effect_out
     struct slice payload;
     if (protocol->machine.state == DROPPING) connection_drop_packet(protocol);
     while (protocol->due == PROTOCOL_NOTHING && connection_wants_packet(protocol)) {
-        /* PROTOCOL-CONNECTION-1 */
+        /* A packet is consumed only while no effect is pending (PROTOCOL-CONNECTION-1). */
         protocol->lacks_packet = connection_packet(protocol, &payload) != STATUS_OK;
         if (protocol->lacks_packet) break;
         on_packet(protocol, payload);

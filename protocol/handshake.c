@@ -122,7 +122,8 @@ enum status handshake_read(struct protocol *protocol, struct slice payload) {
     (void)reader_take(&reader, 23);
     exchange->login.user = reader_text_nul(&reader);
     if (reader.failed) return STATUS_CORRUPT;
-    protocol->capabilities = wanted & handshake_offered(protocol); /* HANDSHAKE-1 */
+    /* Drop the capabilities that the server did not offer (HANDSHAKE-1). */
+    protocol->capabilities = wanted & handshake_offered(protocol);
     exchange->response = read_response(protocol, &reader);
     if (protocol_has(protocol, CAPABILITY_CONNECT_WITH_DB)) {
         exchange->login.database = reader_text(&reader);

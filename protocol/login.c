@@ -55,7 +55,8 @@ void login_open(struct protocol *protocol, enum login_cause cause) {
 
 void login_close(struct protocol *protocol) {
     if (protocol->exchange == NULL) return;
-    explicit_bzero(protocol->exchange, sizeof *protocol->exchange); /* LOGIN-4 */
+    /* The exchange may hold the password (LOGIN-4). */
+    explicit_bzero(protocol->exchange, sizeof *protocol->exchange);
     protocol->source->give(protocol->source, protocol->exchange, sizeof *protocol->exchange);
     protocol->exchange = NULL;
 }
@@ -196,7 +197,9 @@ static void credential_keep_rest(struct exchange *exchange, const struct credent
 static bool credential_keep(struct exchange *exchange, const struct credential *credential) {
     exchange->found = credential->found;
     exchange->account_plugin = SCRAMBLE_CACHING_SHA2;
-    struct slice stored = scramble_decoy(); /* LOGIN-1 */
+    /* An unknown user is checked against a decoy hash, so that timing does not reveal which
+     * accounts exist (LOGIN-1). */
+    struct slice stored = scramble_decoy();
     if (credential->found) {
         exchange->account_plugin = scramble_plugin_of(credential->plugin);
         stored = credential->stored;
@@ -214,7 +217,8 @@ static bool credential_keep(struct exchange *exchange, const struct credential *
 }
 
 static void login_switch(struct protocol *protocol, const struct credential *credential) {
-    scramble_nonce(credential->nonce_random, protocol->exchange->nonce); /* LOGIN-3 */
+    /* The client must answer a new nonce (LOGIN-3). */
+    scramble_nonce(credential->nonce_random, protocol->exchange->nonce);
     send_switch(protocol);
     login_move(protocol, SWITCHED);
 }
@@ -274,7 +278,8 @@ static bool secret_keep(struct exchange *exchange, struct slice bytes) {
  * the password ends with its only NUL, whereas about one ciphertext in several hundred does. */
 static bool is_clear(const struct protocol *protocol, struct slice payload) {
     if (protocol->transport == TRANSPORT_SECURE) return true;
-    if (protocol->transport == TRANSPORT_PLAIN) return false; /* LOGIN-2 */
+    /* A clear-text password is not accepted over an unencrypted remote connection (LOGIN-2). */
+    if (protocol->transport == TRANSPORT_PLAIN) return false;
     return payload.size > 0 &&
            memchr(payload.data, 0, payload.size) == payload.data + payload.size - 1;
 }

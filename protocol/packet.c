@@ -67,7 +67,8 @@ static bool input_widen(struct input *input, size_t capacity) {
  * payload (PACKET-1). */
 static void input_move(struct input *input, size_t needed) {
     size_t live = input_size(input);
-    size_t capacity = MAX(INPUT_BYTES_MIN, needed + needed / INPUT_SPARE_DIVISOR); /* PACKET-3 */
+    /* Grow by the bytes that arrive, never by the size that a header claims (PACKET-3). */
+    size_t capacity = MAX(INPUT_BYTES_MIN, needed + needed / INPUT_SPARE_DIVISOR);
     if (input_widen(input, capacity)) return;
     uint8_t *data = input->source->take(input->source, capacity);
     if (live > 0) memcpy(data, input->data + input->start, live);
@@ -86,7 +87,8 @@ static void input_move(struct input *input, size_t needed) {
 uint8_t *input_room(struct input *input, size_t more) {
     if (input->capacity - input->end >= more) return input->data + input->end;
     size_t needed = input_size(input) + more;
-    bool is_fixed = input->is_pinned && input->kept == NULL; /* PACKET-1 */
+    /* A pinned payload in this buffer must not move (PACKET-1). */
+    bool is_fixed = input->is_pinned && input->kept == NULL;
     bool is_cheap = input_size(input) <= PACKET_PIECE_BYTES_MAX;
     if (!is_fixed && is_cheap && needed <= input->capacity) {
         memmove(input->data, input->data + input->start, input_size(input));
@@ -139,8 +141,8 @@ enum status packet_take(struct input *input, size_t bytes_max, enum packet_order
         if (left < PACKET_HEADER_BYTES) return STATUS_END;
         const uint8_t *header = input->data + input->start + input->joined;
         size_t piece_size = load_le24(header);
-        if (order == PACKET_ORDER_CHECKED && header[3] != *sequence)
-            return STATUS_WRONG_ORDER; /* PACKET-2 */
+        /* The header alone shows a wrong sequence number (PACKET-2). */
+        if (order == PACKET_ORDER_CHECKED && header[3] != *sequence) return STATUS_WRONG_ORDER;
         if (input->joined + piece_size > bytes_max) return STATUS_TOO_LARGE;
         if (left - PACKET_HEADER_BYTES < piece_size) return STATUS_END;
         *sequence = (uint8_t)(header[3] + 1);

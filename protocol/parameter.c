@@ -77,7 +77,7 @@ static struct value read_date_time(struct reader *reader, enum value_kind kind) 
     }
     if (size == 11) t.microsecond = reader_u32(reader);
     bool fits = t.year <= 9999 && t.month <= 12 && t.day <= 31 && t.hour < 24 && t.minute < 60 &&
-                t.second < 60 && t.microsecond < US_PER_SECOND; /* PARAMETER-2 */
+                t.second < 60 && t.microsecond < US_PER_SECOND;
     if (!fits) reader_fail(reader);
     if (reader->failed) return value_null();
     int64_t packed = temporal_pack(&t);
@@ -100,8 +100,8 @@ static struct value read_time(struct reader *reader) {
         second = reader_u8(reader);
     }
     if (size == 12) us = reader_u32(reader);
-    bool fits = days <= TIME_DAYS_MAX && hour < 24 && minute < 60 && second < 60 &&
-                us < US_PER_SECOND; /* PARAMETER-2 */
+    bool fits =
+        days <= TIME_DAYS_MAX && hour < 24 && minute < 60 && second < 60 && us < US_PER_SECOND;
     if (!fits) reader_fail(reader);
     if (reader->failed) return value_null();
     int64_t seconds = (int64_t)days * 86400 + hour * 3600 + minute * 60 + second;
@@ -244,7 +244,8 @@ enum status protocol_decode_attributes(const struct command_query *query, uint16
     struct parameter_reader from = {&reader, arena, collation};
     *list_out = (struct parameter_list){.count = query->attribute_count};
     if (query->attribute_count == 0) return STATUS_OK;
-    CHECK(query->attribute_count <= STATEMENT_PARAMETERS_MAX); /* PARAMETER-1 */
+    /* The decoder has bounded this count (PARAMETER-1). */
+    CHECK(query->attribute_count <= STATEMENT_PARAMETERS_MAX);
     list_out->items = arena_array(arena, struct parameter, list_out->count);
     memset(list_out->items, 0, list_out->count * sizeof *list_out->items);
     struct slice nulls = reader_take(&reader, NULL_MAP_SIZE(list_out->count));
@@ -297,7 +298,8 @@ enum status protocol_decode_execute(const struct protocol *protocol,
     if (has_count && (count > 0 || reader_left(&reader) > 0)) count = reader_lenenc(&reader);
     *list_out = (struct parameter_list){0};
     if (reader.failed || count < binding->count) return STATUS_CORRUPT;
-    if (count > STATEMENT_PARAMETERS_MAX) return STATUS_CORRUPT; /* PARAMETER-1 */
+    /* Bound the client's count before memory is allocated for it (PARAMETER-1). */
+    if (count > STATEMENT_PARAMETERS_MAX) return STATUS_CORRUPT;
     if (count == 0) return STATUS_OK;
     struct slice nulls = reader_take(&reader, NULL_MAP_SIZE(count));
     if (reader.failed) return STATUS_CORRUPT;

@@ -186,7 +186,8 @@ static void binary_double(struct output *output, const struct value *value) {
 /* Writes the shortest form that holds the nonzero fields: a length byte, and then 0, 4, 7 or 11
  * bytes. */
 static void binary_date_time(struct output *output, const struct value *value) {
-    CHECK(value->kind == VALUE_DATE || value->kind == VALUE_DATETIME); /* REPLY-ROW-1 */
+    /* A date column must get a date value (REPLY-ROW-1). */
+    CHECK(value->kind == VALUE_DATE || value->kind == VALUE_DATETIME);
     struct date_time t = temporal_unpack(value->i);
     uint8_t size = 0;
     if (value->i != 0) size = 4;
@@ -205,7 +206,7 @@ static void binary_date_time(struct output *output, const struct value *value) {
 }
 
 static void binary_time(struct output *output, const struct value *value) {
-    CHECK(value->kind == VALUE_TIME); /* REPLY-ROW-1 */
+    CHECK(value->kind == VALUE_TIME); /* A TIME column must get a time value (REPLY-ROW-1). */
     uint64_t us = (uint64_t)(value->i < 0 ? -value->i : value->i);
     uint64_t seconds = us / US_PER_SECOND;
     uint8_t size = us == 0 ? 0 : us % US_PER_SECOND == 0 ? 8 : 12;

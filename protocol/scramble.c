@@ -83,7 +83,7 @@ bool scramble_check_native(struct slice response, const uint8_t *nonce, struct s
     mask(proof, response.data, sizeof proof);
     struct slice once = slice_of(proof, sizeof proof);
     digest_sha1(&once, 1, proof);
-    bool is_right = digest_equal(once, parts[1]); /* SCRAMBLE-1 */
+    bool is_right = digest_equal(once, parts[1]); /* Compare in constant time (SCRAMBLE-1). */
     explicit_bzero(proof, sizeof proof);
     return is_right;
 }
@@ -121,7 +121,7 @@ bool scramble_check_cached(struct slice response, const uint8_t *nonce, const ui
     mask(proof, response.data, sizeof proof);
     struct slice once = slice_of(proof, sizeof proof);
     digest_sha256(&once, 1, proof);
-    bool is_right = digest_equal(once, parts[0]); /* SCRAMBLE-1 */
+    bool is_right = digest_equal(once, parts[0]); /* Compare in constant time (SCRAMBLE-1). */
     explicit_bzero(proof, sizeof proof);
     return is_right;
 }
@@ -215,7 +215,8 @@ static void crypt_make(struct slice password, struct slice salt, uint8_t *text_o
     crypt_sequences(&crypt);
     for (unsigned round = 0; round < CRYPT_ROUNDS; round++) crypt_round(&crypt, round);
     crypt_write(crypt.mixed, text_out);
-    explicit_bzero(&crypt, sizeof crypt); /* SCRAMBLE-2 */
+    /* Wipe the values derived from the password (SCRAMBLE-2). */
+    explicit_bzero(&crypt, sizeof crypt);
 }
 
 enum status scramble_verify_stored(struct slice password, struct slice stored) {
@@ -228,7 +229,8 @@ enum status scramble_verify_stored(struct slice password, struct slice stored) {
     crypt_make(password, slice_part(stored, STORED_PREFIX_BYTES, SCRAMBLE_SALT_BYTES), text);
     struct slice known =
         slice_part(stored, STORED_PREFIX_BYTES + SCRAMBLE_SALT_BYTES, CRYPT_TEXT_BYTES);
-    bool is_right = digest_equal(slice_of(text, sizeof text), known); /* SCRAMBLE-1 */
+    /* Compare in constant time (SCRAMBLE-1). */
+    bool is_right = digest_equal(slice_of(text, sizeof text), known);
     return is_right ? STATUS_OK : STATUS_DENIED;
 }
 

@@ -79,7 +79,9 @@ void leader_checks_begin(struct cluster *cluster, struct rpc *rpc, struct messag
     if (cluster->now_us < checks->rest_until_us) return;
     /* RPCs of the old configuration still wait, and leader_checks_review has to fail them first. */
     if (!is_current && !list_is_empty(&checks->rpcs)) return;
-    if (!is_current || checks->turn != cluster->leader_checks.turn) /* RPC-LEADER-CHECK-1 */
+    /* A round of checks serves only the requests of one event loop iteration, because it must be
+     * sent after them (RPC-LEADER-CHECK-1). */
+    if (!is_current || checks->turn != cluster->leader_checks.turn)
         shard_checks_begin_round(cluster, checks, route);
     request->header.caller_checks_leader = 1;
     rpc->leader_check_round = checks->round;

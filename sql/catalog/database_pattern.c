@@ -20,7 +20,8 @@ static struct element element_at(struct slice pattern, size_t offset) {
                                 .next = offset + 1};
     if (first == '\\' && offset + 1 < pattern.size) offset++;
     size_t end = offset + 1;
-    while (end < pattern.size && (pattern.data[end] & 0xC0) == 0x80) end++; /* UTF-8 */
+    /* Skip the continuation bytes of a UTF-8 character. */
+    while (end < pattern.size && (pattern.data[end] & 0xC0) == 0x80) end++;
     return (struct element){ELEMENT_LITERAL, slice_part(pattern, offset, end - offset), end};
 }
 

@@ -46,7 +46,7 @@ static expr_eval_function *const evals[] = {
 struct expr *expr_new(struct arena *arena, enum expr_kind kind, uint32_t arg_count) {
     struct expr *expr = arena_new(arena, struct expr);
     expr->kind = (uint8_t)kind;
-    expr->eval = evals[kind]; /* SQL-EXPR-1 */
+    expr->eval = evals[kind]; /* Some nodes replace this default later (SQL-EXPR-1). */
     expr->arg_count = arg_count;
     expr->args = arena_array(arena, struct expr *, arg_count);
     expr->coercibility = COERCE_IGNORABLE;

@@ -400,7 +400,9 @@ static enum status entry_acquire(struct session *session, const struct query *qu
     }
     if (entry->bound->temporary_count > 0 && key.size > 0 && !is_own)
         key = key_of(session, query, KEY_OF_SESSION, session->frame->arena);
-    if (key.size > 0 && is_cacheable) plan_cache_insert(cache, entry, key); /* QUERY-ENTRY-2 */
+    /* A plan that depends on a variable's value, or raised a warning, is not cached
+     * (QUERY-ENTRY-2). */
+    if (key.size > 0 && is_cacheable) plan_cache_insert(cache, entry, key);
     *entry_out = entry;
     return STATUS_OK;
 }

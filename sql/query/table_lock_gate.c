@@ -103,8 +103,10 @@ static void gate_check(struct gate *gate, const struct table_access *access, uin
         if (lock->has_lapsed || !(lock->is_sealed || holds_nothing)) continue;
         if (!table_accesses_conflict(&lock->access, access) || table_lock_is_own(session, lock))
             continue;
+        /* A lock must not block a transaction that the lock's owner is waiting for
+         * (TABLE-LOCK-GATE-2). */
         bool is_awaited =
-            lock->access.mode == TABLE_LOCK_ALL_READ /* TABLE-LOCK-GATE-2 */
+            lock->access.mode == TABLE_LOCK_ALL_READ
                 ? session->table_uses.is_writing
                 : used == TABLE_LOCK_WRITE || (used != 0 && lock->access.mode == TABLE_LOCK_WRITE);
         /* If this session was granted a lock that covers the access, the conflicting lock cannot

@@ -33,7 +33,7 @@ struct leader_check {
     struct chunk_source *source;
     struct pool pool;
     struct list held;    /* replies in ascending order of round, with round 0 last */
-    size_t held_bytes;   /* LEADER-CHECK-3 */
+    size_t held_bytes;   /* the size of the replies in `held`, which is limited (LEADER-CHECK-3) */
     struct list waiters; /* struct leader_check_waiter, in the same order as `held` */
     /* the last round that began; round_fence is the fence that was known then */
     uint64_t round_begun;
@@ -90,7 +90,7 @@ static void leader_check_hold(struct shard *shard, const struct message *answer,
     struct leader_check_held *held = leader_check->held_bytes < LEADER_CHECK_HELD_BYTES_MAX
                                          ? pool_take(&leader_check->pool)
                                          : NULL;
-    if (held == NULL) { /* LEADER-CHECK-3 */
+    if (held == NULL) { /* The queue is full, so the sender must retry (LEADER-CHECK-3). */
         leader_check_refuse(shard, &answer->header, STATUS_BUSY, out);
         return;
     }
@@ -107,7 +107,7 @@ void leader_check_answer(struct shard *shard, const struct message *answer,
     CHECK(answer->header.to_node != 0);
     bool caller_checks_leader =
         answer->header.caller_checks_leader && replica_requires_in_sync_only(shard);
-    /* LEADER-CHECK-4 */
+    /* A requester that checks the in-sync backups itself needs no round here (LEADER-CHECK-4). */
     if (leader_check == ANSWER_AFTER_CHECK && !leader_check_is_trivial(shard) &&
         !caller_checks_leader) {
         leader_check_hold(shard, answer, out);
@@ -165,7 +165,8 @@ void leader_check_on_round_begun(struct shard *shard, uint64_t round) {
     CHECK(round > leader_check->round_begun);
     leader_check->is_wanted = false;
     leader_check->round_begun = round;
-    leader_check->round_fence = shard->times.fence_known; /* LEADER-CHECK-2 */
+    /* This fence counts as checked when the round ends (LEADER-CHECK-2). */
+    leader_check->round_fence = shard->times.fence_known;
     for (struct list_link *link = list_last(&leader_check->held); link != NULL;) {
         struct leader_check_held *held = CONTAINER_OF(link, struct leader_check_held, link);
         if (held->round != 0) break;
@@ -201,7 +202,8 @@ void leader_check_send_confirmed(struct shard *shard, struct effects *out) {
         times_raise_fence_checked(&shard->times, leader_check->round_fence);
     LIST_EACH(link, &leader_check->held) {
         struct leader_check_held *held = CONTAINER_OF(link, struct leader_check_held, link);
-        if (held->round == 0 || held->round > round) break; /* LEADER-CHECK-1 */
+        /* A reply needs a round that began after its request arrived (LEADER-CHECK-1). */
+        if (held->round == 0 || held->round > round) break;
         leader_check_send(leader_check, held, out);
     }
 }

@@ -110,7 +110,8 @@ void fake_disk_take(struct fake_disk *disk, const struct effects *effects) {
 
 static void op_write(struct fake_disk *disk, const struct fake_op *op) {
     struct slice kept = slice_of(op->bytes, op->op.bytes.size);
-    CHECK(slice_equal(kept, op->op.bytes)); /* STEP-2 */
+    /* The bytes must not change while their write is in flight (STEP-2). */
+    CHECK(slice_equal(kept, op->op.bytes));
     struct fake_file *file = file_find(disk, &op->op.file);
     if (file == NULL) file = file_make(disk, &op->op.file);
     disk->write_count++;

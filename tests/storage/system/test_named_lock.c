@@ -105,7 +105,8 @@ static bool drops_appends(struct world *world, const struct message *message) {
     return message->header.kind == MESSAGE_APPEND;
 }
 
-Test(named_lock, a_primary_that_is_cut_off_answers_nothing) { /* NAMED-LOCK-1 */
+/* Every reply needs a confirmed record or a leader check (NAMED-LOCK-1). */
+Test(named_lock, a_primary_that_is_cut_off_answers_nothing) {
     struct world *world = world_open(2, 1);
     cr_assert_eq(get(world, 1, "old", 0), STATUS_OK);
     world->drops = drops_appends;

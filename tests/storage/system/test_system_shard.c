@@ -309,7 +309,8 @@ static void tell_horizon(struct world *world, uint64_t complete_below, uint64_t 
     world_run(world);
 }
 
-Test(system_shard, a_snapshot_that_has_ended_does_not_return) { /* V1 */
+/* A later report must not make the versions of an ended snapshot readable again (V1). */
+Test(system_shard, a_snapshot_that_has_ended_does_not_return) {
     struct world *world = world_open(1, 1);
     world_create_table(world);
     uint64_t snapshot = world_snapshot(world);

@@ -121,7 +121,8 @@ static bool drops_appends_of_first(struct world *world, const struct message *me
     return message->header.kind == MESSAGE_APPEND && message->header.shard == 1;
 }
 
-Test(branch, readers_do_not_pass_on_the_word_of_an_unconfirmed_primary) { /* BRANCH-3 */
+/* A reader may skip a prepared branch's rows only after a leader check (BRANCH-3). */
+Test(branch, readers_do_not_pass_on_the_word_of_an_unconfirmed_primary) {
     struct world *world = world_with_branch(2);
     world_run_for(world, 1000000);
     (void)world_snapshot(world); /* skip the snapshot that an earlier promise already covers */
@@ -133,7 +134,8 @@ Test(branch, readers_do_not_pass_on_the_word_of_an_unconfirmed_primary) { /* BRA
     world_close(world);
 }
 
-Test(branch, an_unconfirmed_decision_reaches_no_participant) { /* BRANCH-4 */
+/* A decision exists only once its record is confirmed (BRANCH-4). */
+Test(branch, an_unconfirmed_decision_reaches_no_participant) {
     struct world *world = world_with_branch(2);
     world_run_for(world, 1000000);
     uint32_t primary = (uint32_t)world_primary(world, 1);
@@ -152,7 +154,8 @@ Test(branch, an_unconfirmed_decision_reaches_no_participant) { /* BRANCH-4 */
     world_close(world);
 }
 
-Test(branch, is_listed_until_its_decision_is_confirmed) { /* BRANCH-4 */
+/* A branch counts as prepared until the record of its decision is confirmed (BRANCH-4). */
+Test(branch, is_listed_until_its_decision_is_confirmed) {
     struct world *world = world_with_branch(2);
     world_run_for(world, 1000000);
     world->drops = drops_appends_of_first;
