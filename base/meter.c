@@ -1,9 +1,11 @@
 /* meter.c: a chunk source that counts the memory drawn through it. */
 #include "base/meter.h"
 
-/* Kept out of line, so that the usual take and give need no stack frame. */
+/* Tells the owner of a change. It is not inlined, so that taking or returning a chunk usually needs
+ * no stack frame. */
 __attribute__((noinline)) static void meter_report(struct meter *meter, enum meter_change change) {
-    /* A spare step keeps a statement that takes and gives a few chunks from reporting again. */
+    /* Report one step more than is used, so that a statement that allocates and frees a few chunks
+     * causes no further report. */
     meter->reported_bytes = (meter->used_bytes / METER_STEP_BYTES + 2) * METER_STEP_BYTES;
     if (meter->owner != NULL) meter->owner->on_change(meter->owner, change);
 }

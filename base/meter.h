@@ -34,7 +34,8 @@ struct meter {
     size_t used_bytes;
     /* This is at least used_bytes, and exceeds it by less than three steps (METER-2). */
     size_t reported_bytes;
-    /* Each arena that takes a chunk now is over its budget. This implies source.is_short. */
+    /* The limit is exceeded, so any arena that takes another chunk is marked as over its budget.
+     * This implies source.is_short. */
     bool is_exhausted;
 };
 
@@ -43,7 +44,8 @@ void meter_open(struct meter *meter, struct chunk_source *parent);
 /* Returns the meter whose source this is, or NULL for any other source. */
 struct meter *meter_of(struct chunk_source *source);
 
-/* The following accept any source. One that is no meter counts nothing and always has room. */
+/* These functions accept any source. A source that is not a meter counts nothing and always has
+ * room. */
 
 bool meter_is_exhausted(struct chunk_source *source);
 bool meter_has_room(struct chunk_source *source, size_t size);

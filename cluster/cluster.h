@@ -393,7 +393,8 @@ void txn_forbid_restart(struct txn *txn);
 void txn_begin_optimism(struct txn *txn);
 bool txn_is_optimistic(const struct txn *txn);
 bool txn_has_conflict(const struct txn *txn);
-/* Undoes a statement that is optimistic or has a conflict, and releases its tentative locks. */
+/* Undoes a statement that was locking in batches without waiting (X16), and releases those locks,
+ * so that the statement can restart. */
 void txn_take_back_statement(struct txn *txn);
 void txn_lock_row_by_row(struct txn *txn);
 /* Returns whether the statement was restarted to lock row by row. Locking scans then return one row

@@ -85,8 +85,9 @@ static bool pending_request_answer_again(struct controller *controller,
     return true;
 }
 
-/* Handles DDL_FILLED and DDL_UNFILLABLE, with which the requester reports on its part of the job. A
- * DDL_UNFILLABLE that the job did not ask for cancels the job. */
+/* Handles DDL_FILLED and DDL_UNFILLABLE, with which the SQL daemon that requested the schema change
+ * reports whether its backfill succeeded. If no backfill was requested, DDL_UNFILLABLE cancels the
+ * job, except that a table rebuild takes it as a failed backfill. */
 static void on_fill_answer(struct controller *controller, const struct message *message) {
     struct changes *changes = &controller->changes;
     if (changes->job.kind == 0 || changes->job.nonce != message->ddl.nonce) return;

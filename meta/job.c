@@ -356,7 +356,8 @@ static void job_go_back(struct controller *controller, struct decision *decision
     job_put(decision, &job, before);
 }
 
-/* Returns whether some index or constraint of the target is not public yet. */
+/* Returns whether some index or constraint of the job's target definition is still being built or
+ * validated, and so is not visible to users yet. */
 static bool job_has_pending(const struct table_definition *now,
                             const struct table_definition *target) {
     return !alter_has_indexes(now, target) || table_has_pending_constraints(now);

@@ -200,7 +200,8 @@ static void enter_one(struct schema_run *run, const struct table_definition *def
 }
 
 /* Every partition and every unique index repeats columns of the definition, so a small request can
- * stand for gigabytes. Partitions differ only in their names and ids: one is measured for all. */
+ * expand to gigabytes. Partitions differ only in their names and ids, so the size of one is
+ * multiplied by their number. */
 uint64_t stored_bytes(const struct table_definition *definition, struct arena *arena) {
     uint64_t count = definition->partitioning == NULL ? 1 : definition->partitioning->count;
     struct table_definition own = *definition;

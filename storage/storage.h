@@ -46,7 +46,8 @@ enum planted_fault {
     FAULT_FORGET_NAMED_LOCKS,  /* a new system primary starts without named locks (X14) */
     FAULT_UNFENCED_HOLDER,     /* a dead daemon's named locks are freed while it can write (X14) */
     FAULT_WAIT_IN_BATCH,       /* a join waits for a lock instead of restarting (X16) */
-    FAULT_KEEP_TENTATIVE,      /* a shard keeps tentative locks after their UNLOCK (X15) */
+    /* a shard ignores the UNLOCK of locks that were taken without waiting (X15) */
+    FAULT_KEEP_TENTATIVE,
     FAULT_FORGET_ESCALATION, /* an escalated range stops covering its rows after a failover (X12) */
     FAULT_SKIP_CHANGES,      /* a SQL daemon ignores DDL during a dictionary transfer (V6) */
     FAULT_COUNT

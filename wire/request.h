@@ -69,8 +69,9 @@ enum read_flags {
 
 /* The values of `lock_flags` in a locking READ. */
 enum read_lock_flags {
-    /* The shard takes no lock and does not count the request. It reports how far the same request
-     * would get, and with a row_limit the keys of the rows that it would return. */
+    /* A probe is a dry run. The shard takes no lock, and does not count the request among those of
+     * the transaction. It reports how far the same request would get, and with a row_limit the keys
+     * of the rows that it would return. */
     READ_PROBE = 1,
     READ_ONLY_LAST = 2, /* The scan visits only the entry at which `until` ends. */
     /* Each returned row is preceded by the u64 hash that identifies its lock in UNLOCK. */
@@ -123,7 +124,8 @@ enum rows_more {
     ROWS_MORE_FULL = 1, /* The reply is full, or the shard has done one step's work. */
     /* The next row belongs to a prepared transaction whose outcome is not known yet. */
     ROWS_MORE_OUTCOME = 2,
-    /* A tentative request or a probe met a locked row, and resume lies just after that row. */
+    /* A request that must not wait (a READ_PROBE, or one with a lock_round) met a locked row.
+     * `resume` lies just after that row. */
     ROWS_MORE_LOCKED = 3,
     /* A semi-consistent read met a locked row, and resume lies just after it. The last row of the
      * reply is the locked row's last committed version. */

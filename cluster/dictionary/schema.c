@@ -475,7 +475,8 @@ const struct table *schema_table(const struct schema *schema, struct slice datab
     struct schema_entry key = {.database = database, .name = name};
     const struct table *table = entry_table(schema, cow_map_find(&schema->tables, &key));
     bool is_hidden = table != NULL && (table->definition->options & TABLE_HIDDEN) != 0;
-    return is_hidden ? NULL : table; /* The copy that an ALTER fills is reached only by its id. */
+    /* The hidden table into which ALTER TABLE copies the rows can be found only by its id. */
+    return is_hidden ? NULL : table;
 }
 
 const struct table *schema_table_by_id(const struct schema *schema, uint64_t table_id) {

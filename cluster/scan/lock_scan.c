@@ -91,10 +91,10 @@ void lock_scan_fill_read(const struct scan_part *part, struct read *read) {
     if (locking->round == ROUND_PROBE) read->lock_flags |= READ_PROBE;
     if (locking->round == ROUND_WAIT) read->lock_flags |= READ_ONLY_LAST;
     if (locking->round != ROUND_TENTATIVE) return;
-    /* A tentative round never waits (LOCK-SCAN-1). */
+    /* Tentative locks are taken in parallel and out of order, so they never wait (LOCK-SCAN-1). */
     if (read->wait_policy == WAIT_TIMEOUT) read->wait_policy = WAIT_NOWAIT;
-    /* A probe only estimates the size of the rows, so allow extra bytes to let the round reach the
-     * point that the probe found. */
+    /* The dry run (READ_PROBE) only estimated the size of the rows, so allow extra bytes to let the
+     * round reach the point that it found. */
     if (locking->is_long) read->byte_limit *= 2;
 }
 

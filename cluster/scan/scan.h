@@ -83,9 +83,11 @@ enum lock_round_kind {
 /* The rounds of a scan that takes its locks in index order (lock_scan.c). */
 struct lock_scan {
     enum lock_round_kind round; /* The kind of the current or last round. */
-    uint32_t lock_round;        /* The number that identifies the locks of a tentative round. */
-    uint32_t row_limit;         /* The most rows that the round may lock. 0 means no limit. */
-    uint32_t demand; /* The number of rows that the caller has requested with scan_set_demand. */
+    /* Identifies the locks that one round took without waiting, so that they can be released again
+     * (X15). */
+    uint32_t lock_round;
+    uint32_t row_limit; /* The most rows that the round may lock. 0 means no limit. */
+    uint32_t demand;    /* The number of rows that the caller has requested with scan_set_demand. */
     uint32_t batch_count;
     struct scan_cursor from, until;
     struct buffer from_entry, until_entry; /* The storage for the entries of `from` and `until`. */

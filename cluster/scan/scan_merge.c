@@ -188,7 +188,7 @@ static uint32_t scan_give_merged(struct scan *scan) {
     heap_build(scan);
     while (scan->heap_count > 0 && count < count_max) {
         struct scan_part *first = scan->parts[scan->heap[0]];
-        /* A row that may be a stub gets a batch of its own (SCAN-10). */
+        /* A long row whose values must still be fetched gets a batch of its own (SCAN-10). */
         if (first->is_unfinished && count > 0) break;
         scan->rows[count++] = first->head;
         if (first->is_unfinished) {

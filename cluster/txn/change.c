@@ -33,8 +33,10 @@ struct table_change {
     struct change_part *parts;
     uint32_t part_count;
     uint32_t statement;
-    uint8_t lock_flags;  /* enum read_flags */
-    uint32_t lock_round; /* The round of the tentative locks, or 0 if the shards wait for locks. */
+    uint8_t lock_flags; /* enum read_flags */
+    /* Identifies locks that are taken without waiting and may be released again (X15). 0 if the
+     * shards wait for locks. */
+    uint32_t lock_round;
     bool is_commit;
     struct change_result result;
 };

@@ -76,7 +76,8 @@ struct txn {
     uint32_t attempt_round;
     uint32_t attempt_savepoint; /* The savepoint to which undoing the lock attempt returns. */
     bool reads_lock; /* Reads without a locking clause take shared locks (txn_set_reads). */
-    /* The last number that was used for a round of tentative locks (X15). */
+    /* The last number that was used for a round of tentative locks. Such locks are requested in
+     * parallel without waiting, and are released again if one of them meets a conflict (X15). */
     uint32_t lock_round_last;
     bool has_unlocked; /* Some shard may have has_unconfirmed_unlock set. */
     enum lock_order lock_order;

@@ -607,7 +607,7 @@ static enum status batch_try(struct write_batch *batch, uint64_t *since_us) {
     if (status != STATUS_OK) {
         bool is_killed_commit = status == STATUS_CANCELLED && batch->is_commit;
         batch_forget(batch);
-        /* No stub may stay without its parts. */
+        /* A long row must not remain without the parts that hold its values. */
         if (batch->long_count > 0) txn_undo_from(txn, batch->statement);
         struct change_result rows;
         if (is_killed_commit) return txn_cancel_autocommit(txn, batch->groups[0]->shard, &rows);
@@ -632,7 +632,8 @@ static enum status batch_try(struct write_batch *batch, uint64_t *since_us) {
     return batch_take_back(batch);
 }
 
-/* Chooses the piece after the one that was written (WRITE-7). */
+/* Chooses the next writes to send after a lock conflict has split the batch. A piece is twice as
+ * long as the previous one, but ends before the write that met the lock (WRITE-7). */
 static void batch_next_piece(struct write_batch *batch) {
     uint32_t written = batch->write_end - batch->write_first;
     uint32_t count = MAX(2 * written, (uint32_t)PIECE_WRITES_FIRST);

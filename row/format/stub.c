@@ -12,8 +12,9 @@
 #include "row/format/row_parts.h"
 
 #define CUT_BYTES  6
-#define TAIL_BYTES 14 /* the tag, the part size and the count of cuts */
-/* The most full-size parts of a row. Every column may also have one shorter last part. */
+#define TAIL_BYTES 14 /* the tag, the part size and the number of truncated values */
+/* The most full-size parts into which a row's long values may be split. Each column may also have
+ * one shorter last part. */
 #define FULL_PARTS_MAX (STUB_PARTS_MAX - TABLE_COLUMN_COUNT_MAX)
 
 static_assert(STUB_PARTS_MAX <= UINT16_MAX, "numbers of parts are 16 bits");

@@ -357,8 +357,9 @@ size_t charset_check_yielding(uint8_t charset, struct slice text, struct waiter 
     }
 }
 
-/* Decodes the native bytes of a recoded character set, yielding between pieces. The input cannot be
- * split in advance, because its character boundaries are found only by decoding from the start. */
+/* Converts text from a character set that is held as UTF-8 internally, such as UCS-2, yielding
+ * between pieces. The input cannot be split in advance, because its character boundaries are found
+ * only by decoding from the start. */
 static struct slice read_yielding(uint8_t charset, struct slice bytes, struct charset_work work) {
     struct buffer text = buffer_of(work.arena);
     buffer_reserve(&text, bytes.size);

@@ -263,8 +263,8 @@ size_t charset_length(uint8_t charset, struct slice text);
 /* Returns the size in bytes of the first `chars` characters, or of the whole string if it has
  * fewer. */
 size_t charset_offset(uint8_t charset, struct slice text, size_t chars);
-/* Returns the size of a string in its native encoding. For a recoded character set this can differ
- * from text.size. */
+/* Returns the size of a string in its native encoding. This can differ from text.size for a set
+ * that is held as UTF-8 internally, such as UCS-2. */
 size_t charset_size(uint8_t charset, struct slice text);
 /* Returns the internal size of the longest prefix of whole characters whose native encoding has at
  * most `size` bytes. */
@@ -289,8 +289,8 @@ MUST_USE enum status charset_convert_yielding(uint8_t from, uint8_t to, struct s
                                               struct charset_work work, struct slice *out);
 /* Returns up to `size` bytes of `text`, starting at `at` and ending on a character boundary. */
 struct slice charset_piece(uint8_t charset, struct slice text, size_t at, size_t size);
-/* Decodes the native bytes of a recoded character set incrementally. Each call appends the UTF-8
- * for about 256 KiB of input from *at on, and advances *at. */
+/* Incrementally decodes the native bytes of a set that is held as UTF-8 internally, such as UCS-2.
+ * Each call appends the UTF-8 for about 256 KiB of input from *at on, and advances *at. */
 void charset_read(uint8_t charset, struct slice bytes, size_t *at, struct buffer *out);
 /* Returns the size of a prefix of native bytes that ends on a character boundary, for input that
  * arrives in chunks. Up to three trailing bytes are held back, because they may be an incomplete

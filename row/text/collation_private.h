@@ -133,8 +133,8 @@ static inline uint32_t code_point_at(const uint8_t *at, const uint8_t *end, uint
     return size == 0 ? CODE_POINT_STRAY : code;
 }
 
-/* Returns whether strings in this character set are UTF-8 internally. This includes the recoded
- * sets. */
+/* Returns whether strings in this character set are held as UTF-8 internally. This includes sets
+ * with another native encoding, such as UCS-2. */
 static inline bool charset_is_utf8(uint8_t charset) {
     return charset >= CHARSET_UTF8MB3 && charset <= CHARSET_SWE7;
 }

@@ -109,7 +109,7 @@ int tool_start(int argument_count, char **arguments) {
 static int reset_root(const struct deployment *deployment, const struct deployment_node *node) {
     char path[DEPLOYMENT_PATH_BYTES_MAX], socket_path[DEPLOYMENT_PATH_BYTES_MAX];
     deployment_path(deployment, node, SECRET_ROOT_PASSWORD_FILE, path);
-    (void)unlink(path); /* An interrupted call may have left it. */
+    (void)unlink(path); /* An interrupted reset-root may have left the file. */
     enum status status = secret_make(path);
     if (status != STATUS_OK) {
         log_error("cannot write %s: %s", path, file_status_text(status));

@@ -81,8 +81,9 @@ struct bind_input {
     int8_t quotient_places_more; /* div_precision_increment minus DECIMAL_DIV_INCREMENT */
     /* The values of the parameters in this execution: ? placeholders, and literals that were lifted
      * out of the text for the plan cache. Their types are part of the plan cache's key. */
-    const struct value *parameters;          /* NULL during PREPARE */
-    uint32_t literal_count, parameter_count; /* lifted literals come first */
+    const struct value *parameters; /* NULL during PREPARE */
+    /* Literals that became parameters precede the ? placeholders. */
+    uint32_t literal_count, parameter_count;
     /* The declared types of the placeholders, if they stand for variables of a stored program.
      * COLUMN_NULL means that the value decides the type. This is NULL for ordinary placeholders. */
     const struct column_type *parameter_types;

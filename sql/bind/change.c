@@ -331,8 +331,8 @@ static enum status bind_on_duplicate(struct binder *binder, const struct ast_ins
     return STATUS_OK;
 }
 
-/* Lets ON DUPLICATE KEY UPDATE name the tables of INSERT .. SELECT, if each result row comes from
- * one row of them (BIND-CHANGE-1). */
+/* Lets ON DUPLICATE KEY UPDATE refer to columns of the tables that INSERT .. SELECT reads, if each
+ * result row comes from one row of those tables (BIND-CHANGE-1). */
 static void open_source(struct binder *binder, const struct bound_query *query) {
     struct scope *scope = binder->scope;
     if (query == NULL || query->arm_count != 1 || query->arms[0].select == NULL) return;

@@ -311,7 +311,9 @@ static enum status bind_table(struct binder *binder, const struct ast_table_ref 
     case AST_TABLE_DERIVED: status = bind_derived(binder, ref, &table); break;
     default:
         table = table_new(binder, BOUND_JSON);
-        binder->names_a_target = 0; /* JSON_TABLE reads its document. */
+        /* The document of JSON_TABLE is only read, so its tables are not targets of the statement.
+         */
+        binder->names_a_target = 0;
         status = bind_json_table(binder, ref, table);
         binder->names_a_target = names_a_target;
         break;

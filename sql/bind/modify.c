@@ -87,7 +87,9 @@ static bool is_multi_table(const struct ast_table_refs *tables) {
 static enum status bind_modify_from(struct binder *binder, const struct modify_parts *parts,
                                     struct bound_modify *modify) {
     struct bound_select *source = modify->source;
-    binder->names_a_target = 1; /* need_sources notes the tables that are only read. */
+    /* Treat every table as a target at first. need_sources later records which ones are only read.
+     */
+    binder->names_a_target = 1;
     enum status status = bind_from(binder, parts->tables, &source->from);
     binder->names_a_target = 0;
     bind_take_tables(binder, source);

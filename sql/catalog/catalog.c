@@ -191,7 +191,8 @@ void catalog_open(struct catalog *catalog, struct session *session) {
 static enum status authorize_table(const struct bind_catalog *base, const struct ast_name *name,
                                    uint32_t privileges) {
     struct session *session = catalog_of(base)->session;
-    if (privileges == (NEED_SELECT | NEED_UPDATE)) { /* Other privileges allow FOR UPDATE too. */
+    /* This is SELECT .. FOR UPDATE, for which other privileges can stand in for UPDATE. */
+    if (privileges == (NEED_SELECT | NEED_UPDATE)) {
         const struct bound_access locking = {
             .schema = name->schema, .table = name->object, .privileges = privileges};
         return privilege_check_accesses(session, &locking, 1);

@@ -91,8 +91,8 @@ MUST_USE enum status event_attempt_deaths(const struct event_runs *runs, uint64_
                                           uint32_t *count_out);
 MUST_USE enum status event_attempt_begin(const struct event_runs *runs,
                                          const struct event_attempt *attempt);
-/* With has_died, turns the attempt into a death. Otherwise removes it, if there is one with that
- * token, and all deaths of its event. */
+/* Ends an attempt to run an event. With has_died, records that the daemon died during it. Otherwise
+ * deletes the attempt with that token, if there is one, and all recorded deaths of the event. */
 MUST_USE enum status event_attempt_end(const struct event_runs *runs,
                                        const struct event_attempt *attempt);
 

@@ -32,7 +32,8 @@ enum status event_disable(const struct event_change *how, struct slice database,
     quote_name(&name, database);
     buffer_append_byte(&name, '.');
     quote_name(&name, event->name);
-    /* Without DEFINER, the advice would make a tenant's code run as the administrator. */
+    /* The ALTER EVENT that the log message recommends must name the DEFINER. Otherwise an
+     * administrator who runs it would become the definer of another account's code. */
     quote_name(&definer, event->definer.user);
     buffer_append_byte(&definer, '@');
     quote_name(&definer, event->definer.host);

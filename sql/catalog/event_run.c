@@ -102,7 +102,7 @@ enum status event_run_last(const struct event_runs *runs, uint64_t event,
 }
 
 struct row_list {
-    struct slice *items; /* In the arena. */
+    struct slice *items; /* The array is allocated in the arena. */
     uint32_t count, capacity;
 };
 

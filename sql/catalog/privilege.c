@@ -254,7 +254,8 @@ bool privilege_any_in_database(struct session *session, struct slice database) {
 }
 
 bool privilege_sees_database(struct session *session, struct slice database) {
-    /* As in MySQL, GRANT OPTION counts on the database, but not if it is global. */
+    /* As in MySQL, GRANT OPTION makes a database visible if it is held on that database, but not if
+     * it is held globally. */
     uint64_t option = PRIVILEGE(GRANT) & ~privilege_global(session);
     return holds_in_database(
         session, database, operations_of(PRIVILEGE_DATABASE) | PRIVILEGE(SHOW_DATABASES) | option);
@@ -301,7 +302,8 @@ enum status privilege_check_table(struct session *session, uint64_t needed, stru
     return missing == 0 ? STATUS_OK : privilege_refuse_table(session, first_name(missing), table);
 }
 
-/* As in MySQL, SELECT is the only privilege that counts above the level of the table. */
+/* As in MySQL, any privilege on the table itself allows DESCRIBE. Of the global and database
+ * privileges, only SELECT does. */
 enum status privilege_check_describe(struct session *session, struct slice database,
                                      struct slice table) {
     const struct holders holders = holders_of(session);

@@ -68,7 +68,7 @@ bool session_admit(struct session *session, uint64_t connection_count,
         mysql_error_print(ER_CON_COUNT_ERROR, refusal->text, sizeof refusal->text);
         return false;
     }
-    /* The session counts from here on, so that logins that wait at the same time see each other. */
+    /* Charge the connection before any wait, so that concurrent logins count each other. */
     quota_charge(holder, QUOTA_CONNECTIONS, 1);
     demand.of_account = holder->account->used[QUOTA_CONNECTIONS];
     if (quota_judge(&limits, demand) == QUOTA_FITS && !holder->is_administrator &&

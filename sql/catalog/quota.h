@@ -9,7 +9,7 @@
 
 #include "sql/session/session.h"
 
-/* Tells whether an account with these roles is exempt from shares (QUOTA-2). */
+/* Returns whether an account with these roles is exempt from the per-account limits (QUOTA-2). */
 bool quota_is_administrator(const struct holders *holders);
 
 /* Admits one more prepared XA branch of the session's account, or puts an error into the

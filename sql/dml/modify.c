@@ -315,8 +315,8 @@ static enum status modify_target(struct modification *modification, uint32_t tar
 
 /* ---- all rows ---- */
 
-/* Sends the batch and runs the AFTER triggers of its writes. If IGNORE skipped a write, no trigger
- * runs. */
+/* Sends the batch and runs the AFTER triggers of its writes. No trigger runs if IGNORE skipped a
+ * write, so a caller with both IGNORE and triggers must use send_each. */
 static enum status send_and_fire(struct modification *modification, struct dml_batch *batch) {
     const struct row_write *writes = batch->writes;
     uint32_t count = batch->count;
@@ -612,7 +612,8 @@ static enum status modify_pushed(struct modification *modification) {
     struct change_spec spec;
     enum status status = change_spec_fill(execution, plan, &spec);
     if (status != STATUS_OK) return status == STATUS_END ? STATUS_OK : status;
-    /* Strict mode may have refused a parameter or a bound, and the shard would commit at once. */
+    /* Strict mode may have rejected a parameter or a range bound. Fail now, because under
+     * autocommit the shard would commit the change at once. */
     if (exec_has_deferred_error(execution)) return STATUS_INVALID;
     struct change_result changed;
     status = txn_change(execution->context->txn, &spec, execution->arena, &changed);

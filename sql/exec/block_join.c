@@ -35,8 +35,8 @@ struct block_join {
     struct spill *spill; /* inner rows */
     struct spill_reader reader;
     struct slot_image left; /* the outer input's slots (BLOCK-JOIN-4) */
-    /* The block. Each row holds the keys and then the slots, and its note says whether it has
-     * matched. */
+    /* The block of outer rows. Each row holds the keys and then the slots. Its note, the extra
+     * bytes that a value_table keeps per row, says whether it has matched. */
     struct value_table outer;
     uint32_t key_count;        /* 0 for a nested loop join */
     struct value *values;      /* scratch space for the current row */

@@ -28,7 +28,9 @@ struct kept_join_stage {
     struct block_join *block; /* set once the inner rows have been spilled (EXEC-JOIN-3) */
     struct value *values;     /* scratch space for the current row */
     uint32_t match;           /* the next inner row to test */
-    struct holds *outer;      /* the hold on the current outer row; NULL if there is none */
+    /* Keeps the current outer row's temporary values from being freed. NULL if there is no such
+     * row. */
+    struct holds *outer;
     bool is_read, has_matched;
 };
 

@@ -15,7 +15,9 @@ struct lateral_stage {
     struct stage stage;
     /* the inner side's temporary values, which are freed separately */
     struct temporary_scope temporaries;
-    struct holds *outer; /* the hold on the current outer row; NULL if there is none */
+    /* Keeps the current outer row's temporary values from being freed. NULL if there is no such
+     * row. */
+    struct holds *outer;
     bool has_matched;
 };
 

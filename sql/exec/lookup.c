@@ -60,7 +60,9 @@ struct lookup_stage {
     bool has_batch, has_ahead;
     bool releases_rows;              /* release the locks of unmatched inner rows (LOOKUP-6) */
     const struct scan_row *unjoined; /* the current inner row, until an outer row matches it */
-    struct holds *held;              /* protects the inner row while it has outer rows left */
+    /* Keeps the inner row's temporary values from being freed while more outer rows may match it.
+     */
+    struct holds *held;
 };
 
 /* ---- a batch of outer rows ---- */

@@ -18,8 +18,9 @@
 
 #define ROUND_SEEKS_FIRST 8 /* the first round is short if a LIMIT may stop the scan */
 #define ROUND_SEEKS_MAX   128
-#define ROUND_RANGES_MAX  1024 /* a round ends with the prefix that exceeds this */
-#define SEEK_RANGES_MAX   16
+/* A round of seeks ends once it has collected this many key ranges. */
+#define ROUND_RANGES_MAX 1024
+#define SEEK_RANGES_MAX  16
 
 /* The state names the rows that the open scan returns. */
 enum loose_state {

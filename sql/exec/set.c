@@ -52,7 +52,7 @@ static enum status arms_step(struct set_stage *self, struct execution *execution
     for (; self->arm_at < self->stage.node->set.arm_count; self->arm_at++) {
         enum status status = arm_step(self, execution, self->arm_at);
         if (status != STATUS_END) return status;
-        status = exec_yield(execution); /* An arm without rows is work too. */
+        status = exec_yield(execution); /* Many empty UNION arms must not keep the thread. */
         if (status != STATUS_OK) return status;
     }
     return STATUS_END;

@@ -104,8 +104,8 @@ enum cast_mode {
     /* A conversion to the character set of the other operands. It raises
      * ER_CANT_AGGREGATE_2COLLATIONS (1267) if a character would be lost. */
     CAST_CHARSET,
-    /* The value is converted as for the column `name` of a table. What does not fit is cut, or is
-     * an error in the strict form. */
+    /* The value is converted as if it were stored in the column `name`. A value that does not fit
+     * is truncated, or is an error with CAST_STORED_STRICT. */
     CAST_STORED,
     CAST_STORED_STRICT,
 };

@@ -19,8 +19,9 @@ struct value_table {
     uint32_t key_count;
     uint32_t note_bytes;
     uint32_t count, capacity;
-    bool has_reals;      /* Numbers are hashed as doubles (see value_table_expect). */
-    struct value **rows; /* each row's values, which follow its note in memory */
+    bool has_reals; /* Numbers are hashed as doubles (see value_table_expect). */
+    /* Each row's values. The caller's note_bytes of data precede them in memory. */
+    struct value **rows;
     uint32_t *hashes, *older, *newest;
 };
 

@@ -23,8 +23,8 @@ struct walk {
     struct buffer schema_path, document_path;
     const char *keyword; /* The first keyword that failed, or NULL. */
     struct slice failed_schema, failed_document;
-    /* `tentative_depth` counts the enclosing tentative checks. Failures are recorded only while it
-     * is 0. */
+    /* `tentative_depth` counts the enclosing checks whose failure need not fail the document, as
+     * under anyOf. Failures are recorded only while it is 0. */
     uint32_t depth, tentative_depth;
 };
 

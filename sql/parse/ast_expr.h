@@ -263,7 +263,9 @@ struct ast_expr {
     union {
         struct {
             enum ast_literal_kind kind;
-            uint32_t ordinal; /* The position among the lifted literals, or AST_NOT_LIFTED. */
+            /* The literal's number among those that the plan cache replaces by parameters
+             * ("lifts"), or AST_NOT_LIFTED. */
+            uint32_t ordinal;
             uint64_t integer;
             struct slice text;
             /* The character set of an introducer such as _utf8mb4'...', without the underscore. */

@@ -153,7 +153,8 @@ struct ast_set_transaction {
     S(CHARSET, "CHARACTER SET")                                                                    \
     S(GRANTS, "GRANTS")                                                                            \
     S(PRIVILEGES, "PRIVILEGES")                                                                    \
-    S(PLUGINS, "PLUGINS") S(CREATE_TABLE, "CREATE TABLE") S(CREATE_VIEW, "CREATE VIEW")            \
+    S(PLUGINS, "PLUGINS")                                                                          \
+    S(CREATE_TABLE, "CREATE TABLE") S(CREATE_VIEW, "CREATE VIEW")                                  \
         S(CREATE_DATABASE, "CREATE DATABASE") S(CREATE_PROCEDURE, "CREATE PROCEDURE")              \
             S(CREATE_FUNCTION, "CREATE FUNCTION") S(CREATE_TRIGGER, "CREATE TRIGGER")              \
                 S(CREATE_EVENT, "CREATE EVENT") S(CREATE_USER, "CREATE USER")                      \
@@ -348,7 +349,8 @@ struct ast_statement {
     enum ast_kind kind;
     struct slice source;      /* The SQL text without the final ';'. */
     uint32_t parameter_count; /* The number of ? placeholders. */
-    /* The number of lifted literals, which is 0 without PARSE_LIFT_LITERALS. */
+    /* The number of literals that became parameters for the plan cache. It is 0 without
+     * PARSE_LIFT_LITERALS. */
     uint32_t literal_count;
     union {
         void *none;

@@ -23,14 +23,15 @@ struct lift {
     /* One frame per open parenthesis. frames[depth] is the innermost. */
     struct lift_frame frames[LIFT_DEPTH_MAX];
     uint32_t depth;
-    uint16_t previous;  /* The kind of the previous token. */
-    uint16_t verb;      /* The statement's first token, such as SELECT, or 0 before it. */
-    bool is_blocked;    /* Nothing more is lifted, because of deep nesting or an ODBC escape. */
+    uint16_t previous; /* The kind of the previous token. */
+    uint16_t verb;     /* The statement's first token, such as SELECT, or 0 before it. */
+    /* No further literal becomes a parameter, because of deep nesting or an ODBC escape. */
+    bool is_blocked;
     bool is_value_word; /* The word VALUE can still be INSERT's keyword, and not a column name. */
 };
 
 struct lift lift_begin(void);
-/* Processes the next token, and returns whether it is a literal that must be lifted. */
+/* Processes the next token, and returns whether it is a literal that must become a parameter. */
 bool lift_take(struct lift *lift, const struct token *token);
 /* Returns whether the current position is in a select list. The exact SQL text matters there,
  * because it names the result columns. */

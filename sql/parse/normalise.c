@@ -116,7 +116,7 @@ struct slice literal_bytes(struct arena *arena, const struct literal *literal, u
     case AST_LITERAL_FALSE:
     case AST_LITERAL_DATE:
     case AST_LITERAL_TIME:
-    case AST_LITERAL_TIMESTAMP: UNREACHABLE(); /* These are never lifted. */
+    case AST_LITERAL_TIMESTAMP: UNREACHABLE(); /* These never become parameters. */
     }
     return token_text(arena, &token, &lexer);
 }

@@ -25,7 +25,7 @@
 
 #include "sql/parse/ast.h"
 
-/* One lifted literal. */
+/* A literal that was lifted, that is, replaced by a parameter in the plan cache's key. */
 struct literal {
     /* An enum ast_literal_kind for a number, a string, or a hexadecimal or bit literal. */
     uint8_t kind;

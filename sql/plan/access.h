@@ -150,7 +150,7 @@ struct access_path *access_for_skip_scan(const struct access_input *input, uint3
  * earlier parts. */
 struct access_path *access_from_part(const struct access_input *input, uint32_t index,
                                      uint32_t first);
-/* Returns whether the index is public, visible and not excluded by a hint. */
+/* Returns whether the index is fully built, is not INVISIBLE, and is not excluded by a hint. */
 bool access_allows_index(const struct access_input *input, uint32_t index);
 /* Estimates the fraction of the index's entries that the path reads with the statement's current
  * values (plan/range.c). Returns false if the path depends on outer rows or has too many positions,

@@ -389,8 +389,8 @@ static bool join_halves(struct access_part *part, const struct found *found) {
     return true;
 }
 
-/* Of several conjuncts on the column, this prefers points to ranges and combines a lower with an
- * upper bound (ACCESS-INTERVAL-2). */
+/* If several conjuncts restrict the column, points are preferred to ranges, and a lower and an
+ * upper bound are combined (ACCESS-INTERVAL-2). */
 void access_find_part(const struct access_input *input, struct access_path *path,
                       struct access_part *part, const struct index_part *definition) {
     uint64_t taken = 0, exact = 0;

@@ -31,8 +31,8 @@ struct maker {
     struct access_position *positions;
     uint32_t count, capacity;
     uint32_t element_count; /* array elements that have been turned into keys so far */
-    /* The whole multi-valued index must be read, because a search of its array gives no keys or too
-     * many. */
+    /* The whole multi-valued index must be read. The JSON condition (such as JSON_OVERLAPS) cannot
+     * be reduced to a list of array elements, or would need more than ACCESS_POSITIONS_MAX keys. */
     bool is_whole;
 };
 
@@ -269,8 +269,9 @@ static enum status make_elements(struct maker *maker, uint32_t part,
     return status;
 }
 
-/* Adds the positions for all intervals of this part and the parts after it. `place` is the number
- * of the point chosen in the previous part, which a paired part must match. */
+/* Adds the positions for all intervals of this index part and the parts after it. `place` is the
+ * number of the point chosen in the previous part. For (a, b) IN ((1, 2), ..), b takes only its
+ * point with the same number. */
 static enum status make_part(struct maker *maker, uint32_t part, uint32_t place) {
     const struct access_part *intervals = &maker->path->parts[part];
     bool is_last = part + 1 == maker->path->part_count;

@@ -40,7 +40,7 @@ struct needs {
 struct candidate {
     struct access_path *path;
     struct plan_loose_scan loose;
-    uint64_t decided; /* the conjuncts that the ranges decide, as bits */
+    uint64_t decided; /* a bit for each conjunct that the key ranges fully enforce */
     double prefixes, cost;
 };
 

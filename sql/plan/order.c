@@ -142,8 +142,9 @@ static void prefer_ordered_path(struct planner *planner, struct plan_scan *scan,
         rule_fired(planner, RULE_ORDERING_INDEX);
 }
 
-/* A sort would lock all rows of the scan instead of the first. So a locking scan under a LIMIT
- * takes a range in the right order, provided that it decides all that the chosen path decides. */
+/* A sort would lock all rows of the scan, although LIMIT needs only the first ones. So a locking
+ * scan prefers an index range in the right order, provided that the range enforces every condition
+ * that the chosen path enforces. */
 static void prefer_ordered_locking_path(struct planner *planner, struct plan_scan *scan,
                                         const struct bound_query *query,
                                         const struct bound_select *select) {

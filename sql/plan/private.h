@@ -21,7 +21,8 @@ struct gathering {
     struct gathering *outer; /* the context of the enclosing subquery */
 };
 
-/* A rule that compares each key with each item does not apply to longer lists of keys. */
+/* Rules that compare each key with each item take quadratic time, so they skip longer lists of
+ * keys. */
 #define PLAN_KEYS_COMPARED_MAX 256
 
 struct planner {
@@ -328,8 +329,8 @@ struct plan_node *plan_first_rows(struct planner *planner, struct plan_node *nod
  * equal. */
 uint8_t plan_limit_class(const struct expr *limit, const struct expr *offset,
                          struct eval_context *eval);
-/* Returns the typical number of rows of the query's limit class, or INFINITY for thousands. The
- * plan then depends on that class. */
+/* Returns a typical row count for the size class of the query's LIMIT, or INFINITY for a LIMIT in
+ * the thousands. The cached plan is then valid only for that class. */
 double plan_limit_rows(struct planner *planner, const struct bound_query *query);
 /* Returns the first scan of the joins at `node`, if it can be run with a growing row limit.
  * Otherwise returns NULL. */

@@ -225,7 +225,8 @@ enum status table_lock_pass_ddl(struct session *session, const struct ast_statem
     case AST_ANALYZE_TABLE:
     case AST_OPTIMIZE_TABLE:
     case AST_REPAIR_TABLE:
-    case AST_CHECK_TABLE: return STATUS_OK; /* These change nothing that a dump contains. */
+    /* These pass FLUSH TABLES WITH READ LOCK, because they change nothing that a dump contains. */
+    case AST_CHECK_TABLE: return STATUS_OK;
     }
     return pass_global(session);
 }

@@ -87,7 +87,9 @@ struct gate {
     struct session *session;
     const struct schema *newest;
     const struct table_lock *locks;
-    uint32_t kept_count; /* The number of uses that the transaction had before this statement. */
+    /* The number of entries in session->table_uses, the tables that the transaction has used,
+     * before this statement. */
+    uint32_t kept_count;
     bool writes;
     bool is_outdated; /* The plan has an old definition of a table (TABLE-LOCK-GATE-4). */
     const struct table_lock *blocker; /* A lock that the statement must wait for, or NULL. */
@@ -185,7 +187,8 @@ static bool has_relations(const struct table *table) {
     return table->definition->foreign_key_count + table->child_key_count > 0;
 }
 
-/* Follows the actions of foreign keys breadth first. The list of uses is the queue. */
+/* Records a use of each table that foreign key actions can reach. The search is breadth first, with
+ * session->table_uses as its queue. */
 static void gate_use_cascades(struct gate *gate, const struct bound_access *need) {
     struct session *session = gate->session;
     const struct table_uses *uses = &session->table_uses;

@@ -156,9 +156,10 @@ static enum status wait_for_conflicting_locks(struct acquisition *acquisition) {
     return status;
 }
 
-/* Stores the sealed lock, and polls for a limited time until nothing conflicts with it. Returns OK
- * if the lock is granted, LOCK_NOWAIT if another session's lock conflicts, and BUSY if transactions
- * still use the tables. */
+/* Stores the lock as sealed, so that it stops transactions that have not used the tables yet. Then
+ * polls for a limited time until nothing conflicts with it. Returns OK if the lock is granted,
+ * LOCK_NOWAIT if another session's lock conflicts, and BUSY if transactions still use the tables.
+ */
 static enum status seal(struct acquisition *acquisition) {
     struct session *session = acquisition->session;
     enum status status = table_lock_put(session, acquisition->request);
@@ -169,8 +170,8 @@ static enum status seal(struct acquisition *acquisition) {
         session->waiter->now_us + ((uint64_t)SEAL_US << MIN(doublings, SEAL_DOUBLINGS_MAX));
     acquisition->wait.sleep_us = table_wait_open(session).sleep_us;
     while (status == STATUS_OK) {
-        /* Of two conflicting seals, the one whose owner sorts later backs off (TABLE-LOCK-TAKE-1).
-         */
+        /* If two sessions request conflicting locks at once, the one that sorts later backs off
+         * (TABLE-LOCK-TAKE-1). */
         const struct table_lock *conflict = conflicting_lock(acquisition);
         if (conflict != NULL && owner_is_lower(conflict->owner, own)) return STATUS_LOCK_NOWAIT;
         status = conflict != NULL ? STATUS_LOCK_NOWAIT : poll_daemons(acquisition, UINT32_MAX);

@@ -26,7 +26,7 @@ enum memory_limit {
     MEMORY_OF_QUOTA,
 };
 
-/* A limit that a request did not fit into. */
+/* Describes the limit that made an allocation fail. */
 struct memory_refusal {
     enum memory_limit limit;
     enum quota_resource resource; /* This field and `verdict` are valid with MEMORY_OF_QUOTA. */
@@ -40,11 +40,13 @@ struct session_memory {
     struct meter own_meter, temporary_meter;
     struct meter_owner owner, temporary_owner;
     struct spill_files charged_files; /* The wrapper that charges spill files (spill_quota.c). */
-    struct spill_files *spill_files;  /* charged_files, or NULL if the server has no files. */
-    uint64_t bytes_max;               /* connection_memory_limit; settings.c keeps it current. */
-    uint64_t overdrawn_bytes; /* The use when a statement first ended beyond a limit, or 0. */
+    /* Points to charged_files, or is NULL if the server cannot spill to disk. */
+    struct spill_files *spill_files;
+    uint64_t bytes_max; /* connection_memory_limit; settings.c keeps it current. */
+    /* The memory in use when a statement first left the connection above a limit, or 0. */
+    uint64_t overdrawn_bytes;
     struct memory_refusal last_refusal;
-    bool is_refused; /* The running statement has met last_refusal. */
+    bool is_refused; /* last_refusal belongs to the running statement. */
     bool must_close; /* The connection kept growing beyond a limit (MEMORY-3). */
 };
 

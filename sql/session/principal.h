@@ -33,8 +33,10 @@ struct principal {
     /* The system principal carries the account that it works for. That name only appears in
      * CURRENT_USER() and in messages, and grants nothing. */
     struct account_name account;
-    uint64_t account_id; /* Only the client has one (PRINCIPAL-4). */
-    bool is_dropped;     /* The client's account was gone when its privileges were last resolved. */
+    /* Set only for the client. It tells its account from a later one of the same name
+     * (PRINCIPAL-4). */
+    uint64_t account_id;
+    bool is_dropped; /* The client's account was gone when its privileges were last resolved. */
 
     /* The roles that SET ROLE has activated, as CURRENT_ROLE() prints them. A definer uses its
      * default roles until then. Only catalog/role.c writes them. */

@@ -13,7 +13,8 @@
 #define RESERVE_DIVISOR 16
 /* Administrators may open this many connections beyond max_connections. MySQL allows one. */
 #define RESERVED_CONNECTIONS 8
-/* A total up to this count is too small to divide, so it behaves as in MySQL. */
+/* A resource of at most this many units is too small to reserve a part for administrators, so its
+ * limit works as in MySQL. */
 #define UNDIVIDED_MAX 16
 
 /* A prepared branch keeps a transaction slot in its shards. Even if all of these branches are in
@@ -49,13 +50,13 @@ static struct quota_limits with_reserve(uint64_t total) {
     return (struct quota_limits){.ordinary_max = total - reserve, .total = total};
 }
 
-/* Returns limits without a total, for a resource that the cluster itself bounds far above
- * `ordinary_max`. */
+/* Returns limits that restrict only ordinary accounts, to `ordinary_max` together. Administrators
+ * need no quota for such a resource, because the cluster enforces a higher limit of its own. */
 static struct quota_limits with_open_reserve(uint64_t ordinary_max) {
     return (struct quota_limits){.ordinary_max = ordinary_max, .total = QUOTA_UNLIMITED};
 }
 
-/* Returns the limits without the share. */
+/* Returns the limits on all accounts together. The caller adds the limit of a single account. */
 static struct quota_limits totals_of(const struct sql_server *server,
                                      enum quota_resource resource) {
     uint64_t given = server->quotas.totals[resource];

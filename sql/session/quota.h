@@ -50,7 +50,7 @@ struct quota_limits {
 /* The resources that one account uses on this SQL daemon. The entry exists while a holder refers to
  * it. */
 struct quota_account {
-    struct arena arena; /* It holds this struct, too. */
+    struct arena arena; /* This struct itself is allocated in the arena. */
     struct slice key;
     struct account_name name;
     uint64_t used[QUOTA_DAEMON_RESOURCE_COUNT];
@@ -122,7 +122,8 @@ static inline enum quota_verdict quota_judge(const struct quota_limits *limits,
     return demand.of_account > limits->share ? QUOTA_EXCEEDS_SHARE : QUOTA_FITS;
 }
 
-/* Tells whether the holder may take `amount` more. With 0 it tells whether a limit is passed. */
+/* Checks whether the holder may take `amount` more. With 0 it checks whether a limit is exceeded
+ * already. */
 static inline enum quota_verdict quota_check(const struct quota_holder *holder,
                                              enum quota_resource resource, uint64_t amount) {
     const struct quota_demand demand = {holder->account->used[resource] + amount,

@@ -4,8 +4,8 @@
 #include "base/grow.h"
 #include "sql/session/session.h"
 
-/* Uses name tables by id and locks by name. The newest dictionary translates between them, because
- * a table keeps both while a transaction uses it. */
+/* A use identifies its table by id, whereas a lock identifies it by name. The newest dictionary
+ * translates between them, because a table keeps both while a transaction uses it. */
 static bool use_conflicts(const struct schema *schema, const struct table_uses *uses,
                           const struct table_use *use, const struct table_use_question *question) {
     const struct table *table = schema_table_by_id(schema, use->table_id);

@@ -20,7 +20,7 @@
 #define LONG_BYTES_OF_ALL_MAX  GIB
 
 struct long_value {
-    struct arena arena; /* It holds this struct, too. */
+    struct arena arena; /* This struct itself is allocated in the arena. */
     struct list_link link;
 };
 

@@ -22,7 +22,7 @@ enum position { POSITION_NONE, POSITION_BEFORE_FIRST, POSITION_AT_ROW, POSITION_
 
 struct open_table {
     struct list_link link; /* The link in open_tables->list. */
-    struct arena arena;    /* It holds this struct, too. */
+    struct arena arena;    /* This struct itself is allocated in the arena. */
     struct arena place;    /* Holds `values`. */
     struct slice alias, database, name;
     uint64_t table_id, schema_version;

@@ -216,7 +216,9 @@ static enum status run_next(struct session *session, struct slice text, size_t *
                                 .mode = session->settings->parse_mode | PARSE_NO_PARAMETERS,
                                 .waiter = session->waiter};
     struct parse_result result;
-    if (*offset > 0) { /* One packet may hold a million statements, none of which waits. */
+    /* One packet may hold a million statements that never wait, so yield and check for KILL between
+     * them. */
+    if (*offset > 0) {
         waiter_count(session->waiter, STATEMENT_WORK);
         if (waiter_must_stop(session->waiter))
             return diagnostics_status(session->frame->diagnostics, STATUS_CANCELLED);

@@ -44,7 +44,7 @@ enum rule_flag {
 
 struct statement_rule {
     statement_handler *run;
-    statement_authorizer *needs; /* The kind is refused if this is NULL. */
+    statement_authorizer *needs; /* Checks the privileges. Without it, the statement is refused. */
     uint32_t flags;
 };
 

@@ -149,8 +149,8 @@ struct redo_place {
  * position. */
 MUST_USE enum status redo_recovered_record(struct redo *redo, const struct redo_place *place,
                                            struct record *record);
-/* Builds the CONFIRMED record that covers the newest change in the checkpoint's rows of this slot.
- * Returns false if the replayed log has confirmed that much already. */
+/* A checkpoint holds only confirmed changes, but the replayed log may lack the CONFIRMED record for
+ * the newest ones. Builds that record for the shard in `slot`. Returns false if none is needed. */
 bool redo_recovered_confirmed(struct redo *redo, uint32_t slot, struct record *note_out);
 /* Registers a shard from a checkpoint's SHARD item. All of its records up to `position` are
  * applied. */

@@ -388,7 +388,7 @@ static enum status write_check(const struct fragment *fragment, const struct fra
         exists = !version_is_tombstone(newest);
         if (exists && write->replaced_out != NULL) *write->replaced_out = version_row(newest);
         if (version_is_pending(newest)) {
-            /* a part is covered by its stub row's lock */
+            /* A part of a long value needs no lock, because the lock on its row covers it. */
             bool is_part = anchor_is_part(row_at(memory, parts->row));
             if (is_part && version_writer(newest) != write->writer) return STATUS_INVALID;
             /* the writer holds the exclusive lock */

@@ -222,10 +222,11 @@ enum status fragment_index_link(struct fragment *fragment, uint32_t row, uint32_
         if (status == STATUS_DUPLICATE) status = STATUS_OK;
     }
     if (status == STATUS_OK) {
-        if (all_same)
-            version_set_flag(version, VERSION_SAME_KEYS);
+        if (all_same) version_set_flag(version, VERSION_SAME_KEYS);
+        /* Record which indexes got an entry. That saves searches only in a chain of several pending
+         * versions. */
         else if (below != NULL && version_is_pending(below) && version_is_pending(version))
-            version_mark_added(fragment, version, added); /* only long chains need the marks */
+            version_mark_added(fragment, version, added);
         return STATUS_OK;
     }
     indexes_take_back(fragment, at, &own, added);

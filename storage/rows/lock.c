@@ -487,8 +487,8 @@ void lock_enter_round(struct lock_table *table, uint32_t owner_number, uint32_t 
     owner->retract_next = MEMORY_NONE;
 }
 
-/* Releases one tentative lock, or downgrades it if it was upgraded. The owner's gate lock stays,
- * because its ranges still need it. */
+/* Releases one tentative lock, or downgrades it if it was upgraded. The gate lock, on which writers
+ * wait for the owner's ranges, stays because those ranges still need it. */
 static void holding_retract(struct lock_table *table, struct lock_owner *owner, uint32_t held) {
     struct lock_holding *holding = holding_at(table, held);
     if (range_is_gate_of(table, holding->owner, holding_name(table, held))) {

@@ -122,8 +122,8 @@ void lock_release_unclaimed(struct lock_table *table, struct lock_name name, uin
 /* Releases the lock on the key of a rolled-back insert. If the owner held a shared lock on the key
  * before, it keeps that. */
 void lock_release_vacated(struct lock_table *table, struct lock_name name, uint32_t owner);
-/* Makes the locks of the owner's earlier rounds final. The locks that it takes from now on are
- * tentative, unless lock_round is 0. */
+/* Makes the locks of the owner's earlier rounds final. Unless lock_round is 0, the locks that it
+ * takes from now on are tentative, which means that lock_retract can release them (X15). */
 void lock_enter_round(struct lock_table *table, uint32_t owner_number, uint32_t lock_round);
 /* Releases the tentative locks and ranges of `lock_round`, at most *budget_io of them, and
  * subtracts their number from the budget. Returns false if some are left. It must then be called

@@ -81,8 +81,10 @@ struct lock_owner {
     /* The owner's newest range lock, its number of ranges, and the count above which they are
      * merged (range_lock.c). */
     uint32_t range_first, range_count, range_max;
-    uint64_t gate; /* number of its gate lock, or 0 (RANGE-LOCK-2) */
-    /* While lock_round is not 0, all held locks except the oldest final_count are tentative. */
+    /* The number of the lock on which writers wait for this owner's ranges (RANGE-LOCK-2), or 0. */
+    uint64_t gate;
+    /* While lock_round is not 0, all held locks except the oldest final_count are tentative:
+     * lock_retract may release them before the transaction ends (X15). */
     uint32_t lock_round, final_count;
     uint32_t retract_next; /* the lock at which lock_retract continues, or MEMORY_NONE */
 };

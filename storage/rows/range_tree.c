@@ -73,7 +73,7 @@ static void reach_update(const struct memory *memory, uint32_t range) {
     }
 }
 
-/* Recomputes `reach` for a node and all its ancestors. */
+/* Recomputes `reach`, the range that ends last in a subtree, for a node and all its ancestors. */
 static void reach_update_from(const struct memory *memory, uint32_t range) {
     for (; range != MEMORY_NONE; range = range_at(memory, range)->parent)
         reach_update(memory, range);

@@ -149,7 +149,9 @@ static void sequence_answer(struct shard *shard, const struct message_header *he
  * few values of a quiet table and a busy table writes few records. */
 static void sequence_reserve(struct shard *shard, struct number_sequence *sequence,
                              struct draw_wait *draw, struct effects *out) {
-    uint64_t spare = 0; /* An explicit value reserves nothing, so a restart leaves no gap. */
+    /* An explicitly inserted value reserves no further ones, so a restart leaves no gap after it.
+     */
+    uint64_t spare = 0;
     if (draw->count > 0) {
         sequence->reserve = MIN(MAX(2 * sequence->reserve, RESERVE_MIN), RESERVE_MAX);
         spare = MIN(sequence->reserve, UINT64_MAX - sequence->next);

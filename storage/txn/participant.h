@@ -101,7 +101,9 @@ struct shard_txn {
     uint8_t reply_kind;
     struct written reply_written; /* the row counts for a pending WRITTEN reply */
     struct log_waiter waiter;
-    uint64_t gate; /* the last range owner's gate lock that it waited for (RANGE-LOCK-2), or 0 */
+    /* The lock on which the transaction last waited for another one's range locks (RANGE-LOCK-2),
+     * or 0. */
+    uint64_t gate;
     uint64_t gate_since_us; /* when the current request first waited for a range lock */
     /* enum met_range: the kind of range lock that the current request last met */
     uint8_t met_range;
@@ -133,7 +135,7 @@ struct wait_report {
     uint32_t refresh_count;
     bool is_refresh;     /* whether the current round also sends unchanged lists */
     uint32_t group;      /* the group of slots at which the current round continues */
-    uint32_t sent_count; /* groups whose last list was not empty */
+    uint32_t sent_count; /* the number of slot groups that last reported lock waits */
     uint64_t *hashes;    /* the hash of each group's last list, or 0 if it was empty */
 };
 

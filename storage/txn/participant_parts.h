@@ -6,7 +6,7 @@
 #include "storage/txn/run.h"
 #include "wire/pack.h"
 
-/* Returns OK if the operation inserts a part of a stub that this transaction has written, and
+/* Returns OK if the operation inserts a part of a long row that this transaction has written, and
  * otherwise INVALID (PARTICIPANT-PARTS-1). */
 MUST_USE enum status parts_admit(const struct run *run, const struct shard_table *table,
                                  const struct pack_op *op);

@@ -85,7 +85,8 @@ static enum lock_outcome txn_wait_for_gate(struct run *run, struct lock_name gat
     const struct txn_lock lock = {gate, LOCK_SHARED, wait_policy,
                                   wait_ms - (uint32_t)MIN(waited_ms, wait_ms - 1)};
     enum lock_outcome outcome = txn_lock(run, &lock);
-    CHECK(outcome != LOCK_GRANTED); /* the range's owner holds its gate (RANGE-LOCK-2) */
+    /* A range's owner holds the lock on which writers wait for it (RANGE-LOCK-2). */
+    CHECK(outcome != LOCK_GRANTED);
     return outcome;
 }
 

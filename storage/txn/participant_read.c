@@ -33,7 +33,7 @@ struct read_answer {
     struct buffer rows;
     uint32_t row_count, byte_limit;
     size_t arena_bytes_max; /* collecting stops at this arena size (PARTICIPANT-READ-5) */
-    size_t probed_bytes;    /* the bytes that a probe's rows would take in a reply */
+    size_t probed_bytes;    /* the reply size that a dry run (READ_PROBE) has counted */
     bool is_collected, is_keys_only, is_with_keys, has_stubs;
     bool has_prefixes; /* a key or a lock hash comes before each row */
 };
@@ -102,8 +102,8 @@ static enum status read_view_plain(struct run *run, struct version_view *view_ou
     return STATUS_OK;
 }
 
-/* Returns the view of a probe: the newest versions and the transaction's own writes
- * (PARTICIPANT-READ-8). */
+/* Returns the view for a dry run of a locking read (READ_PROBE): the newest versions and the
+ * transaction's own writes (PARTICIPANT-READ-8). */
 static struct version_view read_view_probe(const struct run *run) {
     const struct read *read = &run->message->read;
     const struct writer_id id = {read->incarnation, read->txn_number};
@@ -152,7 +152,8 @@ static void read_put_key(struct position_scan *scan, struct slice key, struct sl
     store_le16(rows->data + at, (uint16_t)(rows->size - at - 2));
 }
 
-/* Most rows have no prefix, so this stays out of their path. */
+/* Appends the key and the lock hash that precede a row in the reply. Most requests want neither, so
+ * this function is not inlined into the loop over the rows. */
 __attribute__((noinline)) static void read_put_prefixes(struct position_scan *scan,
                                                         struct slice key, struct slice row) {
     struct read_answer *answer = scan->context;
@@ -163,7 +164,7 @@ __attribute__((noinline)) static void read_put_prefixes(struct position_scan *sc
     buffer_append(&answer->rows, slice_of(hash, sizeof hash));
 }
 
-/* Opens a row of the answer with the prefixes that the request asks for. */
+/* Begins a row of the reply, with its key and lock hash if the request asks for them. */
 static inline size_t read_open_row(struct position_scan *scan, struct slice key, struct slice row) {
     struct read_answer *answer = scan->context;
     size_t opened = pack_row_open(&answer->rows, answer->is_collected ? 0 : scan->position);
@@ -205,8 +206,8 @@ static bool read_needs_parts(const struct position_scan *scan, struct slice stub
     return !answer->is_keys_only && stub_lacks_used_value(stub, scan->program, SECTION_OUTPUT);
 }
 
-/* Appends the row as a stub, which the SQL daemon completes and evaluates (PARTICIPANT-READ-6,
- * PARTICIPANT-READ-7). */
+/* Appends the row as a stub, the form without complete long values. The SQL daemon fetches those
+ * and runs the program itself (PARTICIPANT-READ-6, PARTICIPANT-READ-7). */
 static enum scan_stop read_put_stub(struct position_scan *scan, struct slice key,
                                     struct slice row) {
     const struct read *read = &scan->run->message->read;
@@ -243,7 +244,8 @@ static enum scan_stop read_accept(struct position_scan *scan, struct slice key, 
     return SCAN_STOP_FAILED;
 }
 
-/* A probe counts the bytes that the row would take, and returns at most its key. */
+/* Accepts a row in a dry run (READ_PROBE), which counts the row's bytes and returns at most its
+ * key. */
 static enum scan_stop read_accept_probe(struct position_scan *scan, struct slice key,
                                         struct slice row) {
     struct read_answer *answer = scan->context;

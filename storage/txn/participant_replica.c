@@ -420,7 +420,8 @@ static void participant_time_out(struct shard *shard, struct request *request,
 static void participant_expire_locks(struct shard *shard, struct effects *out) {
     struct participants *participants = shard->participants;
     struct lock_ended ended;
-    for (uint32_t i = 0; i < TIME_OUTS_AT_ONCE; i++) { /* the deadline stays due for the rest */
+    /* If more lock waits have expired, the timer stays due and the next step handles them. */
+    for (uint32_t i = 0; i < TIME_OUTS_AT_ONCE; i++) {
         if (!lock_expire_next(shard->locks, shard->store->now_us, &ended)) return;
         struct shard_txn *txn = participants->by_slot[ended.owner];
         CHECK(txn != NULL);

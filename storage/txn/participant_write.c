@@ -187,8 +187,8 @@ static bool write_lock_ops(struct run *run, struct shard_table *table, enum stat
     return true;
 }
 
-/* Writes one pending version, and deletes the parts of a stub that it replaces. Returns TOO_LARGE
- * if the row fits into no log record (PARTICIPANT-WRITE-4). */
+/* Writes one pending version. If it replaces a long row, the separately stored parts of that row
+ * are deleted too. Returns TOO_LARGE if the row fits into no log record (PARTICIPANT-WRITE-4). */
 static enum status write_row(struct run *run, struct shard_table *table,
                              struct fragment_write write) {
     struct slice replaced = SLICE_EMPTY;
@@ -334,8 +334,8 @@ static enum scan_stop change_assign(struct position_scan *scan, struct slice row
     return stop;
 }
 
-/* Checks whether a CHANGE can process this stub now. Deleting its parts may take a whole step, so
- * the scan stops first if the budget is spent. */
+/* Checks whether a CHANGE can process this long row now. Deleting its separately stored parts may
+ * take a whole step, so the scan stops first if the budget is spent. */
 static enum scan_stop change_meet_stub(struct position_scan *scan, struct slice stub) {
     const struct program *program = scan->program;
     if (program != NULL && stub_lacks_used_value(stub, program, SECTION_ASSIGN))
@@ -385,7 +385,7 @@ static struct run_end change_stopped(struct run *run, struct position_scan *scan
         if (stop == SCAN_STOP_LOCK) return (struct run_end){RUN_WAIT_LOCK, WRITER_NONE};
         return (struct run_end){RUN_WAIT_OUTCOME, scan->waits_for};
     case SCAN_STOP_FULL: has_more = true; break;
-    case SCAN_STOP_LOCKED: UNREACHABLE(); /* only a READ reports a lock */
+    case SCAN_STOP_LOCKED: UNREACHABLE(); /* Only a READ stops at a locked row to report it. */
     case SCAN_STOP_NONE:
     case SCAN_STOP_END:
     case SCAN_STOP_LIMIT: break;

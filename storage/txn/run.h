@@ -65,7 +65,9 @@ struct run_end participant_on_abort(struct run *run);
 struct txn_request {
     struct writer_id id;
     uint32_t request_number, statement_number;
-    uint32_t lock_round; /* the round of tentative locks, or 0 if the locks are final (X15) */
+    /* Identifies locks that are taken without waiting and may be released again (X15). 0 if the
+     * locks are final. */
+    uint32_t lock_round;
 };
 /* Finds or starts the request's transaction, stores it in run->txn, and counts the request once
  * (PARTICIPANT-1). Returns END if the request must wait for an earlier one (PARTICIPANT-2). After
@@ -87,7 +89,8 @@ struct shard_txn *txn_new(struct shard *shard, struct writer_id id);
 MUST_USE enum status txn_give_slot(struct shard *shard, struct shard_txn *txn);
 /* Returns the size of the longest row change that fits into a log record. */
 size_t txn_op_bytes_max(const struct shard *shard);
-/* Logs a void PART record, which makes the replicas discard the parts of an aborted transaction. */
+/* Logs a PART record that cancels the earlier ones, so that the replicas discard the writes that an
+ * aborted transaction has logged. */
 void txn_void_chain(struct shard *shard, struct shard_txn *txn, struct effects *out);
 /* Frees a transaction. It must have no waiting requests, versions or locks. */
 void txn_free(struct shard *shard, struct shard_txn *txn);
@@ -163,7 +166,8 @@ bool txn_finds_row_covered(const struct run *run, uint32_t owner, const struct s
  * cover the row. */
 enum lock_outcome txn_lock_row(struct run *run, const struct shard_table *table,
                                const struct fragment_key *key, const struct txn_lock *lock);
-/* Releases the gate lock through which the transaction waited for the owner of a range. */
+/* Releases the gate lock that the transaction acquired while it waited for a range lock. The owner
+ * of ranges holds one gate lock for all of them, on which blocked writers queue (RANGE-LOCK-2). */
 void txn_leave_gate(struct shard *shard, struct shard_txn *txn);
 
 void participant_answer_done(struct run *run, struct writer_id id, enum status status,

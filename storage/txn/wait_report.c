@@ -107,7 +107,8 @@ void wait_report_on_deadline(struct shard *shard, struct effects *out) {
     uint32_t group_count = group_count_of(shard->writers->slot_count), work = 0;
     for (; report->group < group_count; report->group++) {
         if (lock_wait_count(shard->locks) == 0 && report->sent_count == 0) break;
-        if (work >= STEP_ROWS_MAX) return; /* the deadline stays due */
+        /* The timer stays due, so the next step continues the round. */
+        if (work >= STEP_ROWS_MAX) return;
         list.size = 0;
         work += list_group(shard, &list, &names);
         send_if_news(shard, buffer_slice(&list), out);
@@ -119,7 +120,8 @@ void wait_report_on_deadline(struct shard *shard, struct effects *out) {
 
 /* ---- cycles ---- */
 
-/* Returns NULL unless the transaction is active. Any other one releases its locks by itself. */
+/* Returns the transaction if it is active, and otherwise NULL. A transaction in any other state
+ * will release its locks without waiting for one, so it cannot be part of a deadlock. */
 static struct shard_txn *find_active(const struct shard *shard, struct writer_id name) {
     struct shard_txn *txn = participant_find(shard, name);
     return txn != NULL && txn->machine.state == TXN_ACTIVE ? txn : NULL;

@@ -21,7 +21,8 @@ static const struct sim_faults faulty = {.delay_us_min = 20,
                                          .slow_disk_rate = 100,
                                          .torn_rate = 3000};
 
-/* ---- The counter: LOW_WATERMARK requests a value, and DONE reports the durable value ---- */
+/* A toy state machine that keeps one number on disk. It borrows two message kinds: LOW_WATERMARK
+ * asks it to raise the number, and it replies with DONE and the value that is durable. */
 
 struct counter {
     uint64_t value, writing, durable;

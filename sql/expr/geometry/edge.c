@@ -197,7 +197,8 @@ struct coordinate edge_point_at(const struct srs *srs, const struct edge *edge, 
                                    edge->from.y + position * (edge->to.y - edge->from.y)};
     const struct section section = section_of(srs, edge);
     struct coordinate point = section_point_at(srs, &section, position);
-    if (edge->from.x == edge->to.x) point.x = edge->from.x; /* exactly, for edge_winding */
+    /* A point on a meridian must keep its exact longitude, because edge_winding compares it. */
+    if (edge->from.x == edge->to.x) point.x = edge->from.x;
     return point;
 }
 

@@ -43,9 +43,10 @@ struct shape_search {
     /* If this is not negative, `box` is a point, and the search finds the elements within this
      * distance of it. Set it with shape_search_reach. */
     double reach;
-    struct coordinate scale; /* the least distance that one unit of x or y has within the reach */
-    size_t node;             /* the next tree node to visit, or 0 at the end */
-    size_t at, end;          /* the remaining elements of the current leaf */
+    /* A lower bound on the distance that one unit of x or y spans within the search radius. */
+    struct coordinate scale;
+    size_t node;    /* the next tree node to visit, or 0 at the end */
+    size_t at, end; /* the remaining elements of the current leaf */
 };
 
 struct shape_search shape_search_of(const struct shape *shape, struct box box);

@@ -89,8 +89,8 @@ static bool reads_column(const struct expr *expr) {
     return expr->kind == EXPR_COLUMN;
 }
 
-/* Returns a copy of a view's column in which the stored function calls that read the row count as
- * deterministic (MERGE-4). */
+/* Returns a copy of a view's column expression. In the copy, a stored function call is marked as
+ * deterministic if its arguments read a column, so that it can still be a join key (MERGE-4). */
 static struct expr *as_deterministic(struct planner *planner, struct expr *expr) {
     if ((expr->flags & EXPR_NOT_DETERMINISTIC) == 0 || !reads_column(expr)) return expr;
     struct expr *copy = expr_copy(planner->arena, expr);

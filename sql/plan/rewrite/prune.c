@@ -106,7 +106,7 @@ static void note_operator(struct pruning *pruning, const struct plan_node *node)
     switch (node->kind) {
     case PLAN_SCAN: note_scan(pruning, node->scan); return;
     case PLAN_LOOKUP:
-    case PLAN_HASH: /* its keys are among the conditions */
+    case PLAN_HASH: /* The join keys also occur in the conditions. */
     case PLAN_LOOP:
     case PLAN_LATERAL:
         note_exprs(pruning, node->join->conditions, node->join->condition_count);
