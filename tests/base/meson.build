@@ -1,4 +1,4 @@
-# An entry such as dir/name stands for dir/test_name.c, which tests that file of base/.
+# An entry <dir>/<name> stands for <dir>/test_<name>.c, which tests that file of base/.
 base_tests = [
     'arena',
     'bytes',

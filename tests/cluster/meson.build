@@ -1,4 +1,4 @@
-# An entry such as dir/name stands for dir/test_name.c, which tests that part of cluster/. The tests
+# An entry <dir>/<name> stands for <dir>/test_<name>.c, which tests that part of cluster/. The tests
 # run against the real state machines of the storage nodes and of the controller (fixture.c).
 cluster_tests = [
     'txn/absent',

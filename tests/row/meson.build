@@ -1,4 +1,4 @@
-# An entry such as dir/name stands for dir/test_name.c, which tests that file of row/.
+# An entry <dir>/<name> stands for <dir>/test_<name>.c, which tests that file of row/.
 row_tests = [
     'text/charset',
     'text/collation',
