@@ -76,6 +76,8 @@ static struct value read_date_time(struct reader *reader, enum value_kind kind) 
         t.second = reader_u8(reader);
     }
     if (size == 11) t.microsecond = reader_u32(reader);
+    /* The fields must fit the packed form. The SQL layer checks whether the day exists
+     * (PARAMETER-2). */
     bool fits = t.year <= 9999 && t.month <= 12 && t.day <= 31 && t.hour < 24 && t.minute < 60 &&
                 t.second < 60 && t.microsecond < US_PER_SECOND;
     if (!fits) reader_fail(reader);

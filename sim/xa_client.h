@@ -1,9 +1,11 @@
 /* sim/xa_client.h: simulated clients of XA transactions, and the checkers of rule X13.
  *
- * Each branch moves money between two rows of `purse` and inserts its own number into `journal`.
- * Every SQL daemon has four clients. The application prepares branches. The manager commits or
- * rolls back the branches of all daemons, some of them only after a second. The reader takes
- * snapshots while branches are prepared, and the watcher reads those that are being committed.
+ * Each XA branch moves money between two rows of `purse` and inserts its own number into `journal`.
+ * Every SQL daemon has four clients:
+ *   - The application prepares branches.
+ *   - The manager commits or rolls back the branches of all daemons, some only after a second.
+ *   - The reader takes snapshots while branches are prepared.
+ *   - The watcher reads the branches that are being committed.
  *
  *   (XA-CLIENT-1) Every snapshot contains each branch entirely or not at all, and is repeatable.
  *   (XA-CLIENT-2) A branch is visible to every read that starts after XA COMMIT has returned OK. It
@@ -11,8 +13,8 @@
  *   (XA-CLIENT-3) When XA COMMIT or XA ROLLBACK has returned OK, the branch's rows are unlocked.
  *   (XA-CLIENT-4) XA RECOVER lists every prepared branch. A branch that it has omitted, or that XA
  *       COMMIT did not find, has ended and is never listed again.
- *   (XA-CLIENT-5) Prepared branches and the entries of the dictionary keep their owner through
- *       fail-overs and restarts.
+ *   (XA-CLIENT-5) After failovers and restarts, each prepared branch and each dictionary entry
+ *       still belongs to the account that created it.
  */
 #ifndef SIM_XA_CLIENT_H
 #define SIM_XA_CLIENT_H

@@ -29,8 +29,9 @@ struct execution {
     /* Indexed by plan_node.number: prefetched rows that a scan returns instead of sending a request
      * (exec/gather.c). NULL if the plan has no such scan. */
     const struct scan_batch **gathered;
-    struct holds *holds;    /* protects the values in eval->arena that rows still use */
-    struct holds own_holds; /* the same for the execution's first arena of temporary values */
+    struct holds *holds; /* protects the values in eval->arena that rows still use */
+    /* protects the values in the execution's first arena that rows still use */
+    struct holds own_holds;
     uintptr_t stack_floor;
     uint32_t since_yield; /* rows since the last yield */
     uint64_t found_rows;  /* the result of SQL_CALC_FOUND_ROWS; UINT64_MAX if not counted */
