@@ -117,20 +117,42 @@ static const char *constraint_text(struct execution *execution,
                             constraint->foreign_key, execution->eval->arena);
 }
 
-/* Reports a violated foreign key. The message omits the key's definition if the account may not see
- * the other table. */
+#define VIOLATION_WITHOUT_DETAILS "Cannot %s row: a foreign key constraint fails"
+
+/* Returns whether a message may quote the key's definition. It may not if the account has no
+ * privilege on the other table, because the definition names that table and its columns. */
+static bool may_quote(const struct execution *execution, enum mysql_error error,
+                      const struct resolved_foreign_key *constraint) {
+    const struct table *other =
+        error == ER_NO_REFERENCED_ROW_2 ? constraint->parent : constraint->child;
+    return other == NULL ||
+           execution->context->may_see(execution->eval->session, other->definition);
+}
+
+static const char *refused_change(enum mysql_error error) {
+    return error == ER_NO_REFERENCED_ROW_2 ? "add or update a child" : "delete or update a parent";
+}
+
+/* Fails the statement because of a violated foreign key. */
 static enum status report_violation(struct execution *execution, enum mysql_error error,
                                     const struct resolved_foreign_key *constraint) {
-    const struct exec_context *context = execution->context;
-    bool is_parent = error == ER_NO_REFERENCED_ROW_2;
-    const struct table *other = is_parent ? constraint->parent : constraint->child;
-    if (other != NULL && !context->may_see(execution->eval->session, other->definition))
-        return diagnostics_error_text(
-            execution->eval->diagnostics, is_parent ? error : ER_ROW_IS_REFERENCED_2,
-            "Cannot %s row: a foreign key constraint fails",
-            is_parent ? "add or update a child" : "delete or update a parent");
-    return diagnostics_error(execution->eval->diagnostics, error,
-                             constraint_text(execution, constraint));
+    struct diagnostics *diagnostics = execution->eval->diagnostics;
+    if (may_quote(execution, error, constraint))
+        return diagnostics_error(diagnostics, error, constraint_text(execution, constraint));
+    if (error != ER_NO_REFERENCED_ROW_2) error = ER_ROW_IS_REFERENCED_2;
+    return diagnostics_error_text(diagnostics, error, VIOLATION_WITHOUT_DETAILS,
+                                  refused_change(error));
+}
+
+/* Adds the warning for a row that IGNORE skips because of a foreign key. */
+static void warn_of_violation(struct execution *execution, enum mysql_error error,
+                              const struct resolved_foreign_key *constraint) {
+    struct diagnostics *diagnostics = execution->eval->diagnostics;
+    if (may_quote(execution, error, constraint))
+        diagnostics_warn(diagnostics, CONDITION_WARNING, error,
+                         constraint_text(execution, constraint));
+    else
+        diagnostics_warn_text(diagnostics, error, VIOLATION_WITHOUT_DETAILS, refused_change(error));
 }
 
 /* ---- keys ---- */
@@ -573,8 +595,7 @@ static void drop_refused(struct dml_foreign_keys *foreign_keys,
     uint32_t kept = 0;
     for (uint32_t i = 0; i < spec->count; i++) {
         if (is_refused[i])
-            diagnostics_warn(foreign_keys->execution->eval->diagnostics, CONDITION_WARNING, error,
-                             constraint_text(foreign_keys->execution, constraint));
+            warn_of_violation(foreign_keys->execution, error, constraint);
         else
             writes[kept++] = writes[i];
     }
