@@ -1,5 +1,3 @@
-/* The committed parts of long values that exist, that a stub refers to, and that do both. The three
- * counts are equal unless a transaction is partly applied (PARTICIPANT-PARTS-1). */
 /* storage/inspect.h: read-only views of a store, for tests and for the simulator's checkers. */
 #ifndef STORAGE_INSPECT_H
 #define STORAGE_INSPECT_H
