@@ -365,6 +365,10 @@ MUST_USE enum status txn_commit(struct txn *txn, uint64_t *session_floor_out);
 /* Rolls back and frees `txn`, without waiting for the shards. Sets *session_floor_out as txn_commit
  * does. */
 void txn_rollback(struct txn *txn, uint64_t *session_floor_out);
+/* Aborts `txn` in its shards and suspends the fiber until they have confirmed it, for at most a
+ * second. Call it before txn_rollback if a client will be told of the rollback. Otherwise a later
+ * dirty read, NOWAIT or SKIP LOCKED could overtake the abort and still meet the transaction. */
+void txn_abort_and_wait(struct txn *txn);
 
 /* A lock attempt is a part of a statement that can be undone together with its locks, so that the
  * statement can take them again in another order. Inside an attempt, writes return LOCK_NOWAIT

@@ -19,9 +19,10 @@
 
 #include "cluster/cluster_private.h"
 
-#define RETRY_US    20000
-#define HELD_US     500000
-#define HELD_US_MAX 10000000
+#define RETRY_US      20000
+#define HELD_US       500000
+#define HELD_US_MAX   10000000
+#define ABORT_WAIT_US 1000000
 
 enum committer_state {
     COMMITTER_COMMITTING,
@@ -109,6 +110,7 @@ static void committer_report(struct committer *committer, uint64_t timestamp) {
 static void committer_free(struct committer *committer) {
     struct cluster *cluster = committer->cluster;
     CHECK(committer->result == NULL);
+    if (committer->abort_waiter != NULL) waiter_wake(committer->abort_waiter);
     for (uint32_t i = 0; i < committer->shard_count; i++)
         rpc_forget(cluster, &committer->shards[i].rpc);
     low_watermark_remove(cluster, &committer->watermark_entry);
@@ -500,4 +502,29 @@ void committer_resolve(struct txn *txn, struct committer_result *result) {
 void committer_abort(struct txn *txn) {
     struct committer *committer = committer_open(txn, COMMITTER_ABORTING, NULL);
     committer_send_all(committer);
+}
+
+static struct committer *committer_of_abort(const struct txn *txn) {
+    LIST_EACH(link, &txn->cluster->committers) {
+        struct committer *committer = CONTAINER_OF(link, struct committer, link);
+        if (committer->watermark_entry.number == txn->watermark_entry.number &&
+            committer->machine.state == COMMITTER_ABORTING)
+            return committer;
+    }
+    return NULL;
+}
+
+void committer_await_abort(struct txn *txn) {
+    struct waiter *waiter = txn->waiter;
+    const uint64_t deadline_before = waiter->deadline_us;
+    bool may_wait = true;
+    waiter->deadline_us = txn->cluster->now_us + ABORT_WAIT_US;
+    /* The committer frees itself, so it is looked up again after each wait. */
+    for (struct committer *committer; (committer = committer_of_abort(txn)) != NULL;) {
+        committer->abort_waiter = may_wait ? waiter : NULL;
+        if (!may_wait) break;
+        may_wait =
+            waiter_wait(waiter, WAIT_CLUSTER) == WAIT_WOKEN && waiter->now_us < waiter->deadline_us;
+    }
+    waiter->deadline_us = deadline_before;
 }

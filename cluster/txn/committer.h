@@ -77,6 +77,7 @@ struct committer {
     struct committer_result *result; /* NULL if no fiber waits for the outcome (COMMITTER-1). */
     /* Identifies the fiber that has stopped waiting. It is never dereferenced. */
     const struct waiter *left_by;
+    struct waiter *abort_waiter; /* The fiber in committer_await_abort, or NULL. */
     struct arena committer_arena;
 };
 
@@ -90,6 +91,9 @@ void committer_hold(struct txn *txn, struct committer_result *result);
 void committer_resolve(struct txn *txn, struct committer_result *result);
 /* Rolls the transaction back in all its shards, in the background. */
 void committer_abort(struct txn *txn);
+/* Suspends the fiber until all shards have acknowledged the transaction's rollback. It returns early
+ * if the fiber is cancelled or a shard is silent for a second. */
+void committer_await_abort(struct txn *txn);
 
 /* Detaches `result` from its committer, because the fiber stops waiting (COMMITTER-1). */
 void committers_leave(struct cluster *cluster, struct committer_result *result);

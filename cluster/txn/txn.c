@@ -576,6 +576,11 @@ enum status txn_prepare(struct txn *txn, struct slice owner, uint64_t *session_f
     return txn_finish(txn, FINISH_PREPARE, session_floor_out);
 }
 
+void txn_abort_and_wait(struct txn *txn) {
+    txn_abandon(txn);
+    if (txn->watermark_entry.number != 0) committer_await_abort(txn);
+}
+
 void txn_rollback(struct txn *txn, uint64_t *session_floor_out) {
     txn_abandon(txn);
     if (txn->temp_tables != NULL) temp_undo_from(txn->temp_tables, 0, txn->waiter);

@@ -148,7 +148,8 @@ static enum status transaction_commit(struct session *session) {
                                : diagnostics_status(session->frame->diagnostics, status);
 }
 
-void transaction_roll_back(struct session *session) {
+/* Rolls back without suspending, so the caller need not run on the session's fiber. */
+static void roll_back_at_once(struct session *session) {
     struct transaction *transaction = transaction_of(session);
     session->counts.transactions.rollbacks += transaction->txn != NULL;
     if (transaction->txn != NULL) txn_rollback(transaction->txn, &transaction->floor);
@@ -158,8 +159,14 @@ void transaction_roll_back(struct session *session) {
     transaction->branch_error = ER_XA_RBROLLBACK;
 }
 
+void transaction_roll_back(struct session *session) {
+    struct txn *txn = transaction_of(session)->txn;
+    if (txn != NULL) txn_abort_and_wait(txn);
+    roll_back_at_once(session);
+}
+
 void transaction_abort(struct session *session) {
-    transaction_roll_back(session);
+    roll_back_at_once(session);
     transaction_of(session)->retry = (struct transaction_retry){0};
 }
 
@@ -487,7 +494,7 @@ enum status transaction_commit_branch(struct session *session) {
 }
 
 void transaction_end_branch(struct session *session) {
-    transaction_roll_back(session);
+    roll_back_at_once(session);
     transaction_set_branch_phase(session, BRANCH_IS_NONE);
 }
 

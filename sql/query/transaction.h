@@ -99,6 +99,7 @@ void transaction_raise_floor(struct session *session, uint64_t floor);
 /* Commits the open transaction, as DDL does before it starts. Fails inside a stored function, a
  * trigger or an XA branch. */
 MUST_USE enum status transaction_commit_implicitly(struct session *session);
+/* Rolls the transaction back and waits for its shards. It must run on the session's fiber. */
 void transaction_roll_back(struct session *session);
 /* Rolls the transaction back between two statements. The caller must fail the second statement,
  * which is not retried. */

@@ -83,6 +83,7 @@ static enum status end_own(struct session *session, const struct ast_xa *xa) {
     enum branch_phase phase = (enum branch_phase)session->transaction->branch_phase;
     if (phase == BRANCH_IS_ACTIVE) return transaction_refuse_phase(session);
     if (xa->kind == AST_XA_ROLLBACK || phase == BRANCH_IS_ROLLED_BACK) {
+        transaction_roll_back(session);
         transaction_end_branch(session);
         return xa->kind == AST_XA_ROLLBACK ? STATUS_OK : refuse(session, ER_XA_RBROLLBACK);
     }

@@ -458,3 +458,41 @@ Test(txn, one_that_is_larger_than_a_record_is_committed) {
     test_cluster_call(test_cluster, NODE_SQL_FIRST, write_much, NULL);
     test_cluster_close(test_cluster);
 }
+
+struct rollback_watch {
+    bool loses_aborts;
+    uint32_t abort_count, done_count;
+};
+
+static bool watch_rollback(struct test_cluster *test_cluster, const struct message *message) {
+    struct rollback_watch *watch = test_cluster->drops_argument;
+    watch->abort_count += message->header.kind == MESSAGE_ABORT;
+    watch->done_count += message->header.kind == MESSAGE_DONE && watch->abort_count > 0;
+    return watch->loses_aborts && message->header.kind == MESSAGE_ABORT;
+}
+
+static void roll_back_and_wait(struct test_cluster_fiber *fiber) {
+    const struct rollback_watch *watch = fiber->argument;
+    const struct table *table = test_cluster_table(fiber->cluster, "t");
+    struct txn *txn = test_cluster_begin(fiber, TXN_EXPLICIT);
+    for (int64_t id = 0; id < 50; id++)
+        CHECK(test_cluster_insert(fiber, txn, table, id, id) == STATUS_OK);
+    uint64_t floor, from_us = fiber->waiter.now_us;
+    txn_abort_and_wait(txn);
+    CHECK(watch->abort_count >= 4);
+    CHECK(watch->loses_aborts || watch->done_count == watch->abort_count);
+    CHECK(fiber->waiter.now_us - from_us < 2000000);
+    txn_rollback(txn, &floor);
+}
+
+Test(txn, a_rollback_waits_for_its_shards_but_not_for_ever) {
+    for (int loses_aborts = 0; loses_aborts < 2; loses_aborts++) {
+        struct rollback_watch watch = {.loses_aborts = loses_aborts};
+        struct test_cluster *test_cluster = test_cluster_open(&wide);
+        test_cluster_call(test_cluster, NODE_SQL_FIRST, create_plain, NULL);
+        test_cluster->drops = watch_rollback;
+        test_cluster->drops_argument = &watch;
+        test_cluster_call(test_cluster, NODE_SQL_FIRST, roll_back_and_wait, &watch);
+        test_cluster_close(test_cluster);
+    }
+}
