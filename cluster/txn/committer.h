@@ -91,8 +91,8 @@ void committer_hold(struct txn *txn, struct committer_result *result);
 void committer_resolve(struct txn *txn, struct committer_result *result);
 /* Rolls the transaction back in all its shards, in the background. */
 void committer_abort(struct txn *txn);
-/* Suspends the fiber until all shards have acknowledged the transaction's rollback. It returns early
- * if the fiber is cancelled or a shard is silent for a second. */
+/* Suspends the fiber until all shards have acknowledged the transaction's rollback. It returns
+ * early if the fiber is cancelled or a shard is silent for a second. */
 void committer_await_abort(struct txn *txn);
 
 /* Detaches `result` from its committer, because the fiber stops waiting (COMMITTER-1). */

@@ -37,7 +37,7 @@ static const char *op_sign(uint8_t op) {
     case PROGRAM_OR: return " or ";
     case PROGRAM_XOR: return " xor ";
     case PROGRAM_LIKE: return " like ";
-    case PROGRAM_IN_BLOOM_FILTER: return " in sieve ";
+    case PROGRAM_IN_BLOOM_FILTER: return " in bloom filter ";
     default: return NULL;
     }
 }

@@ -7,10 +7,10 @@
  *     string           parsed; an offset such as '+05:30' converts to the session's time zone
  *     number           20240131, 240131 or 20240131235959; a fraction is a part of a second
  *
- *   (FUNCTION-DATE-ARGS-1) An argument that is not a date gives NULL and the warning
+ *   (DATE-ARGS-1) An argument that is not a date gives NULL and the warning
  *       ER_TRUNCATED_WRONG_VALUE (1292). A date with trailing garbage is accepted, with the same
  *       warning.
- *   (FUNCTION-DATE-ARGS-2) A value of a temporal type was validated when it was created. If a
+ *   (DATE-ARGS-2) A value of a temporal type was validated when it was created. If a
  *       function rejects its zero month or day, the result is NULL without a warning.
  */
 #include "sql/function/private.h"
@@ -148,7 +148,7 @@ bool function_to_date_time(struct eval_context *context, const struct value *val
     enum status status = moment_of(context, value, need, out);
     bool is_refused =
         status != STATUS_OK || (need == ZERO_DATES_REJECTED && !has_month_and_day(out->packed));
-    /* A temporal value was already validated, so it gets no warning (FUNCTION-DATE-ARGS-2). */
+    /* A temporal value was already validated, so it gets no warning (DATE-ARGS-2). */
     if (is_refused && !is_value) warn_invalid_date(context, value);
     return !is_refused;
 }

@@ -109,7 +109,7 @@ PARTS = {"storage/state/times.h": re.compile(r"\btimes(?:\.|->)\w+\s*(?:[-+|&]?=
 LABEL = re.compile(r"(?<![\w-])([A-Z][A-Z0-9]*(?:-[A-Z][A-Z0-9]*)*)-(\d+)(?![\w-])")
 LABEL_DEFINED = re.compile(r"^ \*  +\(([A-Z][A-Z0-9-]*-\d+)\) ", re.MULTILINE)
 LABEL_NAMELESS = re.compile(r"(^ \*  +)?\(([A-Z]{1,3}\d{1,2})\)", re.MULTILINE)  # unless docs/internals/protocol.md has it
-STANDARDS = {"AES", "CRC", "HMAC-SHA", "P", "SHA", "UTF"}  # look like labels and are none
+STANDARDS = {"AES", "CRC", "HMAC-SHA", "P", "SHA", "UCS", "UTF"}  # look like labels and are none
 
 # In a document: `storage/log/redo.c` (`redo_append`, `redo_flush`).
 CITED = re.compile(r"`(\w\w+/[\w/]+\.[chy])`(?:\s*\(((?:`\w+`,?\s*)+)\))?")
@@ -430,6 +430,9 @@ def check_cited(texts):
         for match in CITED.finditer(text):
             file, names = match.groups()
             line = line_of(text, match.start())
+            beside = os.path.join(os.path.dirname(path), file)  # A README may name files from its own folder.
+            if os.path.exists(os.path.join(ROOT, beside)):
+                file = beside
             if not os.path.exists(os.path.join(ROOT, file)):
                 yield Finding(path, line, "cited", file)
                 continue
