@@ -204,7 +204,7 @@ struct liveness_watcher *liveness_watcher_open(struct loop *loop, void *context,
 
 void liveness_watcher_close(struct liveness_watcher *watcher) {
     loop_watch_close(&watcher->watch);
-    if (watcher->waiting > 0) return; /* Their threads may still post to the mailbox. */
+    if (watcher->waiting > 0) return; /* The threads that still wait may post to the mailbox. */
     mailbox_close(&watcher->box);
     free(watcher);
 }

@@ -191,7 +191,8 @@ static void shard_restart(struct controller *controller, struct decision *decisi
             continue; /* The node has not restarted yet. */
         const struct member *member = member_of(controller, node->node);
         const struct member_store *store = member_store_find(member, shard->shard);
-        if (store != NULL && store->position == 0) store = NULL; /* Its log is empty. */
+        /* A replica with an empty log has no data. */
+        if (store != NULL && store->position == 0) store = NULL;
         if (store == NULL && cluster_never_had_tables(decision)) store = &nothing;
         if (store == NULL) continue; /* The node has returned without its data. */
         back++;

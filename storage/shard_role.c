@@ -129,7 +129,8 @@ static void shard_restore(struct shard *shard, struct effects *out) {
     } else if (status == STATUS_FULL || status == STATUS_BUSY) {
         failover->full_us = MAX(shard->store->now_us, (uint64_t)1);
         failover->room = RECLAIM_NONE;
-        store_want_turn_end(shard->store); /* frees the memory of the failed attempt */
+        /* The end of the event loop's turn frees the memory of the failed attempt. */
+        store_want_turn_end(shard->store);
     } else {
         shard->store->stop_reason =
             "the log record of an in-doubt transaction cannot be restored. If a restart does not "

@@ -127,7 +127,7 @@ static enum status group_find(struct program_run *run, struct group **out) {
         const struct column_type *type = program_type(program, program->outputs[i].type);
         const struct value *value = &run->output_values[i];
         bool is_too_long = value->kind == VALUE_STRING && value->size > MESSAGE_BYTES_MAX;
-        if (is_too_long) return STATUS_TOO_LARGE; /* Its group key could take gigabytes. */
+        if (is_too_long) return STATUS_TOO_LARGE; /* The row's group key could take gigabytes. */
         enum status status = key_append_value(type, value, 0, &c->scratch_key);
         if (status != STATUS_OK) return status;
     }

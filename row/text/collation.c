@@ -422,7 +422,8 @@ static void hash_weight(struct slice_hash *h, int32_t weight) {
 static size_t hash_ascii(struct slice_hash *h, const uint16_t *weights, struct slice text,
                          int32_t pad) {
     size_t at = 0;
-    CHECK(h->count == 0); /* Groups of eight weights then fill the buffer exactly. */
+    /* The buffer must be empty, so that groups of eight weights fill it exactly. */
+    CHECK(h->count == 0);
     for (; pad == WEIGHT_END && at + 8 <= text.size && h->left >= 8 &&
            are_plain_ascii(text.data + at);
          at += 8) {

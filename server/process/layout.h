@@ -34,7 +34,8 @@ enum layout_placement {
     LAYOUT_BOUND,          /* Each event loop is pinned to its own core. */
     LAYOUT_FREE_REQUESTED, /* Not pinned, because the cluster may share the machine. */
     LAYOUT_FREE_FEW_CORES, /* Not pinned, because there are too few cores. */
-    LAYOUT_FREE_QUOTA,     /* Not pinned, because a CPU quota is the limit. */
+    /* Not pinned, because a CPU quota allows fewer cores than the machine has. */
+    LAYOUT_FREE_QUOTA,
 };
 
 struct layout {

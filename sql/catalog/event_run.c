@@ -181,7 +181,7 @@ enum status event_run_claim(const struct event_runs *runs, const struct event_ru
     enum status status = raise_row(runs, txn, wanted, last_out);
     if (status == STATUS_OK) return txn_commit(txn, &floor);
     txn_rollback(txn, &floor);
-    /* Another daemon has just inserted the first row. */
+    /* A duplicate means that another daemon has just recorded the event's first run. */
     return status == STATUS_DUPLICATE ? STATUS_LOCK_TIMEOUT : status;
 }
 

@@ -219,7 +219,9 @@ static enum status cte_reuse_next(struct stage *stage, struct execution *executi
     struct stage **owner = &execution->stages[stage->node->owner->number], *opened;
     enum status status = STATUS_OK;
     if (*owner == NULL) status = stage_open(execution, stage->node->owner, &opened);
-    struct derived_stage *rows = (struct derived_stage *)*owner; /* bypasses its one-time filter */
+    /* Use the stage that computes the CTE directly, because a one-time filter above it must not
+     * hide the rows from this reader. */
+    struct derived_stage *rows = (struct derived_stage *)*owner;
     if (status == STATUS_OK && !rows->is_made) status = derived_make(rows, execution);
     if (status != STATUS_OK) return status;
     if (!self->is_started) self->cursor.at = rows->first;

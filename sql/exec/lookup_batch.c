@@ -15,8 +15,9 @@
 #include "base/grow.h"
 #include "base/yielding_copy.h"
 
-#define RADIX_SORTED_MIN      64
-#define EXACT_BATCHES         64 /* batches that lock no more rows than the consumer demands */
+#define RADIX_SORTED_MIN 64
+/* The first this many batches of a locking read lock only as many rows as the consumer asks for. */
+#define EXACT_BATCHES         64
 #define OUTER_BATCH_BYTES_MAX (16u << 20) /* most bytes of outer rows in one batch */
 
 /* ---- outer rows ---- */

@@ -74,7 +74,8 @@ static int64_t highest(enum plan_monotone monotone, const struct moment *moment)
     bool begins_day = moment->second == 0 && moment->is_whole;
     bool begins_year = begins_day && moment->month <= 1 && moment->day <= 1;
     if (monotone == MONOTONE_YEAR) return (int64_t)moment->year - begins_year;
-    int64_t day = day_of(moment) + (moment->day == 0); /* the first real day at or after it */
+    /* A date whose day is 0 counts as the first day of its month. */
+    int64_t day = day_of(moment) + (moment->day == 0);
     if (monotone == MONOTONE_DAYS) return day - (begins_day || moment->day == 0);
     return day * SECONDS_A_DAY + moment->second - moment->is_whole;
 }

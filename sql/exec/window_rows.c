@@ -42,8 +42,9 @@ struct window_rows {
     struct spill *spill;
     struct arena *file_arena;
     const struct packed_row *last; /* the partition's most recently read row */
-    struct arena *last_arenas[2];  /* hold `last` in turn while rows are spilled */
-    struct packed_row *pending;    /* the next partition's first row */
+    /* While rows are spilled, these arenas alternate in holding `last`. */
+    struct arena *last_arenas[2];
+    struct packed_row *pending; /* the next partition's first row */
     struct arena *pending_arena;
     struct value *values; /* scratch space for the row that is being read */
 };

@@ -117,7 +117,8 @@ static void take_word(struct lift *lift, uint16_t kind) {
         if (lift->is_value_word && lift->depth == 0) enter_clause(lift, CLAUSE_LIFTABLE);
         return;
     case TOKEN_SET:
-        if (lift->previous == TOKEN_CHAR) return; /* This is CHARACTER SET. */
+        /* This SET belongs to CHARACTER SET, and begins no clause. */
+        if (lift->previous == TOKEN_CHAR) return;
         lift->is_value_word = false;
         enter_clause(lift, CLAUSE_LIFTABLE);
         return;

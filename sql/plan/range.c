@@ -176,7 +176,7 @@ void plan_keep_ranges(struct planner *planner, struct plan *plan) {
     struct slice classes;
     plan->range_count = has_choice_by_size(planner) ? ranges->count : 0;
     plan->patterns = planner->patterns;
-    plan->patterns.eval = NULL; /* each execution supplies its own values */
+    plan->patterns.eval = NULL; /* Each execution evaluates the patterns with its own parameters. */
     plan->limit = planner->limit;
     plan->offset = planner->offset;
     plan->skippings = planner->skippings;

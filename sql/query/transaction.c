@@ -246,7 +246,7 @@ static enum status report_aborted(struct session *session) {
 static enum status end_failed(struct session *session, enum status status) {
     struct transaction *transaction = transaction_of(session);
     if (status == STATUS_UNKNOWN_OUTCOME || txn_may_have_committed(transaction->txn))
-        session_doubt(session); /* It may have committed (TRANSACTION-2). */
+        session_doubt(session); /* The transaction may have committed (TRANSACTION-2). */
     if (transaction->is_autocommit || outcome_ends_it(status)) {
         transaction_roll_back(session);
         if (status == STATUS_DEADLOCK) transaction->branch_error = ER_XA_RBDEADLOCK;
@@ -464,7 +464,8 @@ void transaction_set_branch_phase(struct session *session, enum branch_phase pha
 static enum status report_rolled_back(struct session *session, enum status status) {
     if (status == STATUS_OK) return STATUS_OK;
     if (status == STATUS_UNKNOWN_OUTCOME) {
-        session_doubt(session); /* It may have succeeded (TRANSACTION-2). */
+        /* The branch may have been prepared or committed (TRANSACTION-2). */
+        session_doubt(session);
         return diagnostics_status(session->frame->diagnostics, status);
     }
     diagnostics_clear(session->frame->diagnostics);

@@ -37,7 +37,9 @@ struct user_variables {
     struct slice_map by_name;         /* Maps a name to its struct user_variable. */
     struct list long_values, retired; /* Lists of struct long_value. */
     uint64_t long_bytes;              /* The memory of both lists. */
-    uint64_t round; /* It begins at 1, and grows whenever the retired arenas are closed. */
+    /* Begins at 1, and grows whenever the retired arenas are closed. A variable's memory shrinks at
+     * most once in each round. */
+    uint64_t round;
 };
 
 void user_variables_open(struct session *session) {

@@ -354,7 +354,7 @@ static bool may_drop(struct event_scheduler *scheduler, struct waiter *waiter,
     if (is_taken_here(scheduler, planned->schedule.id)) return false;
     if (planned->owner == 0) {
         enum status status = query_runs(scheduler, waiter, &question, &last);
-        if (status == STATUS_NOT_FOUND) return true; /* It expired without ever running. */
+        if (status == STATUS_NOT_FOUND) return true; /* The event expired without ever running. */
         if (status != STATUS_OK) return false;
         planned->owner = last.incarnation;
     }
@@ -505,7 +505,7 @@ static void drop(struct sql_event *event, struct waiter *waiter) {
     while (status == STATUS_UNAVAILABLE ||
            (status == STATUS_UNKNOWN_OUTCOME && waiter->cancel == CANCEL_NOT)) {
         bool is_same = load(event, &stored, &bytes) && stored.altered_us == event->altered_us;
-        if (!is_same) return; /* It was altered or dropped meanwhile. */
+        if (!is_same) return; /* The event was altered or dropped meanwhile. */
         const struct ddl_change change = {.kind = DDL_DROP_OBJECT,
                                           .database = event->database,
                                           .name =

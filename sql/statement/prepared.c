@@ -269,7 +269,7 @@ static const struct value *values_of(struct session *session,
             const struct charset_work work = {arena, session->waiter};
             enum status status =
                 charset_convert_yielding(from, collation_charset(collation)->id, text, work, &text);
-            (void)status; /* A missing character becomes '?'. */
+            (void)status; /* A character that the target set lacks becomes '?'. */
         }
         *value = value_of_string(text, collation);
     }

@@ -29,11 +29,11 @@
 #define DIAGNOSTICS_BYTES_MAX MIB
 
 enum rule_flag {
-    RULE_COMMITS = 1,    /* It commits the open transaction first (STATEMENT-2). */
+    RULE_COMMITS = 1,    /* The statement commits the open transaction first (STATEMENT-2). */
     RULE_UNPREPARED = 2, /* Preparing it fails with ER_UNSUPPORTED_PS (1295). */
-    RULE_QUERY = 4,      /* It runs through query_run. */
-    /* A READ ONLY transaction refuses it. transaction_begin_statement checks queries and DML
-     * instead. */
+    RULE_QUERY = 4,      /* The statement runs through query_run. */
+    /* A READ ONLY transaction refuses the statement. Queries and DML lack this flag, because
+     * transaction_begin_statement checks them. */
     RULE_CHANGES = 8,
     /* The PREPARE statement refuses it with ER_UNSUPPORTED_PS (1295), as in MySQL. The binary
      * protocol accepts it, so that a driver which prepares all of its statements needs no fallback.

@@ -13,8 +13,10 @@
 
 #include "base/arena.h"
 
-#define LOG_TAIL_CHUNK_BYTES  ((size_t)64 << 10)
-#define LOG_TAIL_CURSOR_COUNT 6 /* for the redo log, apply, three peers and random access */
+#define LOG_TAIL_CHUNK_BYTES ((size_t)64 << 10)
+/* One cursor each for writing the redo log, applying records and random access, and three for the
+ * other replicas. */
+#define LOG_TAIL_CURSOR_COUNT 6
 
 struct log_tail_chunk;
 

@@ -150,7 +150,7 @@ static bool replica_is_near(const struct shard *shard, const struct replica_peer
 void replica_promote(struct shard *shard, struct replica_peer *peer, struct effects *out) {
     CHECK(peer->confirmed <= shard->log.appended);
     if (peer->machine.state != REPLICA_CATCHING || !shard_is_primary(shard)) return;
-    if (peer->confirmed < peer->base) return; /* its copy is not durable yet */
+    if (peer->confirmed < peer->base) return; /* the peer's copy is not durable yet */
     if (!replica_is_near(shard, peer)) return;
     if (configuration_lists(shard, peer)) return;
     /* commits wait for the peer before it is proposed (REPLICA-1) */

@@ -224,7 +224,7 @@ void leader_check_step_down(struct shard *shard, struct effects *out) {
         leader_check_refuse(shard, &held->answer->header, STATUS_WRONG_PRIMARY, out);
         leader_check_free_held(leader_check, held);
     }
-    /* participant_step_down ends their transactions */
+    /* The waiters need no reply, because participant_step_down ends their transactions. */
     LIST_EACH(link, &leader_check->waiters) list_remove(link);
     *leader_check = (struct leader_check){.source = leader_check->source,
                                           .pool = leader_check->pool,

@@ -25,7 +25,7 @@ struct lock_holding {
     uint8_t mode;            /* enum lock_mode */
     uint8_t origin : 2;      /* enum holding_origin */
     uint8_t round_tag : 6;   /* a hash of the lock round that acquired it, or 0 */
-    uint8_t is_written : 1;  /* set by lock_note_written */
+    uint8_t is_written : 1;  /* the owner has written the locked row */
     uint8_t was_shared : 1;  /* the lock became exclusive by an upgrade */
     uint8_t is_inline;
 };

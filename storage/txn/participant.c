@@ -74,7 +74,8 @@ static enum status txn_enter_unknown(struct run *run, const struct txn_request *
     const struct outcome_entry *outcome = outcome_find(&shard->outcomes, request->id);
     if (outcome != NULL)
         return outcome->kind == OUTCOME_KIND_COMMITTED ? STATUS_WRONG_ORDER : STATUS_ABORTED;
-    if (request->request_number != 1) return STATUS_ABORTED; /* its earlier requests were lost */
+    /* The transaction's earlier requests were lost. */
+    if (request->request_number != 1) return STATUS_ABORTED;
     return txn_begin(run, request->id);
 }
 

@@ -214,6 +214,7 @@ enum status json_array_wanted(const struct expr *condition, uint32_t document,
     *out = elements_of(wanted);
     if (search == ARRAY_OVERLAPS) return STATUS_OK;
     out->is_any = out->count == 0;
-    out->count = MIN(out->count, 1u); /* A row that contains all elements contains the first. */
+    /* A row that has all wanted elements has the first one, so one index lookup is enough. */
+    out->count = MIN(out->count, 1u);
     return STATUS_OK;
 }

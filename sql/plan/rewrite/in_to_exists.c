@@ -120,7 +120,7 @@ enum status join_consider_probe(struct planner *planner, const struct join_outer
     const struct bound_select *select = subquery->query->arms[0].select;
     bool is_batched = select->from->kind == FROM_TABLE && select->row_subquery_count == 0 &&
                       select->from->table->kind == BOUND_BASE;
-    if (is_batched) { /* it becomes a semi-join, which needs one row per key */
+    if (is_batched) { /* The subquery becomes a semi-join, which needs one row per key. */
         const struct plan_scan *scan = plan_ordering_scan(probe.plan->root, select);
         bool is_decided = scan != NULL && scan->pushed_count + scan->filter_count == 0;
         cost =
