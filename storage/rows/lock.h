@@ -102,7 +102,7 @@ void lock_note_written(struct lock_table *table, struct lock_name name, uint32_t
 struct lock_held {
     struct lock_name name;
     enum lock_mode mode;
-    bool is_written; /* set by lock_note_written */
+    bool is_written; /* the owner has written the locked row */
 };
 bool lock_held_next(const struct lock_table *table, uint32_t owner, uint32_t *cursor,
                     struct lock_held *held_out);
