@@ -3,12 +3,12 @@
 # files to `objects` and `sql_headers`.
 sql_headers = []
 sql_dep = declare_dependency(dependencies: [cluster_dep, row_dep, base_dep, dependency('icu-i18n')])
-foreach room : ['common', 'parse', 'expr', 'function', 'bind', 'plan', 'exec', 'dml', 'explain', 'session',
+foreach module : ['common', 'parse', 'expr', 'function', 'bind', 'plan', 'exec', 'dml', 'explain', 'session',
                 'catalog', 'query', 'ddl', 'routine', 'statement']
     below = sql_dep
     objects = []
-    subdir(room)
-    room_lib = static_library('tessera_sql_' + room, sources, sql_headers,
+    subdir(module)
+    module_lib = static_library('tessera_sql_' + module, sources, sql_headers,
         objects: objects, c_args: frame_args, dependencies: below)
-    sql_dep = declare_dependency(link_with: room_lib, sources: sql_headers, dependencies: below)
+    sql_dep = declare_dependency(link_with: module_lib, sources: sql_headers, dependencies: below)
 endforeach

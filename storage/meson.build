@@ -1,10 +1,10 @@
 # Each module is a static library that is linked to the modules before it in this list. The order is
 # that of docs/internals/modules.md. A module's meson.build sets `sources`.
 storage_dep = declare_dependency(dependencies: [wire_dep, row_dep, base_dep])
-foreach room : ['log', 'rows', 'state', 'replica', 'system', 'txn']
-    subdir(room)
-    room_lib = static_library('tessera_storage_' + room, sources, dependencies: storage_dep)
-    storage_dep = declare_dependency(link_with: room_lib, dependencies: storage_dep)
+foreach module : ['log', 'rows', 'state', 'replica', 'system', 'txn']
+    subdir(module)
+    module_lib = static_library('tessera_storage_' + module, sources, dependencies: storage_dep)
+    storage_dep = declare_dependency(link_with: module_lib, dependencies: storage_dep)
 endforeach
 
 # The state machines of a shard and of a storage node use all the modules above.

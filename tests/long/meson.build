@@ -18,7 +18,6 @@ foreach script : [
     'privileges.sh',
     'schemas.py',
     'simulator.sh',
-    'sqllogic.py',
     'stalls.py',
     'updates.py',
 ]

@@ -10,10 +10,10 @@ server_test_below = [io_dep, protocol_dep, wire_dep, row_dep, base_dep, criterio
 # The fakes for sql/ and cluster/ are linked before those archives, so that they replace them.
 server_fakes = {'front': files('fake_cluster.c', 'fake_sql.c')}
 
-foreach room, names : server_tests
+foreach module, names : server_tests
     foreach name : names
-        test(room + '/' + name,
-            executable('test_' + room + '_' + name, room / 'test_' + name + '.c', server_fakes.get(name, []),
+        test(module + '/' + name,
+            executable('test_' + module + '_' + name, module / 'test_' + name + '.c', server_fakes.get(name, []),
                 link_with: server_lib, dependencies: server_test_below),
             suite: ['unit', 'server'], timeout: 120)
     endforeach

@@ -26,10 +26,10 @@ sql_tests = {
     'catalog': ['event'],
     'statement': ['load_reader'],
 }
-foreach room, names : sql_tests
+foreach module, names : sql_tests
     foreach name : names
-        test(room + '/' + name,
-            executable('test_' + room + '_' + name, room / 'test_' + name + '.c',
+        test(module + '/' + name,
+            executable('test_' + module + '_' + name, module / 'test_' + name + '.c',
                 dependencies: [sql_dep, criterion_dep]),
             suite: ['unit', 'sql'], timeout: 120)
     endforeach
@@ -44,10 +44,10 @@ sql_pool_tests = {
     'exec': ['exec', 'spill'],
     'statement': ['kill', 'prepared', 'table_lock'],
 }
-foreach room, names : sql_pool_tests
+foreach module, names : sql_pool_tests
     foreach name : names
-        test(room + '/' + name,
-            executable('test_' + room + '_' + name, room / 'test_' + name + '.c',
+        test(module + '/' + name,
+            executable('test_' + module + '_' + name, module / 'test_' + name + '.c',
                 link_with: sql_pool_lib, dependencies: [sim_dep, criterion_dep]),
             suite: ['unit', 'sql'], timeout: 300)
     endforeach

@@ -20,7 +20,7 @@ import time
 import MySQLdb  # This driver is written in C, so it adds little to the measured times.
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "live", "lib"))
+sys.path.insert(0, os.path.join(HERE, "..", "tests", "live", "lib"))
 from live import Cluster, mariadb  # noqa: E402
 
 ENGINE = "mysql"
