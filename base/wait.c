@@ -42,7 +42,7 @@ void waiter_yield(struct waiter *waiter) {
     if (may_yield) suspend(waiter, WAIT_YIELD);
 }
 
-enum wait_result waiter_work_aside(struct waiter *waiter, const struct side_work *work) {
+enum wait_result waiter_run_on_helper(struct waiter *waiter, const struct side_work *work) {
     bool may_wait = waiter != NULL && waiter->queue->side != NULL && fiber_is_live(waiter->fiber);
     if (may_wait) return waiter->queue->side->await(waiter->queue->side, waiter, work);
     work->run(work->bytes);

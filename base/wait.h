@@ -100,7 +100,7 @@ static inline bool waiter_must_stop(const struct waiter *waiter) {
 }
 /* Runs the job on the helper thread and waits for it. If the waiter is NULL, the job runs in the
  * caller. After WAIT_CANCELLED, the job's bytes hold no result. */
-MUST_USE enum wait_result waiter_work_aside(struct waiter *waiter, const struct side_work *work);
+MUST_USE enum wait_result waiter_run_on_helper(struct waiter *waiter, const struct side_work *work);
 /* Makes the waiter ready. Any code on the same thread may call it, any number of times. */
 void waiter_wake(struct waiter *waiter);
 void waiter_cancel(struct waiter *waiter, enum cancel_cause cause);

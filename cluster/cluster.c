@@ -130,7 +130,7 @@ void cluster_retry_by(struct cluster *cluster, uint64_t at_us) {
     effects_deadline(cluster->out, at_us);
 }
 
-bool cluster_sees_meta(const struct cluster *cluster) {
+bool cluster_has_controller(const struct cluster *cluster) {
     return route_is_open(&cluster->route, cluster->options.meta_node);
 }
 
@@ -155,7 +155,7 @@ void cluster_report_schema(struct cluster *cluster) {
     uint32_t version = schemas->newest == NULL ? 0 : schemas->newest->version;
     uint32_t in_use = schemas_in_use(schemas);
     if (version == schemas->reported_version && in_use == schemas->reported_in_use) return;
-    if (cluster->incarnation == 0 || !cluster_sees_meta(cluster)) return;
+    if (cluster->incarnation == 0 || !cluster_has_controller(cluster)) return;
     struct message *message = cluster_message(cluster, MESSAGE_LEARNED, cluster->options.meta_node);
     message->learned = (struct learned){cluster->options.node, version, in_use};
     schemas->reported_version = version;
@@ -257,7 +257,7 @@ static void on_peer(struct cluster *cluster, const struct peer *peer) {
 /* Requests the whole dictionary after an update was lost or reordered, by reporting version 0 to
  * the controller. If that cannot be sent now, it is sent after the next registration. */
 static void cluster_request_dictionary(struct cluster *cluster) {
-    cluster->needs_dictionary = cluster->incarnation == 0 || !cluster_sees_meta(cluster);
+    cluster->needs_dictionary = cluster->incarnation == 0 || !cluster_has_controller(cluster);
     if (cluster->needs_dictionary) return;
     struct message *message = cluster_message(cluster, MESSAGE_LEARNED, cluster->options.meta_node);
     message->learned =

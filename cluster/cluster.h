@@ -248,7 +248,7 @@ struct ddl_change {
     uint8_t holds_lock;
     uint8_t ignores_kill; /* KILL does not interrupt the change. Only a shutdown does. */
     /* Once the request is sent, the call waits for an unreachable controller without a limit. */
-    uint8_t outlasts_meta;
+    uint8_t waits_for_controller;
     struct ddl_quota quota;
     /* If the call returns DENIED, this receives the exceeded limit. It may be NULL. */
     enum ddl_excess *excess_out;
@@ -394,7 +394,7 @@ void txn_forbid_restart(struct txn *txn);
 /* Makes a restartable statement optimistic, and does nothing for other statements. Call it before
  * the statement takes locks in another order than InnoDB would. Scans of several rows call it
  * themselves. */
-void txn_begin_optimism(struct txn *txn);
+void txn_begin_optimistic_locking(struct txn *txn);
 bool txn_is_optimistic(const struct txn *txn);
 bool txn_has_conflict(const struct txn *txn);
 /* Undoes a statement that was locking in batches without waiting (X16), and releases those locks,

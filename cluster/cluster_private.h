@@ -70,7 +70,7 @@ struct message *cluster_message_to_shard(struct cluster *cluster, enum message_k
 /* Notifies the owner of an RPC that was answered or lost. */
 void cluster_on_rpc_done(struct cluster *cluster, struct rpc *rpc);
 /* Returns whether the connection to the controller is open. */
-bool cluster_sees_meta(const struct cluster *cluster);
+bool cluster_has_controller(const struct cluster *cluster);
 /* Schedules a step at `at_us` or earlier, in which messages that could not be sent are retried. */
 void cluster_retry_by(struct cluster *cluster, uint64_t at_us);
 /* Wakes all fibers that wait in cluster_wait_change. */

@@ -103,7 +103,7 @@ static void rings_open(struct channel *channel, const struct socket_fds *passed,
     loop_ring_open(&rings->out, loop, rings_on_room);
     ring_open(&rings->in.ring, RING_READER, memory + own * ONE_WAY_BYTES, CHANNEL_RING_BYTES);
     ring_open(&rings->out.ring, RING_WRITER, memory + other * ONE_WAY_BYTES, CHANNEL_RING_BYTES);
-    loop_bell_open(&rings->bell, loop, passed->fds[own], rings_on_bell);
+    loop_doorbell_open(&rings->bell, loop, passed->fds[own], rings_on_bell);
     loop_ring_watch(&rings->in);
     /* Detect when the other end has gone (CHANNEL-2). */
     loop_watch_want(&channel->socket, LOOP_READ);

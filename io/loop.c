@@ -286,8 +286,8 @@ void loop_watch_want(struct loop_watch *watch, unsigned interest) {
         loop_watch_set(watch, &watch->write_event, EV_WRITE, interest & LOOP_WRITE);
 }
 
-void loop_bell_open(struct loop_watch *watch, struct loop *loop, int fd,
-                    void (*ready)(struct loop_watch *watch, enum loop_interest what)) {
+void loop_doorbell_open(struct loop_watch *watch, struct loop *loop, int fd,
+                        void (*ready)(struct loop_watch *watch, enum loop_interest what)) {
     loop_watch_open(watch, loop, fd, ready);
     watch->interest = LOOP_READ;
     /* Edge-triggered (LOOP-4). */

@@ -66,8 +66,8 @@ void loop_watch_close(struct loop_watch *watch);
 
 /* Watches an eventfd as a doorbell. `ready` is called after writes to `fd`, which never has to be
  * read. */
-void loop_bell_open(struct loop_watch *watch, struct loop *loop, int fd,
-                    void (*ready)(struct loop_watch *watch, enum loop_interest what));
+void loop_doorbell_open(struct loop_watch *watch, struct loop *loop, int fd,
+                        void (*ready)(struct loop_watch *watch, enum loop_interest what));
 
 /* Initializes a ring's watch, which starts inactive. The caller then opens ring->ring. */
 void loop_ring_open(struct loop_ring *ring, struct loop *loop,

@@ -38,7 +38,7 @@ struct member {
     bool is_registered;
     bool is_back;              /* The node has sent a message although it was declared dead. */
     uint32_t dead_incarnation; /* The incarnation whose process is known to have exited, or 0. */
-    uint64_t proved_us;        /* When the controller learned of that exit. */
+    uint64_t exit_noticed_us;  /* When the controller learned of that exit. */
     uint64_t closed_since_us;  /* When the connection closed. UINT64_MAX while it is open. */
     /* When the node came under suspicion. UINT64_MAX if it is not suspected. */
     uint64_t suspect_since_us;

@@ -56,7 +56,7 @@ static void plan_successors(struct decision *decision, struct job *job,
     struct arena *arena = decision->arena;
     struct table_definition target = *table, other = *partitioned;
     struct partition_definition *partition = &stored_own_partitions(&other, arena)[job->partition];
-    if (table_stored_alike(table, partitioned, arena)) {
+    if (table_same_storage_format(table, partitioned, arena)) {
         swap_ids(&target, partition, arena);
     } else {
         target.id = decision_next_table_id(decision);
@@ -170,7 +170,7 @@ void exchange_switch(struct controller *controller, struct decision *decision) {
     const struct sides sides = sides_of(decision->state, &job, arena);
     struct table_definition *target = job_definition(job.target, arena);
     job.version = decision_next_version(decision);
-    target->born_version = sides.after->born_version = job.version;
+    target->creation_version = sides.after->creation_version = job.version;
     decision_forget_table(decision, job.old_table_id);
     if (exchange_is_swap(&job, arena)) {
         job.step = EXCHANGE_SETTLE;

@@ -210,7 +210,7 @@ static void job_publish(struct controller *controller, struct decision *decision
     bool is_child = is_new && born->foreign_key_count > 0;
     if (is_child) born->options |= TABLE_FROZEN;
     if (is_new || job_loses_rows(born, before, decision->arena)) {
-        born->born_version = version;
+        born->creation_version = version;
         job.current = job_definition_bytes(born, decision->arena);
     }
     decision_put_table(decision, job.table_id, job.next_index_id, job.current);

@@ -99,7 +99,7 @@ static enum status alter_begin(struct decision *decision, const struct message *
     target->id = table->id;
     target->database = now->database;
     target->name = now->name;
-    target->born_version = now->born_version;
+    target->creation_version = now->creation_version;
     target->options = now->options;
     enum status status = alter_check(now, target);
     if (status == STATUS_OK && !stored_may_change(now, target)) status = STATUS_UNSUPPORTED;

@@ -78,7 +78,7 @@ static void member_is_proved_dead(const struct controller *controller, struct me
                                   uint32_t incarnation) {
     if (member->dead_incarnation == incarnation) return;
     member->dead_incarnation = incarnation;
-    member->proved_us = controller->now_us;
+    member->exit_noticed_us = controller->now_us;
 }
 
 void members_on_peer(struct controller *controller, const struct peer *peer) {
@@ -197,7 +197,7 @@ static uint64_t member_silent_us(const struct controller *controller, const stru
 static uint64_t member_dead_at(const struct controller *controller, const struct member *member,
                                const struct meta_node *node) {
     if (node->node == controller->options.node || !node->is_live) return NEVER_US;
-    if (member->dead_incarnation == node->incarnation) return member->proved_us;
+    if (member->dead_incarnation == node->incarnation) return member->exit_noticed_us;
     bool is_suspect = member->suspect_since_us != NEVER_US;
     bool is_closed = member->closed_since_us != NEVER_US;
     uint64_t closed_us = node->role == ROLE_SQL ? SQL_GONE_US : controller->failure_us;

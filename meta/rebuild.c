@@ -15,7 +15,7 @@
  *   (REBUILD-1) If the requester dies or reports a failure, the job goes to THAW. The table is then
  *       unchanged, and the job ends with an error status.
  *   (REBUILD-2) One decision drops the old table and gives its name to the new one. That dictionary
- *       version becomes the table's `born_version`. A read at an older snapshot therefore fails
+ *       version becomes the table's `creation_version`. A read at an older snapshot therefore fails
  *       with ER_TABLE_DEF_CHANGED (1412) instead of seeing an empty table.
  *
  * EXCHANGE PARTITION uses the same steps (exchange.c). See also "ALTER by copy" in meta/README.md.
@@ -168,7 +168,7 @@ static void publish(struct controller *controller, struct decision *decision) {
 static void switch_names(struct controller *controller, struct decision *decision) {
     struct job job = controller->changes.job;
     struct table_definition *target = job_definition(job.target, decision->arena);
-    target->born_version = decision_next_version(decision);
+    target->creation_version = decision_next_version(decision);
     decision_drop_table(decision, old_table(controller));
     decision_put_table(decision, job.table_id, job.next_index_id,
                        job_definition_bytes(target, decision->arena));

@@ -138,7 +138,7 @@ static bool ids_have(const struct stored_ids *all, uint64_t id) {
 static struct slice bytes_of_rows(const struct table_definition *definition, struct arena *arena) {
     const struct stored_table rows = {0};
     struct table_definition *own = table_of_stored(definition, &rows, arena);
-    own->schema_version = own->born_version = 0;
+    own->schema_version = own->creation_version = 0;
     return job_definition_bytes(own, arena);
 }
 

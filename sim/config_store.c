@@ -158,7 +158,8 @@ void sim_config_store_submit(struct sim_config_store *store, uint16_t node, uint
     size_t size;
     struct payload *payload = payload_make(op, &size);
     uint64_t takes_us = random_range(sim_random(store->sim), 200, 3000);
-    if (sim_happens(store->sim, sim_faults(store->sim)->slow_store_rate)) takes_us += 100000;
+    if (sim_with_probability(store->sim, sim_faults(store->sim)->slow_store_rate))
+        takes_us += 100000;
     sim_push(store->sim, (struct sim_event){.at_us = sim_now(store->sim) + takes_us,
                                             .kind = SIM_STORE,
                                             .node = node,
@@ -199,7 +200,7 @@ void sim_config_store_perform(struct sim_config_store *store, const struct sim_e
     struct payload *payload = event->payload;
     const struct config_store_op *op = &payload->op;
     *done_out = (struct config_store_done){.tag = op->tag, .kind = op->kind, .status = STATUS_OK};
-    bool is_lost = sim_happens(store->sim, sim_faults(store->sim)->lost_reply_rate);
+    bool is_lost = sim_with_probability(store->sim, sim_faults(store->sim)->lost_reply_rate);
     bool takes_effect = !is_lost || random_chance(sim_random(store->sim), 0.5);
     if (takes_effect) {
         if (op->kind == STORE_READ) perform_read(store, payload, done_out);

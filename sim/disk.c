@@ -203,7 +203,7 @@ void sim_disk_submit(struct sim_disk *disk, uint16_t node, uint32_t generation,
     const struct sim_faults *faults = sim_faults(disk->sim);
     uint64_t takes_us =
         random_range(sim_random(disk->sim), faults->disk_us_min, faults->disk_us_max);
-    if (sim_happens(disk->sim, faults->slow_disk_rate)) takes_us += 30000;
+    if (sim_with_probability(disk->sim, faults->slow_disk_rate)) takes_us += 30000;
     sim_push(disk->sim, (struct sim_event){.at_us = done_at_us(disk, op, takes_us),
                                            .kind = SIM_DISK,
                                            .node = node,
@@ -303,7 +303,7 @@ static void unsynced_tear(struct sim_disk *disk, struct file *file,
 static void file_crash(struct sim_disk *disk, struct file *file) {
     for (uint32_t i = file->unsynced_count; i > 0; i--) {
         const struct unsynced *unsynced = &file->unsynced[i - 1];
-        if (sim_happens(disk->sim, sim_faults(disk->sim)->torn_rate)) {
+        if (sim_with_probability(disk->sim, sim_faults(disk->sim)->torn_rate)) {
             unsynced_tear(disk, file, unsynced);
         } else if (random_chance(sim_random(disk->sim), 0.5)) {
             sim_counts_mutable(disk->sim)->writes_lost++;

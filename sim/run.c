@@ -22,14 +22,14 @@
 #include "sim/link_cut.h"
 #include "sim/outage.h"
 
-#define BUSY_US      1500000
-#define CALM_US      20000000
-#define REST_US      700000
-#define START_US     3000000
-#define COPY_WAIT_US 200000
-#define AWAY_US_MAX  300000
-#define SILENCE_US   600000
-#define RECOVERY_US  100000
+#define BUSY_US          1500000
+#define AUDIT_TIMEOUT_US 20000000
+#define REST_US          700000
+#define START_US         3000000
+#define COPY_WAIT_US     200000
+#define AWAY_US_MAX      300000
+#define SILENCE_US       600000
+#define RECOVERY_US      100000
 /* The longest wait for the event that triggers a targeted fault. */
 #define TRIGGER_WAIT_US 100000
 /* The time that clients get to finish their writes before a partition begins. */
@@ -308,7 +308,7 @@ static void wait_for_first_commits(struct run *run) {
 
 /* Stops the clients and runs the audit. Reports a violation if that takes too long (RUN-1). */
 static void wait_for_audit(struct run *run) {
-    uint64_t end_us = sim_now(run->sim) + CALM_US;
+    uint64_t end_us = sim_now(run->sim) + AUDIT_TIMEOUT_US;
     sim_cluster_quiet(run->sim_cluster);
     while (!sim_cluster_is_idle(run->sim_cluster) && sim_now(run->sim) < end_us) {
         run_until(run, sim_now(run->sim) + 20000);
@@ -319,7 +319,8 @@ static void wait_for_audit(struct run *run) {
     }
     if (!sim_cluster_is_audited(run->sim_cluster)) {
         history_violation(sim_cluster_history(run->sim_cluster), FOUND_PROGRESS,
-                          "the audit has not finished %d us after the last fault", CALM_US);
+                          "the audit has not finished %d us after the last fault",
+                          AUDIT_TIMEOUT_US);
     }
 }
 

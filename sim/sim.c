@@ -128,7 +128,7 @@ void sim_observe(struct sim *sim, sim_observer *observer, void *context) {
 
 void sim_print_events(struct sim *sim) { sim->is_printing = true; }
 
-bool sim_happens(struct sim *sim, uint32_t per_ten_thousand) {
+bool sim_with_probability(struct sim *sim, uint32_t per_ten_thousand) {
     return per_ten_thousand > 0 && random_below(&sim->random, 10000) < per_ten_thousand;
 }
 
@@ -168,7 +168,7 @@ static struct sim_event frame_event(struct sim *sim, const struct message *messa
 static uint64_t message_delay_us(struct sim *sim) {
     uint64_t delay_us =
         random_range(&sim->random, sim->faults.delay_us_min, sim->faults.delay_us_max);
-    if (sim_happens(sim, sim->faults.slow_message_rate)) {
+    if (sim_with_probability(sim, sim->faults.slow_message_rate)) {
         delay_us += random_below(&sim->random, 50000);
     }
     return delay_us;
@@ -228,22 +228,23 @@ void sim_break_connections(struct sim *sim, uint32_t process) {
 
 static void send_between(struct sim *sim, const struct message *message, uint32_t from,
                          uint32_t to) {
-    if (sim_happens(sim, sim->faults.break_rate)) {
+    if (sim_with_probability(sim, sim->faults.break_rate)) {
         sim_break_link(sim, from, to);
         return;
     }
     struct sim_event event = frame_event(sim, message, from);
     event.at_us += message_delay_us(sim);
-    if (message->header.kind == MESSAGE_UNLOCK && sim_happens(sim, sim->faults.slow_unlock_rate))
+    if (message->header.kind == MESSAGE_UNLOCK &&
+        sim_with_probability(sim, sim->faults.slow_unlock_rate))
         event.at_us += random_below(&sim->random, 150000);
-    if (sim_happens(sim, sim->faults.reorder_rate)) {
+    if (sim_with_probability(sim, sim->faults.reorder_rate)) {
         sim->counts.reorders++;
     } else {
         event.at_us = MAX(event.at_us, sim->last_arrival_us[from][to]);
         sim->last_arrival_us[from][to] = event.at_us;
     }
     sim_push(sim, event);
-    if (sim_happens(sim, sim->faults.repeat_rate)) {
+    if (sim_with_probability(sim, sim->faults.repeat_rate)) {
         sim->counts.repeats++;
         struct sim_event again = frame_event(sim, message, from);
         again.at_us = event.at_us + random_below(&sim->random, 5000);
@@ -256,7 +257,7 @@ static void send_between(struct sim *sim, const struct message *message, uint32_
 static bool is_term_published(struct sim *sim, const struct node *to,
                               const struct message *message) {
     if (message->header.kind != MESSAGE_CHECK_LEADER ||
-        !sim_happens(sim, sim->faults.published_term_rate))
+        !sim_with_probability(sim, sim->faults.published_term_rate))
         return false;
     CHECK(message->header.shard < SIM_SHARDS_MAX);
     return published_term_answers(to->published_terms[message->header.shard], message);
@@ -415,7 +416,7 @@ static void node_forget(struct node *node) {
 /* May notify all running nodes that `dead` has died. This models a daemon on the same host that
  * learns of the death from the kernel, so that no timeout is needed. */
 static void notify_death(struct sim *sim, const struct node *dead) {
-    if (dead->incarnation == 0 || !sim_happens(sim, sim->faults.death_notice_rate)) return;
+    if (dead->incarnation == 0 || !sim_with_probability(sim, sim->faults.death_notice_rate)) return;
     sim->counts.death_notices++;
     for (uint32_t i = 0; i < sim->node_count; i++) {
         const struct node *node = &sim->nodes[i];
@@ -518,13 +519,13 @@ void sim_inject_disk_fault(struct sim *sim, uint32_t process, enum sim_disk_faul
 }
 
 void sim_stop_faults(struct sim *sim) {
-    struct sim_faults calm = {.published_term_rate = sim->faults.published_term_rate,
-                              .delay_us_min = sim->faults.delay_us_min,
-                              .delay_us_max = sim->faults.delay_us_max,
-                              .disk_us_min = sim->faults.disk_us_min,
-                              .disk_us_max = sim->faults.disk_us_max,
-                              .sync_ns_per_byte = sim->faults.sync_ns_per_byte};
-    sim->faults = calm;
+    struct sim_faults no_faults = {.published_term_rate = sim->faults.published_term_rate,
+                                   .delay_us_min = sim->faults.delay_us_min,
+                                   .delay_us_max = sim->faults.delay_us_max,
+                                   .disk_us_min = sim->faults.disk_us_min,
+                                   .disk_us_max = sim->faults.disk_us_max,
+                                   .sync_ns_per_byte = sim->faults.sync_ns_per_byte};
+    sim->faults = no_faults;
     memset(sim->is_cut, 0, sizeof sim->is_cut);
 }
 

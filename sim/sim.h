@@ -145,6 +145,6 @@ void sim_push(struct sim *sim, struct sim_event event);
 struct sim_counts *sim_counts_mutable(struct sim *sim);
 const struct sim_faults *sim_faults(const struct sim *sim);
 /* Returns true with a probability of `per_ten_thousand` / 10,000. */
-bool sim_happens(struct sim *sim, uint32_t per_ten_thousand);
+bool sim_with_probability(struct sim *sim, uint32_t per_ten_thousand);
 
 #endif

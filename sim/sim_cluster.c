@@ -692,7 +692,7 @@ static void collect_in_sync(const struct sim_cluster *sim_cluster, const struct 
     arena_open(&arena, &source, 0);
     for (uint32_t place = 0; inspect_shard_at(store, place, &arena, &replica); place++) {
         led->held |= BIT(replica.shard);
-        if (!replica.is_primary || replica.listed_count < sim_cluster->options.replica_count)
+        if (!replica.is_primary || replica.in_sync_count < sim_cluster->options.replica_count)
             continue;
         led->led |= BIT(replica.shard);
         *undecided += replica.undecided_count;

@@ -339,7 +339,7 @@ bool inspect_shard_at(const struct store *store, uint32_t place, struct arena *s
                                         .transaction_count = shard->participants->pool.count,
                                         .lock_count = lock_count(shard->locks),
                                         .garbage_bytes = fragments_garbage_bytes(fragments),
-                                        .listed_count = shard->configured.replica_count};
+                                        .in_sync_count = shard->configured.replica_count};
     (void)participant_prepared(shard, scratch, &shard_out->undecided_count);
     if (shard_is_primary(shard)) shard_out->required = replica_required(shard);
     for (uint32_t i = 0; i < fragments->place_count; i++) {

@@ -193,7 +193,8 @@ void shard_on_request(struct shard *shard, const struct message *message, struct
  * yet. */
 static void shard_on_primary(struct shard *shard, const struct message *message,
                              struct effects *out) {
-    if (backup_brings_term(shard, message)) shard_raise_term(shard, message->header.term, out);
+    if (backup_message_has_newer_term(shard, message))
+        shard_raise_term(shard, message->header.term, out);
     if (message->header.kind == MESSAGE_JOINED) {
         backup_on_joined(shard, message);
         return;

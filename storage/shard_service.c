@@ -277,14 +277,14 @@ void shard_on_statistics(struct shard *shard, const struct message *message, str
     fragment_sample(table->fragment, &samples);
     struct buffer rows = buffer_of(out->arena);
     fragment_sample_rows(table->fragment, shard->id, &rows);
-    struct message *answer = shard_answer(shard, message, MESSAGE_COUNTED, out);
-    answer->counted = (struct counted){.status = STATUS_OK,
-                                       .table_id = table->table_id,
-                                       .rows = statistics.row_count,
-                                       .bytes_used = statistics.used_bytes,
-                                       .distinct = buffer_slice(&distinct),
-                                       .samples = buffer_slice(&samples),
-                                       .sample_rows = buffer_slice(&rows)};
+    struct message *answer = shard_answer(shard, message, MESSAGE_STATISTICS_REPLY, out);
+    answer->statistics_reply = (struct statistics_reply){.status = STATUS_OK,
+                                                         .table_id = table->table_id,
+                                                         .rows = statistics.row_count,
+                                                         .bytes_used = statistics.used_bytes,
+                                                         .distinct = buffer_slice(&distinct),
+                                                         .samples = buffer_slice(&samples),
+                                                         .sample_rows = buffer_slice(&rows)};
 }
 
 /* Copies the live snapshots from `news` to `kept`, and returns their number. It skips a snapshot

@@ -40,7 +40,7 @@ enum planted_fault {
     /* A backup that becomes primary does not withdraw its published term (T10). */
     FAULT_KEEP_PUBLISHED_TERM,
     FAULT_OLD_FLOOR,           /* a commit takes no new value of the counter as its floor (T4) */
-    FAULT_UNPROVEN_PROMISE,    /* a deposed primary lets readers pass an XA branch (X13) */
+    FAULT_UNCONFIRMED_PROMISE, /* a deposed primary lets readers pass an XA branch (X13) */
     FAULT_FORGET_BRANCH_OWNER, /* a backup does not keep the owner of an XA branch (X13) */
     FAULT_FORGET_ENTRY_OWNERS, /* a controller starts without the dictionary's owners */
     FAULT_FORGET_NAMED_LOCKS,  /* a new system primary starts without named locks (X14) */

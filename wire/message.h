@@ -42,14 +42,14 @@
     M(13, QUERY_OUTCOME, query_outcome, QUERY_OUTCOME_FIELDS)                                      \
     M(14, OUTCOME, outcome, OUTCOME_FIELDS)                                                        \
     M(15, SNAPSHOT, snapshot, SNAPSHOT_FIELDS)                                                     \
-    M(16, GIVEN, given, GIVEN_FIELDS)                                                              \
+    M(16, SNAPSHOT_REPLY, snapshot_reply, SNAPSHOT_REPLY_FIELDS)                                   \
     M(17, SEQUENCE, sequence, SEQUENCE_FIELDS)                                                     \
-    M(18, DRAWN, drawn, DRAWN_FIELDS)                                                              \
+    M(18, SEQUENCE_REPLY, sequence_reply, SEQUENCE_REPLY_FIELDS)                                   \
     M(19, LIVE, live, LIVE_FIELDS)                                                                 \
     M(20, LOW_WATERMARK, low_watermark, LOW_WATERMARK_FIELDS)                                      \
     M(21, NAMED_LOCK, named_lock, NAMED_LOCK_FIELDS)                                               \
     M(22, STATISTICS, statistics, STATISTICS_FIELDS)                                               \
-    M(23, COUNTED, counted, COUNTED_FIELDS)                                                        \
+    M(23, STATISTICS_REPLY, statistics_reply, STATISTICS_REPLY_FIELDS)                             \
     M(33, BRANCH_TABLES, branch_tables, BRANCH_TABLES_FIELDS)                                      \
     M(24, BRANCH, branch, BRANCH_FIELDS)                                                           \
     M(25, BRANCHES, branches, BRANCHES_FIELDS)                                                     \

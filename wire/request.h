@@ -336,16 +336,16 @@ enum outcome_state {
  * `sequence` rises with each SNAPSHOT and LIVE message of a daemon, so that the system shard
  * recognizes late ones. The request id cannot serve for that, because it wraps around.
  */
-#define SNAPSHOT_FIELDS(F) F(u32, incarnation) F(u32, count) F(u64, sequence)
-#define GIVEN_FIELDS(F)    F(u8, status) F(u64, snapshot) F(u64, fence)
+#define SNAPSHOT_FIELDS(F)       F(u32, incarnation) F(u32, count) F(u64, sequence)
+#define SNAPSHOT_REPLY_FIELDS(F) F(u8, status) F(u64, snapshot) F(u64, fence)
 
 /* SEQUENCE: SQL daemon -> system shard. It allocates `count` values of an AUTO_INCREMENT counter,
  * or raises the counter to at_least (X11). The reply, DRAWN, grants the values from
  * `first` to first + count - 1. To address a table's counter of hidden row ids, set
  * SEQUENCE_ROW_ID_BIT in table_id. */
-#define SEQUENCE_ROW_ID_BIT 0x80000000u
-#define SEQUENCE_FIELDS(F)  F(u32, table_id) F(u64, count) F(u64, at_least)
-#define DRAWN_FIELDS(F)     F(u8, status) F(u64, first) F(u64, count)
+#define SEQUENCE_ROW_ID_BIT      0x80000000u
+#define SEQUENCE_FIELDS(F)       F(u32, table_id) F(u64, count) F(u64, at_least)
+#define SEQUENCE_REPLY_FIELDS(F) F(u8, status) F(u64, first) F(u64, count)
 
 /* LIVE: SQL daemon -> system shard. It lists the snapshots that the daemon still uses, as ascending
  * u64, so that garbage collection keeps their row versions (V1). The list is complete for all
@@ -389,7 +389,7 @@ enum named_lock_kind { NAMED_LOCK_GET = 1, NAMED_LOCK_RELEASE = 2, NAMED_LOCK_IS
 #define SAMPLE_KEYS_MAX      33
 #define SAMPLE_KEY_BYTES_MAX 64
 #define STATISTICS_FIELDS(F) F(u32, table_id)
-#define COUNTED_FIELDS(F)                                                                          \
+#define STATISTICS_REPLY_FIELDS(F)                                                                 \
     F(u8, status)                                                                                  \
     F(u32, table_id)                                                                               \
     F(u64, rows) F(u64, bytes_used) F(bytes, distinct) F(bytes, samples) F(bytes, sample_rows)
@@ -417,13 +417,13 @@ MESSAGE_STRUCT(lock_waits, LOCK_WAITS_FIELDS)
 MESSAGE_STRUCT(lock_wait_list, LOCK_WAIT_LIST_FIELDS)
 MESSAGE_STRUCT(decide, DECIDE_FIELDS)
 MESSAGE_STRUCT(snapshot, SNAPSHOT_FIELDS)
-MESSAGE_STRUCT(given, GIVEN_FIELDS)
+MESSAGE_STRUCT(snapshot_reply, SNAPSHOT_REPLY_FIELDS)
 MESSAGE_STRUCT(sequence, SEQUENCE_FIELDS)
-MESSAGE_STRUCT(drawn, DRAWN_FIELDS)
+MESSAGE_STRUCT(sequence_reply, SEQUENCE_REPLY_FIELDS)
 MESSAGE_STRUCT(live, LIVE_FIELDS)
 MESSAGE_STRUCT(low_watermark, LOW_WATERMARK_FIELDS)
 MESSAGE_STRUCT(named_lock, NAMED_LOCK_FIELDS)
 MESSAGE_STRUCT(statistics, STATISTICS_FIELDS)
-MESSAGE_STRUCT(counted, COUNTED_FIELDS)
+MESSAGE_STRUCT(statistics_reply, STATISTICS_REPLY_FIELDS)
 
 #endif

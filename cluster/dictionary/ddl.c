@@ -45,7 +45,7 @@ static struct slice ddl_definition(const struct ddl_change *change, struct arena
 
 static void ddl_send(struct cluster *cluster, struct rpc *rpc, const struct ddl *ddl) {
     struct arena *arena = cluster->out->arena;
-    struct message *message = rpc_to_meta(cluster, rpc, MESSAGE_DDL);
+    struct message *message = rpc_to_controller(cluster, rpc, MESSAGE_DDL);
     message->ddl = *ddl;
     message->ddl.database = arena_copy(arena, ddl->database);
     message->ddl.name = arena_copy(arena, ddl->name);
@@ -64,7 +64,7 @@ struct ddl_call {
     bool is_sent;
     enum cancel_cause killed; /* A deferred KILL, which is restored to the waiter at the end. */
     bool caller_helps;        /* The caller does the work that a BUSY reply requests. */
-    bool ignores_kill, outlasts_meta;
+    bool ignores_kill, waits_for_controller;
 };
 
 /* Sends the request until the controller replies, and stores the reply in call->done. */
@@ -84,7 +84,7 @@ static enum status ddl_request(struct ddl_call *call) {
             call->done = rpc.answer.ddl_done;
             return STATUS_OK;
         }
-        if (cluster_sees_meta(cluster) || (call->outlasts_meta && call->is_sent))
+        if (cluster_has_controller(cluster) || (call->waits_for_controller && call->is_sent))
             gone_since_us = 0;
         else if (gone_since_us == 0)
             gone_since_us = cluster->now_us;
@@ -173,7 +173,7 @@ enum status cluster_ddl(struct cluster *cluster, struct waiter *waiter,
                             .incarnation = cluster->incarnation,
                             .caller_helps = change->copying != NULL,
                             .ignores_kill = change->ignores_kill,
-                            .outlasts_meta = change->outlasts_meta};
+                            .waits_for_controller = change->waits_for_controller};
     call.ddl = (struct ddl){
         .ddl_kind = (uint8_t)change->kind,
         .nonce = random_u64(&cluster->random),

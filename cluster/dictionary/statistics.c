@@ -180,12 +180,13 @@ static void samples_gather(struct statistics_round *round, uint32_t first, uint3
         sample_read(&reader, &round->gathered_arena, &all->samples[i * SAMPLED_SHARDS + shard]);
 }
 
-static void counts_gather(struct table_statistics *all, const struct counted *counted) {
-    all->rows += counted->rows;
-    struct reader reader = reader_of(counted->distinct);
+static void counts_gather(struct table_statistics *all,
+                          const struct statistics_reply *statistics_reply) {
+    all->rows += statistics_reply->rows;
+    struct reader reader = reader_of(statistics_reply->distinct);
     for (uint32_t i = 0; i < all->sampled_count && reader_left(&reader) >= 8; i++) {
         uint64_t distinct = reader_u64(&reader);
-        bool is_many = distinct > counted->rows / 2;
+        bool is_many = distinct > statistics_reply->rows / 2;
         all->distinct[i] = is_many ? all->distinct[i] + distinct : MAX(all->distinct[i], distinct);
     }
 }
@@ -195,14 +196,14 @@ void statistics_on_answer(struct cluster *cluster, struct rpc *rpc) {
     struct statistics_round *round = own->round;
     struct statistics_entry *entry = round->entry;
     CHECK(round->pending > 0 && cluster->statistics_pending > 0);
-    const struct counted *counted = &rpc->answer.counted;
-    if (rpc->state == RPC_ANSWERED && rpc->answer.header.kind == MESSAGE_COUNTED &&
-        counted->status == STATUS_OK) {
-        round->gathered.bytes += counted->bytes_used;
-        if (own->index == 0) counts_gather(&round->gathered, counted);
+    const struct statistics_reply *statistics_reply = &rpc->answer.statistics_reply;
+    if (rpc->state == RPC_ANSWERED && rpc->answer.header.kind == MESSAGE_STATISTICS_REPLY &&
+        statistics_reply->status == STATUS_OK) {
+        round->gathered.bytes += statistics_reply->bytes_used;
+        if (own->index == 0) counts_gather(&round->gathered, statistics_reply);
         if (own->index == 0 && own->sampled < SAMPLED_SHARDS)
-            round->gathered.sample_rows[own->sampled] = counted->sample_rows;
-        samples_gather(round, own->index, own->sampled, counted->samples);
+            round->gathered.sample_rows[own->sampled] = statistics_reply->sample_rows;
+        samples_gather(round, own->index, own->sampled, statistics_reply->samples);
     }
     cluster->statistics_pending--;
     if (--round->pending > 0) return;

@@ -6,7 +6,8 @@
 enum status cluster_dictionary_use(struct cluster *cluster, struct waiter *waiter,
                                    struct arena *arena, struct dictionary_uses *uses_out) {
     struct rpc rpc = {.owner = RPC_OF_FIBER, .waiter = waiter, .arena = arena};
-    rpc_to_meta(cluster, &rpc, MESSAGE_DICTIONARY_USE)->dictionary_use.node = cluster->options.node;
+    rpc_to_controller(cluster, &rpc, MESSAGE_DICTIONARY_USE)->dictionary_use.node =
+        cluster->options.node;
     uint64_t until_us = cluster->now_us + (uint64_t)ANSWER_TIMEOUT_MS * 1000;
     enum status status = rpc_wait_until(cluster, &rpc, until_us);
     if (status == STATUS_OK) status = rpc_status(&rpc);

@@ -81,11 +81,11 @@ static enum message_kind answer_of(enum message_kind kind) {
     case MESSAGE_CHANGE: return MESSAGE_WRITTEN;
     case MESSAGE_PREPARE: return MESSAGE_PREPARED;
     case MESSAGE_QUERY_OUTCOME: return MESSAGE_OUTCOME;
-    case MESSAGE_SNAPSHOT: return MESSAGE_GIVEN;
-    case MESSAGE_SEQUENCE: return MESSAGE_DRAWN;
+    case MESSAGE_SNAPSHOT: return MESSAGE_SNAPSHOT_REPLY;
+    case MESSAGE_SEQUENCE: return MESSAGE_SEQUENCE_REPLY;
     case MESSAGE_BRANCH_TABLES:
     case MESSAGE_BRANCHES: return MESSAGE_BRANCH_LIST;
-    case MESSAGE_STATISTICS: return MESSAGE_COUNTED;
+    case MESSAGE_STATISTICS: return MESSAGE_STATISTICS_REPLY;
     case MESSAGE_LOCK_WAITS: return MESSAGE_LOCK_WAIT_LIST;
     case MESSAGE_DDL: return MESSAGE_DDL_DONE;
     case MESSAGE_DICTIONARY_USE: return MESSAGE_DICTIONARY_USED;
@@ -146,7 +146,8 @@ static struct message *rpc_to_node(struct cluster *cluster, struct rpc *rpc, enu
     return message;
 }
 
-struct message *rpc_to_meta(struct cluster *cluster, struct rpc *rpc, enum message_kind kind) {
+struct message *rpc_to_controller(struct cluster *cluster, struct rpc *rpc,
+                                  enum message_kind kind) {
     return rpc_to_node(cluster, rpc, kind, cluster->options.meta_node);
 }
 
@@ -177,13 +178,13 @@ static void rpc_keep(struct rpc *rpc, const struct message *message) {
         rpc->answer.written.resume =
             arena == NULL ? none : arena_copy(arena, message->written.resume);
         return;
-    case MESSAGE_COUNTED:
-        rpc->answer.counted.distinct =
-            arena == NULL ? none : arena_copy(arena, message->counted.distinct);
-        rpc->answer.counted.samples =
-            arena == NULL ? none : arena_copy(arena, message->counted.samples);
-        rpc->answer.counted.sample_rows =
-            arena == NULL ? none : arena_copy(arena, message->counted.sample_rows);
+    case MESSAGE_STATISTICS_REPLY:
+        rpc->answer.statistics_reply.distinct =
+            arena == NULL ? none : arena_copy(arena, message->statistics_reply.distinct);
+        rpc->answer.statistics_reply.samples =
+            arena == NULL ? none : arena_copy(arena, message->statistics_reply.samples);
+        rpc->answer.statistics_reply.sample_rows =
+            arena == NULL ? none : arena_copy(arena, message->statistics_reply.sample_rows);
         return;
     case MESSAGE_BRANCH_LIST:
         rpc->answer.branch_list.list =
@@ -307,10 +308,10 @@ enum status rpc_status(const struct rpc *rpc) {
     case MESSAGE_WRITTEN: return (enum status)answer->written.status;
     case MESSAGE_PREPARED: return (enum status)answer->prepared.status;
     case MESSAGE_DONE: return (enum status)answer->done.status;
-    case MESSAGE_GIVEN: return (enum status)answer->given.status;
-    case MESSAGE_DRAWN: return (enum status)answer->drawn.status;
+    case MESSAGE_SNAPSHOT_REPLY: return (enum status)answer->snapshot_reply.status;
+    case MESSAGE_SEQUENCE_REPLY: return (enum status)answer->sequence_reply.status;
     case MESSAGE_BRANCH_LIST: return (enum status)answer->branch_list.status;
-    case MESSAGE_COUNTED: return (enum status)answer->counted.status;
+    case MESSAGE_STATISTICS_REPLY: return (enum status)answer->statistics_reply.status;
     case MESSAGE_DDL_DONE: return (enum status)answer->ddl_done.status;
     case MESSAGE_DICTIONARY_USED: return (enum status)answer->dictionary_used.status;
     case MESSAGE_PEER_ANSWER: return (enum status)answer->peer_answer.status;

@@ -75,7 +75,7 @@ struct message *rpc_to_shard(struct cluster *cluster, struct rpc *rpc, enum mess
 struct message *rpc_to_backup(struct cluster *cluster, struct rpc *rpc, enum message_kind kind,
                               const struct route_shard *backup);
 /* Starts an RPC to the controller, like rpc_to_shard. */
-struct message *rpc_to_meta(struct cluster *cluster, struct rpc *rpc, enum message_kind kind);
+struct message *rpc_to_controller(struct cluster *cluster, struct rpc *rpc, enum message_kind kind);
 /* Starts an RPC to another SQL daemon, like rpc_to_shard. */
 struct message *rpc_to_sql_peer(struct cluster *cluster, struct rpc *rpc, enum message_kind kind,
                                 const struct configuration_node *node);

@@ -336,7 +336,8 @@ static void scan_choose_locks(struct scan *scan) {
     struct txn *txn = scan->txn;
     struct scan_spec *spec = &scan->spec;
     const struct absent_key key = scan_absent_key(spec);
-    if (spec->position_kind != POSITION_POINTS || spec->position_count > 1) txn_begin_optimism(txn);
+    if (spec->position_kind != POSITION_POINTS || spec->position_count > 1)
+        txn_begin_optimistic_locking(txn);
     if (spec->needs_entry_only) scan->lock_flags |= READ_ENTRY_SUFFICES;
     if (spec->locks_ranges && txn->options.isolation <= ISOLATION_READ_COMMITTED)
         scan_choose_release(scan);
@@ -369,7 +370,7 @@ static void scan_choose_locks(struct scan *scan) {
 static enum status scan_need_snapshot(const struct scan *scan) {
     enum status status = txn_need_snapshot(scan->txn);
     if (status != STATUS_OK) return status;
-    bool is_older = scan->txn->snapshot_schema < scan->spec.table->definition->born_version;
+    bool is_older = scan->txn->snapshot_schema < scan->spec.table->definition->creation_version;
     return is_older ? STATUS_OLD_SNAPSHOT : STATUS_OK;
 }
 

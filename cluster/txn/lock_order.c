@@ -42,7 +42,7 @@ void txn_forbid_restart(struct txn *txn) {
         txn->lock_order = LOCK_ORDER_BATCHED;
 }
 
-void txn_begin_optimism(struct txn *txn) {
+void txn_begin_optimistic_locking(struct txn *txn) {
     if (txn->lock_order != LOCK_ORDER_RESTARTABLE || txn_is_in_attempt(txn)) return;
     txn->optimistic_round = txn_next_lock_round(txn);
     txn->lock_order_steps = 0;

@@ -197,10 +197,11 @@ static void allocations_grant(struct counter *counter, struct list *allocations)
     }
 }
 
-static void counter_on_drawn(struct counter *counter, const struct drawn *drawn) {
+static void counter_on_reply(struct counter *counter, const struct sequence_reply *sequence_reply) {
     /* Keep the cached values only if the new range continues them (SEQUENCE-4). */
-    if (drawn->first != counter->end) counter->next = drawn->first;
-    counter->end = drawn->first + MIN(drawn->count, SEQUENCE_LAST - drawn->first);
+    if (sequence_reply->first != counter->end) counter->next = sequence_reply->first;
+    counter->end =
+        sequence_reply->first + MIN(sequence_reply->count, SEQUENCE_LAST - sequence_reply->first);
     allocations_grant(counter, &counter->requested);
     if (counter->end == SEQUENCE_LAST) allocations_refuse(&counter->requested, STATUS_OUT_OF_RANGE);
     /* An explicit value may have skipped cached values that a later allocation needed, so queue the
@@ -208,7 +209,7 @@ static void counter_on_drawn(struct counter *counter, const struct drawn *drawn)
     list_append(&counter->waiting, &counter->requested);
     if (!counter->is_range_requested) {
         counter_drop_range(counter);
-    } else if (drawn->count > 0) {
+    } else if (sequence_reply->count > 0) {
         counter->range_size = MIN(2 * counter->range_size, (uint64_t)RANGE_MAX);
         allocations_grant(counter, &counter->waiting);
     }
@@ -217,8 +218,8 @@ static void counter_on_drawn(struct counter *counter, const struct drawn *drawn)
 void sequences_on_answer(struct cluster *cluster, struct rpc *rpc) {
     struct counter *counter = CONTAINER_OF(rpc, struct counter, rpc);
     enum status status = rpc->state == RPC_ANSWERED ? rpc_status(rpc) : STATUS_UNAVAILABLE;
-    if (status == STATUS_OK && rpc->answer.header.kind == MESSAGE_DRAWN) {
-        counter_on_drawn(counter, &rpc->answer.drawn);
+    if (status == STATUS_OK && rpc->answer.header.kind == MESSAGE_SEQUENCE_REPLY) {
+        counter_on_reply(counter, &rpc->answer.sequence_reply);
     } else if (status != STATUS_OK && refusal_is_taken(status)) {
         allocations_refuse(&counter->requested, status);
     } else {

@@ -79,13 +79,13 @@ void snapshot_cancel(struct pending_snapshot *pending_snapshot) {
 
 static void pending_snapshot_grant(struct cluster *cluster,
                                    struct pending_snapshot *pending_snapshot,
-                                   const struct given *given) {
+                                   const struct snapshot_reply *snapshot_reply) {
     struct txn *txn = pending_snapshot->txn;
     list_remove(&pending_snapshot->link);
     pending_snapshot->state = PENDING_GRANTED;
     CHECK(txn->snapshot == 0);
-    txn->snapshot = given->snapshot;
-    txn->fence = given->fence;
+    txn->snapshot = snapshot_reply->snapshot;
+    txn->fence = snapshot_reply->fence;
     list_push_last(&cluster->snapshots.live, &txn->live_link);
     waiter_wake(txn->waiter);
 }
@@ -98,18 +98,20 @@ void snapshot_on_answer(struct cluster *cluster) {
         snapshots->report_at_us = cluster->now_us + REPORT_US;
     /* Drop a snapshot from a replaced primary, because its successor does not know that the
      * snapshot is in use (SNAPSHOT-2). */
-    bool is_good = rpc->state == RPC_ANSWERED && rpc->answer.header.kind == MESSAGE_GIVEN &&
-                   rpc->answer.given.status == STATUS_OK &&
+    bool is_good = rpc->state == RPC_ANSWERED &&
+                   rpc->answer.header.kind == MESSAGE_SNAPSHOT_REPLY &&
+                   rpc->answer.snapshot_reply.status == STATUS_OK &&
                    rpc->answer.header.term >= snapshots->reported_term &&
-                   rpc->answer.given.snapshot >= snapshots->last_given;
+                   rpc->answer.snapshot_reply.snapshot >= snapshots->last_given;
     if (!is_good) {
         snapshot_retry(cluster);
         return;
     }
-    const struct given *given = &rpc->answer.given;
-    snapshots->last_given = given->snapshot;
+    const struct snapshot_reply *snapshot_reply = &rpc->answer.snapshot_reply;
+    snapshots->last_given = snapshot_reply->snapshot;
     LIST_EACH(link, &snapshots->requested)
-    pending_snapshot_grant(cluster, CONTAINER_OF(link, struct pending_snapshot, link), given);
+    pending_snapshot_grant(cluster, CONTAINER_OF(link, struct pending_snapshot, link),
+                           snapshot_reply);
     snapshot_send(cluster);
 }
 

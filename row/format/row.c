@@ -453,8 +453,8 @@ enum status row_verify_marked(const struct row_layout *layout, struct slice row,
 
 /* --- writing --- */
 
-bool row_stored_alike(const struct row_column *column, const struct value *a,
-                      const struct value *b) {
+bool row_same_stored_bytes(const struct row_column *column, const struct value *a,
+                           const struct value *b) {
     if (a->kind == VALUE_NULL || b->kind == VALUE_NULL) return a->kind == b->kind;
     if (column->read >= READ_BINARY) {
         return slice_equal(slice_of(a->bytes, a->size), slice_of(b->bytes, b->size));
@@ -494,7 +494,7 @@ static uint32_t stored_count(const struct row_layout *layout, const struct value
     while (count > layout->stored_count_min) {
         const struct row_column *column = &layout->columns[count - 1];
         const struct value *value = &values[count - 1];
-        if (is_hole(column, value) || !row_stored_alike(column, value, &column->absent_value))
+        if (is_hole(column, value) || !row_same_stored_bytes(column, value, &column->absent_value))
             break;
         count--;
     }

@@ -80,7 +80,7 @@ void row_column_of_type(struct row_column *column, const struct column_type *typ
 /* Returns the integer that the column stores for a value. The value must fit the column. */
 uint64_t row_stored_integer(const struct row_column *column, const struct value *value);
 /* Returns whether two values, which must fit the column, would be stored as the same bytes. */
-bool row_stored_alike(const struct row_column *column, const struct value *a,
-                      const struct value *b);
+bool row_same_stored_bytes(const struct row_column *column, const struct value *a,
+                           const struct value *b);
 
 #endif

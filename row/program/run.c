@@ -546,7 +546,7 @@ static bool row_changed(struct program_run *run, struct slice row) {
         uint32_t column = program->assigned[i];
         struct value old = row_value(program->input, row, column, run->scratch);
         const struct row_column *layout = &program->input->columns[column];
-        if (!row_stored_alike(layout, &old, &run->row_values[column])) return true;
+        if (!row_same_stored_bytes(layout, &old, &run->row_values[column])) return true;
     }
     return false;
 }

@@ -253,7 +253,7 @@ struct table_definition {
     uint64_t schema_version;
     /* The dictionary version in which the table's rows begin to exist. An older snapshot cannot
      * read them. */
-    uint64_t born_version;
+    uint64_t creation_version;
     /* This number is stored with the definition, but no code assigns it a value other than 0. */
     uint64_t bucket_map_version;
     uint64_t base_table_id; /* for an index table or a partition: the owning table; else 0 */
@@ -359,8 +359,8 @@ struct table_definition *table_of_stored(const struct table_definition *table,
 
 /* Returns whether two tables store rows and index entries identically, so that EXCHANGE PARTITION
  * can swap their physical tables without rewriting rows. */
-bool table_stored_alike(const struct table_definition *a, const struct table_definition *b,
-                        struct arena *arena);
+bool table_same_storage_format(const struct table_definition *a, const struct table_definition *b,
+                               struct arena *arena);
 
 /* Validates a definition's limits and internal references. Returns INVALID if it is unsafe to use.
  */

@@ -121,7 +121,7 @@ void table_encode(const struct table_definition *table, struct buffer *out) {
     put_varint(out, table->storage_options.size > 0 ? TABLE_FORMAT : TABLE_FORMAT_OLDEST);
     put_varint(out, table->id);
     put_varint(out, table->schema_version);
-    put_varint(out, table->born_version);
+    put_varint(out, table->creation_version);
     put_varint(out, table->bucket_map_version);
     put_varint(out, table->base_table_id);
     put_text(out, table->database);
@@ -324,7 +324,7 @@ static void take_auto_id_cache(struct decoder *decoder, struct table_definition 
 static void take_head(struct decoder *decoder, struct table_definition *table, uint64_t format) {
     table->id = take_number(decoder, UINT64_MAX);
     table->schema_version = take_number(decoder, UINT64_MAX);
-    table->born_version = take_number(decoder, UINT64_MAX);
+    table->creation_version = take_number(decoder, UINT64_MAX);
     table->bucket_map_version = take_number(decoder, UINT64_MAX);
     table->base_table_id = take_number(decoder, UINT64_MAX);
     table->database = take_text(decoder);

@@ -116,8 +116,8 @@ static struct slice stored_form(const struct table_definition *table, struct are
 
 /* Tables with a hidden $row_id never match, because row ids are unique only within the table that
  * generated them. */
-bool table_stored_alike(const struct table_definition *a, const struct table_definition *b,
-                        struct arena *arena) {
+bool table_same_storage_format(const struct table_definition *a, const struct table_definition *b,
+                               struct arena *arena) {
     return table_row_id_column(a) < 0 && table_row_id_column(b) < 0 &&
            slice_equal(stored_form(a, arena), stored_form(b, arena));
 }

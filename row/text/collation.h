@@ -125,7 +125,7 @@ enum collation_order {
 };
 /* How a COLLATION_ORDER_CODES collation departs from the order of the native bytes. */
 enum collation_codes {
-    CODES_AS_THEY_ARE,
+    CODES_UNCHANGED,
     CODES_NOCASE, /* ASCII letters are case-insensitive, and no other letters are */
     CODES_SWEDISH,
     CODES_PINYIN, /* Chinese characters sort by their pinyin reading, after all others */

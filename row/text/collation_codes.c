@@ -78,7 +78,7 @@ uint32_t code_weights(const struct collation *collation, uint32_t internal, uint
     if (collation->codes == CODES_PINYIN && internal >= 0x80)
         return pinyin_weights(collation->charset, internal, weights);
     uint32_t count = native_char_put(collation->charset, internal, weights);
-    if (count > 1 || collation->codes == CODES_AS_THEY_ARE) return count;
+    if (count > 1 || collation->codes == CODES_UNCHANGED) return count;
     weights[0] = collation->codes == CODES_SWEDISH
                      ? swedish_weight(weights[0])
                      : sign_weight(collation->charset, upper(weights[0]));

@@ -34,11 +34,11 @@
 #define LINGER_US       1000000
 #define TLS_PIECE_BYTES ((size_t)128 * 1024)
 
-enum { CALM, WORKING, LEAVING };
+enum { IDLE, WORKING, LEAVING };
 
 static const struct machine_state states[] = {
-    [CALM] = {"calm", TO(WORKING) | TO(LEAVING)},
-    [WORKING] = {"working", TO(CALM) | TO(LEAVING)},
+    [IDLE] = {"calm", TO(WORKING) | TO(LEAVING)},
+    [WORKING] = {"working", TO(IDLE) | TO(LEAVING)},
     [LEAVING] = {"leaving", 0},
 };
 
@@ -248,7 +248,7 @@ static void connection_on_finished(void *argument) {
         connection_free(connection);
         return;
     }
-    machine_move(&connection->machine, CALM);
+    machine_move(&connection->machine, IDLE);
     connection_mark_dirty(connection);
     connection_begin_idle(connection);
     if (connection->waiter.cancel == CANCEL_CONNECTION)
@@ -328,7 +328,7 @@ static void connection_on_readable(struct connection *connection) {
         if (connection->session != NULL && connection->machine.state == WORKING)
             front->counters->aborted_clients++;
         connection_leave(connection, CANCEL_CONNECTION);
-    } else if (connection->machine.state == CALM) {
+    } else if (connection->machine.state == IDLE) {
         connection_proceed(connection);
     } else {
         if (connection->waiter.reason == WAIT_CLIENT) waiter_wake(&connection->waiter);
@@ -373,7 +373,7 @@ void connection_displace(struct connection *connection) {
 
 void connection_on_parked_wake(struct waiter *waiter) {
     struct connection *connection = CONTAINER_OF(waiter, struct connection, waiter);
-    if (waiter->cancel >= CANCEL_CONNECTION && connection->machine.state == CALM)
+    if (waiter->cancel >= CANCEL_CONNECTION && connection->machine.state == IDLE)
         connection_leave(connection, waiter->cancel);
 }
 
@@ -402,7 +402,7 @@ void connection_open(struct front *front, int fd, const struct socket_peer *peer
     connection->peer = *peer;
     connection->id = front_next_connection_id(front);
     connection->active_us = front->now_us;
-    machine_open(&connection->machine, states, CALM);
+    machine_open(&connection->machine, states, IDLE);
     tasks_waiter_open(&front->tasks, &connection->waiter);
     meter_open(&connection->meter, front->options.source);
     map_open(&connection->statements, &connection->meter.source);

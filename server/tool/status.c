@@ -243,13 +243,13 @@ static size_t notes_print(const struct status_report *report, char *out, size_t 
     return MIN(used, size - 1);
 }
 
-void tool_print_reasons(const struct deployment *deployment, uint64_t *said_io) {
+void tool_print_reasons(const struct deployment *deployment, uint64_t *printed_hash_io) {
     char notes[4096];
     struct status_report *report = report_open(deployment);
     uint64_t hash = hash_bytes(slice_of(notes, notes_print(report, notes, sizeof notes)));
     report_free(report);
-    if (hash == *said_io) return;
-    *said_io = hash;
+    if (hash == *printed_hash_io) return;
+    *printed_hash_io = hash;
     printf("%s", notes);
     fflush(stdout);
 }

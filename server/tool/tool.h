@@ -53,8 +53,8 @@ void tool_print_safe_mode(const struct deployment *deployment);
 /* Stops all running nodes in the reverse order of their start, and prints the progress. Returns
  * whether all have stopped. */
 bool tool_end_all(const struct deployment *deployment);
-/* Prints why nodes do not serve yet, unless the text is the same as in the previous call. *said_io
- * holds a hash of that text, and must start at 0. */
-void tool_print_reasons(const struct deployment *deployment, uint64_t *said_io);
+/* Prints why nodes do not serve yet, unless the text is the same as in the previous call.
+ * *printed_hash_io holds a hash of that text, and must start at 0. */
+void tool_print_reasons(const struct deployment *deployment, uint64_t *printed_hash_io);
 
 #endif

@@ -40,7 +40,7 @@ int32_t bind_find_key(struct binder *binder, struct scope *scope, const struct e
     struct hash_search search = hash_search_open(&scope->group_keys, &list, &expr);
     bind_count(binder, expr->size);
     for (uint32_t i; hash_search_next(&search, &i);)
-        if (expr_is_alike(select->group[i], expr)) return (int32_t)i;
+        if (expr_same_structure(select->group[i], expr)) return (int32_t)i;
     return -1;
 }
 
@@ -442,7 +442,7 @@ static enum status lift_grouping(const struct lift_context *context, struct expr
     args[0]->type = column_type_bigint(0);
     for (uint32_t i = 0; i < expr->arg_count; i++) {
         uint32_t key = 0;
-        while (key < select->group_count && !expr_is_alike(select->group[key], expr->args[i]))
+        while (key < select->group_count && !expr_same_structure(select->group[key], expr->args[i]))
             key++;
         if (key == select->group_count)
             return diagnostics_error(binder->diagnostics, ER_FIELD_IN_GROUPING_NOT_GROUP_BY, i);

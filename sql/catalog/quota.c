@@ -63,7 +63,7 @@ bool session_admit(struct session *session, uint64_t connection_count,
     const struct quota_limits limits = session->server->quotas.limits[QUOTA_CONNECTIONS];
     struct quota_demand demand = {.of_all = connection_count,
                                   .is_administrator = holder->is_administrator};
-    if (quota_judge(&limits, demand) != QUOTA_FITS) {
+    if (quota_check_demand(&limits, demand) != QUOTA_FITS) {
         refusal->error = ER_CON_COUNT_ERROR;
         mysql_error_print(ER_CON_COUNT_ERROR, refusal->text, sizeof refusal->text);
         return false;
@@ -71,10 +71,10 @@ bool session_admit(struct session *session, uint64_t connection_count,
     /* Charge the connection before any wait, so that concurrent logins count each other. */
     quota_charge(holder, QUOTA_CONNECTIONS, 1);
     demand.of_account = holder->account->used[QUOTA_CONNECTIONS];
-    if (quota_judge(&limits, demand) == QUOTA_FITS && !holder->is_administrator &&
+    if (quota_check_demand(&limits, demand) == QUOTA_FITS && !holder->is_administrator &&
         connection_count > limits.share)
         demand.of_account += connections_elsewhere(session);
-    if (quota_judge(&limits, demand) == QUOTA_FITS) return true;
+    if (quota_check_demand(&limits, demand) == QUOTA_FITS) return true;
     refusal->error = ER_USER_LIMIT_REACHED;
     mysql_error_print(ER_USER_LIMIT_REACHED, refusal->text, sizeof refusal->text,
                       arena_text(&session->arena, holder->account->name.user),
@@ -103,7 +103,7 @@ static enum status branches_count(struct session *session) {
     arena_close(&arena);
     if (status != STATUS_OK) return diagnostics_status(session->frame->diagnostics, status);
     const struct quota_limits *limits = &session->server->quotas.limits[QUOTA_XA_BRANCHES];
-    enum quota_verdict verdict = quota_judge(limits, demand);
+    enum quota_verdict verdict = quota_check_demand(limits, demand);
     if (verdict != QUOTA_FITS) return quota_refuse(session, QUOTA_XA_BRANCHES, verdict);
     uint64_t room = MIN(limits->share - demand.of_account, limits->ordinary_max - demand.of_all);
     room /= BRANCH_CREDIT_DIVISOR * cluster_sql_daemon_count(cluster);

@@ -134,8 +134,9 @@ enum status ddl_copy_rows(const struct ddl_alter *alter, const struct table *old
     return alter->lowers_counter ? STATUS_OK : carry_counter(session, old, copy);
 }
 
-enum status ddl_copy_alike(struct session *session, const struct table *from,
-                           struct slice partition, const struct table *copy, struct slice shown) {
+enum status ddl_copy_same_columns(struct session *session, const struct table *from,
+                                  struct slice partition, const struct table *copy,
+                                  struct slice shown) {
     struct ddl_alter unchanged = {.old = from->definition};
     ddl_table_of(&unchanged.table, session, from->definition);
     ddl_place_open(&unchanged, 0);

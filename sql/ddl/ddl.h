@@ -279,9 +279,9 @@ MUST_USE enum status ddl_copy_rows(const struct ddl_alter *alter, const struct t
                                    const struct table *copy, uint64_t *row_count_out);
 /* Copies the rows of `from` into a hidden table with the same columns. A nonempty `partition`
  * restricts the copy to that partition. `shown` is the target's name in error messages. */
-MUST_USE enum status ddl_copy_alike(struct session *session, const struct table *from,
-                                    struct slice partition, const struct table *copy,
-                                    struct slice shown);
+MUST_USE enum status ddl_copy_same_columns(struct session *session, const struct table *from,
+                                           struct slice partition, const struct table *copy,
+                                           struct slice shown);
 /* Returns a copy of `wanted` in which the new constraints are marked as pending, for an ALTER that
  * adds them online. */
 struct table_definition ddl_with_pending_constraints(const struct ddl_alter *alter,

@@ -214,12 +214,12 @@ static enum status copy_rows(const struct exchange *exchange, uint32_t successor
     const struct table *incoming = schema_table_by_id(session->schema, successor_id + 1);
     if (outgoing == NULL || incoming == NULL)
         return diagnostics_status(exchange->diagnostics, STATUS_ABORTED);
-    enum status status =
-        ddl_copy_alike(session, exchange->table, SLICE_EMPTY, incoming, exchange->name->object);
+    enum status status = ddl_copy_same_columns(session, exchange->table, SLICE_EMPTY, incoming,
+                                               exchange->name->object);
     if (status == STATUS_OK) status = check_rows(exchange, incoming);
     if (status != STATUS_OK) return status;
-    return ddl_copy_alike(session, exchange->partitioned, exchange->action->name, outgoing,
-                          exchange->action->table.object);
+    return ddl_copy_same_columns(session, exchange->partitioned, exchange->action->name, outgoing,
+                                 exchange->action->table.object);
 }
 
 /* Does the work between the freeze and the switch. It repeats all checks, because another table may
@@ -227,8 +227,8 @@ static enum status copy_rows(const struct exchange *exchange, uint32_t successor
 static enum status exchange_prepare(struct exchange *exchange, uint32_t successor_id) {
     enum status status = exchange_find(exchange);
     if (status != STATUS_OK) return status;
-    bool is_swap = table_stored_alike(exchange->table->definition,
-                                      exchange->partitioned->definition, exchange->arena);
+    bool is_swap = table_same_storage_format(exchange->table->definition,
+                                             exchange->partitioned->definition, exchange->arena);
     status = is_swap ? check_rows(exchange, exchange->table) : copy_rows(exchange, successor_id);
     return status == STATUS_OK ? raise_counters(exchange, successor_id) : status;
 }

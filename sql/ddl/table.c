@@ -381,7 +381,7 @@ static enum status copy_definition(struct ddl_table *table, const struct ast_cre
     table->definition.database = database;
     table->definition.name = name;
     table->definition.id = table->definition.schema_version = 0;
-    table->definition.auto_increment = table->definition.born_version = 0;
+    table->definition.auto_increment = table->definition.creation_version = 0;
     table->definition.options = 0;
     for (uint32_t i = 0; i < table->column_count; i++)
         table->columns[i].absent_value = value_null();

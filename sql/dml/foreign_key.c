@@ -834,7 +834,7 @@ static enum status send_children(const struct dml_sending *sending, const struct
     if (sending->foreign_keys->parent_count == 0 || spec->count == 0 || txn_is_in_attempt(txn) ||
         dml_is_self_referencing(sending->foreign_keys))
         return check_all_parents(sending, spec, spec);
-    if (spec->count > 1 || spec->writes[0].kind == ROW_INSERT) txn_begin_optimism(txn);
+    if (spec->count > 1 || spec->writes[0].kind == ROW_INSERT) txn_begin_optimistic_locking(txn);
     if (spec->writes[0].kind == ROW_UPDATE) {
         enum status status = check_all_parents(sending, spec, NULL);
         return status == STATUS_OK ? txn_write(txn, spec, sending->arena) : status;

@@ -459,7 +459,8 @@ static void insertion_open(struct insertion *insertion, struct execution *execut
     struct dml_foreign_keys *foreign_keys = dml_foreign_keys_open(execution, table, NULL);
     insertion->batch.foreign_keys = foreign_keys;
     insertion->batch.is_one_change = foreign_keys != NULL && dml_is_self_referencing(foreign_keys);
-    if (foreign_keys != NULL && plan->row_count > 1) txn_begin_optimism(execution->context->txn);
+    if (foreign_keys != NULL && plan->row_count > 1)
+        txn_begin_optimistic_locking(execution->context->txn);
     if (insertion->is_upsert) insertion_upsert_open(insertion);
     insertion->batch.context = insertion;
     if (insertion->counter_column >= 0) insertion->batch.redraw = insertion_redraw;

@@ -54,7 +54,8 @@ enum status aggregate_json_array(struct aggregate_state *state, struct eval_cont
     struct buffer *text = &state->array->text;
     size_t open_size = text->size;
     buffer_append_byte(text, ']');
-    enum status status = json_give_sealed(text, buffer_slice(&state->array->tags), context, out);
+    enum status status =
+        json_set_sealed_result(text, buffer_slice(&state->array->tags), context, out);
     text->size = open_size; /* Remove the ']' again, since a window may add more items. */
     return status;
 }
@@ -121,5 +122,5 @@ enum status aggregate_json_object(struct aggregate_state *state, struct eval_con
     }
     if (status != STATUS_OK) return status;
     buffer_append_byte(&object.text, '}');
-    return json_give_sealed(&object.text, buffer_slice(&object.tags), context, out);
+    return json_set_sealed_result(&object.text, buffer_slice(&object.tags), context, out);
 }

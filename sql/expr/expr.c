@@ -172,14 +172,14 @@ static bool leaf_equal(const struct expr *a, const struct expr *b) {
     }
 }
 
-bool expr_is_alike(const struct expr *a, const struct expr *b) {
+bool expr_same_structure(const struct expr *a, const struct expr *b) {
     if (a->kind != b->kind || a->arg_count != b->arg_count || a->operation != b->operation)
         return false;
     if (a->type.kind != b->type.kind || a->collation != b->collation) return false;
     if (((a->flags ^ b->flags) & EXPR_IS_NEGATED) != 0) return false;
     if (!leaf_equal(a, b)) return false;
     for (uint32_t i = 0; i < a->arg_count; i++) {
-        if (!expr_is_alike(a->args[i], b->args[i])) return false;
+        if (!expr_same_structure(a->args[i], b->args[i])) return false;
     }
     return true;
 }
@@ -202,7 +202,7 @@ static uint64_t hash_of(const struct expr *expr) {
 uint64_t expr_hash(const void *key) { return hash_of(*(const struct expr *const *)key); }
 
 bool expr_equal(const struct expr *a, const struct expr *b) {
-    return ((a->flags | b->flags) & EXPR_NOT_DETERMINISTIC) == 0 && expr_is_alike(a, b);
+    return ((a->flags | b->flags) & EXPR_NOT_DETERMINISTIC) == 0 && expr_same_structure(a, b);
 }
 
 static void list_append(struct arena *arena, struct expr ***list, uint32_t *count,

@@ -318,9 +318,9 @@ bool expr_has_variable(const struct expr *expr);
 bool expr_assigns_variable(const struct expr *expr);
 /* Returns whether two trees have the same structure and leaves, even if they are not deterministic.
  * GROUP BY matches expressions this way. */
-bool expr_is_alike(const struct expr *a, const struct expr *b);
-/* Returns a hash that is equal for expressions that expr_is_alike accepts. `key` points to a struct
- * expr *. */
+bool expr_same_structure(const struct expr *a, const struct expr *b);
+/* Returns a hash that is equal for expressions that expr_same_structure accepts. `key` points to a
+ * struct expr *. */
 uint64_t expr_hash(const void *key);
 /* Returns whether two trees are alike and deterministic, so that one can replace the other. */
 bool expr_equal(const struct expr *a, const struct expr *b);

@@ -89,7 +89,7 @@ static enum status eval_extract(const struct expr *expr, struct eval_context *co
     list.items = arena_array(context->arena, struct json, places->count);
     for (uint32_t i = 0; i < places->count; i++) list.items[i] = *places->items[i];
     bool is_list = search.is_wild || expr->arg_count > 2;
-    return json_give(is_list ? &list : places->items[0], context, out);
+    return json_set_result(is_list ? &list : places->items[0], context, out);
 }
 
 static enum status eval_length(const struct expr *expr, struct eval_context *context,
@@ -122,7 +122,7 @@ static enum status eval_keys(const struct expr *expr, struct eval_context *conte
     for (uint32_t i = 0; i < place->count; i++) {
         list.items[i] = (struct json){.kind = JSON_STRING, .text = place->items[i].key};
     }
-    return json_give(&list, context, out);
+    return json_set_result(&list, context, out);
 }
 
 static enum status eval_contains_path(const struct expr *expr, struct eval_context *context,
@@ -156,7 +156,7 @@ static enum status eval_array(const struct expr *expr, struct eval_context *cont
         enum status status = json_read_part(expr, context, i, &list.items[i]);
         if (status != STATUS_OK) return status;
     }
-    return json_give(&list, context, out);
+    return json_set_result(&list, context, out);
 }
 
 static enum status resolve_object(struct function_call *call) {
@@ -181,7 +181,7 @@ static enum status eval_object(const struct expr *expr, struct eval_context *con
         object.items[i].key = key;
     }
     json_sort_members(&object);
-    return json_give(&object, context, out);
+    return json_set_result(&object, context, out);
 }
 
 #define ANY      FUNCTION_ARGS_ANY

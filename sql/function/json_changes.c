@@ -138,7 +138,7 @@ static enum status eval_change(const struct expr *expr, struct eval_context *con
         if (status == STATUS_OK) change_place(&document, &path, change, &part, &places);
         if (status == STATUS_OK) status = places.walk.status;
     }
-    return status == STATUS_OK && !is_null ? json_give(&document, context, out) : status;
+    return status == STATUS_OK && !is_null ? json_set_result(&document, context, out) : status;
 }
 
 static enum status eval_set(const struct expr *expr, struct eval_context *context,
@@ -196,7 +196,7 @@ static enum status eval_remove(const struct expr *expr, struct eval_context *con
         if (status == STATUS_OK && parent != place)
             remove_part(parent, (uint32_t)(place - parent->items), &places);
     }
-    return status == STATUS_OK && !is_null ? json_give(&document, context, out) : status;
+    return status == STATUS_OK && !is_null ? json_set_result(&document, context, out) : status;
 }
 
 #define ANY    FUNCTION_ARGS_ANY

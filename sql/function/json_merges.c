@@ -90,7 +90,7 @@ static enum status eval_preserve(const struct expr *expr, struct eval_context *c
         if (status == STATUS_OK && !is_null)
             status = merge_into(MERGE_PRESERVE, &whole, &next, context);
     }
-    return status == STATUS_OK && !is_null ? json_give(&whole, context, out) : status;
+    return status == STATUS_OK && !is_null ? json_set_result(&whole, context, out) : status;
 }
 
 /* Evaluates JSON_MERGE_PATCH. An argument that is not an object replaces the whole result so far,
@@ -107,7 +107,7 @@ static enum status eval_patch(const struct expr *expr, struct eval_context *cont
         is_whole_null = is_null || (is_whole_null && next.kind == JSON_OBJECT);
         if (!is_whole_null) status = merge_into(MERGE_PATCH, &whole, &next, context);
     }
-    return status == STATUS_OK && !is_whole_null ? json_give(&whole, context, out) : status;
+    return status == STATUS_OK && !is_whole_null ? json_set_result(&whole, context, out) : status;
 }
 
 #define ANY   FUNCTION_ARGS_ANY

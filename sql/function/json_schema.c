@@ -464,7 +464,7 @@ static enum status eval_report(const struct expr *expr, struct eval_context *con
         members[3] = text_member("document-location", walk.failed_document);
         members[4] = text_member("schema-failed-keyword", word(walk.keyword));
     }
-    return json_give(&report, context, out);
+    return json_set_result(&report, context, out);
 }
 
 #define NULLABLE FUNCTION_ALWAYS_NULLABLE

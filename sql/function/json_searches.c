@@ -217,7 +217,7 @@ static enum status eval_search(const struct expr *expr, struct eval_context *con
     search_below(&search, &places.document);
     if (search.walk.status != STATUS_OK || search.count == 0) return search.walk.status;
     struct json list = {.kind = JSON_ARRAY, .count = search.count, .items = search.found};
-    return json_give(search.count == 1 ? &search.found[0] : &list, context, out);
+    return json_set_result(search.count == 1 ? &search.found[0] : &list, context, out);
 }
 
 #define ANY   FUNCTION_ARGS_ANY

@@ -23,7 +23,7 @@ static enum status eval_quote(const struct expr *expr, struct eval_context *cont
     if (value.kind != VALUE_STRING)
         return diagnostics_error(context->diagnostics, ER_INCORRECT_TYPE, "1", "json_quote");
     status = json_key_of(context, &value, &json.text);
-    if (status == STATUS_OK) status = json_give_text(&json, context, JSON_NORMAL, &text);
+    if (status == STATUS_OK) status = json_result_text(&json, context, JSON_NORMAL, &text);
     if (status == STATUS_OK) *out = function_text_result(expr, text);
     return status;
 }
@@ -64,7 +64,7 @@ static enum status eval_pretty(const struct expr *expr, struct eval_context *con
     *out = value_null();
     enum status status = json_read_document(expr, context, 0, &json, &is_null);
     if (status != STATUS_OK || is_null) return status;
-    status = json_give_text(&json, context, JSON_PRETTY, &text);
+    status = json_result_text(&json, context, JSON_PRETTY, &text);
     if (status == STATUS_OK) *out = function_text_result(expr, text);
     return status;
 }

@@ -366,7 +366,7 @@ static enum status compile(struct search *search) {
     if (sets <= 1 && pattern.size <= PATTERN_UNITS_SMALL) {
         waiter_count(waiter, sets * WAIT_TURN_BYTES + (uint64_t)pattern.size * PATTERN_UNIT_WORK);
         compilation_run(c);
-    } else if (waiter_work_aside(waiter, &work) == WAIT_CANCELLED) {
+    } else if (waiter_run_on_helper(waiter, &work) == WAIT_CANCELLED) {
         return report_icu_error(search, U_REGEX_STOPPED_BY_CALLER, NULL);
     }
     search->regex = c->regex;

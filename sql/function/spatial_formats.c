@@ -112,7 +112,8 @@ static enum status eval_from(struct spatial_call *call, enum format format, stru
         return spatial_wrong_type(call, format == FORMAT_WKT ? "WKT" : "WKB", made->geometry.type);
     if (swaps) geometry_swap_axes(&call->work, &made->paths);
     status = spatial_check_range(call, made, SPATIAL_BUILT);
-    return status == STATUS_OK ? spatial_give(call, &made->geometry, made->srid, out) : status;
+    return status == STATUS_OK ? spatial_set_result(call, &made->geometry, made->srid, out)
+                               : status;
 }
 
 static enum status eval_from_wkt(const struct expr *expr, struct eval_context *context,
@@ -151,10 +152,11 @@ static enum status eval_as(struct spatial_call *call, enum format format, struct
                          ER_WARN_SRS_NOT_FOUND_AXIS_ORDER, (unsigned)given->srid);
     if (swaps) geometry_swap_axes(&call->work, &given->paths);
     if (format == FORMAT_WKT)
-        return spatial_give_bytes(call, geometry_write_wkt(&call->work, &given->geometry), out);
+        return spatial_set_result_bytes(call, geometry_write_wkt(&call->work, &given->geometry),
+                                        out);
     struct slice bytes = geometry_encode(&call->work, &given->geometry, given->srid);
     if (call->work.status != STATUS_OK) return spatial_status(call);
-    return spatial_give_bytes(call, slice_part(bytes, GEOMETRY_SRID_BYTES, bytes.size), out);
+    return spatial_set_result_bytes(call, slice_part(bytes, GEOMETRY_SRID_BYTES, bytes.size), out);
 }
 
 static enum status eval_as_wkt(const struct expr *expr, struct eval_context *context,
@@ -197,7 +199,7 @@ static enum status eval_as_geojson(const struct expr *expr, struct eval_context 
         return refuse_number(&call, "options", options);
     const struct geojson_format format = {(uint32_t)digits, (uint32_t)options};
     status = geojson_write(&call, &call.values[0], format, &document);
-    return status == STATUS_OK ? json_give(&document, context, out) : status;
+    return status == STATUS_OK ? json_set_result(&document, context, out) : status;
 }
 
 static enum status eval_from_geojson(const struct expr *expr, struct eval_context *context,
@@ -218,7 +220,8 @@ static enum status eval_from_geojson(const struct expr *expr, struct eval_contex
     status = spatial_set_srid(&call, expr->arg_count > 2 ? call.in.args[2].i : reader.srid, made);
     if (status == STATUS_OK) status = spatial_finish(&call, made);
     if (status == STATUS_OK) status = spatial_check_range(&call, made, SPATIAL_BUILT);
-    return status == STATUS_OK ? spatial_give(&call, &made->geometry, made->srid, out) : status;
+    return status == STATUS_OK ? spatial_set_result(&call, &made->geometry, made->srid, out)
+                               : status;
 }
 
 static const struct function functions[] = {

@@ -154,7 +154,7 @@ static enum status give_box(struct spatial_call *call, const struct box *box, ui
         {.type = GEOMETRY_LINESTRING, .count = 2, .points = ends},
         {.type = GEOMETRY_POLYGON, .count = 1, .parts = &ring}};
     int dimension = (box->low.x < box->high.x) + (box->low.y < box->high.y);
-    return spatial_give(call, &by_dimension[dimension], srid, out);
+    return spatial_set_result(call, &by_dimension[dimension], srid, out);
 }
 
 static enum status eval_envelope(const struct expr *expr, struct eval_context *context,
@@ -165,8 +165,8 @@ static enum status eval_envelope(const struct expr *expr, struct eval_context *c
     if (status != STATUS_OK || call.in.is_null) return status;
     if (srs_is_geographic(given->srs)) return spatial_not_implemented(&call, 1);
     if (given->paths.count == 0)
-        return spatial_give(&call, &(struct geometry){.type = GEOMETRY_COLLECTION}, given->srid,
-                            out);
+        return spatial_set_result(&call, &(struct geometry){.type = GEOMETRY_COLLECTION},
+                                  given->srid, out);
     const struct box box = measure_extent(&call.work, &given->paths);
     return give_box(&call, &box, given->srid, out);
 }
@@ -198,9 +198,9 @@ static enum status eval_centroid(const struct expr *expr, struct eval_context *c
     if (srs_is_geographic(given->srs)) return spatial_not_implemented(&call, 1);
     struct coordinate point = measure_centroid(&call.work, &given->paths);
     if (!isfinite(point.x) || !isfinite(point.y)) return spatial_invalid(&call);
-    return spatial_give(&call,
-                        &(struct geometry){.type = GEOMETRY_POINT, .count = 1, .points = &point},
-                        given->srid, out);
+    return spatial_set_result(
+        &call, &(struct geometry){.type = GEOMETRY_POINT, .count = 1, .points = &point},
+        given->srid, out);
 }
 
 /* ---- predicates ---- */
@@ -234,7 +234,7 @@ static enum status resolve_predicate(struct function_call *call) {
 static bool predicate_holds(enum predicate predicate, const struct spatial_relation *relation,
                             int first_dimension, int second_dimension) {
     const bool shares = relation->shared_dimension >= 0;
-    const bool first_out = relation->sticks_out[0], second_out = relation->sticks_out[1];
+    const bool first_out = relation->meets_exterior[0], second_out = relation->meets_exterior[1];
     switch (predicate) {
     case PREDICATE_CONTAINS: return shares && !second_out;
     case PREDICATE_WITHIN: return shares && !first_out;

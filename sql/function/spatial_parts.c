@@ -21,7 +21,7 @@ static enum status eval_point(const struct expr *expr, struct eval_context *cont
     enum status status = spatial_read_args(&call, "d", out);
     if (status != STATUS_OK || call.in.is_null) return status;
     struct coordinate point = {call.in.args[0].d, call.in.args[1].d};
-    return spatial_give(
+    return spatial_set_result(
         &call, &(struct geometry){.type = GEOMETRY_POINT, .count = 1, .points = &point}, 0, out);
 }
 
@@ -82,7 +82,7 @@ static enum status eval_from_parts(const struct expr *expr, struct eval_context 
         if (status != STATUS_OK) return status;
     }
     enum status status = spatial_finish(&call, &call.values[0]);
-    return status == STATUS_OK ? spatial_give(&call, whole, 0, out) : status;
+    return status == STATUS_OK ? spatial_set_result(&call, whole, 0, out) : status;
 }
 
 /* ---- SRID and coordinates; with a second argument these functions return a changed copy ---- */
@@ -106,7 +106,8 @@ static enum status eval_srid(const struct expr *expr, struct eval_context *conte
     }
     status = spatial_set_srid(&call, call.in.args[1].i, given);
     if (status == STATUS_OK) status = spatial_check_range(&call, given, SPATIAL_ARGUMENT);
-    return status == STATUS_OK ? spatial_give(&call, &given->geometry, given->srid, out) : status;
+    return status == STATUS_OK ? spatial_set_result(&call, &given->geometry, given->srid, out)
+                               : status;
 }
 
 enum axis { AXIS_FIRST, AXIS_SECOND, AXIS_LATITUDE, AXIS_LONGITUDE };
@@ -141,7 +142,8 @@ static enum status eval_coordinate(const struct expr *expr, struct eval_context 
     }
     *coordinate = call.in.args[1].d;
     status = spatial_check_range(&call, given, SPATIAL_BUILT);
-    return status == STATUS_OK ? spatial_give(&call, &given->geometry, given->srid, out) : status;
+    return status == STATUS_OK ? spatial_set_result(&call, &given->geometry, given->srid, out)
+                               : status;
 }
 
 static enum status eval_swap(const struct expr *expr, struct eval_context *context,
@@ -150,7 +152,7 @@ static enum status eval_swap(const struct expr *expr, struct eval_context *conte
     enum status status = spatial_read_args(&call, "a", out);
     if (status != STATUS_OK || call.in.is_null) return status;
     geometry_swap_axes(&call.work, &call.values[0].paths);
-    return spatial_give(&call, &call.values[0].geometry, call.values[0].srid, out);
+    return spatial_set_result(&call, &call.values[0].geometry, call.values[0].srid, out);
 }
 
 /* ---- properties ---- */
@@ -255,7 +257,7 @@ static enum status eval_part(const struct expr *expr, struct eval_context *conte
         whole->type == GEOMETRY_LINESTRING
             ? (struct geometry){.type = GEOMETRY_POINT, .count = 1, .points = &whole->points[index]}
             : whole->parts[index];
-    return spatial_give(&call, &part, call.values[0].srid, out);
+    return spatial_set_result(&call, &part, call.values[0].srid, out);
 }
 
 static const struct function functions[] = {

@@ -35,7 +35,7 @@ enum path_order plan_path_order(const struct access_path *path, uint32_t column,
     bool is_it = next != NULL && next->column == column && next->prefix_chars == 0;
     bool is_descending = is_it && (next->flags & INDEX_PART_DESCENDING) != 0;
     if (!is_it || (is_descending && *part >= index->part_count)) return PATH_UNORDERED;
-    return is_descending ? PATH_FALLS : PATH_RISES;
+    return is_descending ? PATH_DESCENDING : PATH_ASCENDING;
 }
 
 /* Returns whether the column has a single value in all rows of the path, so that it does not affect
@@ -55,9 +55,9 @@ static bool is_whole_entry(const struct access_path *path, uint32_t part) {
     return part >= (path->index == 0 ? count : count + definition->indexes[0].part_count);
 }
 
-bool plan_path_gives_order(struct planner *planner, const struct plan_scan *scan,
-                           const struct bound_query *query, const struct bound_select *select,
-                           bool *goes_back_out) {
+bool plan_path_has_order(struct planner *planner, const struct plan_scan *scan,
+                         const struct bound_query *query, const struct bound_select *select,
+                         bool *is_backward_out) {
     const struct access_path *path = scan->path;
     uint32_t part = 0;
     if (access_is_inverted(path)) return false;
@@ -67,9 +67,9 @@ bool plan_path_gives_order(struct planner *planner, const struct plan_scan *scan
         if (is_fixed(path, column->column)) continue;
         const bool is_first = part == 0;
         enum path_order order = plan_path_order(path, column->column, &part);
-        bool goes_back = query->order[i].is_descending != (order == PATH_FALLS);
-        if (order == PATH_UNORDERED || (!is_first && goes_back != *goes_back_out)) return false;
-        *goes_back_out = goes_back;
+        bool goes_back = query->order[i].is_descending != (order == PATH_DESCENDING);
+        if (order == PATH_UNORDERED || (!is_first && goes_back != *is_backward_out)) return false;
+        *is_backward_out = goes_back;
         part++;
     }
     return true;
@@ -121,7 +121,7 @@ static void prefer_ordered_index(struct planner *planner, struct plan_scan *scan
         *path = *scan->path;
         path->index = i;
         const struct plan_scan other = {.bound = scan->bound, .path = path};
-        if (!plan_path_gives_order(planner, &other, query, select, &goes_back)) continue;
+        if (!plan_path_has_order(planner, &other, query, select, &goes_back)) continue;
         if (i > 0) rule_fired(planner, RULE_ORDERING_INDEX);
         scan->path = path;
         return;
@@ -136,7 +136,7 @@ static void prefer_ordered_path(struct planner *planner, struct plan_scan *scan,
     bool goes_back = false;
     if (query->limit == NULL || scan->path->kind != ACCESS_RANGE) return;
     if (!plan_scan_may_change(planner, scan) || !rule_is_on(planner, RULE_ORDERING_INDEX)) return;
-    if (plan_path_gives_order(planner, scan, query, select, &goes_back)) return;
+    if (plan_path_has_order(planner, scan, query, select, &goes_back)) return;
     struct access_path *path = plan_ordered_path(planner, scan->want, scan->path, query);
     if (path != NULL && plan_scan_change(planner, scan, path))
         rule_fired(planner, RULE_ORDERING_INDEX);
@@ -154,7 +154,7 @@ static void prefer_ordered_locking_path(struct planner *planner, struct plan_sca
     if (chosen->kind == ACCESS_POINT || chosen->match != NULL || scan->bloom_filter_count > 0)
         return;
     if (scan->limit != NULL || !rule_is_on(planner, RULE_ORDERING_INDEX)) return;
-    if (plan_path_gives_order(planner, scan, query, select, &goes_back)) return;
+    if (plan_path_has_order(planner, scan, query, select, &goes_back)) return;
     const struct access_input input = plan_access_input(planner, scan->want);
     struct access_path *best = NULL;
     for (uint32_t i = 0; i < input.base->definition->index_count; i++) {
@@ -162,7 +162,7 @@ static void prefer_ordered_locking_path(struct planner *planner, struct plan_sca
         const struct plan_scan other = {.bound = scan->bound, .path = access_of_index(&input, i)};
         bool is_usable = other.path->kind == ACCESS_RANGE &&
                          (other.path->covered & chosen->covered) == chosen->covered &&
-                         plan_path_gives_order(planner, &other, query, select, &goes_back);
+                         plan_path_has_order(planner, &other, query, select, &goes_back);
         if (is_usable && (best == NULL || other.path->rows < best->rows)) best = other.path;
     }
     if (best != NULL && plan_scan_change(planner, scan, best))
@@ -181,7 +181,7 @@ bool plan_scan_in_order(struct planner *planner, struct plan_scan *scan,
     /* A list of keys is sorted in the SQL daemon, which costs little. A locking read is the
      * exception, because it must lock its rows in the query's order. */
     bool is_sorted = scan->path->kind == ACCESS_POINT && scan->bound->lock_mode == LOCK_NONE;
-    if (is_sorted || !plan_path_gives_order(planner, scan, query, select, &goes_back)) return false;
+    if (is_sorted || !plan_path_has_order(planner, scan, query, select, &goes_back)) return false;
     scan->order = SCAN_INDEX_ORDER;
     scan->is_descending = goes_back;
     return true;

@@ -46,7 +46,7 @@ static bool gives_order(struct planner *planner, const struct scan_goal *want,
     const struct plan_scan scan = {.bound = want->table, .path = path};
     bool goes_back = false;
     return path->kind != ACCESS_POINT &&
-           plan_path_gives_order(planner, &scan, query, query->arms[0].select, &goes_back);
+           plan_path_has_order(planner, &scan, query, query->arms[0].select, &goes_back);
 }
 
 /* A query without LIMIT is passed only for MIN or MAX, which need one row. */

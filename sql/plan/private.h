@@ -529,11 +529,11 @@ bool plan_has_ordered_path(struct planner *planner, const struct scan_goal *want
 
 /* ---- plan/order.c ---- */
 
-/* Returns whether the scan's index has the query's order, forwards or (*goes_back_out) backwards.
+/* Returns whether the scan's index has the query's order, forwards or (*is_backward_out) backwards.
  */
-bool plan_path_gives_order(struct planner *planner, const struct plan_scan *scan,
-                           const struct bound_query *query, const struct bound_select *select,
-                           bool *goes_back_out);
+bool plan_path_has_order(struct planner *planner, const struct plan_scan *scan,
+                         const struct bound_query *query, const struct bound_select *select,
+                         bool *is_backward_out);
 /* Returns an ascending sort key on `slot`, in which a GROUP stores the value of `key`. */
 struct bound_order plan_group_order(struct planner *planner, const struct expr *key, uint32_t slot);
 
@@ -559,7 +559,7 @@ struct plan_scan *plan_ordering_scan(struct plan_node *root, const struct bound_
 /* plan_path_order returns whether the path is ordered by `column` after its first *part index
  * parts, and in which direction. It skips parts that have a single value, and advances *part to the
  * column's part. */
-enum path_order { PATH_UNORDERED, PATH_RISES, PATH_FALLS };
+enum path_order { PATH_UNORDERED, PATH_ASCENDING, PATH_DESCENDING };
 enum path_order plan_path_order(const struct access_path *path, uint32_t column, uint32_t *part);
 
 /* Passes Bloom filters of a hash join's keys to the scans of its outer side

@@ -158,7 +158,7 @@ static bool index_has_key(struct planner *planner, const struct bound_select *se
         const struct expr *column = plan_order_column(planner, select, list->items[i].expr);
         if (column == NULL || column->table->base != order->path->table) return false;
         uint32_t part = order->part;
-        if (plan_path_order(order->path, column->column, &part) != PATH_RISES) continue;
+        if (plan_path_order(order->path, column->column, &part) != PATH_ASCENDING) continue;
         order->part = part + 1;
         const struct bound_order taken = list->items[i];
         list->items[i] = list->items[at];

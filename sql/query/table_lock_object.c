@@ -148,7 +148,7 @@ enum status table_lock_put(struct session *session, const struct table_lock_requ
     change.object = encode(owner, request, &holder->scratch);
     change.wait_s = session->settings->table_lock_wait_s;
     change.holds_lock = request->holds_lock;
-    change.outlasts_meta = 1; /* An abandoned request might still be carried out. */
+    change.waits_for_controller = 1; /* An abandoned request might still be carried out. */
     change.held = session->schema;
     session->schema = NULL;
     holder->incarnation = owner.incarnation;

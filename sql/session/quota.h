@@ -114,8 +114,8 @@ struct quota_demand {
     uint64_t of_account, of_all;
     bool is_administrator;
 };
-static inline enum quota_verdict quota_judge(const struct quota_limits *limits,
-                                             struct quota_demand demand) {
+static inline enum quota_verdict quota_check_demand(const struct quota_limits *limits,
+                                                    struct quota_demand demand) {
     if (demand.is_administrator)
         return demand.of_all > limits->total ? QUOTA_EXCEEDS_TOTAL : QUOTA_FITS;
     if (demand.of_all > limits->ordinary_max) return QUOTA_EXCEEDS_TOTAL;
@@ -129,7 +129,7 @@ static inline enum quota_verdict quota_check(const struct quota_holder *holder,
     const struct quota_demand demand = {holder->account->used[resource] + amount,
                                         holder->quotas->used[resource] + amount,
                                         holder->is_administrator};
-    return quota_judge(&holder->quotas->limits[resource], demand);
+    return quota_check_demand(&holder->quotas->limits[resource], demand);
 }
 
 /* Counts `amount` even beyond the limits, for a caller that has checked or cannot refuse. */

@@ -13,7 +13,8 @@ enum status needs_nothing(struct session *session, const struct ast_statement *s
     return STATUS_OK;
 }
 
-enum status needs_what_it_binds(struct session *session, const struct ast_statement *statement) {
+enum status needs_checked_by_binder(struct session *session,
+                                    const struct ast_statement *statement) {
     return needs_nothing(session, statement);
 }
 

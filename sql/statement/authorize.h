@@ -25,7 +25,7 @@ typedef enum status statement_authorizer(struct session *session,
 /* For statements that concern only the session's own state, and so need no privilege. */
 statement_authorizer needs_nothing;
 /* The binder checks the statement's tables, columns and functions (QUERY-ENTRY-3). */
-statement_authorizer needs_what_it_binds;
+statement_authorizer needs_checked_by_binder;
 statement_authorizer needs_for_create_table, needs_for_alter_table, needs_for_index, needs_for_drop,
     needs_for_rename_table, needs_for_view, needs_for_database, needs_for_use, needs_for_load,
     needs_for_handler, needs_for_maintenance, needs_for_lock_tables, needs_for_create_routine,

@@ -181,7 +181,7 @@ static bool backup_awaits(const struct shard *shard, const struct message *joine
            request_id != following->joined_us;
 }
 
-bool backup_brings_term(const struct shard *shard, const struct message *message) {
+bool backup_message_has_newer_term(const struct shard *shard, const struct message *message) {
     if (message->header.term <= shard->term) return false;
     if (message->header.kind == MESSAGE_JOINED) return backup_awaits(shard, message);
     CHECK(message->header.kind == MESSAGE_APPEND);
@@ -199,7 +199,7 @@ void backup_on_append(struct shard *shard, const struct message *message, struct
         return;
     }
     if (append->first_position == 0 || shard->role.state == SHARD_IDLE) return;
-    /* the caller has raised the term (backup_brings_term) */
+    /* the caller has raised the term (backup_message_has_newer_term) */
     CHECK(message->header.term <= shard->term);
     backup_follow(shard, message);
     if (shard_leads(shard) || !backup_follows_log(shard)) return;

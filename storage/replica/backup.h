@@ -73,7 +73,7 @@ void backup_join_again(struct shard *shard);
 
 /* Returns whether an APPEND or JOINED message carries a later term that this replica must adopt.
  * The caller raises the term before it handles the message (R2). */
-bool backup_brings_term(const struct shard *shard, const struct message *message);
+bool backup_message_has_newer_term(const struct shard *shard, const struct message *message);
 void backup_on_append(struct shard *shard, const struct message *message, struct effects *out);
 void backup_on_joined(struct shard *shard, const struct message *message);
 /* Returns whether this COPY message is the next expected part. If so, the caller applies its items

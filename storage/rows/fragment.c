@@ -337,7 +337,7 @@ enum version_found fragment_read(const struct fragment *fragment, const struct f
 bool fragment_key_is_vacant(const struct fragment *fragment, const struct fragment_key *key) {
     const struct memory *memory = fragment_memory(fragment);
     uint32_t row = fragment_row_find(fragment, key->bytes, key->hash);
-    return row == MEMORY_NONE || version_is_vacancy(memory, row_at(memory, row)->newest);
+    return row == MEMORY_NONE || version_is_absent_row(memory, row_at(memory, row)->newest);
 }
 
 void fragment_read_ahead(const struct fragment *fragment, const struct fragment_key *key) {

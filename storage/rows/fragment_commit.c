@@ -175,7 +175,7 @@ bool fragment_undo_vacates(const struct fragments *fragments, uint32_t writer, u
     if (entry == NULL || entry->statement < statement) return false;
     const struct row_anchor *anchor = row_at(fragments->memory, entry->row);
     uint32_t older = version_older(version_at(fragments->memory, anchor->newest));
-    if (!version_is_vacancy(fragments->memory, older)) return false;
+    if (!version_is_absent_row(fragments->memory, older)) return false;
     *table_id_out = entry_fragment(fragments, entry)->table_id;
     *key_hash_out = key_hash(row_key(anchor));
     return true;

@@ -212,7 +212,7 @@ static inline struct version *version_at(const struct memory *memory, uint32_t v
 }
 /* Returns whether the chain that begins at `version` is empty or begins with a committed tombstone.
  */
-static inline bool version_is_vacancy(const struct memory *memory, uint32_t version) {
+static inline bool version_is_absent_row(const struct memory *memory, uint32_t version) {
     if (version == MEMORY_NONE) return true;
     const struct version *newest = version_at(memory, version);
     return version_is_tombstone(newest) && !version_is_pending(newest);

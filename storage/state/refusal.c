@@ -22,9 +22,9 @@ uint8_t refusal_kind_of(const struct message *request) {
     case MESSAGE_BRANCH_TABLES:
     case MESSAGE_BRANCHES: return MESSAGE_BRANCH_LIST;
     case MESSAGE_QUERY_OUTCOME: return MESSAGE_OUTCOME;
-    case MESSAGE_SNAPSHOT: return MESSAGE_GIVEN;
-    case MESSAGE_SEQUENCE: return MESSAGE_DRAWN;
-    case MESSAGE_STATISTICS: return MESSAGE_COUNTED;
+    case MESSAGE_SNAPSHOT: return MESSAGE_SNAPSHOT_REPLY;
+    case MESSAGE_SEQUENCE: return MESSAGE_SEQUENCE_REPLY;
+    case MESSAGE_STATISTICS: return MESSAGE_STATISTICS_REPLY;
     case MESSAGE_CHECK_LEADER: return MESSAGE_LEADER_CHECKED;
     default: return 0; /* the senders of the other requests retry on a timer */
     }
@@ -37,9 +37,9 @@ void refusal_set(struct message *answer, enum status status) {
     case MESSAGE_WRITTEN: answer->written.status = (uint8_t)status; return;
     case MESSAGE_DONE: answer->done.status = (uint8_t)status; return;
     case MESSAGE_PREPARED: answer->prepared.status = (uint8_t)status; return;
-    case MESSAGE_GIVEN: answer->given.status = (uint8_t)status; return;
-    case MESSAGE_DRAWN: answer->drawn.status = (uint8_t)status; return;
-    case MESSAGE_COUNTED: answer->counted.status = (uint8_t)status; return;
+    case MESSAGE_SNAPSHOT_REPLY: answer->snapshot_reply.status = (uint8_t)status; return;
+    case MESSAGE_SEQUENCE_REPLY: answer->sequence_reply.status = (uint8_t)status; return;
+    case MESSAGE_STATISTICS_REPLY: answer->statistics_reply.status = (uint8_t)status; return;
     case MESSAGE_FENCED: answer->fenced.status = (uint8_t)status; return;
     case MESSAGE_BRANCH_LIST: answer->branch_list.status = (uint8_t)status; return;
     case MESSAGE_LEADER_CHECKED: answer->leader_checked.status = (uint8_t)status; return;

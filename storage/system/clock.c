@@ -1,7 +1,7 @@
 /* system/clock.c: the timestamp oracle. It hands out snapshots to SQL daemons, and commit timestamp
  * floors and fences to other shards (T1, T4, T9).
  *
- *     | handed out | counter .. reserved_below (confirmed) | .. reserve_asked (appended)
+ *     | handed out | counter .. reserved_below (confirmed) | .. requested_below (appended)
  *
  * As in Percolator (Peng and Dabek, OSDI 2010), the oracle reserves a range of values in its log
  * and serves requests from memory. It reserves the next range when half of the current one is left,
@@ -28,7 +28,7 @@ struct clock_wait {
 
 void clock_open(struct system_clock *clock, struct chunk_source *source) {
     CHECK(source != NULL);
-    clock->counter = clock->reserved_below = clock->reserve_asked = 1;
+    clock->counter = clock->reserved_below = clock->requested_below = 1;
     pool_open(&clock->waits, source, sizeof(struct clock_wait), CLOCK_WAITS_MAX);
     list_open(&clock->waiting);
 }
@@ -37,7 +37,7 @@ void clock_close(struct system_clock *clock) { pool_abandon(&clock->waits); }
 
 void clock_apply(struct system_clock *clock, uint64_t reserved_below, uint64_t fence_count) {
     clock->reserved_below = MAX(clock->reserved_below, reserved_below);
-    clock->reserve_asked = MAX(clock->reserve_asked, clock->reserved_below);
+    clock->requested_below = MAX(clock->requested_below, clock->reserved_below);
     clock->fence_count = MAX(clock->fence_count, fence_count);
 }
 
@@ -49,7 +49,7 @@ void clock_item(const struct system_clock *clock, struct buffer *items) {
 
 void clock_forget(struct system_clock *clock) {
     CHECK(!clock->is_serving);
-    clock->counter = clock->reserved_below = clock->reserve_asked = 1;
+    clock->counter = clock->reserved_below = clock->requested_below = 1;
 }
 
 static uint64_t clock_fence(const struct shard *shard) {
@@ -60,9 +60,9 @@ static void clock_reserve(struct shard *shard, struct effects *out) {
     CHECK(shard_leads(shard));
     struct system_clock *clock = &shard->system->clock;
     if (list_holds(&clock->waiter.link)) return; /* only one reservation is in progress at a time */
-    clock->reserve_asked = clock->counter + COUNTER_RANGE;
+    clock->requested_below = clock->counter + COUNTER_RANGE;
     struct record record = {.kind = RECORD_COUNTER,
-                            .counter = {clock->reserve_asked, clock->fence_count}};
+                            .counter = {clock->requested_below, clock->fence_count}};
     replica_append(shard, &record, out);
     shard_wait_for_log(shard, &clock->waiter, WAITER_COUNTER);
 }
@@ -120,9 +120,9 @@ static void clock_on_snapshot(struct shard *shard, const struct message *message
         return;
     }
     struct message answer;
-    shard_answer_open(shard, message, MESSAGE_GIVEN, &answer);
+    shard_answer_open(shard, message, MESSAGE_SNAPSHOT_REPLY, &answer);
     uint64_t snapshot = clock->counter++; /* every snapshot is a new value (T1) */
-    answer.given = (struct given){STATUS_OK, snapshot, clock_fence(shard)};
+    answer.snapshot_reply = (struct snapshot_reply){STATUS_OK, snapshot, clock_fence(shard)};
     answer.header.fence = clock_fence(shard);
     answer.header.timestamp_seen = MAX(answer.header.timestamp_seen, snapshot);
     horizon_note_given(shard, message, snapshot);

@@ -136,7 +136,7 @@ void deadlock_on_edges(struct shard *shard, const struct message *message) {
     struct system_deadlock *deadlock = &system->deadlock;
     const struct edges *edges = &message->edges;
     uint64_t key = (uint64_t)edges->from_shard << 32 | edges->group;
-    deadlock->has_news = true;
+    deadlock->has_new_waits = true;
     if (deadlock->pass.state == PASS_IDLE)
         deadlock->due_us = MAX(shard->store->now_us, deadlock->rest_until_us);
     if (edges->waits.size == 0 || deadlock->list_bytes + edges->waits.size > LIST_BYTES_MAX) {
@@ -279,7 +279,7 @@ static void pass_end(struct system_deadlock *deadlock, uint64_t now_us) {
     map_close(&deadlock->nodes);
     arena_reset(&deadlock->graph_arena);
     deadlock->rest_until_us = now_us + REST_US;
-    deadlock->due_us = deadlock->has_news ? deadlock->rest_until_us : UINT64_MAX;
+    deadlock->due_us = deadlock->has_new_waits ? deadlock->rest_until_us : UINT64_MAX;
 }
 
 static void search_next(struct shard *shard, struct effects *out) {
@@ -306,7 +306,7 @@ void deadlock_on_deadline(struct shard *shard, struct effects *out) {
     struct system_deadlock *deadlock = &shard->system->deadlock;
     if (deadlock->pass.state == PASS_IDLE) {
         machine_move(&deadlock->pass, PASS_BUILDING);
-        deadlock->has_news = false;
+        deadlock->has_new_waits = false;
         deadlock->next_group = list_first(&deadlock->groups);
     }
     /* if work remains, the deadline stays due */

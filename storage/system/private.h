@@ -44,7 +44,7 @@ struct system_deadlock {
     size_t list_bytes; /* total size of the wait lists of all groups */
     uint64_t due_us;   /* when the next step runs, or UINT64_MAX if there is nothing to do */
     uint64_t rest_until_us;
-    bool has_news;       /* whether a wait list has arrived since the pass began */
+    bool has_new_waits;  /* whether a wait list has arrived since the pass began */
     struct machine pass; /* this and the following fields describe the current search pass */
     struct list_link *next_group;
     struct arena graph_arena;
@@ -88,9 +88,9 @@ struct named_locks {
 };
 
 struct system_clock {
-    uint64_t counter;        /* the snapshot counter (T1) */
-    uint64_t reserved_below; /* the end of the confirmed range of values */
-    uint64_t reserve_asked;  /* the end of the range in the last appended record */
+    uint64_t counter;         /* the snapshot counter (T1) */
+    uint64_t reserved_below;  /* the end of the confirmed range of values */
+    uint64_t requested_below; /* the end of the range in the last appended record */
     uint64_t fence_count;
     uint32_t floor_count; /* floors handed out since a floor last raised the counter (CLOCK-1) */
     struct log_waiter waiter;

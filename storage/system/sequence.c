@@ -124,7 +124,7 @@ void sequence_step_down(struct shard *shard, struct effects *out) {
     LIST_EACH(link, &sequences->drawing) {
         struct draw_wait *draw = CONTAINER_OF(link, struct draw_wait, link);
         struct message request = {.header = draw->header};
-        shard_refuse_kind(shard, &request, MESSAGE_DRAWN, STATUS_WRONG_PRIMARY, out);
+        shard_refuse_kind(shard, &request, MESSAGE_SEQUENCE_REPLY, STATUS_WRONG_PRIMARY, out);
         if (list_holds(&draw->waiter.link)) list_remove(&draw->waiter.link);
         list_remove(link);
         pool_give(&sequences->draws, draw);
@@ -139,8 +139,8 @@ static void sequence_answer(struct shard *shard, const struct message_header *he
                             uint64_t first, uint64_t count, struct effects *out) {
     struct message request = {.header = *header};
     struct message answer;
-    shard_answer_open(shard, &request, MESSAGE_DRAWN, &answer);
-    answer.drawn = (struct drawn){STATUS_OK, first, count};
+    shard_answer_open(shard, &request, MESSAGE_SEQUENCE_REPLY, &answer);
+    answer.sequence_reply = (struct sequence_reply){STATUS_OK, first, count};
     /* A deposed primary must not hand out values (SYSTEM-SEQUENCE-1). */
     leader_check_answer(shard, &answer, ANSWER_AFTER_CHECK, out);
 }

@@ -338,7 +338,8 @@ static struct verdict verdict_of(const struct shard *shard, struct writer_id id)
  * commit above a timestamp (BRANCH-3). */
 static enum answer_check verdict_leader_check(const struct shard *shard,
                                               const struct verdict *verdict) {
-    bool is_checked = verdict->is_promise && !store_has_fault(shard->store, FAULT_UNPROVEN_PROMISE);
+    bool is_checked =
+        verdict->is_promise && !store_has_fault(shard->store, FAULT_UNCONFIRMED_PROMISE);
     return is_checked ? ANSWER_AFTER_CHECK : ANSWER_NOW;
 }
 

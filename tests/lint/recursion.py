@@ -43,7 +43,7 @@ OTHERS = {
     "EXECUTE cannot itself be prepared": "sql/statement/prepared.c:execute_run",
     "it has the type of a statement's function, but only routine_steps calls it, which checks the stack":
         "sql/statement/statement.c:run_in_routine",
-    "side work calls a library and runs no SQL": "base/wait.c:waiter_work_aside",
+    "side work calls a library and runs no SQL": "base/wait.c:waiter_run_on_helper",
     "a JSON value leads to its scalars, and documents have JSON_DEPTH_MAX levels":
         "row/json/json_order.c:compare_values row/json/json_order.c:json_text_truth row/json/json_order.c:json_text_hash",
     "the scan of a unique index starts no further scan": "cluster/txn/absent.c:absent_lock cluster/scan/scan.c:unique_key_try",

@@ -13,14 +13,14 @@ static void world_fail(struct world *world, const char *what, uint64_t a, uint64
 
 /* ---- the recovery sink ---- */
 
-static struct world_sunk *sunk_of(struct world *world, uint16_t shard) {
+static struct world_recovered *sunk_of(struct world *world, uint16_t shard) {
     CHECK(shard >= WORLD_SHARD(0) && shard < WORLD_SHARD(WORLD_SHARDS));
     return &world->sunk[shard - WORLD_SHARD(0)];
 }
 
-static void sunk_reset(struct world_sunk *sunk) {
+static void sunk_reset(struct world_recovered *sunk) {
     free(sunk->tail);
-    *sunk = (struct world_sunk){.is_whole = false};
+    *sunk = (struct world_recovered){.is_whole = false};
 }
 
 static void sink_forget(void *context) {
@@ -36,7 +36,7 @@ static enum status sink_item(void *context, uint16_t shard, const struct item *i
         world->sunk_revision = MAX(world->sunk_revision, item->revision.revision);
         return STATUS_OK;
     }
-    struct world_sunk *sunk = sunk_of(world, shard);
+    struct world_recovered *sunk = sunk_of(world, shard);
     if (item->kind == ITEM_SHARD) {
         if (sunk->is_known) world_fail(world, "a shard comes twice", shard, 0);
         sunk->is_known = sunk->is_whole = true;
@@ -55,7 +55,7 @@ static enum status sink_item(void *context, uint16_t shard, const struct item *i
 
 /* Applies the tail up to `position`. Applied records stay in the tail for the comparison with the
  * model. */
-static void sunk_confirm(struct world_sunk *sunk, uint64_t position) {
+static void sunk_confirm(struct world_recovered *sunk, uint64_t position) {
     for (uint64_t at = sunk->confirmed + 1; at <= position; at++) {
         if (at <= sunk->tail_base) continue;
         history_apply(sunk->rows, &sunk->tail[at - sunk->tail_base - 1], at);
@@ -63,7 +63,8 @@ static void sunk_confirm(struct world_sunk *sunk, uint64_t position) {
     sunk->confirmed = MAX(sunk->confirmed, position);
 }
 
-static void sunk_add(struct world *world, struct world_sunk *sunk, const struct record *record) {
+static void sunk_add(struct world *world, struct world_recovered *sunk,
+                     const struct record *record) {
     if (record->position != sunk->tail_base + sunk->tail_count + 1) {
         world_fail(world, "a gap in the replay", record->position,
                    sunk->tail_base + sunk->tail_count);
@@ -84,7 +85,7 @@ static enum status sink_record(void *context, const struct record *record, struc
         world->sunk_revision = MAX(world->sunk_revision, revision);
         return STATUS_OK;
     }
-    struct world_sunk *sunk = sunk_of(world, record->shard);
+    struct world_recovered *sunk = sunk_of(world, record->shard);
     uint64_t end = sunk->tail_base + sunk->tail_count;
     if (!sunk->is_known) sunk->is_known = sunk->is_whole = true;
     if (record->kind == RECORD_CONFIRMED) {
@@ -204,7 +205,7 @@ enum recovery_outcome world_recover(struct world *world) {
 
 /* ---- comparing ---- */
 
-static bool prefix_matches(const struct world_sunk *sunk, const struct world_history *history,
+static bool prefix_matches(const struct world_recovered *sunk, const struct world_history *history,
                            uint64_t synced, uint64_t appended) {
     if (appended > history_end(history) || appended < synced) return false;
     if (sunk->confirmed < history->base_position || sunk->confirmed > appended) return false;
@@ -220,7 +221,7 @@ static bool prefix_matches(const struct world_sunk *sunk, const struct world_his
 /* Cuts the model back to the recovered prefix. Histories from before a truncation stay valid until
  * the next sync, because a power loss may follow a kill. */
 static void shard_go_on(struct world *world, struct world_shard *shard,
-                        const struct world_sunk *sunk, uint64_t appended) {
+                        const struct world_recovered *sunk, uint64_t appended) {
     shard->history.count = appended - shard->history.base_position;
     shard->applied = sunk->confirmed;
     shard->synced = 0;
@@ -248,7 +249,7 @@ static void shard_begin_again(struct world_shard *shard, uint64_t position, uint
 
 static void verify_shard(struct world *world, uint32_t index) {
     struct world_shard *shard = &world->shards[index];
-    struct world_sunk *sunk = &world->sunk[index];
+    struct world_recovered *sunk = &world->sunk[index];
     uint64_t appended = redo_appended_position(world->redo, WORLD_SHARD(index));
     if (!sunk->is_known) sunk->is_whole = true; /* a shard that recovery never saw is empty */
     uint64_t confirmed = redo_applied_position(world->redo, WORLD_SHARD(index));

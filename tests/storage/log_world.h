@@ -36,7 +36,7 @@ struct world_shard {
     uint32_t old_count;
 };
 /* The state of one shard that recovery has delivered to its sink. */
-struct world_sunk {
+struct world_recovered {
     bool is_known, is_whole;
     uint64_t confirmed;
     struct world_row rows[WORLD_KEYS];
@@ -55,7 +55,7 @@ struct world {
     struct checkpoint *checkpoint;
     struct recovery *recovery;
     struct world_shard shards[WORLD_SHARDS];
-    struct world_sunk sunk[WORLD_SHARDS];
+    struct world_recovered sunk[WORLD_SHARDS];
     uint64_t now_us, value_next;
     uint32_t segment_bytes;
     uint32_t block_bytes; /* the size of a checkpoint's blocks */

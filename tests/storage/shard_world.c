@@ -121,7 +121,7 @@ static struct world *world_new(uint32_t node_count, uint32_t shard_count,
     random_open(&world->random, 7);
     world->now_us = 1000000;
     world->durability = durability;
-    world->is_loud = getenv("WORLD_LOUD") != NULL;
+    world->is_verbose = getenv("WORLD_LOUD") != NULL;
     world->node_count = node_count;
     world->shard_count = shard_count;
     world->last = &world->first;
@@ -176,7 +176,7 @@ static bool world_run_message(struct world *world) {
     if (world->first == NULL) world->last = &world->first;
     item->next = NULL;
     world->delivered_count++;
-    if (world->is_loud) {
+    if (world->is_verbose) {
         struct buffer line = buffer_of(&item->arena);
         message_print(&line, item->message);
         fprintf(stderr, "%llu %.*s\n", (unsigned long long)world->now_us, (int)MIN(line.size, 200u),
@@ -680,6 +680,6 @@ uint64_t world_snapshot(struct world *world) {
     struct message *message = world_request(world, MESSAGE_SNAPSHOT, SHARD_SYSTEM);
     message->snapshot = (struct snapshot){WORLD_INCARNATION, 1, message->header.request_id};
     const struct message *answer = world_ask(world, message);
-    CHECK(answer != NULL && answer->given.status == STATUS_OK);
-    return answer->given.snapshot;
+    CHECK(answer != NULL && answer->snapshot_reply.status == STATUS_OK);
+    return answer->snapshot_reply.snapshot;
 }

@@ -57,7 +57,7 @@ struct world {
     uint32_t next_incarnation;
     struct configuration_shard shards[WORLD_SHARDS_MAX];
     enum durability durability;
-    bool is_formed, daemon_is_ended, is_loud;
+    bool is_formed, daemon_is_ended, is_verbose;
     /* returns true to drop a message */
     bool (*drops)(struct world *world, const struct message *message);
     void *drops_argument;

@@ -257,8 +257,8 @@ Test(restart, a_small_memory_has_room_for_one_cell_of_each_size_beside_its_rows)
 static void draw_number(struct world *world, uint32_t table_id) {
     struct message *draw = world_request(world, MESSAGE_SEQUENCE, SHARD_SYSTEM);
     draw->sequence = (struct sequence){.table_id = table_id, .count = 1};
-    const struct message *drawn = world_ask(world, draw);
-    cr_assert(drawn != NULL && drawn->drawn.status == STATUS_OK);
+    const struct message *sequence_reply = world_ask(world, draw);
+    cr_assert(sequence_reply != NULL && sequence_reply->sequence_reply.status == STATUS_OK);
 }
 
 Test(restart, the_counter_of_a_table_goes_with_it) {

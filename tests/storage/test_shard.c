@@ -64,10 +64,10 @@ Test(shard, counters_and_sequences_never_go_back) {
     for (int round = 0; round < 3; round++) {
         struct message *draw = world_request(world, MESSAGE_SEQUENCE, 1);
         draw->sequence = (struct sequence){.table_id = 9, .count = 10};
-        const struct message *drawn = world_ask(world, draw);
-        cr_assert_eq(drawn->drawn.status, STATUS_OK);
-        cr_assert_geq(drawn->drawn.first, next);
-        next = drawn->drawn.first + 10;
+        const struct message *sequence_reply = world_ask(world, draw);
+        cr_assert_eq(sequence_reply->sequence_reply.status, STATUS_OK);
+        cr_assert_geq(sequence_reply->sequence_reply.first, next);
+        next = sequence_reply->sequence_reply.first + 10;
         uint64_t later = world_snapshot(world);
         cr_assert_gt(later, snapshot);
         snapshot = later;

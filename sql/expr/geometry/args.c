@@ -122,7 +122,8 @@ enum status spatial_read_args(struct spatial_call *call, const char *shape, stru
 
 /* ---- results ---- */
 
-enum status spatial_give_bytes(struct spatial_call *call, struct slice bytes, struct value *out) {
+enum status spatial_set_result_bytes(struct spatial_call *call, struct slice bytes,
+                                     struct value *out) {
     *out = value_null();
     if (call->work.status == STATUS_OK &&
         function_fits_packet(call->expr, call->context, bytes.size))
@@ -130,9 +131,9 @@ enum status spatial_give_bytes(struct spatial_call *call, struct slice bytes, st
     return spatial_status(call);
 }
 
-enum status spatial_give(struct spatial_call *call, const struct geometry *geometry, uint32_t srid,
-                         struct value *out) {
-    return spatial_give_bytes(call, geometry_encode(&call->work, geometry, srid), out);
+enum status spatial_set_result(struct spatial_call *call, const struct geometry *geometry,
+                               uint32_t srid, struct value *out) {
+    return spatial_set_result_bytes(call, geometry_encode(&call->work, geometry, srid), out);
 }
 
 void spatial_set_type(struct function_call *call, enum geometry_type type) {

@@ -66,10 +66,10 @@ MUST_USE enum status spatial_not_implemented(const struct spatial_call *call, ui
 
 /* These two set the function's result. A result beyond max_allowed_packet is NULL with a warning.
  */
-MUST_USE enum status spatial_give_bytes(struct spatial_call *call, struct slice bytes,
-                                        struct value *out);
-MUST_USE enum status spatial_give(struct spatial_call *call, const struct geometry *geometry,
-                                  uint32_t srid, struct value *out);
+MUST_USE enum status spatial_set_result_bytes(struct spatial_call *call, struct slice bytes,
+                                              struct value *out);
+MUST_USE enum status spatial_set_result(struct spatial_call *call, const struct geometry *geometry,
+                                        uint32_t srid, struct value *out);
 void spatial_set_type(struct function_call *call, enum geometry_type type);
 /* Raises ER_WRONG_ARGUMENTS (1210) if an arithmetic or ordering operation has a spatial argument.
  */

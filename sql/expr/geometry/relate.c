@@ -169,7 +169,7 @@ static enum location locate(const struct shape *shape, struct coordinate point, 
 
 /* ---- the relation ---- */
 
-/* The walk over one geometry, `own`. In its relation, sticks_out[0] is about that geometry. */
+/* The walk over one geometry, `own`. In its relation, meets_exterior[0] is about that geometry. */
 struct walk {
     const struct shape *own, *other;
     struct cuts cuts;
@@ -183,7 +183,7 @@ static void note_shared(struct walk *walk, int dimension) {
 
 static void visit_vertex(struct walk *walk, struct coordinate vertex) {
     enum location there = locate(walk->other, vertex, &walk->cuts);
-    walk->relation.sticks_out[0] |= there == LOCATION_EXTERIOR;
+    walk->relation.meets_exterior[0] |= there == LOCATION_EXTERIOR;
     walk->relation.intersects |= there != LOCATION_EXTERIOR;
     if (there != LOCATION_INTERIOR || walk->relation.shared_dimension >= 0) return;
     if (locate(walk->own, vertex, &walk->cuts) == LOCATION_INTERIOR) note_shared(walk, 0);
@@ -197,9 +197,9 @@ static void visit_piece(struct walk *walk, const struct element *element, double
     const struct cover other = cover_of(walk->other, &element->edge, middle);
     const enum location there = location_of_cover(other);
     relation->intersects |= there != LOCATION_EXTERIOR;
-    relation->sticks_out[0] |=
+    relation->meets_exterior[0] |=
         there == LOCATION_EXTERIOR || (own.left && !other.left) || (own.right && !other.right);
-    relation->sticks_out[1] |= (other.left && !own.left) || (other.right && !own.right);
+    relation->meets_exterior[1] |= (other.left && !own.left) || (other.right && !own.right);
     if (there == LOCATION_INTERIOR && location_of_cover(own) == LOCATION_INTERIOR)
         note_shared(walk, 1);
     if ((own.left && other.left) || (own.right && other.right)) note_shared(walk, 2);
@@ -237,7 +237,7 @@ static struct spatial_relation walk_shape(const struct shape *own, const struct 
     struct walk walk = {.own = own, .other = other, .relation = {.shared_dimension = -1}};
     /* The opposite walk, over the points, finds the rest. */
     if (own->dimension > 0 && other->dimension == 0) {
-        walk.relation.sticks_out[0] = true;
+        walk.relation.meets_exterior[0] = true;
         return walk.relation;
     }
     for (size_t i = 0; i < own->count && geometry_step(own->work); i++) {
@@ -256,11 +256,11 @@ static struct spatial_relation walk_shape(const struct shape *own, const struct 
 
 struct spatial_relation relate_shapes(const struct shape *a, const struct shape *b) {
     const struct spatial_relation first = walk_shape(a, b), second = walk_shape(b, a);
-    return (struct spatial_relation){.intersects = first.intersects || second.intersects,
-                                     .shared_dimension =
-                                         MAX(first.shared_dimension, second.shared_dimension),
-                                     .sticks_out = {first.sticks_out[0] || second.sticks_out[1],
-                                                    first.sticks_out[1] || second.sticks_out[0]}};
+    return (struct spatial_relation){
+        .intersects = first.intersects || second.intersects,
+        .shared_dimension = MAX(first.shared_dimension, second.shared_dimension),
+        .meets_exterior = {first.meets_exterior[0] || second.meets_exterior[1],
+                           first.meets_exterior[1] || second.meets_exterior[0]}};
 }
 
 /* ---- intersection and distance ---- */
@@ -336,7 +336,8 @@ static bool box_sticks_out(const struct box *box, const struct box *of) {
 struct spatial_relation relate_boxes(const struct box *a, const struct box *b) {
     bool shares = interiors_meet(a->low.x, a->high.x, b->low.x, b->high.x) &&
                   interiors_meet(a->low.y, a->high.y, b->low.y, b->high.y);
-    return (struct spatial_relation){.intersects = box_intersects(a, b),
-                                     .shared_dimension = shares ? 2 : -1,
-                                     .sticks_out = {box_sticks_out(a, b), box_sticks_out(b, a)}};
+    return (struct spatial_relation){
+        .intersects = box_intersects(a, b),
+        .shared_dimension = shares ? 2 : -1,
+        .meets_exterior = {box_sticks_out(a, b), box_sticks_out(b, a)}};
 }

@@ -7,8 +7,8 @@
 /* The part of the DE-9IM matrix (OGC Simple Feature Access) that the named predicates depend on. */
 struct spatial_relation {
     bool intersects;
-    int shared_dimension; /* dimension of the intersection of the interiors; -1 if it is empty */
-    bool sticks_out[2];   /* for each geometry: some of it lies in the exterior of the other */
+    int shared_dimension;   /* dimension of the intersection of the interiors; -1 if it is empty */
+    bool meets_exterior[2]; /* for each geometry: some of it lies in the exterior of the other */
 };
 
 struct spatial_relation relate_shapes(const struct shape *a, const struct shape *b);

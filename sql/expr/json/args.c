@@ -236,8 +236,8 @@ static enum status write_checked(const struct json *json, struct eval_context *c
     return json_report_too_large(context);
 }
 
-enum status json_give_text(const struct json *json, struct eval_context *context,
-                           enum json_layout layout, struct slice *out) {
+enum status json_result_text(const struct json *json, struct eval_context *context,
+                             enum json_layout layout, struct slice *out) {
     struct buffer text = buffer_of(context->arena);
     struct json_writer writer = {.text = &text, .layout = layout};
     enum status status = write_checked(json, context, &writer);
@@ -245,8 +245,8 @@ enum status json_give_text(const struct json *json, struct eval_context *context
     return status;
 }
 
-enum status json_give_sealed(struct buffer *text, struct slice tags, struct eval_context *context,
-                             struct value *out) {
+enum status json_set_sealed_result(struct buffer *text, struct slice tags,
+                                   struct eval_context *context, struct value *out) {
     uint64_t size = (uint64_t)text->size + json_tags_sealed_size(tags);
     if (size > MIN(context->packet_bytes_max, (uint64_t)UINT32_MAX))
         return json_report_too_large(context);
@@ -255,11 +255,12 @@ enum status json_give_sealed(struct buffer *text, struct slice tags, struct eval
     return STATUS_OK;
 }
 
-enum status json_give(const struct json *json, struct eval_context *context, struct value *out) {
+enum status json_set_result(const struct json *json, struct eval_context *context,
+                            struct value *out) {
     struct buffer text = buffer_of(context->arena), tags = buffer_of(context->arena);
     struct json_writer writer = {.text = &text, .tags = &tags};
     enum status status = write_checked(json, context, &writer);
-    return status == STATUS_OK ? json_give_sealed(&text, buffer_slice(&tags), context, out)
+    return status == STATUS_OK ? json_set_sealed_result(&text, buffer_slice(&tags), context, out)
                                : status;
 }
 
@@ -270,7 +271,7 @@ enum status function_json_cast(const struct expr *expr, struct eval_context *con
     enum status status = expr->operation == CAST_EXPLICIT && is_text
                              ? json_document_of(expr, context, 0, value, &json)
                              : json_part_of(expr, context, 0, value, &json);
-    return status == STATUS_OK ? json_give(&json, context, out) : status;
+    return status == STATUS_OK ? json_set_result(&json, context, out) : status;
 }
 
 enum status json_resolve(struct function_call *call) {

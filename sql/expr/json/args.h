@@ -38,15 +38,15 @@ MUST_USE enum status json_key_of(struct eval_context *context, const struct valu
 void json_resolve_key(struct function_call *call, uint32_t arg);
 /* Serializes a document as text. Raises ER_WARN_ALLOWED_PACKET_OVERFLOWED (1301) if it exceeds
  * max_allowed_packet, or ER_JSON_DOCUMENT_TOO_DEEP (3157). */
-MUST_USE enum status json_give_text(const struct json *json, struct eval_context *context,
-                                    enum json_layout layout, struct slice *out);
+MUST_USE enum status json_result_text(const struct json *json, struct eval_context *context,
+                                      enum json_layout layout, struct slice *out);
 MUST_USE enum status json_report_too_large(struct eval_context *context);
 /* Appends the type tags to a normalized text, and returns the JSON value. Fails if it exceeds
  * max_allowed_packet. */
-MUST_USE enum status json_give_sealed(struct buffer *text, struct slice tags,
-                                      struct eval_context *context, struct value *out);
-MUST_USE enum status json_give(const struct json *json, struct eval_context *context,
-                               struct value *out);
+MUST_USE enum status json_set_sealed_result(struct buffer *text, struct slice tags,
+                                            struct eval_context *context, struct value *out);
+MUST_USE enum status json_set_result(const struct json *json, struct eval_context *context,
+                                     struct value *out);
 /* Evaluates argument `arg` and parses it as a JSON path. A malformed path raises
  * ER_INVALID_JSON_PATH (3143). */
 MUST_USE enum status json_read_path(const struct expr *expr, struct eval_context *context,

@@ -40,14 +40,14 @@ static enum status value_of_place(const struct column_type *type, const struct j
     case JSON_ARRAY:
     case JSON_OBJECT: break;
     }
-    enum status status = json_give_text(place, context, JSON_NORMAL, &text);
+    enum status status = json_result_text(place, context, JSON_NORMAL, &text);
     if (status == STATUS_OK) *out = value_of_string(text, COLLATION_UTF8MB4_BIN);
     return status;
 }
 
 enum status json_column_convert(const struct column_type *type, const struct json *place,
                                 struct eval_context *context, struct value *out) {
-    if (type->kind == COLUMN_JSON) return json_give(place, context, out);
+    if (type->kind == COLUMN_JSON) return json_set_result(place, context, out);
     *out = value_null();
     bool is_list = place->kind >= JSON_ARRAY;
     if (is_list && !column_kind_is_string(type->kind)) return STATUS_INVALID;

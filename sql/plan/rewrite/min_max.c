@@ -108,7 +108,7 @@ static enum status scan_of_end(struct planner *planner, const struct plan_scan *
     enum status status = plan_scan_with(planner, &want, path, out);
     if (status != STATUS_OK) return status;
     uint32_t part = 0;
-    bool falls = plan_path_order(path, column->column, &part) == PATH_FALLS;
+    bool falls = plan_path_order(path, column->column, &part) == PATH_DESCENDING;
     (*out)->order = SCAN_INDEX_ORDER;
     (*out)->is_descending = (aggregate_kind_of(aggregate) == AGGREGATE_KIND_MAX) != falls;
     return STATUS_OK;

@@ -105,8 +105,8 @@ static void change_often(struct test_cluster_fiber *fiber) {
     }
 }
 
-static bool loses_given(struct test_cluster *test_cluster, const struct message *message) {
-    return test_cluster != NULL && message->header.kind == MESSAGE_GIVEN;
+static bool loses_snapshot_reply(struct test_cluster *test_cluster, const struct message *message) {
+    return test_cluster != NULL && message->header.kind == MESSAGE_SNAPSHOT_REPLY;
 }
 
 /* A snapshot that never reached its SQL daemon must not hold back the GC horizon while that daemon
@@ -117,7 +117,7 @@ Test(snapshot, a_snapshot_whose_answer_is_lost_holds_no_old_versions) {
     struct test_cluster *test_cluster = test_cluster_open(&options);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, set_up, NULL);
     test_cluster_run_for(test_cluster, 1000000);
-    test_cluster->drops = loses_given;
+    test_cluster->drops = loses_snapshot_reply;
     struct test_cluster_fiber *victim =
         test_cluster_spawn(test_cluster, NODE_SQL_FIRST, read_in_vain, NULL);
     test_cluster_run_for(test_cluster, 1000);

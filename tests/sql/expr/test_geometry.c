@@ -108,7 +108,7 @@ Test(geometry, relating_large_polygons_does_not_compare_all_pairs_of_edges) {
     const struct shape a = circle(edge_count, 0, 0), b = circle(edge_count, 1, 0);
     const struct spatial_relation relation = relate_shapes(&a, &b);
     cr_expect_eq(relation.shared_dimension, 2);
-    cr_expect(relation.sticks_out[0] && relation.sticks_out[1]);
+    cr_expect(relation.meets_exterior[0] && relation.meets_exterior[1]);
     cr_expect_lt(work.steps, 500 * (uint64_t)edge_count);
 }
 

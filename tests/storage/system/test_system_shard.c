@@ -7,13 +7,13 @@
 
 #include <criterion/criterion.h>
 
-static const struct drawn *draw(struct world *world, uint32_t table, uint64_t count,
-                                uint64_t at_least) {
+static const struct sequence_reply *draw(struct world *world, uint32_t table, uint64_t count,
+                                         uint64_t at_least) {
     struct message *message = world_request(world, MESSAGE_SEQUENCE, SHARD_SYSTEM);
     message->sequence = (struct sequence){table, count, at_least};
     const struct message *answer = world_ask(world, message);
-    cr_assert(answer != NULL && answer->drawn.status == STATUS_OK);
-    return &answer->drawn;
+    cr_assert(answer != NULL && answer->sequence_reply.status == STATUS_OK);
+    return &answer->sequence_reply;
 }
 
 Test(system_shard, values_of_a_sequence_are_given_once) {
@@ -59,7 +59,7 @@ Test(system_shard, a_draw_is_not_answered_without_a_leader_check) {
     cr_assert_null(world_ask(world, request));
     world->drops = NULL;
     world_run_for(world, 300000);
-    cr_assert_eq(world_answer(world, request)->drawn.first, 2);
+    cr_assert_eq(world_answer(world, request)->sequence_reply.first, 2);
     world_close(world);
 }
 
@@ -283,7 +283,7 @@ Test(system_shard, the_end_of_the_counter_is_a_status) {
     world_snapshot(world);
     struct message *message = world_request(world, MESSAGE_SNAPSHOT, SHARD_SYSTEM);
     message->snapshot = (struct snapshot){WORLD_INCARNATION, 1, message->header.request_id};
-    cr_assert_eq(world_ask(world, message)->given.status, STATUS_OUT_OF_RANGE);
+    cr_assert_eq(world_ask(world, message)->snapshot_reply.status, STATUS_OUT_OF_RANGE);
     put_now(world, 2, 1);
     cr_assert_eq(world_read(world, 2, 1, 0), 1);
     world_close(world);
