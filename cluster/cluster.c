@@ -222,7 +222,8 @@ void cluster_on_rpc_done(struct cluster *cluster, struct rpc *rpc) {
 }
 
 static void on_answer(struct cluster *cluster, const struct message *message) {
-    /* The reply may come from a published term, so it tells nothing about the backup's load. */
+    /* A LEADER_CHECKED reply may have been produced locally, from the term that the backup
+     * publishes in shared memory. It therefore tells nothing about the backup's load. */
     if (message->header.kind == MESSAGE_LEADER_CHECKED) {
         leader_check_on_reply(cluster, message);
         return;
@@ -284,9 +285,9 @@ static void on_registered(struct cluster *cluster, const struct registered *regi
     cluster_changed(cluster);
 }
 
-/* Registers as a new incarnation, because the controller has declared this daemon dead. The shards
- * resolve or roll back the old incarnation's transactions, so the daemon drops its state for them
- * (V5). */
+/* Registers with the controller again, under a new incarnation number, because the controller has
+ * declared this daemon dead. The shards finish or roll back the transactions of the old incarnation
+ * on their own, so the daemon drops its state for them (V5). */
 static void cluster_reregister(struct cluster *cluster) {
     cluster->incarnation = 0;
     cluster->nonce = random_u64(&cluster->random);
@@ -306,8 +307,8 @@ static void cluster_reregister(struct cluster *cluster) {
     cluster_register(cluster);
 }
 
-/* Fails the RPCs whose shard has since changed its primary or, for an RPC to a backup, its
- * configuration version (RPC-3). */
+/* Fails the outstanding RPCs whose shard has a new primary, because the old one may never answer.
+ * An RPC to a backup also fails if its shard's configuration version has changed (RPC-3). */
 static void cluster_lose_outdated(struct cluster *cluster) {
     uint32_t cursor = 0;
     for (struct rpc *rpc; (rpc = rpc_next_outdated(cluster, &cursor)) != NULL;)
@@ -342,7 +343,8 @@ static void on_dictionary(struct cluster *cluster, const struct message *message
         schemas_take(&cluster->schemas, &message->dictionary, message->header.request_id);
     if (status == STATUS_BUSY) cluster_request_part(cluster);
     if (status == STATUS_BUSY || status == STATUS_END) return;
-    /* Force a report, because the controller expects a reply to every dictionary update. */
+    /* Forget what was last reported, so that a report is sent below even if nothing has changed.
+     * The controller expects a reply to every dictionary update. */
     cluster->schemas.reported_version = 0;
     if (status == STATUS_OLD_SCHEMA || cluster->needs_dictionary)
         cluster_request_dictionary(cluster);
@@ -374,7 +376,8 @@ static void on_message(struct cluster *cluster, const struct message *message) {
     case MESSAGE_BEAT: on_beat(cluster, message); return;
     case MESSAGE_STATUS_REQUEST: on_status_request(cluster, message); return;
     }
-    /* Drop replies and queries that were addressed to an earlier incarnation of this daemon. */
+    /* Drop replies and queries that were addressed to this daemon before it was declared dead and
+     * registered again. */
     if (message->header.to_incarnation != cluster->incarnation) return;
     if (message->header.kind == MESSAGE_PEER_QUERY)
         sql_peer_on_query(cluster, message);
@@ -406,7 +409,8 @@ void cluster_step(struct cluster *cluster, const struct event *event, struct eff
     case EVENT_DEADLINE: break;
     case EVENT_MESSAGE: on_message(cluster, event->message); break;
     case EVENT_DISK_DONE:
-    /* The handle starts no operation on a disk or on the configuration store. */
+    /* These events cannot occur, because this library never uses a disk or the configuration store.
+     */
     case EVENT_CONFIG_STORE_DONE: UNREACHABLE();
     }
     on_deadline(cluster);

@@ -43,17 +43,23 @@ struct cluster_options {
     uint64_t registration_nonce;
     struct chunk_source *source;
     uint64_t seed;
-    /* Tests set these to small values. A row above row_bytes_max is stored as a stub with parts of
-     * part_bytes each. 0 selects the defaults of row/format/stub.h. */
+    /* Tests set these two to small values. A row that is longer than row_bytes_max is stored as a
+     * stub, which is the row without its long values. Those values are stored separately, in parts
+     * of part_bytes each. 0 selects the defaults of row/format/stub.h. */
     uint32_t row_bytes_max, part_bytes;
     /* Tests set this to limit batches of writes, lookups and returned rows to about this many rows,
      * so that small tables take the code paths of large ones. 0 selects the normal sizes. */
     uint32_t batch_rows;
-    /* A bug that the simulator plants: transactions survive the daemon's re-registration (V5). */
+    /* Enables a deliberate bug that the simulator must detect: open transactions survive when this
+     * daemon is declared dead and registers again, so they can commit with an outdated schema (V5).
+     */
     uint8_t keeps_old_plans;
-    /* A bug that the simulator plants: statements never restart row by row (X16). */
+    /* Enables a deliberate bug that the simulator must detect: a statement that meets a lock waits
+     * while it holds a whole batch of other locks, instead of restarting to lock row by row (X16).
+     */
     uint8_t waits_in_batches;
-    /* A bug that the simulator plants: DDL is ignored during a dictionary transfer (V6). */
+    /* Enables a deliberate bug that the simulator must detect: the daemon ignores schema changes
+     * that arrive while the controller is sending it the whole dictionary (V6). */
     uint8_t skips_changes;
 };
 /* Creates the handle and queues its registration with the controller in `out`. */
@@ -61,8 +67,8 @@ struct cluster *cluster_open(const struct cluster_options *options, uint64_t now
                              struct effects *out);
 void cluster_close(struct cluster *cluster);
 void cluster_step(struct cluster *cluster, const struct event *event, struct effects *out);
-/* Sets the effects that receive the fibers' messages, and the current time. The event loop must
- * call this in each turn before it runs fibers. */
+/* Sets the current time, and the output queue (`out`) that collects the messages that fibers send.
+ * The event loop must call this in each iteration before it runs fibers. */
 void cluster_bind(struct cluster *cluster, struct effects *out, uint64_t now_us);
 /* Returns whether statements may run. That requires a registration with the controller, a primary
  * for every shard, and a current data dictionary. */
@@ -83,10 +89,11 @@ const struct cluster_configuration *cluster_configuration(const struct cluster *
 /* Returns the number that the controller gave to this daemon's current registration, or 0 while the
  * daemon is not registered. */
 uint32_t cluster_incarnation(const struct cluster *cluster);
-/* Returns whether the controller has declared this incarnation of a SQL daemon dead. */
+/* Returns whether the controller has declared this incarnation dead. An incarnation is the number
+ * of one registration of a SQL daemon. */
 bool cluster_incarnation_is_over(const struct cluster *cluster, uint32_t incarnation);
-/* Returns whether a node of any role, which was running with this incarnation, has died or
- * restarted since. */
+/* Returns whether a node of any role has died or restarted since it registered and received the
+ * number `incarnation`. */
 bool cluster_node_has_died(const struct cluster *cluster, uint16_t node, uint32_t incarnation);
 
 /* ---- the data dictionary ---- */
@@ -108,7 +115,9 @@ struct table {
     const struct row_layout *layout;
     const struct key_layout *const *index_keys; /* Parallel to definition->indexes. */
     const struct key_layout *partition_key;
-    uint32_t map_number; /* The table's bucket map, which is MAP_DEFAULT or MAP_SYSTEM. */
+    /* The number of the map that assigns the table's hash buckets to shards. It is MAP_SYSTEM for
+     * the tables of the `mysql` database, and otherwise MAP_DEFAULT. */
+    uint32_t map_number;
     uint32_t child_key_count;
     const struct table_child_key *child_keys;
     /* The table's PARTITION BY rule, or NULL. Shards store each partition as a table of its own.
@@ -127,9 +136,9 @@ struct schema_counts schema_counts(const struct cluster *cluster);
 /* Takes a reference to the newest dictionary version. The caller must call schema_release. */
 struct schema *schema_hold(struct cluster *cluster);
 void schema_release(struct cluster *cluster, struct schema *schema);
-/* Returns the newest dictionary version, which is valid until the fiber next waits. Returns NULL
- * from the moment when this daemon learns that it was declared dead until it has registered again
- * and received the dictionary (V5). */
+/* Returns the newest dictionary version, which is valid until the fiber next waits. After the
+ * controller has declared this daemon dead, it returns NULL until the daemon has registered again
+ * and has a current dictionary, because the old one may be outdated (V5). */
 const struct schema *schema_current(const struct cluster *cluster);
 uint32_t schema_version(const struct schema *schema);
 /* Returns the table, or NULL if there is none. Names are compared as bytes, as with
@@ -173,7 +182,8 @@ struct schema_cursor schema_seek_object(const struct schema *schema, struct slic
  * and written through the same scan and write functions as other tables. They are not in the
  * dictionary, so the session looks their names up here. */
 struct temp_tables;
-/* The tables draw their memory from `source`. If that is a meter, they respect its limit. */
+/* Creates a session's empty set of temporary tables. They draw their memory from `source`. If that
+ * is a metered allocator, they respect its limit. */
 struct temp_tables *temp_tables_open(struct cluster *cluster, struct chunk_source *source);
 /* Frees all the tables. The session must have no open transaction. */
 void temp_tables_close(struct temp_tables *temp_tables);
@@ -196,16 +206,17 @@ struct ddl_copying {
     uint64_t nonce;
     /* The id of the new table, which is a hidden table in the newest dictionary. */
     uint32_t copy_id;
-    uint32_t incarnation; /* The incarnation in which this daemon requested the change. */
+    /* The daemon's registration number at the time when it requested the change. */
+    uint32_t incarnation;
 };
 
 struct ddl_rename {
     struct slice database, name, new_database, new_name;
 };
 
-/* A dictionary object that moves with a renamed table, and gets the new contents `object`. An empty
- * `object` asserts that no object has the name, and the change fails with OLD_SCHEMA if one does.
- * If `name` is empty, no object is moved or checked. */
+/* A dictionary object, such as a table's triggers, that is renamed together with its table and gets
+ * the new contents `object`. An empty `object` asserts that no object is called `name`, and the
+ * change fails with OLD_SCHEMA if one is. If `name` is empty, no object is moved or checked. */
 struct ddl_moved {
     struct slice name, new_name, object;
     uint8_t is_alone; /* The object is a view, so there is no table to rename. */
@@ -237,14 +248,17 @@ struct ddl_change {
     uint32_t partitioned_id; /* For DDL_EXCHANGE_PARTITION, the id of the partitioned table. */
     uint16_t partition;      /* For DDL_EXCHANGE_PARTITION, the index of the partition. */
     uint32_t based_on;       /* The schema version with which the change was planned. */
-    /* Filled in when cluster_ddl returns BUSY. If it is NULL, cluster_ddl backfills new unique
-     * indexes itself and never returns BUSY. */
+    /* Receives the details of the row copy or validation that the caller must perform when
+     * cluster_ddl returns BUSY. If it is NULL, cluster_ddl backfills new unique indexes itself and
+     * never returns BUSY. */
     struct ddl_copying *copying;
-    /* The dictionary version that the caller holds, or NULL. cluster_ddl releases it, because the
-     * change would otherwise wait for its own requester (V3). */
+    /* The dictionary version to which the caller holds a reference, or NULL. cluster_ddl releases
+     * it, because a schema change waits until older versions are released, and so would wait for
+     * its own requester (V3). */
     struct schema *held;
-    /* The caller holds a table lock, so the change fails with LOCK_NOWAIT instead of queueing for
-     * long after other changes. */
+    /* The requesting session holds a table lock, for which an earlier schema change may be waiting.
+     * This change therefore fails with LOCK_NOWAIT instead of queueing for long after other
+     * changes. */
     uint8_t holds_lock;
     uint8_t ignores_kill; /* KILL does not interrupt the change. Only a shutdown does. */
     /* Once the request is sent, the call waits for an unreachable controller without a limit. */
@@ -253,8 +267,8 @@ struct ddl_change {
     /* If the call returns DENIED, this receives the exceeded limit. It may be NULL. */
     enum ddl_excess *excess_out;
 };
-/* Requests a schema change from the controller, and suspends the fiber until it is public on every
- * live SQL daemon, including this one. Returns OK or
+/* Requests a schema change from the controller, and suspends the fiber until it has taken effect on
+ * every live SQL daemon, including this one. Returns OK or
  *     DUPLICATE           the object exists already
  *     NOT_FOUND           the object does not exist
  *     BUSY                the caller must copy or validate rows, then call cluster_ddl_copied
@@ -295,8 +309,8 @@ enum isolation {
 };
 enum txn_kind {
     TXN_EXPLICIT, /* The transaction may have many statements. */
-    /* The transaction is one statement. If that needs one write request, the request also commits.
-     */
+    /* The transaction is a single statement. If that statement needs only one write request, the
+     * same request also commits it. */
     TXN_AUTOCOMMIT,
 };
 enum txn_access { TXN_READ_WRITE, TXN_READ_ONLY };
@@ -306,7 +320,8 @@ struct txn_options {
     enum txn_kind kind;
     enum txn_access access;
     uint32_t lock_wait_ms;
-    /* The largest timestamp that the session has seen, from txn_commit or txn_rollback (T4). */
+    /* The largest timestamp that the session has seen, as returned by its last txn_commit or
+     * txn_rollback. It is a lower bound for this transaction's commit timestamp (T4). */
     uint64_t session_floor;
 };
 
@@ -372,8 +387,8 @@ void txn_abort_and_wait(struct txn *txn);
 
 /* A lock attempt is a part of a statement that can be undone together with its locks, so that the
  * statement can take them again in another order. Inside an attempt, writes return LOCK_NOWAIT
- * instead of waiting. Scans wait as their specs say, but lock in no particular order. Attempts do
- * not nest. Outside an attempt, txn_end_attempt and txn_undo_attempt do nothing. */
+ * instead of waiting. Scans follow their own wait_policy, but lock rows in no particular order.
+ * Attempts do not nest. Outside an attempt, txn_end_attempt and txn_undo_attempt do nothing. */
 bool txn_is_in_attempt(const struct txn *txn);
 void txn_begin_attempt(struct txn *txn);
 void txn_end_attempt(struct txn *txn);
@@ -381,19 +396,23 @@ void txn_undo_attempt(struct txn *txn);
 /* Undoes the current lock attempt and begins a new one. */
 void txn_restart_attempt(struct txn *txn);
 
-/* Allows the current statement to be restarted, which is how a join or a read that feeds writes
- * keeps InnoDB's lock order (X16). Call it after txn_begin_statement. The statement becomes
- * optimistic with its first batch of locks. A request that would have to wait then fails with
- * LOCK_TIMEOUT, and txn_has_conflict becomes true. The caller must then call
+/* Allows the current statement to lock rows in batches, and to be restarted if it meets a lock. A
+ * join or a read that feeds writes needs this so that it never waits while it holds locks that
+ * InnoDB would not hold yet (X16). Call it after txn_begin_statement.
+ *
+ * From its first batch of locks, the statement is "optimistic": a request that would have to wait
+ * fails with LOCK_TIMEOUT, and txn_has_conflict becomes true. The caller must then call
  * txn_take_back_statement and txn_lock_row_by_row, and run the statement again. Nested statements
- * share the state of the outermost one. */
+ * share the state of the outermost one.
+ */
 void txn_allow_restart(struct txn *txn);
 /* Forbids a restart, because the statement is about to do something that cannot be undone. From now
  * on the statement waits when it meets a lock. */
 void txn_forbid_restart(struct txn *txn);
-/* Makes a restartable statement optimistic, and does nothing for other statements. Call it before
- * the statement takes locks in another order than InnoDB would. Scans of several rows call it
- * themselves. */
+/* Makes a restartable statement optimistic, which means that its lock requests fail instead of
+ * waiting, so that it can restart and lock row by row. It does nothing for other statements. Call
+ * it before the statement takes locks in another order than InnoDB would. Scans of several rows
+ * call it themselves. */
 void txn_begin_optimistic_locking(struct txn *txn);
 bool txn_is_optimistic(const struct txn *txn);
 bool txn_has_conflict(const struct txn *txn);
@@ -410,9 +429,9 @@ bool txn_is_row_by_row(const struct txn *txn);
 /* Makes a new transaction the XA branch with this name (XA START). Returns LOCK_NOWAIT if an open
  * or prepared branch has the name already. */
 MUST_USE enum status txn_enter_branch(struct txn *txn, struct slice name);
-/* Prepares an XA branch and frees `txn`. After OK, the branch waits for its transaction manager
- * even if this daemon dies. The other statuses are those of txn_commit. The shards store the
- * account name `owner` with the branch. */
+/* Prepares an XA branch and frees `txn`. After OK, the branch stays prepared until its external
+ * transaction manager commits or rolls it back, even if this daemon dies. The other statuses are
+ * those of txn_commit. The shards store the account name `owner` with the branch. */
 MUST_USE enum status txn_prepare(struct txn *txn, struct slice owner, uint64_t *session_floor_out);
 struct prepared_branch {
     uint32_t incarnation;
@@ -445,9 +464,10 @@ struct branch_table_list {
     struct branch_table *items;
     uint32_t count;
 };
-/* Lists in `arena` the tables that prepared XA branches use. OK also proves that every shard
- * refuses the SQL daemons that this daemon knows to be dead (V5). BUSY means that some shard could
- * not confirm that, and the caller should try again. */
+/* Lists in `arena` the tables that prepared XA branches use. OK also means that every shard now
+ * rejects requests from the SQL daemons that this daemon knows to be dead, so those cannot prepare
+ * further branches (V5). BUSY means that some shard could not confirm that, and the caller should
+ * try again. */
 MUST_USE enum status cluster_branch_tables(struct cluster *cluster, struct waiter *waiter,
                                            struct arena *arena, struct branch_table_list *list_out);
 enum branch_decision { BRANCH_ROLL_BACK, BRANCH_COMMIT };
@@ -471,7 +491,7 @@ struct txn_error {
     uint32_t index;  /* For DUPLICATE, the violated index, as a position in definition->indexes. */
     uint32_t op;     /* The position of the failed write in write_spec.writes. */
     uint32_t column; /* For a conversion error such as OUT_OF_RANGE, the column of the table. */
-    enum met_range met_range; /* For LOCK_NOWAIT, the kind of range lock that a write met. */
+    enum met_range met_range; /* For LOCK_NOWAIT, the kind of range lock that blocked a write. */
     /* For DUPLICATE, the row that was to be written. It is in the statement's arena. */
     struct slice row;
 };
@@ -481,14 +501,16 @@ const struct txn_error *txn_error(const struct txn *txn);
 enum statement_reads {
     READS_SNAPSHOT,
     READS_LOCKED, /* Reads see the newest rows and take shared locks. */
-    /* READS_LOCKED from REPEATABLE READ upwards, and READS_SNAPSHOT below. */
+    /* Acts as READS_LOCKED under REPEATABLE READ and SERIALIZABLE, and as READS_SNAPSHOT under the
+     * weaker isolation levels. */
     READS_LOCKED_IF_REPEATABLE,
 };
 void txn_set_reads(struct txn *txn, enum statement_reads reads);
 /* Returns whether reads without a locking clause take shared locks now, because of txn_set_reads or
  * because of SERIALIZABLE (SCAN-4). */
 bool txn_reads_lock(const struct txn *txn);
-/* Returns whether scan_reject releases row locks, which it does up to READ COMMITTED. */
+/* Returns whether scan_reject releases the lock of a row that failed the filter. It does so under
+ * READ COMMITTED and READ UNCOMMITTED. */
 bool txn_releases_rejected(const struct txn *txn);
 /* Returns the number of READ requests that the transaction has sent. */
 uint64_t txn_read_count(const struct txn *txn);
@@ -502,16 +524,19 @@ enum scan_order {
     SCAN_ANY_ORDER,
     SCAN_INDEX_ORDER, /* Key order across all shards, or its reverse with READ_DESCENDING. */
     SCAN_USUAL_ORDER, /* InnoDB's order, which is key order within one partition after the other. */
-    /* SCAN_USUAL_ORDER if each shard's rows fit into one reply, and otherwise SCAN_ANY_ORDER. */
+    /* Returns rows in InnoDB's order (SCAN_USUAL_ORDER) if each shard's rows fit into one reply,
+     * and otherwise in no particular order. */
     SCAN_USUAL_ORDER_IF_SMALL,
 };
 enum scan_extent {
     SCAN_PART, /* Other requests of the statement may follow. */
-    /* The statement reads and writes nothing else, so the scan may do without a snapshot (T8). */
+    /* This scan is the statement's only access to data. If one shard can answer it at once, it may
+     * read the newest committed rows and save the round trip for a snapshot (T8). */
     SCAN_WHOLE_STATEMENT
 };
 
-/* These functions append a key or a key range to a scan's positions. Add them in key order. */
+/* These functions append a key or a key range to the list of those that a scan will read
+ * (scan_spec.positions). Add them in key order. */
 void scan_add_point(struct buffer *positions, struct slice key);
 void scan_add_range(struct buffer *positions, const struct pack_range *range);
 
@@ -520,8 +545,8 @@ struct scan_spec {
     /* The position of the index in definition->indexes. Every index returns whole rows. */
     uint32_t index;
     enum position_kind position_kind;
-    /* The sorted keys or ranges from scan_add_point or scan_add_range. A point is a complete key.
-     */
+    /* The sorted keys or key ranges to read, as packed by scan_add_point or scan_add_range. A point
+     * is a complete key of the index. */
     struct slice positions;
     uint32_t position_count;
     /* The partitions that remain after pruning, or NULL for all. */
@@ -539,8 +564,8 @@ struct scan_spec {
     /* A locking scan also locks the scanned ranges against inserts, from REPEATABLE READ upwards
      * (X12). Without this flag it locks only existing rows. */
     uint8_t locks_ranges;
-    /* The program aggregates or sorts, so a reply does not consist of the scanned rows themselves.
-     */
+    /* The program that is pushed down to the shards aggregates or sorts, so a reply does not
+     * consist of the scanned rows themselves. */
     uint8_t is_collected;
     /* A range scan normally skips the statement's own writes, so that an UPDATE never meets a row
      * twice (the Halloween problem). With this flag it skips only what is written after scan_open.
@@ -556,9 +581,12 @@ struct scan_spec {
     /* An UPDATE reads the rows. Under READ COMMITTED it does not wait for a locked row whose last
      * committed version fails the filter, which InnoDB calls a semi-consistent read. */
     uint8_t is_for_update_statement;
-    uint8_t needs_entry_only; /* Sets READ_ENTRY_SUFFICES for a locking scan (wire/request.h). */
-    /* The caller needs only the key columns, so a long row may be returned as a stub without its
-     * long values (row/format/stub.h). The scan must have no program. */
+    /* The caller of a locking scan needs only columns that the secondary index contains. This sets
+     * READ_ENTRY_SUFFICES in the requests (wire/request.h). */
+    uint8_t needs_entry_only;
+    /* The caller needs only the key columns, so a long row may be returned as its stub, which is
+     * the row without its long values (row/format/stub.h). The scan must push no program down to
+     * the shards. */
     uint8_t takes_stubs;
 };
 
@@ -566,7 +594,8 @@ struct scan_row {
     uint32_t ordinal; /* The index of the point or range in spec.positions that matched the row. */
     uint32_t part;    /* `part` and `lock_hash` are private to the scan. */
     uint64_t lock_hash;
-    /* The row in the program's output layout, or in the table's layout without a program. */
+    /* The encoded row. It has the output layout of the scan's pushed-down program, or the table's
+     * layout if the scan has no program. */
     struct slice bytes;
 };
 struct scan_batch {
@@ -580,9 +609,9 @@ struct scan_batch {
 
 struct scan;
 /* Opens a scan and sends its first requests at once, so that several scans run in parallel. The
- * slices of `spec` must stay valid until scan_close. A program that aggregates or sorts returns
- * partial results from each shard, which the caller must merge. A locking scan takes its locks in
- * index order (X15). */
+ * slices of `spec` must stay valid until scan_close. If the pushed-down program aggregates or
+ * sorts, the scan returns partial results from each shard, which the caller must merge. A locking
+ * scan takes its locks in index order (X15). */
 MUST_USE enum status scan_open(struct txn *txn, const struct scan_spec *spec, struct arena *arena,
                                struct scan **scan_out);
 /* Returns OK with at least one row, END, or an error. The rows are valid until the next call on
@@ -660,7 +689,8 @@ struct change_spec {
     uint32_t position_count;
     /* The partitions that remain after pruning, or NULL for all. */
     const struct partition_set *partitions;
-    struct slice program, parameters; /* The filter and the assignments, and their parameters. */
+    /* The encoded filter and assignments that the shards run, and their parameter values. */
+    struct slice program, parameters;
     enum wait_policy wait_policy;
     enum write_extent extent;
     uint32_t row_limit;
@@ -706,8 +736,9 @@ struct named_lock_owner {
     uint64_t id; /* The id must be unique among all sessions of the cluster. */
     struct waiter *waiter;
     struct list requests;
-    /* The daemon was declared dead while the session held a lock. The waiter has been cancelled
-     * with CANCEL_CONNECTION, and the session must not run another statement. */
+    /* The session has lost a named lock, because the controller declared this daemon dead. The
+     * session's waiter has been cancelled with CANCEL_CONNECTION, and it must not run another
+     * statement. */
     bool has_lost;
 };
 void named_lock_owner_open(struct named_lock_owner *owner, uint64_t id, struct waiter *waiter);

@@ -20,18 +20,21 @@
 struct cluster {
     struct cluster_options options; /* The strings are copied into cluster_arena. */
     struct arena cluster_arena;     /* It is freed when the handle is closed. */
-    struct effects *out; /* The effects of the current step or turn, which receive new messages. */
+    /* The output queue of the current event loop iteration. Messages to send are appended to it. */
+    struct effects *out;
     uint64_t now_us;
     struct random random;
     uint32_t incarnation; /* 0 while the daemon is not registered. */
-    /* The dictionary version at which this incarnation registered. Older ones must not be used
+    /* The dictionary version that was current when this daemon last registered. Older versions must
+     * not be used, because schema changes did not wait for the daemon while it counted as dead
      * (V5). */
     uint32_t schema_version_min;
     uint64_t nonce; /* Identifies the registration request, so that a repeated one is recognized. */
     uint64_t register_at_us, retry_at_us;
     /* The daemon needs the whole dictionary, but could not tell the controller yet. */
     bool needs_dictionary;
-    /* The largest timestamp in any reply so far. Every request carries it (T4). */
+    /* The largest transaction timestamp in any reply so far. Every request carries it, so that the
+     * receiving shard learns of it too (T4). */
     uint64_t timestamp_seen;
     struct route route;
     struct rpc_table rpcs;
@@ -71,16 +74,17 @@ struct message *cluster_message_to_shard(struct cluster *cluster, enum message_k
 void cluster_on_rpc_done(struct cluster *cluster, struct rpc *rpc);
 /* Returns whether the connection to the controller is open. */
 bool cluster_has_controller(const struct cluster *cluster);
-/* Schedules a step at `at_us` or earlier, in which messages that could not be sent are retried. */
+/* Schedules a call of cluster_step at `at_us` or earlier, which retries the messages that could not
+ * be sent. */
 void cluster_retry_by(struct cluster *cluster, uint64_t at_us);
 /* Wakes all fibers that wait in cluster_wait_change. */
 void cluster_changed(struct cluster *cluster);
-/* Sends LEARNED to the controller if the newest dictionary version or the oldest one in use has
- * changed since the last report (DICTIONARY-SCHEMA-2). */
+/* Reports this daemon's newest dictionary version and its oldest one in use to the controller, in a
+ * LEARNED message, if either has changed since the last report (DICTIONARY-SCHEMA-2). */
 void cluster_report_schema(struct cluster *cluster);
 
-/* A pooled arena for the duration of one call. The handle tracks it, so that it is freed even if
- * the daemon shuts down while the calling fiber is suspended. */
+/* A pooled arena for the duration of one call. struct cluster keeps a list of these arenas, so that
+ * they are freed even if the daemon shuts down while the calling fiber is suspended. */
 struct call_arena {
     struct list_link link; /* In cluster->open_calls or cluster->free_calls. */
     struct arena arena;

@@ -103,8 +103,9 @@ static enum status backfill_read(struct backfill *backfill, struct txn *txn,
     return STATUS_OK;
 }
 
-/* Locks the batch's keys in the index table, and removes the entries that exist already from the
- * batch. Returns DUPLICATE if an entry belongs to another row (BACKFILL-1). */
+/* Locks the batch's keys in the internal table that enforces the unique index, and removes the
+ * entries that exist already from the batch. Returns DUPLICATE if an existing entry belongs to
+ * another row (BACKFILL-1). */
 static enum status backfill_compare(struct backfill *backfill, struct txn *txn) {
     struct buffer points = buffer_of(backfill->batch_arena);
     for (uint32_t i = 0; i < backfill->count; i++) pack_point(&points, backfill->entry_keys[i]);

@@ -95,8 +95,9 @@ static void blocks_insert(struct cow_map *cow_map, uint32_t number, struct cow_m
     cow_map->block_count++;
 }
 
-/* Splits a full block in half. The map's last block gives up only its last entry instead, because
- * table ids ascend and half-empty blocks would never fill again. */
+/* Splits a full block in half. If it is the map's last block, only its last entry moves to the new
+ * block. New table ids ascend and so always go to the end, and a block that was left half empty
+ * would never fill again. */
 static void block_split(struct cow_map *cow_map, uint32_t number) {
     struct cow_map_block *block = cow_map->blocks[number], *upper = block_make(cow_map);
     uint32_t kept = number + 1 == cow_map->block_count ? block->count - 1 : block->count / 2;

@@ -59,11 +59,16 @@ struct ddl_call {
     struct waiter *waiter;
     struct ddl ddl;
     struct ddl_done done;
-    /* The incarnation in which the change was planned, or 0 if the daemon was not registered. */
+    /* The daemon's registration number when the change was planned, or 0 if it was not registered.
+     */
     uint32_t incarnation;
     bool is_sent;
-    enum cancel_cause killed; /* A deferred KILL, which is restored to the waiter at the end. */
-    bool caller_helps;        /* The caller does the work that a BUSY reply requests. */
+    /* A KILL that arrived during the call. It is held back, and delivered to the waiter when the
+     * call ends. */
+    enum cancel_cause killed;
+    /* The caller of cluster_ddl copies or validates the rows itself when the controller asks for
+     * that with a BUSY reply. */
+    bool caller_helps;
     bool ignores_kill, waits_for_controller;
 };
 
@@ -118,8 +123,9 @@ static bool ddl_defer_kill(struct ddl_call *call) {
     return true;
 }
 
-/* Exchanges requests with the controller until its reply is final. After BUSY it backfills the new
- * unique indexes and continues, unless the caller does that work. */
+/* Exchanges requests with the controller until its reply is final. The reply BUSY asks this daemon
+ * to backfill the new unique indexes. The function does that and continues, unless the caller of
+ * cluster_ddl does the work itself. */
 static enum status ddl_exchange(struct ddl_call *call) {
     while (true) {
         enum status status = ddl_request(call);
@@ -138,13 +144,15 @@ static enum status ddl_exchange(struct ddl_call *call) {
     }
 }
 
-/* Waits until this daemon has the dictionary version and the configuration that the reply names. A
- * KILL is deferred, because the change has already been made. */
+/* Waits until this daemon has received the dictionary version and the cluster configuration that
+ * the controller's reply names. A KILL does not interrupt the wait, because the schema change has
+ * already been made. */
 static enum status ddl_await(struct ddl_call *call) {
     struct cluster *cluster = call->cluster;
     const struct ddl_done *done = &call->done;
     uint64_t until_us = cluster->now_us + PUBLIC_US;
-    /* After OLD_SCHEMA, the caller needs the newer version to plan again. */
+    /* Also wait if the change was refused with OLD_SCHEMA, because the caller needs the newer
+     * dictionary version to plan the statement again. */
     bool is_made = done->status == STATUS_OK || done->status == STATUS_BUSY ||
                    done->status == STATUS_OLD_SCHEMA;
     while (is_made && (cluster->schemas.newest->version < done->version ||

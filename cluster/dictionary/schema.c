@@ -129,8 +129,8 @@ static void schema_unref(struct schemas *schemas, struct schema *schema) {
     schema_free(schemas, schema);
 }
 
-/* Makes `schema` the newest version, and drops the handle's reference to the previous one
- * (DICTIONARY-SCHEMA-1). */
+/* Makes `schema` the newest dictionary version, and drops the reference that the cache itself held
+ * to the previous one (DICTIONARY-SCHEMA-1). */
 static void schemas_set_newest(struct schemas *schemas, struct schema *schema) {
     struct schema *old = schemas->newest;
     list_push_last(&schemas->versions, &schema->link);
@@ -147,7 +147,8 @@ static void schemas_drop_partial(struct schemas *schemas) {
 
 void schemas_close(struct schemas *schemas) {
     schemas_drop_partial(schemas);
-    /* Free referenced versions too, because the fibers that hold them will never run again. */
+    /* Also free the dictionary versions that are still referenced, because the fibers that hold
+     * them will never run again. */
     LIST_EACH(link, &schemas->versions) {
         list_remove(link);
         schema_free(schemas, CONTAINER_OF(link, struct schema, link));
@@ -217,7 +218,8 @@ static void note_entry(struct constraint_notes *notes, struct cow_map *cow_map,
 
 static void note_name(struct constraint_notes *notes, enum constraint_kind kind,
                       struct slice name) {
-    /* The copy that ALTER TABLE fills has the same constraint names as the original table. */
+    /* Do not record the constraint names of a hidden table. It is the copy that ALTER TABLE fills,
+     * and has the same constraint names as the original table. */
     if ((notes->seen.options & TABLE_HIDDEN) != 0) return;
     struct schema_entry key = {.table_id = notes->table_id,
                                .database = notes->seen.database,
@@ -225,8 +227,9 @@ static void note_name(struct constraint_notes *notes, enum constraint_kind kind,
     note_entry(notes, &notes->schema->constraints, &key);
 }
 
-/* Replaces the entry of the foreign key's parent table by an undecoded one, so that its list of
- * child keys is built again (DICTIONARY-SCHEMA-4). */
+/* Replaces the dictionary entry of the foreign key's parent table by an undecoded copy. The next
+ * lookup then decodes it again, and rebuilds its list of the foreign keys that reference it
+ * (DICTIONARY-SCHEMA-4). */
 static void parent_invalidate(struct schema *schema,
                               const struct foreign_key_definition *foreign_key) {
     struct schema_entry key = {.database = foreign_key->database, .name = foreign_key->table};
@@ -392,8 +395,9 @@ static enum status take_change(struct schemas *schemas, const struct dictionary 
     return status;
 }
 
-/* Applies a change that arrives between two parts of a transfer to the parts received so far (V6,
- * DICTIONARY-PUSH-3). */
+/* Handles a schema change that arrives while the whole dictionary is being transferred in several
+ * parts. The change is applied to the parts received so far, and later parts already include it
+ * (V6, DICTIONARY-PUSH-3). */
 static enum status take_change_in_transfer(struct schemas *schemas,
                                            const struct dictionary *dictionary) {
     struct schema *partial = schemas->partial;
@@ -407,7 +411,7 @@ static enum status take_change_in_transfer(struct schemas *schemas,
 static enum status take_part(struct schemas *schemas, const struct dictionary *dictionary,
                              uint64_t transfer_id) {
     bool is_known = schemas->partial != NULL && schemas->transfer_id == transfer_id;
-    /* The part is a duplicate. */
+    /* Ignore a part of the dictionary transfer that has already been received. */
     if (is_known && dictionary->part < schemas->partial_next) return STATUS_END;
     if (dictionary->part == 0) {
         schemas_drop_partial(schemas);

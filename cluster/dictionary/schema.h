@@ -66,9 +66,11 @@ struct schemas {
     struct schema *partial; /* The parts received so far, or NULL if no transfer is in progress. */
     uint64_t transfer_id;
     uint32_t partial_next; /* The number of the next expected part. */
-    /* A bug that the simulator plants: changes during a transfer are ignored (V6). */
+    /* Enables a deliberate bug that the simulator must detect: schema changes that arrive during a
+     * transfer of the whole dictionary are ignored (V6). */
     bool skips_changes;
-    /* The number of tables that were decoded since the newest version was created. */
+    /* The number of table definitions that were decoded since the newest dictionary version was
+     * created. */
     uint32_t opened_count;
     uint32_t reported_version, reported_in_use;
     struct schema_counts counts;
@@ -85,11 +87,13 @@ void schemas_close(struct schemas *schemas);
  */
 MUST_USE enum status schemas_take(struct schemas *schemas, const struct dictionary *dictionary,
                                   uint64_t transfer_id);
-/* Returns the oldest version that is still referenced, or 0 if there is none. */
+/* Returns the number of the oldest dictionary version that is still referenced, or 0 if there is
+ * none. */
 uint32_t schemas_in_use(const struct schemas *schemas);
 
-/* Presents the index table of a unique index as a struct table, so that scans and writes can
- * address it directly. It points into itself, so it must not be moved after entry_table_open. */
+/* Presents the internal table that enforces a unique index as a struct table, so that scans and
+ * writes can address it directly. This struct points into itself, so it must not be moved after
+ * entry_table_open. */
 struct entry_table {
     struct schema_table schema_table;
     struct index_table no_index_table;

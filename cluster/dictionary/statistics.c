@@ -22,8 +22,8 @@
 #include "cluster/temp_table/temp_table.h"
 
 #define REFRESH_US 2000000
-/* Each request of a refresh delays the next by this much, so tables with many partitions are
- * refreshed less often. */
+/* The time between two refreshes of a table's statistics is at least this much for each request
+ * that a refresh sends. Tables with many partitions are therefore refreshed less often. */
 #define REFRESH_INTERVAL_US 10000
 #define LOOK_AGAIN_US       1000
 #define FIRST_WAIT_US       20000
@@ -50,8 +50,11 @@ struct statistics_round {
 };
 struct statistics_request {
     struct rpc rpc;
-    uint32_t index; /* The unique index whose index table is queried, or 0 for the base table. */
-    /* The slot for this shard's samples. They are discarded if it is SAMPLED_SHARDS or more. */
+    /* The unique index whose internal index table this request is about, or 0 if it is about the
+     * base table. */
+    uint32_t index;
+    /* The array position at which this shard's histograms and sample rows are stored. They are
+     * discarded if it is SAMPLED_SHARDS or more. */
     uint32_t sampled;
     struct statistics_round *round;
 };
@@ -92,9 +95,9 @@ static struct statistics_entry *entry_of(struct cluster *cluster, const struct t
     return entry;
 }
 
-/* Returns the slot for the samples of a shard, or at least SAMPLED_SHARDS if they are not kept. An
- * unpartitioned table samples its first shards, and a partitioned one samples evenly across its
- * partitions. */
+/* Returns the array position at which a shard's histograms and sample rows are stored, or at least
+ * SAMPLED_SHARDS if they are discarded. An unpartitioned table keeps those of its first shards, and
+ * a partitioned one picks evenly across its partitions. */
 static uint32_t sampled_place(const struct table_definition *definition,
                               const struct stored_table *stored, const struct route_map *map,
                               uint32_t shard) {
@@ -169,8 +172,9 @@ static void sample_read(struct reader *reader, struct arena *arena, struct key_s
     if (count > 0 && !reader->failed) *sample = (struct key_sample){keys, count};
 }
 
-/* Stores the histograms of one reply, starting at the index `first`. The reply for a base table has
- * one for each index, and the reply for an index table has only its own. */
+/* Stores the histograms of one shard's reply, beginning with the table's index number `first`. The
+ * reply for a base table has a histogram for each index. The reply for the internal table of a
+ * unique index has only the one for that index. */
 static void samples_gather(struct statistics_round *round, uint32_t first, uint32_t shard,
                            struct slice samples) {
     if (shard >= SAMPLED_SHARDS) return;

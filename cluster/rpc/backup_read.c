@@ -18,7 +18,8 @@ enum { PARTS = 16, PARTS_MAX = 12, HOT_PERCENT = 80, MARGIN_PERCENT = 10 };
 
 struct read_split {
     uint32_t parts; /* Backups get this many of every PARTS reads. */
-    /* Accumulates `parts` for each read. A backup gets the read at which it reaches PARTS. */
+    /* A credit that grows by `parts` with each read. Whenever it reaches PARTS, that read goes to a
+     * backup and PARTS is subtracted. This spreads the backups' reads evenly. */
     uint32_t owed;
     uint64_t review_at_us;
 };
@@ -63,7 +64,8 @@ static void split_adjust(struct read_split *split, const struct cluster *cluster
         split->parts -= (uint32_t)MIN((uint64_t)split->parts, looks);
 }
 
-/* Returns the shard's split of reads, or NULL if its primary has never been overloaded. */
+/* Returns the record of what fraction of the shard's reads go to backups, or NULL if its primary
+ * has never been overloaded. */
 static struct read_split *split_of(struct cluster *cluster, const struct route_shard *route) {
     struct read_split *split = map_find(&cluster->read_balancer.splits, route->shard);
     if (split != NULL || !primary_needs_help(cluster, route)) return split;
@@ -81,7 +83,8 @@ bool read_balancer_choose(struct cluster *cluster, uint16_t shard, struct route_
     split->owed += split->parts;
     if (split->owed < PARTS) return false;
     split->owed -= PARTS;
-    /* Choose among all replicas but the last, and let the last stand in for the primary. */
+    /* Choose a backup uniformly at random. Draw from all replicas but the last, and take the last
+     * one instead if the draw hits the primary. */
     uint32_t last = route->configured->replica_count - 1u;
     uint32_t place = (uint32_t)random_below(&cluster->random, last);
     bool is_primary = route->configured->replicas[place].node == route->node;

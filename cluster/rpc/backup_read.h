@@ -9,7 +9,8 @@
 #include "cluster/rpc/route.h"
 
 struct read_balancer {
-    /* Maps a shard to its split of reads. Only shards that were overloaded once have an entry. */
+    /* Maps a shard to its struct read_split, which says what fraction of its reads go to backups.
+     * Only shards whose primary has been overloaded at some time have an entry. */
     struct map splits;
     struct {
         uint64_t heard_us;

@@ -7,20 +7,27 @@
 
 #include "cluster/cluster_private.h"
 
-/* A round may take this long. A slower one is abandoned within twice this time. */
+/* The time that a shard's backups have to answer one round of CHECK_LEADER messages. A slower round
+ * is abandoned within twice this time. */
 #define ROUND_TIMEOUT_US 50000
-/* After a failed round, the primary performs the checks for this long (RPC-LEADER-CHECK-3). */
+/* After a leader check has failed, this daemon sends none for this long, and the primary asks its
+ * backups itself (RPC-LEADER-CHECK-3). */
 #define BACKOFF_US 1000000
 
 /* The state of the leader checks for one shard. */
 struct shard_checks {
     struct list_link link;
-    /* The shard's configuration in the latest round (RPC-LEADER-CHECK-2). */
+    /* The shard's configuration at the time when the latest round of CHECK_LEADER messages was sent
+     * (RPC-LEADER-CHECK-2). */
     struct configuration_shard of;
-    uint64_t round, turn; /* The number of the latest round, and the turn in which it began. */
-    /* The last round that each replica in `of.replicas` has confirmed. */
+    /* The number of the latest round of CHECK_LEADER messages, and the event loop iteration in
+     * which it began. */
+    uint64_t round, turn;
+    /* For each replica in `of.replicas`, the last round of CHECK_LEADER messages that it has
+     * confirmed. */
     uint64_t leader_checked[REPLICAS_MAX];
-    /* The latest round at the previous review. It must be confirmed by the next review. */
+    /* The value of `round` at the previous periodic run of leader_checks_review. If the backups
+     * have not confirmed that round by the next run, it has timed out. */
     uint64_t round_due;
     uint64_t rest_until_us;
     struct list rpcs; /* The RPCs that still wait for confirmation, sorted by round. */
@@ -46,8 +53,8 @@ static struct shard_checks *shard_checks_of(struct cluster *cluster, uint16_t sh
     return checks;
 }
 
-/* Returns whether the shard's rounds can still finish, which needs an unchanged configuration and a
- * connection to every backup. */
+/* Returns whether the shard's outstanding leader checks can still finish, which needs an unchanged
+ * configuration and a connection to every backup. */
 static bool shard_checks_is_current(const struct shard_checks *checks,
                                     const struct route_shard *route) {
     return route != NULL && route->has_all_backups && route->term == checks->of.term &&
@@ -77,7 +84,8 @@ void leader_checks_begin(struct cluster *cluster, struct rpc *rpc, struct messag
     struct shard_checks *checks = shard_checks_of(cluster, rpc->shard);
     bool is_current = shard_checks_is_current(checks, route);
     if (cluster->now_us < checks->rest_until_us) return;
-    /* RPCs of the old configuration still wait, and leader_checks_review has to fail them first. */
+    /* Start no check under the new configuration while RPCs still wait for a check under the old
+     * one. leader_checks_review has to fail those first. */
     if (!is_current && !list_is_empty(&checks->rpcs)) return;
     /* A round of checks serves only the requests of one event loop iteration, because it must be
      * sent after them (RPC-LEADER-CHECK-1). */
@@ -88,7 +96,8 @@ void leader_checks_begin(struct cluster *cluster, struct rpc *rpc, struct messag
     list_push_last(&checks->rpcs, &rpc->leader_check_link);
 }
 
-/* Returns the first RPC that waits for `round` or an earlier one, or NULL. */
+/* Returns the first RPC that waits for the leader check with the number `round` or for an earlier
+ * one, or NULL. */
 static struct rpc *shard_checks_waiting(const struct shard_checks *checks, uint64_t round) {
     struct list_link *link = list_first(&checks->rpcs);
     struct rpc *rpc = link == NULL ? NULL : CONTAINER_OF(link, struct rpc, leader_check_link);

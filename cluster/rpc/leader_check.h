@@ -29,24 +29,28 @@ struct leader_checks {
     struct map by_shard; /* Maps a shard to the state of its leader checks. */
     struct list all;
     uint64_t turn;
-    uint64_t review_at_us; /* The time of the next search for rounds that take too long. */
+    /* When leader_checks_review must next look for leader checks that the backups have not answered
+     * in time. */
+    uint64_t review_at_us;
 };
 
 void leader_checks_open(struct leader_checks *leader_checks, struct chunk_source *source);
 void leader_checks_close(struct leader_checks *leader_checks);
-/* Begins a new turn of the event loop. Earlier rounds may have been sent, so no new request can
- * join them (RPC-LEADER-CHECK-1). */
+/* Begins a new iteration of the event loop. A leader check is valid only for requests that were
+ * made before it was sent. Earlier checks may have been sent by now, so new requests need a new one
+ * (RPC-LEADER-CHECK-1). */
 static inline void leader_checks_on_turn(struct leader_checks *leader_checks) {
     leader_checks->turn++;
 }
 
-/* Attaches a leader check to a request that rpc_to_shard has just created. If the shard has no
- * backup, a backup is unreachable, or a round failed recently, this does nothing and the primary
- * performs the check itself (RPC-LEADER-CHECK-3). */
+/* Attaches a leader check to a request that rpc_to_shard has just created, so that the shard's
+ * backups confirm in parallel that the primary has not been replaced. If the shard has no backup, a
+ * backup is unreachable, or a check failed recently, this does nothing and the primary asks its
+ * backups itself (RPC-LEADER-CHECK-3). */
 void leader_checks_begin(struct cluster *cluster, struct rpc *rpc, struct message *request);
 void leader_check_on_reply(struct cluster *cluster, const struct message *message);
-/* Fails the rounds that are too slow or can no longer finish. Call it when the configuration or a
- * connection has changed, and at review_at_us. */
+/* Fails the leader checks that are too slow or can no longer finish. Call it when the configuration
+ * or a connection has changed, and at review_at_us. */
 void leader_checks_review(struct cluster *cluster);
 
 #endif

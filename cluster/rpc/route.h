@@ -22,7 +22,8 @@ struct route_shard {
     const struct configuration_shard *configured;
 };
 
-/* A bucket map, prepared for grouping keys by shard. A "place" is an index into `shards`. */
+/* The assignment of hash buckets to shards, prepared for grouping keys by shard. A "place" is an
+ * index into `shards`. */
 struct route_map {
     uint32_t version;
     uint32_t shard_count;

@@ -255,7 +255,8 @@ struct rpc *rpc_next_outdated(struct cluster *cluster, uint32_t *cursor) {
     struct rpc_table *rpcs = &cluster->rpcs;
     while (*cursor < rpcs->slot_count) {
         struct rpc *rpc = rpcs->slots[(*cursor)++];
-        /* An RPC to a node itself does not depend on a term. */
+        /* Shard 0 marks an RPC to a node and not to one of its shards. A change of a shard's
+         * primary does not affect it. */
         if (rpc == NULL || rpc->shard == 0) continue;
         const struct route_shard *route = route_shard_find(&cluster->route, rpc->shard);
         if (route == NULL || route->term != rpc->term) return rpc_lose(rpcs, rpc);

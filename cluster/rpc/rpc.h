@@ -47,7 +47,8 @@ struct rpc {
     /* The shard's term and configuration version when the request was sent. */
     uint32_t term, version;
     struct waiter *waiter; /* The fiber to wake if the owner is RPC_OF_FIBER. */
-    /* Receives the slices of the reply. If it is NULL, they are replaced by empty slices. */
+    /* The arena into which the reply's variable-length fields are copied. If it is NULL, those
+     * fields are left empty. */
     struct arena *arena;
     /* Links the RPC into its shard's list while it waits for a leader check (RPC-4). */
     struct list_link leader_check_link;
@@ -94,7 +95,9 @@ struct rpc *rpc_lose(struct rpc_table *rpcs, struct rpc *rpc);
 /* Marks the next outstanding RPC to `node` as lost and returns it, or returns NULL if none is left
  * (RPC-3). Start with *cursor at 0. */
 struct rpc *rpc_next_lost(struct cluster *cluster, uint16_t node, uint32_t *cursor);
-/* Iterates like rpc_next_lost, over the RPCs that a new configuration has made obsolete (RPC-3). */
+/* Marks the next outstanding RPC that a new cluster configuration has made obsolete as lost, and
+ * returns it. An example is an RPC to a replaced primary (RPC-3). Returns NULL if none is left.
+ * Start with *cursor at 0. */
 struct rpc *rpc_next_outdated(struct cluster *cluster, uint32_t *cursor);
 
 /* Suspends the fiber until the RPC ends. Returns OK if it was answered, even with an error, and

@@ -108,7 +108,8 @@ void sql_peer_on_query(struct cluster *cluster, const struct message *message) {
         answer_send(cluster, &message->header, STATUS_OK, SLICE_EMPTY);
         return;
     }
-    /* The caller will time out (SQL-PEER-1). */
+    /* Drop the query if the queue is full. The daemon that sent it times out and continues without
+     * this answer (SQL-PEER-1). */
     if (cluster->incoming_query_count >= QUESTIONS_MAX) return;
     struct call_arena *memory = call_arena_take(cluster);
     struct incoming_query *incoming_query = arena_new(&memory->arena, struct incoming_query);
