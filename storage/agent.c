@@ -103,7 +103,8 @@ static void agent_on_registered(struct store *store, const struct message *messa
     if (registered->status != STATUS_OK) {
         if (registered->status == STATUS_OLD_TERM || registered->status == STATUS_DENIED)
             effects_stop(out,
-                         /* R6: the controller's configuration may be older than this node's */
+                         /* The controller also refuses a node that has seen a newer configuration
+                          * than its own (R6). */
                          "the controller refuses to register this storage daemon. Check that "
                          "--node is one of the cluster's storage nodes, and that --meta names the "
                          "controller of this cluster.");
@@ -111,7 +112,8 @@ static void agent_on_registered(struct store *store, const struct message *messa
     }
     if (agent->machine.state != AGENT_REGISTERING) return;
     store->common.incarnation = registered->incarnation;
-    /* Accept the next configuration, even if it was known before the restart. */
+    /* Reset the known revision, so that the next configuration is accepted even if this node had
+     * already seen it before its restart. */
     agent->revision = 0;
     agent->beat_us = store->common.now_us;
     machine_move(&agent->machine, AGENT_SERVING);

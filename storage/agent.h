@@ -37,7 +37,9 @@ struct agent_peer {
     uint16_t node;
     uint32_t incarnation;
     uint64_t heard_us;
-    uint64_t suspected_us; /* when the peer was last reported as suspect; 0 if it is not */
+    /* When this node last reported the peer to the controller as possibly dead. It is 0 if the peer
+     * is not suspected. */
+    uint64_t suspected_us;
 };
 
 struct agent {

@@ -273,7 +273,8 @@ struct inspect_garbage inspect_garbage_of(const struct fragments *fragments) {
         for (; more; more = ordered_next(&cursor))
             garbage_count_row(fragments, ordered_row(&cursor), &garbage);
     }
-    /* the engine's count also includes tables that are being dropped */
+    /* The engine's count of garbage bytes may be larger, because it also includes the tables that
+     * are being dropped. */
     CHECK(garbage.version_bytes <= fragments->garbage.bytes);
     return garbage;
 }
@@ -344,7 +345,8 @@ bool inspect_shard_at(const struct store *store, uint32_t place, struct arena *s
     if (shard_is_primary(shard)) shard_out->required = replica_required(shard);
     for (uint32_t i = 0; i < fragments->place_count; i++) {
         const struct fragment *fragment = fragment_at(fragments, fragments->places[i].slot);
-        /* schema_find also loads an evicted table */
+        /* Skip dropped tables. As a side effect, schema_find reloads a table definition that was
+         * evicted from memory, which the checks below need. */
         if (schema_find(&shard->schema, fragment->table_id) == NULL) continue;
         inspect_fragment_verify(fragment, scratch);
         count_parts(fragment, scratch, shard_out);

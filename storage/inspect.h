@@ -47,7 +47,8 @@ struct inspect_shard {
     uint16_t shard;
     uint32_t term;
     bool is_primary;
-    /* false while a copy arrives, when the rows match no single log position (BACKUP-4) */
+    /* Whether the rows match one log position. It is false while this replica is receiving a full
+     * copy of the shard from its primary (BACKUP-4). */
     bool is_whole;
     uint64_t applied, appended; /* log positions */
     /* hash of all tables and rows; replicas with equal `applied` must agree on it */
@@ -56,8 +57,10 @@ struct inspect_shard {
     uint32_t schema_work_count;
     uint64_t transaction_count, lock_count;
     uint64_t garbage_bytes;
-    /* The committed parts of long values that exist, that a stub refers to, and that do both. The
-     * three counts are equal unless a transaction is partly applied (PARTICIPANT-PARTS-1). */
+    /* A row that is too long for one log record is stored as a short stub plus separate parts.
+     * These fields count the committed parts that exist, the parts that a stub refers to, and the
+     * parts that both exist and are referred to. The three counts are equal unless a transaction is
+     * partly applied (PARTICIPANT-PARTS-1). */
     uint64_t part_count, named_part_count, found_part_count;
     /* On a primary, bit n % 64 is set for each other node n that must confirm commits (R1). */
     uint64_t required;
@@ -77,8 +80,8 @@ struct inspect_store {
 /* Fills *store_out. Returns false while the store is still recovering. */
 bool inspect_store(const struct store *store, struct inspect_store *store_out);
 
-/* The most advanced stage of any copy that this store is receiving (enum copy_stage in
- * storage/replica/copy.h). */
+/* The most advanced stage among the full copies of shards that this store is receiving from
+ * primaries (enum copy_stage in storage/replica/copy.h). */
 enum inspect_copy { INSPECT_NONE, INSPECT_TAKING, INSPECT_FILLING, INSPECT_KEEPING };
 enum inspect_copy inspect_copy_of(const struct store *store);
 /* Describes the store's replica at index `place`, and CHECKs all of its fragments. Returns false if

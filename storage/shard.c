@@ -90,7 +90,8 @@ void shard_forget(struct shard *shard) {
     CHECK(list_is_empty(&shard->log.waiters));
     participant_forget(shard);
     chains_forget(shard->chains);
-    /* keep the size, because the wait report may still refer to every slot */
+    /* Reopen with the same number of transaction slots, because the report of lock waits
+     * (wait_report.c) may still refer to any of them. */
     uint32_t slot_count = shard->writers->slot_count;
     shard_close_rows(shard);
     shard_open_rows(shard, slot_count);
@@ -104,7 +105,8 @@ bool shard_empty(struct shard *shard) {
     CHECK(!shard_leads(shard));
     const struct fragment_horizon everything = {.complete_below = TIMESTAMP_MAX};
     uint32_t budget = shard->store->step_rows;
-    if (!participant_has_left(shard)) return false; /* participant_leave is still cleaning up */
+    /* This former primary is still cleaning up its open transactions (participant_leave). */
+    if (!participant_has_left(shard)) return false;
     participant_forget(shard);
     chains_forget(shard->chains);
     return schema_empty(&shard->schema, budget) &&

@@ -17,11 +17,11 @@
 /* Creates a shard with an empty log, which recovery then fills. */
 struct shard *shard_open(struct store_common *store, uint16_t id);
 void shard_close(struct shard *shard);
-/* Discards the rows, schema, transaction outcomes and log, before a copy or another checkpoint is
- * loaded. */
+/* Discards the shard's rows, schema, transaction outcomes and log, before a full copy from the
+ * primary or a different checkpoint is loaded. */
 void shard_forget(struct shard *shard);
-/* Frees one step's worth of rows, so that other shards do not stall. Returns true when so little is
- * left that shard_forget is cheap. */
+/* Frees a bounded number of the shard's rows, so that emptying a large shard does not stall the
+ * other shards. Returns true when so little is left that shard_forget is cheap. */
 bool shard_empty(struct shard *shard);
 /* Dispatches any message that is addressed to this shard. */
 void shard_on_message(struct shard *shard, const struct message *message, struct effects *out);
@@ -53,10 +53,12 @@ void shard_on_configuration(struct shard *shard, const struct cluster_configurat
 void shard_raise_term(struct shard *shard, uint32_t term, struct effects *out);
 /* Queues a request until this new primary has finished its failover (STORAGE-STATE-1). */
 void shard_wait_for_role(struct shard *shard, const struct message *message, struct effects *out);
-/* Continues the failover once the TERM record of this primary is confirmed. */
+/* Continues the failover once the TERM record, which a new primary appends first, is stored by all
+ * in-sync replicas. */
 void shard_on_term_confirmed(struct shard *shard, struct effects *out);
-/* Handles the system shard's reply with the snapshot counter and the fence. It answers either a new
- * primary's FENCE (T9) or a FETCH of the commit timestamp floor (T4). */
+/* Handles the system shard's reply, which carries the snapshot counter and the fence (the cluster's
+ * count of failovers). The reply answers either the FENCE request of a new primary (T9), or a FETCH
+ * request for a lower bound of commit timestamps (T4). */
 void shard_on_fenced(struct shard *shard, const struct message *message, struct effects *out);
 /* Finishes the failover of the system shard if it has reserved its first range of the snapshot
  * counter (T1). */
@@ -71,14 +73,15 @@ void shard_role_on_deadline(struct shard *shard, struct effects *out);
 void shard_service_open(struct shard *shard);
 void shard_service_close(struct shard *shard);
 void shard_service_step_down(struct shard *shard, struct effects *out);
-/* Returns the GC horizon, without the snapshots that are below this replica's history start. */
+/* Returns the GC horizon with its list of live snapshots. The list omits snapshots below the
+ * history start, because this replica may already lack the row versions that they need. */
 struct fragment_horizon shard_horizon(const struct shard *shard);
-/* Does one turn's share of freeing dropped tables, filling new indexes and collecting old versions.
- */
+/* Does a bounded amount of background work: freeing dropped tables, filling new indexes and
+ * collecting old row versions. It runs once in each iteration of the event loop. */
 void shard_work(struct shard *shard, struct effects *out);
-/* Frees some rows of dropped tables and some old versions. A replica that is not serving as primary
- * frees all old versions and raises its history start (V1). Returns false if nothing more can be
- * freed. */
+/* Frees some rows of dropped tables and some old row versions. A replica that is not serving as
+ * primary ignores live snapshots here. It frees any old version and raises its history start, below
+ * which it refuses reads (V1). Returns false if nothing more can be freed. */
 bool shard_make_room(struct shard *shard);
 /* Frees some memory in this shard or else in another one, because all shards of a store share its
  * memory. Returns false if no shard can free any. */
@@ -89,8 +92,9 @@ void shard_on_statistics(struct shard *shard, const struct message *message, str
 void shard_on_horizon(struct shard *shard, const struct message *message);
 void shard_on_low_watermark(struct shard *shard, const struct message *message,
                             struct effects *out);
-/* Logs the end of each SQL daemon incarnation that the controller has declared dead and that has no
- * open transaction here. The replicas can then forget its outcomes (X5). */
+/* Appends an ENDED record for each SQL daemon process (incarnation) that the controller has
+ * declared dead and that has no open transaction in this shard. The replicas can then forget the
+ * outcomes of that daemon's transactions (X5). */
 void shard_end_incarnations(struct shard *shard, const struct cluster_configuration *configuration,
                             struct effects *out);
 
@@ -101,9 +105,10 @@ bool shard_log_apply(struct shard *shard, struct effects *out);
 /* Replays one record of the local redo log during recovery. */
 MUST_USE enum status shard_log_recover(struct shard *shard, const struct record *record,
                                        struct slice bytes);
-/* Applies a record that this replica did not create as primary to the rows, outcomes, schema and
- * counters. Returns FULL if memory is lacking. Returns END if the record is not fully applied yet,
- * and the caller must then pass it again. */
+/* Applies a log record to the rows, transaction outcomes, schema and counters. It is used for every
+ * record except those whose transaction finishes its own work on the primary. Returns FULL if
+ * memory is lacking. Returns END if the record is not fully applied yet, and the caller must then
+ * pass it again. */
 MUST_USE enum status shard_apply_record(struct shard *shard, const struct record *record,
                                         struct slice bytes);
 
@@ -115,13 +120,14 @@ struct shard_items *shard_items_begin(struct arena *arena, struct shard *shard);
 /* Appends the next items until `items` holds about `bytes`. Returns END after the last item. */
 MUST_USE enum status shard_items_next(struct shard_items *scan, struct buffer *items, size_t bytes);
 MUST_USE enum status shard_apply_item(struct shard *shard, const struct item *item);
-/* Reads the next part of each copy whose learner can accept one. The parts are sent at the end of
- * the turn. */
+/* For each learner that is being sent a full copy of the shard and can accept more, serializes the
+ * next part of that copy. The parts are sent at the end of the event loop's turn. */
 void shard_read_copies(struct shard *shard, struct effects *out);
-/* Discards some of this replica's data in each turn, until it is empty and can request a copy
- * (BACKUP-6). */
+/* Discards some of this replica's data in each turn of the event loop. When the replica is empty,
+ * it can request a full copy of the shard from the primary (BACKUP-6). */
 void shard_discard_data(struct shard *shard, struct effects *out);
-/* Applies one part of a copy from the primary. The first part replaces the replica's state. */
+/* Applies one part of a full copy of the shard that the primary is sending. The first part discards
+ * the replica's previous state. */
 MUST_USE enum status shard_take_part(struct shard *shard, const struct copy *copy,
                                      struct effects *out);
 

@@ -11,7 +11,9 @@
 #include "wire/meta.h"
 
 static enum status apply_outcome(struct shard *shard, struct outcome_entry outcome) {
-    shard->is_collect_due = true; /* the GC horizon may already be above this commit */
+    /* Run garbage collection again. The GC horizon may already be above this commit, so the
+     * versions that it superseded may be free to go. */
+    shard->is_collect_due = true;
     if (outcome.id.txn_number == 0 || outcome_is_over(&shard->outcomes, outcome.id))
         return STATUS_OK;
     outcome.kind = outcome.timestamp == 0 ? OUTCOME_KIND_ABORTED : OUTCOME_KIND_COMMITTED;
@@ -45,7 +47,8 @@ static enum status apply_complete(struct shard *shard, const struct record *reco
             participant_apply_complete(shard, txn, complete->timestamp, record->position);
         if (status != STATUS_OK) return status;
     }
-    /* needed even without `txn`, whose rows may have come from a checkpoint */
+    /* Raise the max commit timestamp even if the transaction is unknown here, because its rows may
+     * have been loaded from a checkpoint. */
     times_raise_max_commit(&shard->times, complete->timestamp);
     return apply_outcome(shard, (struct outcome_entry){.id = id,
                                                        .timestamp = complete->timestamp,
@@ -73,9 +76,12 @@ enum status shard_apply_record(struct shard *shard, const struct record *record,
                                                                   record->abort_marker.txn_number},
                                                            .position = record->position});
     case RECORD_SCHEMA:
-        /* a former primary's pending versions must be gone first */
+        /* A replica that has stepped down as primary must finish cleaning up the uncommitted row
+         * versions of its transactions before the schema changes. */
         if (!participant_has_left(shard)) return STATUS_END;
-        store_want_turn_end(shard->store); /* Even an idle backup must now free or index rows. */
+        /* Schedule background work even on an idle backup, because the change may leave rows to
+         * free or an index to fill. */
+        store_want_turn_end(shard->store);
         if (record->schema.schema_change == SCHEMA_DROP)
             system_drop_sequence(shard, record->schema.table_id);
         return schema_apply(&shard->schema, &record->schema);

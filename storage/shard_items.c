@@ -28,9 +28,10 @@
 #include "storage/txn/participant.h"
 
 #define ITEMS_BATCH_ROWS 64
-#define ITEMS_WORK_MAX   (STEP_ROWS_MAX / 2) /* rows of work in one call */
-#define ITEMS_ROW_BYTES  64                  /* the assumed size of the smallest row item */
-#define ITEMS_TABLE_ROWS 4                   /* the cost of an item other than a row, in rows */
+/* the work limit of one shard_items_next call, counted in rows */
+#define ITEMS_WORK_MAX   (STEP_ROWS_MAX / 2)
+#define ITEMS_ROW_BYTES  64 /* the assumed size of the smallest row item */
+#define ITEMS_TABLE_ROWS 4  /* the cost of an item other than a row, in rows */
 
 enum items_stage {
     ITEMS_BEGIN,
@@ -43,8 +44,10 @@ enum items_stage {
 
 /* A transaction that was undecided when the scan began. */
 struct items_open {
-    struct writer_id id;  /* txn_number is 0 if the transaction has only PART records so far */
-    uint64_t chain_first; /* position of its first PART record, or 0 if it has none */
+    struct writer_id id; /* txn_number is 0 if the transaction has only PART records so far */
+    /* The log position of the transaction's first PART record, or 0 if it has none. A long
+     * transaction logs its changes in several PART records. */
+    uint64_t chain_first;
     uint32_t part_count, part_next;
 };
 
@@ -89,7 +92,8 @@ static void items_append_daemon(struct buffer *items, const struct outcome_daemo
     for (const struct list_link *link = daemon->outcomes.head.next; link != &daemon->outcomes.head;
          link = link->next) {
         const struct outcome_entry *entry = CONTAINER_OF(link, struct outcome_entry, link);
-        /* such an entry has no log record (OUTCOME-3) */
+        /* An entry of this kind exists only in this replica's memory and has no log record, so it
+         * is left out of checkpoints and copies (OUTCOME-3). */
         if (entry->kind == OUTCOME_KIND_ENDED) continue;
         struct item outcome = {.kind = ITEM_OUTCOME,
                                .outcome = {entry->id.incarnation, entry->id.txn_number,
@@ -171,7 +175,9 @@ static bool items_append_part(struct shard_items *scan, struct items_open *open,
     struct item item = {.kind = ITEM_PART};
     if (chain != NULL) {
         item.part.record = chain->parts[open->part_next++];
-    } else { /* the transaction has ended since the scan began (SHARD-ITEMS-2) */
+        /* The transaction has ended since the scan began. Emit a void PART record, which cancels its
+     * parts that were already emitted (SHARD-ITEMS-2). */
+    } else {
         struct buffer bytes = buffer_of(items->arena);
         struct record record = {.kind = RECORD_PART,
                                 .shard = scan->shard->id,
@@ -203,7 +209,8 @@ static void items_append_table(struct shard_items *scan, struct buffer *items) {
     if (table == NULL) {
         const struct shard_log *log = &scan->shard->log;
         struct item end = {.kind = ITEM_SHARD_END,
-                           /* rows may be ahead of `applied` (STATE-LOG-3) */
+                           /* Rows that were loaded from a checkpoint or a copy may contain changes
+                            * after `applied`, up to `reach` (STATE-LOG-3). */
                            .shard_end = {scan->shard->id, MAX(log->applied, log->reach)}};
         item_append(items, &end);
         scan->stage = ITEMS_DONE;
@@ -223,8 +230,9 @@ static void items_append_batch(struct shard_items *scan, const struct fragment_b
     uint64_t position_max = MAX(scan->shard->log.applied, scan->shard->log.reach);
     for (uint32_t i = 0; i < batch->row_count; i++) {
         const struct fragment_row *row = &batch->rows[i];
-        /* A very old row gets a later position than its own (VERSION-5). That is harmless, because
-         * the row has not changed since. */
+        /* A row version keeps only the low bits of its log position, so the full position is
+         * reconstructed here. A very old row then gets a later position than its true one
+         * (VERSION-5). That is harmless, because the row has not changed since. */
         uint64_t position = version_widen(row->position, POSITION_MASK, position_max);
         CHECK(position <= position_max); /* rows contain only confirmed changes (R3) */
         struct item item = {.kind = ITEM_ROW,
@@ -299,7 +307,9 @@ static enum status apply_row_item(struct shard *shard, const struct item_row *ro
                                    .position = row->position};
     times_raise_max_commit(&shard->times, row->timestamp);
     shard->log.reach = MAX(shard->log.reach, row->position);
-    times_raise_history(&shard->times, row->timestamp); /* items contain no older versions */
+    /* A checkpoint or copy has only the newest version of each row, so this replica cannot serve
+     * snapshots older than that version. */
+    times_raise_history(&shard->times, row->timestamp);
     return fragment_apply(table->fragment, &image);
 }
 
@@ -316,7 +326,8 @@ enum status shard_apply_item(struct shard *shard, const struct item *item) {
     case ITEM_SHARD: return apply_shard_item(shard, &item->shard);
     case ITEM_SHARD_END:
         if (shard->log.applied > 0 && shard->log.term_count == 0) backup_give_up(shard);
-        /* a position without a term means that a copy is needed (SHARD-ITEMS-3) */
+        /* A log position without any term means that the replica had discarded its data.
+         * backup_give_up then makes it request a full copy from the primary (SHARD-ITEMS-3). */
         return STATUS_OK;
     case ITEM_TABLE:
         return schema_restore(&shard->schema, item->table.table_id, item->table.version,
@@ -387,8 +398,8 @@ void shard_read_copies(struct shard *shard, struct effects *out) {
     }
 }
 
-/* The log on disk is reset last, so that a crash before that point leaves the replica's old data
- * intact. */
+/* Discards the replica's data, a bounded amount in each call. The log on disk is reset last, so
+ * that a crash before that point leaves the old data intact. */
 void shard_discard_data(struct shard *shard, struct effects *out) {
     CHECK(backup_copy_stage(shard) == COPY_DISCARDING);
     struct redo *redo = shard->store->redo;

@@ -12,7 +12,8 @@
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/participant.h"
 
-/* applied log that stays in memory for briefly absent peers */
+/* How much already applied log stays in memory, so that a replica that was briefly absent can catch
+ * up from it. */
 #define TAIL_BYTES_KEPT   ((size_t)8 << 20)
 #define APPLY_RECORDS_MAX 256 /* records applied in one step */
 /* bytes applied in one step, unless a single record is longer */
@@ -63,7 +64,8 @@ static bool shard_log_apply_next(struct shard *shard, struct effects *out) {
     struct log_waiter *waiter = shard_log_waiter_at(shard, position);
     if (waiter == NULL || !waiter_is_of_transaction(waiter)) {
         enum status status = shard_log_apply_bytes(shard, log_tail_record(&log->tail, position));
-        if (status == STATUS_END) { /* the record continues in the next step */
+        /* The record is only partly applied. Applying continues in a later step. */
+        if (status == STATUS_END) {
             redo_reached(shard->store->redo, shard->id, position);
             return false;
         }
@@ -94,11 +96,14 @@ bool shard_log_apply(struct shard *shard, struct effects *out) {
     struct shard_log *log = &shard->log;
     CHECK(log->applied <= log->confirmed && log->confirmed <= log->appended);
     log->is_apply_due = false;
-    /* the copy must be complete before the log is applied */
+    /* A replica that is receiving a full copy of the shard applies no log records until all rows
+     * have arrived. */
     if (!backup_follows_log(shard)) return true;
-    /* Earlier commits must be stamped first (PARTICIPANT-REPLICA-2). */
+    /* A former primary must first finish marking the rows of its earlier commits as committed,
+     * before it applies later records (PARTICIPANT-REPLICA-2). */
     if (shard->participants->leaving_committed > 0) return false;
-    /* A checkpoint must not contain a change that the redo log lacks. */
+    /* Apply only records that were already handed to the redo log (`fed`), because a checkpoint
+     * must not contain a change that the redo log lacks. */
     uint64_t until = MIN(log->confirmed, log->fed);
     size_t bytes = 0;
     const struct memory *memory = &shard->store->memory;
@@ -110,9 +115,11 @@ bool shard_log_apply(struct shard *shard, struct effects *out) {
     }
     redo_applied(shard->store->redo, shard->id, log->applied);
     bool has_peers = shard->configured.replica_count > 1 || shard->replication->peer_count > 0;
-    /* only records that are on disk may go (REPLICA-GAP-1) */
+    /* Drop records from memory only if they are on disk, from where a lagging replica can still be
+     * served (REPLICA-GAP-1). */
     log_tail_trim(&log->tail, MIN(log->applied, log->kept), has_peers ? tail_bytes(shard) : 0);
-    /* A long transaction may now log its next part (PARTICIPANT-COMMIT-5). */
+    /* A long transaction that waits for the replicas to catch up may now be able to log its next
+     * PART record (PARTICIPANT-COMMIT-5). */
     if (bytes > 0 && !list_is_empty(&shard->participants->awaiting_log))
         store_want_turn_end(shard->store);
     if (log->applied == until || shard->store->stop_reason != NULL) return true;
@@ -150,7 +157,9 @@ static enum status shard_log_recover_confirmed(struct shard *shard, uint64_t pos
 static void shard_log_recover_reset(struct shard *shard, uint64_t position) {
     shard_forget(shard);
     shard_log_begin_at(shard, position);
-    backup_give_up(shard); /* the replica was receiving a copy that no checkpoint had completed */
+    /* The replica stopped while it received a full copy of the shard, before a checkpoint had saved
+     * that copy. It must request a new one. */
+    backup_give_up(shard);
 }
 
 enum status shard_log_recover(struct shard *shard, const struct record *record,
@@ -163,7 +172,9 @@ enum status shard_log_recover(struct shard *shard, const struct record *record,
         if (record->position >= log->appended) return STATUS_OK;
         if (record->position < log->applied) return STATUS_CORRUPT;
         log->confirmed = MIN(log->confirmed, record->position);
-        log->fed = record->position; /* keeps shard_log_cut from logging the cut a second time */
+        /* Lowering `fed` keeps shard_log_cut from writing this truncation to the redo log a second
+         * time. */
+        log->fed = record->position;
         shard_log_cut(shard, record->position);
         log->fed = log->appended;
         return STATUS_OK;

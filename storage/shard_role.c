@@ -22,18 +22,22 @@
 #include "storage/txn/participant.h"
 
 #define FENCE_RETRY_US 20000
-/* long, because each attempt briefly takes memory from other shards */
+/* The delay before a new primary tries again to restore its prepared transactions after running out
+ * of memory. It is long, because each attempt briefly takes memory from other shards. */
 #define FULL_RETRY_US 1000000
 
-/* When restoring runs out of memory, the shard first frees all garbage over several turns, and then
- * tries once more. */
+/* When a new primary runs out of memory while it restores its prepared transactions, it first frees
+ * all garbage over several turns of the event loop, and then tries once more. */
 enum failover_reclaim { RECLAIM_NONE, RECLAIM_RUNNING, RECLAIM_DONE };
 
 struct failover {
     struct list waiting; /* requests that wait for the end of the failover (STORAGE-STATE-1) */
     struct log_waiter term_waiter;
-    uint64_t fence_asked_us; /* when FENCE was last sent, or 0 if none is outstanding */
-    uint64_t full_us;        /* when restoring last failed for lack of memory, or 0 */
+    /* When this new primary last sent its FENCE request to the system shard, or 0 if it awaits no
+     * reply. */
+    uint64_t fence_asked_us;
+    /* When restoring the prepared transactions last failed for lack of memory, or 0. */
+    uint64_t full_us;
     enum failover_reclaim room;
 };
 
@@ -58,7 +62,8 @@ void shard_role_open(struct shard *shard) {
 
 static void shard_step_down(struct shard *shard, struct effects *out) {
     CHECK(shard_leads(shard));
-    /* participant_step_down refuses them */
+    /* Only unlink the requests that waited for the failover. participant_step_down, below, sends
+     * their refusals. */
     LIST_EACH(link, &shard->failover->waiting) list_remove(link);
     leader_check_step_down(shard, out);
     orphan_resolver_step_down(shard);
@@ -96,7 +101,9 @@ static void shard_ask_fence(struct shard *shard, struct effects *out) {
     uint16_t node = store_primary_of(shard->store, SHARD_SYSTEM);
     if (node == 0) return;
     struct message *message = shard_message(shard, MESSAGE_FENCE, node, SHARD_SYSTEM, out);
-    message->header.request_id = 1; /* an odd id tells the reply from that of a FETCH */
+    /* FENCE and FETCH requests get the same kind of reply. An odd request id marks the reply to a
+     * FENCE. */
+    message->header.request_id = 1;
     message->fence.from_shard = shard->id;
 }
 
@@ -191,7 +198,8 @@ void shard_on_fenced(struct shard *shard, const struct message *message, struct 
     if (fenced->status != STATUS_OK || !shard_leads(shard)) return;
     if (fenced->counter > TIMESTAMP_MAX) return;
     bool is_fence = message->header.request_id % 2 == 1;
-    /* fence off the old primary's readers (T9) */
+    /* The old primary may have served reads at any snapshot up to the counter. Raising the max read
+     * timestamp to it makes all new commits invisible to those snapshots (T9). */
     if (is_fence && shard->role.state == SHARD_FENCING) {
         times_raise_max_read(&shard->times, fenced->counter);
         times_raise_fence(&shard->times, fenced->fence);

@@ -25,13 +25,16 @@
 #include "storage/shard.h"
 #include "storage/txn/run.h"
 
-#define SCHEMA_WAITS_MAX     1024
-#define CLOSED_US            30000u
-#define CLOSED_SHORT_COUNT   8 /* attempts before CLOSED_US begins to double */
+#define SCHEMA_WAITS_MAX 1024
+#define CLOSED_US        30000u
+/* How often a schema change may close a table to new writers for CLOSED_US, before that time begins
+ * to double. */
+#define CLOSED_SHORT_COUNT   8
 #define CLOSED_DOUBLINGS_MAX 16u
 #define MEMORY_SHORT_PERCENT 87
 #define GARBAGE_URGENT_SHARE 16 /* Collection speeds up when garbage exceeds 1/16 of the memory. */
-/* Snapshots are not ended while they retain less than 1/64 of the memory. */
+/* When memory is short, old snapshots are given up only if the row versions that they retain fill
+ * at least 1/64 of the memory. */
 #define SNAPSHOT_SHARE 64
 
 struct schema_wait {
@@ -45,8 +48,8 @@ struct schema_wait {
 /* The last SCHEMA_ALTER that had to wait for the table's writers (SHARD-SERVICE-1). */
 struct closing {
     uint32_t table_id, version;
-    uint32_t count;    /* how often the table was closed for this change */
-    uint64_t until_us; /* when the table reopens, or 0 if it is open */
+    uint32_t count;    /* how often this change has closed the table to new writers */
+    uint64_t until_us; /* when new writers are admitted again, or 0 if they are now */
 };
 
 struct service {
@@ -86,9 +89,10 @@ static void schema_answer(struct shard *shard, const struct message_header *head
     answer->done.status = (uint8_t)status;
 }
 
-/* Returns BUSY while a transaction that was open at the start of this round has written to the
- * table and is still open. A late request or a failover restarts the round, which is safe because
- * it only waits for more transactions. */
+/* Serves SCHEMA_AWAIT, with which the controller polls whether a table's earlier writers have
+ * finished. The first request of a wait records which transactions are open. Returns BUSY while one
+ * of those is still open and has written to the table. A delayed request or a failover restarts the
+ * wait, which is safe because that only adds transactions to wait for. */
 static enum status schema_await(struct shard *shard, const struct put_schema *schema) {
     struct service *service = shard->service;
     if (service->awaited_version != schema->version || service->awaited_round != schema->index_id)
@@ -215,7 +219,8 @@ static bool shard_end_snapshot(struct shard *shard) {
 }
 
 static void shard_collect(struct shard *shard) {
-    /* A copy delivers rows out of log order, so tombstones must stay until it is complete. */
+    /* A full copy of the shard delivers rows out of log order. While this replica receives one, it
+     * collects no garbage, because tombstones must stay until the copy is complete. */
     bool may_collect = shard->horizon.complete_below > 0 && backup_follows_log(shard);
     if (!shard->is_collect_due || !may_collect) return;
     const struct fragment_horizon horizon = shard_horizon(shard);
@@ -342,7 +347,8 @@ void shard_on_low_watermark(struct shard *shard, const struct message *message,
     if (!outcome_low_watermark_is_newer(&shard->outcomes, low_watermark->incarnation,
                                         low_watermark->low_watermark, exception_count))
         return;
-    replica_append(shard, &record, out); /* so that all replicas forget the same outcomes */
+    /* Log the low watermark, so that all replicas forget the same transaction outcomes. */
+    replica_append(shard, &record, out);
 }
 
 void shard_end_incarnations(struct shard *shard, const struct cluster_configuration *configuration,
@@ -353,11 +359,13 @@ void shard_end_incarnations(struct shard *shard, const struct cluster_configurat
         bool is_open = participant_has_daemon(shard, incarnation);
         if (!is_open && !outcome_knows_daemon(&shard->outcomes, incarnation)) continue;
         participant_on_daemon_gone(shard, incarnation, out);
-        if (is_open) continue; /* its prepared transactions must be resolved first (X5) */
+        /* The daemon's prepared transactions must be resolved before its end is logged (X5). */
+        if (is_open) continue;
         struct record record = {.kind = RECORD_ENDED, .ended = {incarnation, 0}};
         replica_append(shard, &record, out);
     }
-    /* Forget the incarnations that the controller no longer lists (OUTCOME-2). */
+    /* Forget each dead SQL daemon process that the controller has dropped from its list of ended
+     * incarnations (OUTCOME-2). */
     uint64_t cursor = 0;
     const struct outcome_daemon *daemon;
     while ((daemon = outcome_daemon_next(&shard->outcomes, &cursor)) != NULL) {

@@ -35,21 +35,34 @@ enum planted_fault {
     FAULT_OPEN_RANGES,        /* a locking read takes no range locks (X12) */
     FAULT_HIDE_HOSTS,         /* nodes do not tell the controller their host (R8) */
     FAULT_FALSE_LEADER_CHECK, /* a backup confirms a term that it knows to be over (T10) */
-    FAULT_READ_UNCOVERED,     /* a backup serves reads without a read index (T11) */
-    FAULT_PASS_PREPARES,      /* a backup reads past undecided prepares (T11) */
-    /* A backup that becomes primary does not withdraw its published term (T10). */
+    /* A backup serves reads without first asking the primary how far it must apply the log (T11).
+     */
+    FAULT_READ_UNCOVERED,
+    /* A backup serves reads without waiting for the outcomes of prepared transactions (T11). */
+    FAULT_PASS_PREPARES,
+    /* A backup that becomes primary leaves its old term published in shared memory, where it still
+     * confirms the old primary to SQL daemons (T10). */
     FAULT_KEEP_PUBLISHED_TERM,
-    FAULT_OLD_FLOOR,           /* a commit takes no new value of the counter as its floor (T4) */
-    FAULT_UNCONFIRMED_PROMISE, /* a deposed primary lets readers pass an XA branch (X13) */
+    /* A commit does not fetch a fresh snapshot counter value as the lower bound of its timestamp
+     * (T4). */
+    FAULT_OLD_FLOOR,
+    /* A primary that may have been replaced lets readers skip the rows of a prepared XA transaction
+     * without a leader check (X13). */
+    FAULT_UNCONFIRMED_PROMISE,
     FAULT_FORGET_BRANCH_OWNER, /* a backup does not keep the owner of an XA branch (X13) */
-    FAULT_FORGET_ENTRY_OWNERS, /* a controller starts without the dictionary's owners */
-    FAULT_FORGET_NAMED_LOCKS,  /* a new system primary starts without named locks (X14) */
-    FAULT_UNFENCED_HOLDER,     /* a dead daemon's named locks are freed while it can write (X14) */
-    FAULT_WAIT_IN_BATCH,       /* a join waits for a lock instead of restarting (X16) */
+    /* A restarted controller forgets which SQL daemons own entries of the data dictionary. */
+    FAULT_FORGET_ENTRY_OWNERS,
+    FAULT_FORGET_NAMED_LOCKS, /* a new system primary starts without named locks (X14) */
+    FAULT_UNFENCED_HOLDER,    /* a dead daemon's named locks are freed while it can write (X14) */
+    /* A join that locks a batch of rows waits for a lock in mid-batch instead of restarting (X16).
+     */
+    FAULT_WAIT_IN_BATCH,
     /* a shard ignores the UNLOCK of locks that were taken without waiting (X15) */
     FAULT_KEEP_TENTATIVE,
-    FAULT_FORGET_ESCALATION, /* an escalated range stops covering its rows after a failover (X12) */
-    FAULT_SKIP_CHANGES,      /* a SQL daemon ignores DDL during a dictionary transfer (V6) */
+    /* After a failover, a range lock that replaced many row locks (lock escalation) no longer
+     * protects those rows (X12). */
+    FAULT_FORGET_ESCALATION,
+    FAULT_SKIP_CHANGES, /* a SQL daemon ignores DDL during a dictionary transfer (V6) */
     FAULT_COUNT
 };
 
@@ -71,13 +84,18 @@ struct store_options {
     uint32_t table_count;       /* limit of tables in a shard, including index tables */
     uint32_t log_segment_bytes; /* size of a redo log segment */
     uint32_t tail_bytes;        /* applied log that each shard keeps in memory for lagging peers */
-    /* The size of a copy's part, a checkpoint's block and a long transaction's PART record. */
+    /* The size in bytes of three kinds of piece: a message of a shard's copy to a learner, a block
+     * of a checkpoint, and a PART record of a long transaction. */
     uint32_t part_bytes;
     uint64_t checkpoint_log_bytes; /* minimum amount of log between two checkpoints */
     uint64_t log_held_bytes; /* maximum log that is retained on disk for peers that catch up */
     uint32_t pace_look_us;   /* interval at which the progress of learners is measured */
-    uint64_t log_gap_bytes;  /* a peer that has missed more log gets a copy; 0 means no limit */
-    uint32_t step_work; /* work budget of a pushed-down program in one step (base/work_budget.h) */
+    /* A replica that has missed more log bytes than this gets a full copy of the shard instead. 0
+     * means no limit. */
+    uint64_t log_gap_bytes;
+    /* The work that a filter or expression pushed down by a SQL daemon may do in one step
+     * (base/work_budget.h). */
+    uint32_t step_work;
     uint32_t step_rows; /* rows that a shard may process in one step */
     uint64_t seed;      /* the store's only source of randomness */
     enum planted_fault fault;

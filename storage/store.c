@@ -134,7 +134,8 @@ bool store_make_room(struct shard *shard) {
     const struct store *store = CONTAINER_OF(shard->store, struct store, common);
     for (uint32_t i = 0; i < store->shard_count; i++) {
         struct shard *other = store->shards[i];
-        /* A shard that is receiving a copy must keep its tombstones until the copy is complete. */
+        /* A shard that is receiving a full copy from its primary is skipped, because it must keep
+         * its tombstones until the copy is complete. */
         bool may_collect = !store->common.is_recovered || backup_follows_log(other);
         if (other != shard && may_collect && shard_make_room(other)) return true;
     }
