@@ -65,13 +65,14 @@ struct sql_server_options {
     /* Receives the errors and warnings of scheduled events, which have no client. May be NULL. */
     void (*log)(const char *line);
     /* A fault that the simulator injects to test its own checkers. Table locks then do not wait for
-     * the open transactions that use the table, which breaks rule V4. */
+     * the open transactions that use the table, so a schema change can overtake such a transaction.
+     * That breaks rule V4 of docs/internals/protocol.md. */
     uint8_t ignores_table_uses;
 };
 struct sql_server *sql_server_open(const struct sql_server_options *options);
 void sql_server_close(struct sql_server *server);
 /* Sets the wall clock for the statements that start from now on, in microseconds since 1970 UTC.
- * The driver calls this in each turn of its event loop. */
+ * The code that hosts the SQL layer calls this in each iteration of its event loop. */
 void sql_server_set_clock(struct sql_server *server, uint64_t wall_us);
 /* (fiber) Creates mysql.user and the root account if the cluster does not have them yet, and loads
  * the accounts. */
@@ -105,7 +106,8 @@ struct sql_counters *sql_server_counters(struct sql_server *server);
 struct sql_limits {
     /* The number of clients that may be logged in, including the reserve for administrators. */
     uint64_t connections_max;
-    /* Up to this many connections, session_admit refuses no account for lack of connections. */
+    /* While at most this many clients are connected, session_admit refuses no account for lack of
+     * free connections. */
     uint64_t uncontended_max;
     uint64_t connect_timeout_s; /* The time that a client may take to log in. */
 };
@@ -153,8 +155,8 @@ struct sql_refusal {
 MUST_USE enum status sql_account_find(struct sql_server *server, struct waiter *waiter,
                                       struct slice user, struct slice host,
                                       struct sql_account *account_out);
-/* (fiber) If the account has limits, fetches its usage counters from the other SQL daemons. The
- * next three functions work with those counters. */
+/* (fiber) If the account has limits, fetches its usage counters from the other SQL daemons.
+ * sql_account_denies, sql_account_failed and sql_account_refuses work with those counters. */
 void sql_account_refresh(struct sql_server *server, struct waiter *waiter,
                          const struct sql_account *account_handle);
 /* Returns whether failed logins have locked the account, or one more wrong password would lock it.
@@ -175,7 +177,8 @@ bool sql_server_is_open_to_all(const struct sql_server *server);
 
 struct result_column {
     struct slice schema, table, original_table, name, original_name;
-    struct column_type type; /* The wire type, length and decimals derive from this. */
+    /* The protocol's type code, length and decimals of the column are derived from this type. */
+    struct column_type type;
     uint16_t flags; /* Bits of the protocol's enum column_flag, such as NOT_NULL and PRIMARY_KEY. */
 };
 /* The status flags of a reply. The values are those of MySQL's SERVER_STATUS bits. */
@@ -242,7 +245,8 @@ struct session_options {
     /* The user name that the client sent, and the host that it connects from. */
     struct slice user, host;
     struct slice account_user, account_host;
-    /* The id of the authenticated account. 0 means the account that has the name now. */
+    /* The id of the authenticated account. 0 means whichever account is now named
+     * account_user@account_host. */
     uint64_t account_id;
     /* The client must change its password before it may do anything else. */
     uint8_t must_change_password;
@@ -300,8 +304,8 @@ void session_execute(struct session *session, struct prepared_statement *prepare
 /* Sends up to `row_count` rows of the statement's open cursor to the sink. */
 void session_fetch(struct session *session, struct prepared_statement *prepared, uint32_t row_count,
                    struct result_sink *sink);
-/* (fiber) Answers a command with the error of the memory limit that the connection last exceeded.
- */
+/* (fiber) Reports to the sink that the connection has exceeded a memory limit. The error is that of
+ * the limit that was exceeded last. */
 void session_refuse_for_memory(struct session *session, struct result_sink *sink);
 /* Closes the statement's cursor, for COM_STMT_RESET. */
 void session_statement_reset(struct session *session, struct prepared_statement *prepared);
@@ -315,18 +319,18 @@ enum kill_kind { KILL_QUERY, KILL_CONNECTION };
  * runs. Returns NOT_FOUND for an unknown id, and DENIED if `killer` lacks the privilege. */
 MUST_USE enum status session_kill(struct session *killer, uint64_t connection_id,
                                   enum kill_kind kind);
-/* Returns whether the driver must close the connection. That is so after KILL CONNECTION, a commit
- * with an unknown outcome, or a fatal error. */
+/* Returns whether the caller must close the client's connection. That is so after KILL CONNECTION,
+ * a commit with an unknown outcome, or a fatal error. */
 bool session_must_close(const struct session *session);
-/* True if the failed statement may have committed. The driver must close the connection without
- * sending the error, because clients take an error to mean "not committed". */
+/* Returns whether the failed statement may have committed. The caller must then close the
+ * connection without sending the error, because clients take an error to mean "not committed". */
 bool session_is_in_doubt(const struct session *session);
-/* Returns the status flags for the OK packets that the driver sends itself, as for login and ping.
- */
+/* Returns the status flags for the OK packets that the protocol layer sends without running a
+ * statement, as for login and ping. */
 uint16_t session_status_flags(const struct session *session);
 void session_set_multi_statements(struct session *session, uint32_t is_on);
 uint64_t session_packet_bytes_max(const struct session *session);
-/* Returns after how many idle seconds the driver must close the connection (wait_timeout or
+/* Returns after how many idle seconds the caller must close the connection (wait_timeout or
  * interactive_timeout). */
 uint32_t session_idle_timeout_s(const struct session *session);
 

@@ -137,13 +137,15 @@ static bool has_parameter(const struct expr *expr) {
     return expr->kind == EXPR_PARAMETER;
 }
 
-/* Returns the searched document with constants in place of its lifted literals (parameters of the
- * plan cache), if that makes it equal to an index's expression. The literals' values decide whether
- * an index applies, so the plan is not cached even if these values match none. */
+/* `document` is the JSON expression that a condition searches. The plan cache has replaced its
+ * literals by parameters. Returns it with those literals put back, if that makes it equal to the
+ * expression of a multi-valued index. The literals' values decide whether an index applies, so the
+ * plan is not cached even if these values match no index. */
 static struct expr *document_for(struct binder *binder, struct bound_table *table,
                                  struct expr *document) {
     const struct table_definition *definition = table->base->definition;
-    if (bound_is_temporary(table)) return document; /* one index entry per row */
+    /* A temporary table keeps one index entry per row, so it has no index on array elements. */
+    if (bound_is_temporary(table)) return document;
     for (uint32_t i = 1; i < definition->index_count; i++)
         if (index_is_multi_valued(&definition->indexes[i])) array_add(binder, table, i);
     if (table->arrays != NULL && has_parameter(document)) binder->statement->depends_on_values = 1;

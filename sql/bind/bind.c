@@ -37,7 +37,9 @@ enum { EXPANDED_NODES_FREE = 1 << 18, EXPANDED_NODES_PER_WRITTEN = 16 };
 
 enum status bind_check_size(struct binder *binder, struct expr *expr, uint64_t expanded_before) {
     expr_measure(expr);
-    if (expr->depth > EXPRESSION_DEPTH_MAX) /* Later traversals do not check the stack (STACK-2). */
+    /* Later traversals recurse without checking the stack, so the depth is limited here (STACK-2).
+     */
+    if (expr->depth > EXPRESSION_DEPTH_MAX)
         return stack_report_depth(binder->diagnostics, "an expression", EXPRESSION_DEPTH_MAX);
     const uint64_t expanded = MAX(binder->expanded_count, expanded_before + expr->size);
     const uint64_t added = expanded - binder->expanded_count;
@@ -88,8 +90,9 @@ const char *bind_clause_name(const struct binder *binder) {
     return names[binder->scope->clause];
 }
 
-/* Hashing an address is deterministic enough here. The address chooses only the hash bucket, and
- * not the order of the accesses. */
+/* Hashes an entry of the statement's needed privileges. The hash includes a pointer, which differs
+ * between runs. That keeps binding deterministic, because the hash chooses only the bucket and not
+ * the order of the entries. */
 static uint64_t hash_access(const void *key) {
     const struct bound_access *access = key;
     return hash_bytes_seeded(access->table, (uintptr_t)access->security);
@@ -126,8 +129,9 @@ void bind_need(struct binder *binder, const struct bound_table *table, uint32_t 
     access_of(binder, table)->privileges |= privileges;
 }
 
-/* Adds `privileges` to the table's entry and returns the entry. Returns NULL for tables that have
- * no privileges: temporary tables, CTEs, JSON_TABLE, and derived tables that are not views. */
+/* Records that the statement needs `privileges` on the table, and returns the table's entry in the
+ * list of needed privileges. Returns NULL for tables that have no privileges: temporary tables,
+ * CTEs, JSON_TABLE, and derived tables that are not views. */
 static struct bound_access *column_access(struct binder *binder, const struct bound_table *table,
                                           uint32_t privileges) {
     bool is_named = table->kind == BOUND_BASE || table->kind == BOUND_VIRTUAL ||

@@ -28,9 +28,10 @@ struct bind_routine {
 /* The interface through which the binder looks up names. The server implements it over the
  * dictionary, and unit tests over a list. */
 struct bind_catalog {
-    /* These two are called for each table and stored function that the statement itself names,
-     * before the name is looked up. A refusal leaves its error in the diagnostics. They are NULL
-     * if the caller has no privileges to check. `privileges` is a set of enum bound_privilege. */
+    /* authorize_table and authorize_function check the privileges on each table and stored function
+     * that the statement itself names, before the name is looked up. A refusal leaves its error in
+     * the diagnostics. They are NULL if the caller has no privileges to check. `privileges` is a
+     * set of enum bound_privilege. */
     enum status (*authorize_table)(const struct bind_catalog *catalog, const struct ast_name *name,
                                    uint32_t privileges);
     enum status (*authorize_function)(const struct bind_catalog *catalog,
@@ -40,7 +41,8 @@ struct bind_catalog {
     enum status (*find_table)(const struct bind_catalog *catalog, struct slice schema,
                               struct slice name, const struct table **base_out,
                               const struct virtual_table **virtual_out);
-    /* Works like find_table for a name that carries a table id. May be NULL if no name does. */
+    /* Looks up a table by name->table_id instead of by its name, and otherwise works like
+     * find_table. This callback may be NULL if no name in the statement carries a table id. */
     enum status (*find_by_id)(const struct bind_catalog *catalog, const struct ast_name *name,
                               const struct table **base_out,
                               const struct virtual_table **virtual_out);
@@ -79,17 +81,18 @@ struct bind_input {
      * With CHARSET_BINARY the bytes are taken unchanged. */
     uint8_t client_charset;
     int8_t quotient_places_more; /* div_precision_increment minus DECIMAL_DIV_INCREMENT */
-    /* The values of the parameters in this execution: ? placeholders, and literals that were lifted
-     * out of the text for the plan cache. Their types are part of the plan cache's key. */
+    /* The values of the parameters in this execution: ? placeholders, and literals that the plan
+     * cache replaced by parameters. Their types are part of the plan cache's key. */
     const struct value *parameters; /* NULL during PREPARE */
     /* Literals that became parameters precede the ? placeholders. */
     uint32_t literal_count, parameter_count;
     /* The declared types of the placeholders, if they stand for variables of a stored program.
      * COLUMN_NULL means that the value decides the type. This is NULL for ordinary placeholders. */
     const struct column_type *parameter_types;
-    /* The caller's fiber, which yields during long binding, or NULL to bind without yielding.
-     * Yielding is safe because the statement holds its dictionary version, the caller owns the tree
-     * and the arena, and the plan is not in a cache yet. */
+    /* The caller's fiber, which yields during long binding, or NULL to bind without yielding. Other
+     * fibers cannot change the binder's data meanwhile: the statement keeps its version of the data
+     * dictionary alive, the caller owns the syntax tree and the arena, and the plan is not in a
+     * cache yet. */
     struct waiter *waiter;
 };
 
@@ -110,7 +113,8 @@ MUST_USE enum status bind_new_view(const struct bind_input *input, const struct 
 MUST_USE enum status bind_expression(const struct bind_input *input, const struct ast_expr *ast,
                                      struct expr **expr_out, uint32_t *rand_state_count_out);
 /* Binds the stored text of a CHECK constraint or generated column as INSERT would. The table need
- * not exist yet. The result reads column c from slot c. */
+ * not exist yet. The bound expression reads column c from index c of the array of values (the
+ * slots) that it is evaluated with. */
 MUST_USE enum status bind_row_expression(const struct bind_input *input,
                                          const struct table_definition *definition,
                                          struct slice text, struct expr **expr_out);
@@ -121,7 +125,8 @@ MUST_USE enum status bind_array_type(const struct ast_type *ast, struct arena *a
 /* Raises ER_NOT_SUPPORTED_YET (1235) for a cast to an array outside an index definition. */
 MUST_USE enum status bind_refuse_array(struct diagnostics *diagnostics);
 /* Returns the value of a literal. `text` holds its digits or its bytes, and the result may borrow
- * from it. The values of lifted literals, which are passed as parameters, are also made here. */
+ * from it. This function also makes the values of the literals that the plan cache replaces by
+ * parameters. */
 struct value bind_literal_value(enum ast_literal_kind kind, uint64_t integer, struct slice text,
                                 uint16_t collation, struct arena *arena);
 /* Resolves a column type as it is written in CREATE TABLE, and checks its limits. */

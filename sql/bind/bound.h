@@ -124,8 +124,8 @@ struct bound_table {
     uint8_t is_nullable;  /* The table is on the null-extended side of an outer join. */
     /* number of columns, including hidden ones but not the generated row id */
     uint32_t column_count;
-    /* number of trailing columns of a derived table that were added for MATCH and have no name
-     * (BIND-MATCH-3) */
+    /* The number of unnamed columns at the end of a derived table. They pass a base table's
+     * full-text word list on to a MATCH in the outer query (BIND-MATCH-3). */
     uint32_t hidden_count;
     const struct slice *column_names; /* NULL for base and virtual tables */
     struct hash_index *name_index;    /* hash index on column_names, or NULL for a linear search */
@@ -138,11 +138,13 @@ struct bound_table {
     const struct partition_set *partitions;
     const struct ast_index_hints *hints; /* index hints from FROM and from hint comments */
     uint8_t no_merge; /* A NO_MERGE hint forbids merging this derived table or view. */
-    /* The planner has merged this derived table, but may have undone that since. */
+    /* The planner has merged this derived table into the outer query at some point. The flag stays
+     * set if the planner undoes the merge. */
     uint8_t was_merged;
     uint8_t rules_off; /* planner rules disabled by hints (enum hint_rule in sql/parse/hint.h) */
-    /* This derived table is a view that MySQL would merge. It counts as its base tables for locking
-     * clauses and for ER_VIEW_PREVENT_UPDATE (1443). */
+    /* This derived table stands for a view that MySQL would merge into the outer query. Locking
+     * clauses and the check for ER_VIEW_PREVENT_UPDATE (1443) treat it as if the statement named
+     * the view's base tables. */
     uint8_t is_mergeable_view;
 };
 
@@ -199,8 +201,9 @@ struct bound_subquery {
     uint8_t is_correlated;
     uint32_t *outer_slots; /* slots of enclosing query blocks that the subquery reads */
     uint32_t outer_slot_count;
-    /* The outer slots that the subquery reads only through aliases of the outer select list. They
-     * are exempt from ONLY_FULL_GROUP_BY, which checks the aliased items themselves. */
+    /* The outer slots that the subquery reads only through aliases of the outer select list.
+     * ONLY_FULL_GROUP_BY does not check these reads, because it checks the aliased select items
+     * themselves. */
     uint32_t *alias_slots;
     uint32_t alias_slot_count;
 };
@@ -227,9 +230,11 @@ struct bound_item {
     /* The item is not deterministic, and a subquery in a later item reads its value from its slot.
      */
     uint8_t is_read_by_subquery;
-    uint8_t coercibility; /* the coercibility common to all arms; used only if `expr` is NULL */
-    struct slice name;    /* name of the result column */
-    uint32_t slot;        /* slot that receives the item's value */
+    /* The collation coercibility that is common to all operands of a set operation. It is used only
+     * if `expr` is NULL. */
+    uint8_t coercibility;
+    struct slice name; /* name of the result column */
+    uint32_t slot;     /* slot that receives the item's value */
     /* The source of a plain column, for the result set's metadata. These are empty for other items.
      */
     struct slice origin_schema, origin_table, origin_alias, origin_column;
@@ -241,8 +246,8 @@ struct bound_frame_edge {
     uint8_t kind;     /* enum ast_bound_kind */
     uint8_t has_unit; /* The distance is an INTERVAL. */
     uint8_t unit;     /* enum interval_unit */
-    /* The n of n PRECEDING or n FOLLOWING, which is a statement constant. It counts rows for ROWS,
-     * and is a difference of order keys for RANGE. */
+    /* The n of n PRECEDING or n FOLLOWING, which is constant during one execution. It counts rows
+     * for ROWS, and is a difference of order keys for RANGE. */
     struct expr *distance;
     /* These three serve a RANGE frame with a distance. `limit` computes the current row's order key
      * moved by the distance, and is stored in `limit_slot`. `is_outside` then tests whether another
@@ -252,7 +257,8 @@ struct bound_frame_edge {
     struct expr *is_outside;
 };
 
-/* A window specification. After binding, its keys are slots or constants (BOUND-5). */
+/* A window specification. After binding, its keys are constants or read slots, because key
+ * expressions are computed once per row before any window (BOUND-5). */
 struct bound_window {
     const char *name; /* for error messages */
     struct expr **partition;
@@ -308,7 +314,8 @@ struct bound_select {
     struct bound_window **windows;
     struct bound_window_call *window_calls;
     uint32_t window_count, window_call_count;
-    /* keys and arguments that are computed before the windows (BOUND-5) */
+    /* The keys and arguments of window functions that are expressions. They are computed once per
+     * row, before any window is evaluated (BOUND-5). */
     struct bound_item *window_items;
     uint32_t window_item_count;
     struct bound_item *items;
@@ -325,7 +332,8 @@ struct bound_select {
     uint32_t row_subquery_count, group_subquery_count, window_subquery_count;
     struct bound_join_order *join_orders;
     uint32_t join_order_count;
-    /* strategies disabled for this block as a subquery (enum bound_semijoin) */
+    /* The semi-join strategies that hints have disabled for this block when it is a subquery (enum
+     * bound_semijoin). */
     uint8_t semijoins_off;
 };
 
@@ -343,12 +351,13 @@ struct bound_query {
     struct bound_arm *arms; /* operands of the set operations; a simple query has one */
     uint32_t arm_count;
     uint32_t column_count;
-    /* Names and types of the result columns. A query of one SELECT shares that block's items. With
-     * several arms each column has the arms' common type, and the arms' items are cast to it. */
+    /* Names and types of the result columns. A query of one SELECT shares that SELECT's items. In a
+     * set operation each column has the common type of the operands (arms), and their items are
+     * cast to it. */
     struct bound_item *items;
     struct bound_order *order;
     uint32_t order_count;
-    struct expr *limit, *offset; /* statement constants or NULL */
+    struct expr *limit, *offset; /* NULL if absent, otherwise constant during one execution */
     struct bound_cte **ctes;
     uint32_t cte_count;
     const struct ast_into *into;
@@ -385,14 +394,14 @@ struct bound_assignment {
 
 /* The generated columns of a written row. They are computed after all other columns are known. */
 struct bound_generated {
-    /* those that the statement affects, in the order of evaluation */
+    /* the generated columns that the statement affects, in the order of evaluation */
     struct bound_assignment *columns;
     uint32_t count;
     /* all generated columns, for a row that a trigger may have changed */
     struct bound_assignment *all;
     uint32_t all_count;
-    /* The expressions read column c from slot row_slot + c. UINT32_MAX means that they read none.
-     */
+    /* The generated columns' expressions read column c of the row from slot row_slot + c.
+     * UINT32_MAX means that they read no column. */
     uint32_t row_slot;
 };
 
@@ -400,8 +409,8 @@ struct bound_generated {
  * into the columns' slots, and all conditions must then be true. */
 struct bound_view_check {
     struct slice schema, view; /* empty if the statement writes a table directly */
-    /* These are stored as assignments so that their subqueries run as those of assigned values do.
-     * The `column` field is unused. */
+    /* The WHERE conditions of the views. They are stored as assignments so that their subqueries
+     * run as those of assigned values do. The `column` field is unused. */
     struct bound_assignment *conditions;
     uint32_t count;
 };
@@ -412,8 +421,9 @@ struct bound_insert {
     uint8_t is_replace, is_ignore;
     uint32_t *columns; /* the target column of each value */
     uint32_t column_count;
-    struct expr ***rows; /* the rows of VALUES or SET that are not packed, in order */
-    uint32_t row_count;  /* number of rows, including the packed ones */
+    /* The rows of VALUES or SET, in order, except for the rows of literals that are in `packed`. */
+    struct expr ***rows;
+    uint32_t row_count; /* number of rows, including those in `packed` */
     /* Runs of rows that consist only of literals, in the parser's compact form. They belong to the
      * syntax tree, so a plan that has them is never cached. */
     const struct ast_packed_runs *packed;
@@ -453,8 +463,8 @@ struct bound_modify {
     struct bound_select *source; /* FROM, WHERE and their subqueries, without a select list */
     struct bound_target *targets;
     uint32_t target_count;
-    /* Subqueries in assigned values. Each runs with its assignment, because it sees the earlier
-     * assignments. */
+    /* Subqueries in the values of SET. Each runs just before its own assignment, because it must
+     * see the results of the earlier assignments. */
     struct bound_subquery **set_subqueries;
     uint32_t set_subquery_count;
     struct bound_cte **ctes;
@@ -494,7 +504,7 @@ struct bound_access {
     uint32_t privileges;
     uint32_t whole;   /* privileges needed on all columns at once, as by SELECT * */
     uint8_t *columns; /* the privileges needed on each column, or NULL if no column is named */
-    const struct bound_table *named; /* the table that `columns` refers to */
+    const struct bound_table *named; /* the table whose column positions index `columns` */
     struct slice unknown_column;     /* Binding failed because the table lacks this column. */
 };
 enum bound_privilege {
@@ -511,8 +521,9 @@ struct bound_match {
     uint8_t mode;         /* enum match_mode */
     uint8_t expands;      /* WITH QUERY EXPANSION */
     struct expr *against; /* the search string, in the character set of the indexed columns */
-    /* The number of calls, and of calls that are a whole condition. If they differ, relevance must
-     * be computed. */
+    /* The number of MATCH calls that use this search, and how many of them are a whole condition,
+     * which only tests whether a row matches. If the two differ, some call needs the relevance
+     * value, so it must be computed. */
     uint32_t use_count, condition_count;
 };
 
@@ -528,7 +539,8 @@ struct bound_statement {
         struct bound_modify *modify;
     };
     uint32_t slot_count, table_count;
-    /* lifted literals (replaced by parameters for the plan cache), then ? placeholders */
+    /* The number of parameters: first the literals that the plan cache replaced by parameters, then
+     * the ? placeholders. */
     uint32_t parameter_count;
     struct column_type
         *parameter_types;          /* the type of each parameter, or COLUMN_NULL if it is unknown */

@@ -186,9 +186,9 @@ static struct scope *owner_of(const struct binder *binder,
     return binder->scope;
 }
 
-/* Remembers how many outer references each enclosing query has. If the aggregate turns out to
- * belong to an outer block, its arguments are evaluated there, and outer_slots_restore removes the
- * references that they added. */
+/* Remembers how many outer references each enclosing query has, before an aggregate's arguments are
+ * bound. If the aggregate turns out to belong to an outer block, its arguments are evaluated there,
+ * and outer_slots_restore removes the references that they added. */
 static void outer_slots_mark(struct binder *binder) {
     for (struct scope *scope = binder->scope; scope != NULL; scope = scope->parent) {
         if (scope->query != NULL) scope->query_outer_mark = scope->query->outer_slot_count;

@@ -69,7 +69,8 @@ static enum status bind_value(struct binder *binder, const struct ast_expr *ast,
 
 /* ---- INSERT: target columns ---- */
 
-/* Maps a view's column to its base table and base column (BIND-CHANGE-5). */
+/* If INSERT names a view, maps the view's column to its base table and base column (BIND-CHANGE-5).
+ */
 static enum status through_view(struct binder *binder, struct bound_insert *insert,
                                 uint32_t *column_io) {
     if (insert->named->kind != BOUND_VIEW) return STATUS_OK;
@@ -207,7 +208,8 @@ static enum status bind_values(struct binder *binder, const struct ast_insert *a
     insert->row_count = packed_rows_count(ast);
     insert->packed = &ast->packed;
     insert->rows = arena_array(binder->arena, struct expr **, ast->rows.count);
-    binder->scope->new_row_table = insert->named; /* Names mean the new row (BIND-CHANGE-1). */
+    /* In VALUES, column names refer to the new row (BIND-CHANGE-1). */
+    binder->scope->new_row_table = insert->named;
     enum status status = STATUS_OK;
     for (uint32_t row = 0; row < insert->row_count && status == STATUS_OK;) {
         const struct ast_packed_run *next =
@@ -269,7 +271,8 @@ static enum status bind_source(struct binder *binder, const struct ast_insert *a
     return status;
 }
 
-/* The expression is bound as if it were written in VALUES (BIND-CHANGE-2). */
+/* Parses and binds an expression that a table definition stores as SQL text, such as a column
+ * default. It is bound as if it were written in VALUES (BIND-CHANGE-2). */
 enum status bind_stored_text(struct binder *binder, struct slice text, struct expr **out) {
     const struct parse_input input = bind_parse_input(binder, text);
     struct parse_result result;

@@ -129,8 +129,8 @@ static void set_variable(struct expr *expr, const struct column_type *type) {
     expr_inherit(expr);
 }
 
-/* Returns whether a user variable may be treated as a statement constant, so that it can be an
- * index key. That holds in WHERE and ON if the statement assigns no variables. */
+/* Returns whether a user variable may be treated as constant during the statement, so that an index
+ * lookup can use its value. That holds in WHERE and ON if the statement assigns no variables. */
 static bool is_constant_variable(const struct binder *binder, const struct ast_expr *ast) {
     const struct scope *scope = binder->scope;
     return scope != NULL && (scope->clause == CLAUSE_WHERE || scope->clause == CLAUSE_ON) &&

@@ -49,7 +49,8 @@ const struct table *bind_temporary(const struct binder *binder, const struct ast
     return applies ? catalog->find_temporary(catalog, schema_of(binder, name), name->object) : NULL;
 }
 
-/* Records a use of a temporary table, and refuses a second one (FROM-3). */
+/* Records that the statement names a temporary table. As in MySQL, naming the same one again raises
+ * ER_CANT_REOPEN_TABLE (1137) (FROM-3). */
 static enum status note_temporary(struct binder *binder, const struct table *table) {
     struct bound_statement *statement = binder->statement;
     for (uint32_t i = 0; i < statement->temporary_count; i++)
@@ -229,7 +230,8 @@ static enum status bind_partitions(struct binder *binder, const struct ast_table
             return diagnostics_error(binder->diagnostics, ER_UNKNOWN_PARTITION,
                                      bind_text(binder, ref->partitions.items[i]),
                                      bind_text(binder, table->name));
-        bind_count(binder, rule->partitioning->count); /* The search for the name is linear. */
+        /* Count the work of the linear search for the partition's name. */
+        bind_count(binder, rule->partitioning->count);
         enum status status = bind_yield(binder);
         if (status != STATUS_OK) return status;
     }
@@ -239,8 +241,9 @@ static enum status bind_partitions(struct binder *binder, const struct ast_table
     return STATUS_OK;
 }
 
-/* Runs before the table is looked up, so that a refusal does not reveal whether the table exists.
- * Tables inside a view are checked after binding, in the view's security context. */
+/* Checks the privileges on a table name before the table is looked up, so that a refusal does not
+ * reveal whether the table exists. Tables inside a view are checked after binding, in the view's
+ * security context. */
 enum status bind_authorize(struct binder *binder, const struct ast_name *written,
                            uint32_t privileges) {
     const struct bind_catalog *catalog = binder->input->catalog;
@@ -257,7 +260,9 @@ static enum status bind_named(struct binder *binder, const struct ast_table_ref 
     struct bound_cte *cte = find_cte(binder, &ref->name);
     struct slice schema = schema_of(binder, &ref->name);
     struct bind_view view;
-    if (binder->is_stored_text) /* The table would be read with any writer's privileges. */
+    /* A query in a table's definition is refused, because it would read with the privileges of
+     * whichever account writes a row. */
+    if (binder->is_stored_text)
         return diagnostics_unsupported(binder->diagnostics, "a query in a table's definition");
     if (cte != NULL && ref->partitions.count > 0) return bind_partitions(binder, ref, NULL);
     if (cte != NULL) return bind_cte_table(binder, ref, cte, out);
@@ -388,7 +393,8 @@ static enum status merge_column(struct binder *binder, const struct join_span *s
     struct scope *scope = binder->scope;
     struct side left = {.from = span->start, .to = span->middle};
     struct side right = {.from = span->middle, .to = span->end};
-    if (scope->merged_count == COLUMNS_MAX) /* This bounds the search for a column name. */
+    /* Limiting the USING columns bounds the linear search for a column name. */
+    if (scope->merged_count == COLUMNS_MAX)
         return diagnostics_error(binder->diagnostics, ER_TOO_MANY_FIELDS);
     enum status status = bind_yield(binder);
     if (status != STATUS_OK) return status;
@@ -499,8 +505,9 @@ static enum status check_right_join(struct binder *binder, const struct join_spa
     return STATUS_OK;
 }
 
-/* Binds the null-extended side of an outer join, and moves the conditions of views merged there
- * from WHERE into the join's ON (BIND-VIEW-3). The block's own WHERE is not bound yet. */
+/* Binds the null-extended side of an outer join. A view that is merged on that side adds its
+ * conditions to the block's WHERE, where they would discard the null-extended rows. This function
+ * therefore moves them into the join's ON (BIND-VIEW-3). The block's own WHERE is not bound yet. */
 static enum status bind_inner_side(struct binder *binder, const struct ast_table_ref *ref,
                                    struct bound_from *join, struct bound_from **out) {
     struct scope *scope = binder->scope;

@@ -108,8 +108,8 @@ static bool is_indexed(const struct table_definition *definition, uint32_t colum
     return partitioning_has_column(definition->partitioning, column);
 }
 
-/* Returns whether the statement already reads every column that `ast` names. Otherwise no
- * expression of the statement can equal it. */
+/* Returns whether the statement already reads every column that the generated column's expression
+ * `ast` names. If it does not, no expression of the statement can equal `ast`. */
 static bool is_read(const struct bound_table *table, const struct ast_expr *ast) {
     if (ast->kind == AST_EXPR_COLUMN) {
         int32_t column = bound_find_column(table, ast->column.column);

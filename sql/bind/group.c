@@ -70,16 +70,19 @@ struct bound_aggregate *bind_add_aggregate(struct binder *binder, struct scope *
 
 /* ---- functional dependencies ---- */
 
-/* The most derived tables and CTEs that are inspected for one block (BIND-GROUP-4). CTEs that each
- * read the previous one twice would otherwise take exponential time. */
+/* The most derived tables and CTEs that are searched for functional dependencies on behalf of one
+ * query block (BIND-GROUP-4). CTEs that each read the previous one twice would otherwise take
+ * exponential time. */
 #define INSPECTED_BLOCKS_MAX 256
 
 struct dependence {
     const struct binder *binder;
-    uint32_t words;             /* length of `slots` in 64-bit words */
-    uint32_t *inspections_left; /* remaining inspections, shared with the nested blocks */
-    /* The block is inside a derived table. The slots of its aggregates and windows are dependent
-     * only if they are in `slots`. */
+    uint32_t words; /* length of `slots` in 64-bit words */
+    /* how many more derived tables and CTEs may be searched; shared with nested blocks */
+    uint32_t *inspections_left;
+    /* This query block is inside a derived table. The results of its aggregates and window
+     * functions count as functionally dependent on the outer group keys only if their slots are in
+     * `slots`. */
     uint8_t is_inside;
     const struct bound_select *select;
     uint64_t *slots; /* bit set of the slots that are known to depend on the keys */
@@ -126,8 +129,9 @@ static bool from_has(const struct bound_from *from, const struct bound_table *ta
     return from_has(from->left, table) || from_has(from->right, table);
 }
 
-/* Marks the columns that equalities make dependent (BIND-GROUP-2). For the ON of an outer join,
- * `inner` is the null-extended side, and only its columns are marked. Otherwise `inner` is NULL. */
+/* Marks the columns that equalities make functionally dependent on the group keys (BIND-GROUP-2).
+ * For the ON of an outer join, `inner` is the null-extended side, and only its columns are marked.
+ * Otherwise `inner` is NULL. */
 static void apply_equalities(struct dependence *dependence, struct expr *const *conditions,
                              uint32_t count, const struct bound_from *inner) {
     for (uint32_t i = 0; i < count; i++) {
@@ -166,7 +170,8 @@ static bool is_key_known(const struct dependence *dependence, const struct bound
     return true;
 }
 
-/* Marks the tables that have a unique key whose columns are all dependent (BIND-GROUP-3). */
+/* Marks a whole table as functionally dependent on the group keys if all columns of one of its NOT
+ * NULL unique keys are (BIND-GROUP-3). */
 static void apply_keys(struct dependence *dependence) {
     const struct bound_select *select = dependence->select;
     for (uint32_t i = 0; i < select->table_count; i++) {
@@ -181,7 +186,8 @@ static void apply_keys(struct dependence *dependence) {
     }
 }
 
-/* Returns an empty set of dependent columns for `select`, with the other settings of `like`. */
+/* Returns an empty set of functionally dependent columns for `select`. The other fields are copied
+ * from `like`. */
 static struct dependence dependence_of(const struct dependence *like,
                                        const struct bound_select *select) {
     struct dependence dependence = *like;
@@ -203,9 +209,10 @@ static bool is_one_group(const struct dependence *dependence) {
 
 static void dependence_grow(struct dependence *dependence);
 
-/* Applies the rules inside a derived table's block, and marks its dependent result columns
- * (BIND-GROUP-4). On the null-extended side of an outer join even a constant column can be NULL or
- * not, so at least one column must already be dependent. */
+/* Derives functional dependencies inside a derived table's query block, and marks the result
+ * columns that depend on the outer group keys (BIND-GROUP-4). On the null-extended side of an outer
+ * join even a constant column can be NULL in some rows and not in others. There, at least one
+ * column of the table must already be dependent. */
 static void apply_block(struct dependence *outer, const struct bound_table *table,
                         const struct bound_select *select) {
     struct dependence inside = dependence_of(outer, select);
@@ -227,8 +234,8 @@ static void apply_block(struct dependence *outer, const struct bound_table *tabl
     }
 }
 
-/* Applies the rules inside each derived table and CTE. A LATERAL table is skipped, because its
- * references to the neighbouring tables would be mistaken for constants. */
+/* Derives functional dependencies inside each derived table and CTE. A LATERAL table is skipped,
+ * because its references to the neighbouring tables would be mistaken for constants. */
 static void apply_blocks(struct dependence *dependence) {
     for (uint32_t i = 0; i < dependence->select->table_count; i++) {
         if (*dependence->inspections_left == 0) return;
@@ -265,7 +272,7 @@ static bool is_dependent(struct binder *binder, const struct bound_select *selec
                                         .inspections_left = &inspections_left};
         dependence = binder->scope->dependence = arena_new(binder->arena, struct dependence);
         *dependence = dependence_of(&like, select);
-        /* Start from the keys (BIND-GROUP-1). */
+        /* The columns that are group keys are the first dependent columns (BIND-GROUP-1). */
         for (uint32_t i = 0; i < select->group_count; i++) {
             const struct expr *key = select->group[i];
             if (key->kind == EXPR_COLUMN) set_bit(dependence, dependence->slots, key->slot);
@@ -335,7 +342,9 @@ static enum status lift_column(const struct lift_context *context, const struct 
     bool is_checked = (binder->input->sql_mode & SQL_MODE_ONLY_FULL_GROUP_BY) != 0;
     if (!is_checked) binder->statement->has_ungrouped_columns = 1;
     if (is_checked && !context->is_any && !is_dependent(binder, select, column)) {
-        enum status status = bind_yield(binder); /* After a KILL the dependencies are incomplete. */
+        /* A KILL cuts the search for dependencies short, so report the KILL and not a grouping
+         * error. */
+        enum status status = bind_yield(binder);
         return status != STATUS_OK ? status : report_not_grouped(context, column);
     }
     struct bound_aggregate *any =
@@ -364,12 +373,14 @@ static enum status lift_operands(const struct lift_context *context,
     return STATUS_OK;
 }
 
-/* Makes the outer columns of a subquery that runs after grouping available there. */
+/* Handles a subquery that runs after grouping. The columns of this block that the subquery reads
+ * are made available after grouping too. */
 static enum status lift_subquery(const struct lift_context *context,
                                  const struct bound_subquery *subquery) {
     for (uint32_t i = 0; i < subquery->outer_slot_count; i++) {
-        /* The subquery computes an aliased item anew from any row of the group. That fails for the
-         * super-aggregate rows of ROLLUP, in which a key is NULL although its columns are not. */
+        /* A subquery that names an alias of the select list computes that item again, from the
+         * columns of any row of the group, so it may read ungrouped columns. With ROLLUP it may
+         * not: in a super-aggregate row a key is NULL although the key's columns are not. */
         struct lift_context reading = *context;
         if (!context->select->has_rollup && bind_reads_by_alias(subquery, subquery->outer_slots[i]))
             reading.is_any = true;
@@ -397,8 +408,8 @@ static bool is_row_subquery(const struct bound_select *select,
     return false;
 }
 
-/* Carries the result of a subquery that runs before grouping through it, as an ANY_VALUE aggregate.
- */
+/* Makes the result of a subquery that runs before grouping available after grouping, as an
+ * ANY_VALUE aggregate. */
 static void lift_result(const struct lift_context *context, const struct expr *result) {
     struct bound_select *select = context->select;
     bind_count(context->binder, select->row_subquery_count / 8);

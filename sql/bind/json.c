@@ -159,7 +159,8 @@ static enum status add_column(struct table_maker *maker, const struct ast_json_c
     } else if (status == STATUS_OK) {
         status = bind_type(ast->type, binder->input->connection_collation, binder->arena,
                            binder->diagnostics, type);
-        /* The value is in local time. */
+        /* The value is in local time, so a TIMESTAMP column, which would hold UTC, becomes a
+         * DATETIME. */
         if (type->kind == COLUMN_TIMESTAMP) type->kind = COLUMN_DATETIME;
         if (status == STATUS_OK) status = path_of(binder, ast->path, &column->read.path);
         if (status == STATUS_OK) status = bind_responses(binder, &ast->on, &column->read);

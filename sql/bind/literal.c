@@ -29,7 +29,8 @@ static struct value value_of_float(struct slice text) {
     return value_of_double(number);
 }
 
-/* Returns the value of a hexadecimal or bit literal (LITERAL-1). */
+/* Returns the value of a hexadecimal or bit literal: a VALUE_BIT for 1 to 8 bytes, and otherwise a
+ * binary string (LITERAL-1). */
 static struct value value_of_bytes(struct slice bytes) {
     if (bytes.size > HEX_NUMBER_BYTES_MAX || bytes.size == 0) {
         return value_of_string(bytes, COLLATION_BINARY);
@@ -86,9 +87,9 @@ static struct column_type type_of_number(const struct value *value) {
     return type;
 }
 
-/* Returns whether a string is longer than any message. Its characters are not counted and it is not
- * copied. Borrowing it is safe, because a plan with such a literal does not outlive its SQL text.
- */
+/* Returns whether a string literal is longer than the largest message between daemons. To save
+ * time, the binder neither counts the characters of such a literal nor copies it. Pointing into the
+ * SQL text is safe, because a plan with such a literal does not outlive that text. */
 static bool is_long(const struct value *value) {
     return value->kind == VALUE_STRING && value->size > MESSAGE_BYTES_MAX;
 }

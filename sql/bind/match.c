@@ -29,7 +29,8 @@ static struct bound_table *table_of(struct expr *const *columns, uint32_t count)
     return (struct bound_table *)(uintptr_t)columns[0]->table;
 }
 
-/* Returns whether a derived table can pass on the word list of its base table (BIND-MATCH-3). */
+/* Returns whether a derived table can expose its base table's word list, the hidden column that
+ * MATCH searches. It must return one result row per input row (BIND-MATCH-3). */
 static bool passes_words(const struct bound_table *table) {
     if (table->kind != BOUND_DERIVED || table->query->arm_count != 1) return false;
     const struct bound_select *select = table->query->arms[0].select;
@@ -129,8 +130,8 @@ static void *with_gap(struct arena *arena, const void *list, uint32_t count, uin
     return longer;
 }
 
-/* Exposes the expression `words` as a hidden column of a derived table, and returns the column's
- * position (BIND-MATCH-3). */
+/* Adds `words`, the word list that MATCH searches, to a derived table as a hidden column, and
+ * returns the column's position (BIND-MATCH-3). */
 static uint32_t pass_on(struct binder *binder, struct bound_table *table, struct expr *words) {
     struct bound_select *select = table->query->arms[0].select;
     struct arena *arena = binder->arena;
@@ -149,8 +150,9 @@ static uint32_t pass_on(struct binder *binder, struct bound_table *table, struct
     return at;
 }
 
-/* Returns the base table's word list, column `list`, as a column of the table to which `text`
- * belongs. It adds a hidden column to each derived table in between. */
+/* Returns an expression that reads the full-text word list, which is column number `list` of the
+ * base table. The expression is a column of the same table as the searched column `text`. If that
+ * is a derived table, a hidden column is added to it and to each derived table below it. */
 static struct expr *word_list_column(struct binder *binder, struct expr *text, uint32_t list) {
     struct bound_table *table = table_of(&text, 1);
     if (table->kind == BOUND_BASE) return bind_column_of(binder, table, list);
@@ -158,8 +160,8 @@ static struct expr *word_list_column(struct binder *binder, struct expr *text, u
     return bind_column_of(binder, table, pass_on(binder, table, inner));
 }
 
-/* Returns the expression that reads the row's word list. If the table belongs to an outer block,
- * the list is recorded as an outer reference. */
+/* Returns the expression that reads the row's word list, the hidden column that MATCH searches. If
+ * the table belongs to an outer block, the list is recorded as an outer reference. */
 static struct expr *words_of(struct binder *binder, struct expr *text,
                              const struct index_definition *index) {
     const struct bound_table *table = text->table;

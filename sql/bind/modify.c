@@ -25,7 +25,8 @@ static struct bound_target *target_of(struct binder *binder, struct bound_modify
 static enum status check_target(struct binder *binder, const struct bound_table *table,
                                 const char *what) {
     if (table->kind == BOUND_BASE) return STATUS_OK;
-    /* An outer join kept the view from being merged (BIND-VIEW-3). */
+    /* This view is updatable, but it was not merged because it is on the null-extended side of an
+     * outer join (BIND-VIEW-3). */
     if (table->is_mergeable_view && table->is_nullable)
         return diagnostics_unsupported(
             binder->diagnostics,
@@ -105,7 +106,8 @@ static void need_sources(struct binder *binder, const struct bound_modify *modif
         for (uint32_t k = 0; k < modify->target_count; k++)
             is_target = is_target || modify->targets[k].named == table;
         if (!is_target) bind_need_rows(binder, table);
-        /* As in MySQL, only the first view may change tables on which its definer has no SELECT. */
+        /* The definer of a target view needs SELECT on the view's tables, unless the view comes
+         * first in the table list. MySQL makes the same exception. */
         if (is_target && i > 0) bind_need_inner_rows(binder, table);
     }
 }
@@ -140,8 +142,9 @@ static bool shows_rows(const struct bound_target *target) {
     return true;
 }
 
-/* Checks LIMIT on a view that shows no key, where the choice of rows is arbitrary. It is an error
- * if updatable_views_with_limit is NO, and otherwise adds a note. */
+/* Checks an UPDATE or DELETE with LIMIT on a view whose columns include no unique key of the base
+ * table, so that the choice of rows is arbitrary. It is an error if updatable_views_with_limit is
+ * NO, and otherwise adds a note to the warnings. */
 static enum status check_limit(struct binder *binder, const struct bound_modify *modify,
                                const char *what) {
     const struct bind_catalog *catalog = binder->input->catalog;
@@ -179,8 +182,9 @@ static enum status bind_modify_rest(struct binder *binder, const struct modify_p
     return status == STATUS_OK ? check_limit(binder, modify, parts->what) : status;
 }
 
-/* Moves the subqueries of SET to their own list. They run between the assignments, because they see
- * the earlier ones. The first `from_count` subqueries come from FROM and stay. */
+/* Moves the subqueries of SET to their own list. Each runs just before its assignment, because it
+ * must see the earlier assignments. The first `from_count` subqueries come from FROM and are not
+ * moved. */
 static void take_set_subqueries(struct binder *binder, struct bound_modify *modify,
                                 uint32_t from_count) {
     struct bound_select *source = modify->source;
@@ -266,8 +270,8 @@ static enum status finish_target(struct binder *binder, struct bound_modify *mod
                            &modify->set_subquery_count);
 }
 
-/* The targets of a multi-table UPDATE are not known yet, so either SELECT or UPDATE is enough at
- * first. */
+/* Returns the privileges to check when UPDATE names a table. The targets of a multi-table UPDATE
+ * are not known yet, so it returns 0, for which either SELECT or UPDATE is enough. */
 uint8_t bind_update_privileges(const struct ast_update *ast) {
     return is_multi_table(&ast->tables) ? 0 : NEED_UPDATE;
 }

@@ -270,8 +270,9 @@ static bool is_known_escape(const struct expr *like, const struct expr *escape,
     return true;
 }
 
-/* Binds the ESCAPE clause of LIKE. A known character is stored in like->operation. Any other
- * statement constant, such as ?, becomes the node's third argument. */
+/* Binds the ESCAPE clause of LIKE. A character that is known at bind time is stored in
+ * like->operation. Any other value that is constant during one execution, such as ?, becomes the
+ * node's third argument. */
 static enum status escape_of(struct binder *binder, const struct ast_expr *ast, struct expr *like) {
     bool has_backslash = (binder->input->sql_mode & SQL_MODE_NO_BACKSLASH_ESCAPES) == 0;
     struct expr *escape;

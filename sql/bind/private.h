@@ -83,7 +83,7 @@ struct scope {
     /* the INSERT whose new row VALUES(c) and the row alias read, or NULL */
     struct bound_insert *insert;
     const struct ast_insert *insert_ast;
-    /* If this is set, the names of its columns refer to the row that is being written. */
+    /* If this table is set, the names of its columns refer to the row that is being written. */
     struct bound_table *new_row_table;
     enum scope_views views; /* how views in this scope's FROM are treated */
 };
@@ -93,10 +93,11 @@ struct merged_view {
     const struct bind_input *input; /* the default database and collation for the view's text */
     /* the account whose privileges apply to the view's tables */
     const struct bound_security *security;
-    struct scope scope;                /* the tables and views that its FROM names */
-    const struct bound_select *select; /* its bound query block */
-    const struct ast_expr *where;      /* the syntax tree of its WHERE, or NULL */
-    const struct bound_table *target;  /* the base table that the statement changes through it */
+    struct scope scope;                /* the tables and views that the view's FROM names */
+    const struct bound_select *select; /* the view's bound query block */
+    const struct ast_expr *where;      /* the syntax tree of the view's WHERE, or NULL */
+    /* the base table that the statement changes through the view */
+    const struct bound_table *target;
     enum bind_view_check check;
     uint8_t is_temptable;
 };
@@ -124,7 +125,7 @@ struct bind_computed {
     const struct bound_table *table;
     uint32_t column;
     const struct ast_expr *ast; /* NULL if the stored text does not parse */
-    const struct expr *expr;    /* NULL until the statement reads all columns that it names */
+    const struct expr *expr;    /* NULL until the statement reads all columns that `ast` names */
 };
 
 /* The select lists of a view that is being created, with each * expanded (BIND-VIEW-5). */
@@ -184,16 +185,17 @@ void *bind_push_bytes(struct arena *arena, void *items, uint32_t *count, size_t 
 #define BIND_PUSH(arena, items, count)                                                             \
     ((__typeof__(*(items)))bind_push_bytes((arena), (items), (count), sizeof **(items)))
 uint32_t bind_new_slot(struct binder *binder);
-/* Counts `step_count` steps of a search or a walk, and yields when a turn's work is done. The next
- * bind_yield notices a KILL. */
+/* Counts `step_count` iterations of a search or a tree walk, and yields the fiber when its time
+ * slice is used up. It does not report a KILL; the next bind_yield does. */
 static inline void bind_count(const struct binder *binder, uint64_t step_count) {
     waiter_count(binder->input->waiter, step_count * (BIND_NODE_WORK / 16));
 }
 /* Counts the work of binding one node, and yields the fiber when its time slice is used up. Fails
  * if the statement was killed or has exhausted its stack or memory. */
 MUST_USE enum status bind_yield(struct binder *binder);
-/* Measures a new use of an expression, and refuses one that is too deep or too large to traverse.
- * `expanded_before` is binder->expanded_count from before its arguments were bound. */
+/* Counts the nodes of `expr` toward the statement's total, and refuses an expression that is too
+ * deep or too large to traverse. `expanded_before` is binder->expanded_count from before the
+ * expression's arguments were bound. */
 MUST_USE enum status bind_check_size(struct binder *binder, struct expr *expr,
                                      uint64_t expanded_before);
 /* Describes an array for base/hash_index.h. The key is at the start of each item, unless the caller
@@ -220,11 +222,12 @@ void bind_need_rows(struct binder *binder, const struct bound_table *named);
 /* Records that SELECT is needed on the tables of a merged view, but not on the view itself. Does
  * nothing for any other table. */
 void bind_need_inner_rows(struct binder *binder, const struct bound_table *named);
-/* Records on the tables in scope that an unknown column was looked for, so that the privilege check
- * can choose the error. */
+/* Records on the tables in scope that the statement named a column that does not exist. The
+ * privilege check then decides whether the client sees an unknown-column error or an access-denied
+ * error. */
 void bind_need_unknown(struct binder *binder, const struct ast_expr *column);
-/* Records that all columns are used at once, as by *. An error then names the table, not a column.
- */
+/* Records that the statement needs `privileges` on all columns at once, as for SELECT *. A refusal
+ * then names the table, not a column. */
 void bind_need_whole(struct binder *binder, const struct bound_table *table, uint32_t privileges);
 /* Returns div_precision_increment: the decimal places that a quotient has beyond its dividend. */
 uint32_t bind_quotient_places(const struct binder *binder);
@@ -244,7 +247,9 @@ MUST_USE enum status bind_hint_comments(struct binder *binder);
 struct row_scope {
     struct scope scope;
     struct bound_insert row;
-    struct bind_input input; /* a copy that does not depend on the connection (BIND-CHECK-1) */
+    /* A copy of the binder's input without the connection's character set, because stored text is
+     * always utf8mb4 (BIND-CHECK-1). */
+    struct bind_input input;
     const struct bind_input *outer;
 };
 void row_scope_open(struct binder *binder, struct row_scope *own, struct bound_table *table);
