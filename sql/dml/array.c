@@ -16,7 +16,8 @@
 #include "row/text/collation.h"
 #include "sql/dml/private.h"
 
-/* Limits the key list of one row, because a shard inserts all its index entries in one step. */
+/* Limits the size of the list of keys that one row has in a multi-valued index, because a shard
+ * inserts all index entries of a row without yielding. */
 #define LIST_BYTES_MAX (4 * MIB)
 #define SIZE_BITS      13
 static_assert(KEY_LIST_KEY_BYTES_MAX < 1 << SIZE_BITS, "DML-ARRAY-1");
@@ -31,7 +32,9 @@ static enum status parts_append(const struct key_layout *layout, const struct va
     return key_of_values(&some, parts, some.part_count, out);
 }
 
-/* Rewrites each key of `list` as head + element + tail. On entry, `key` holds the new head. */
+/* Rebuilds each key of `list` for a composite multi-valued index: the key parts before the array
+ * (the head), one array element, and the key parts after the array (`tail`). On entry, `key` holds
+ * the new head. */
 static enum status list_complete(struct value *list, struct buffer *key, struct slice tail) {
     struct key_list_reader old = key_list_of(value_slice(list));
     struct buffer made = buffer_of(key->arena);
@@ -100,7 +103,8 @@ static const struct bound_generated *generated_of(const struct bound_statement *
     return NULL;
 }
 
-/* An encoded key cannot be decoded, so this evaluates the indexed JSON expression again. */
+/* Returns the row's indexed JSON array for a duplicate key message. The array cannot be recovered
+ * from the encoded index keys, so the indexed expression is evaluated again. */
 struct value dml_array_for_message(struct execution *execution, const struct txn_error *error) {
     const struct table *table = error->table;
     const struct bound_generated *generated = generated_of(execution->context->plan->bound, table);

@@ -21,7 +21,9 @@
 #define BATCH_BYTES_MAX ((size_t)1 << 20)
 /* The byte limit of a batch for a table with a full-text or multi-valued index. */
 #define BATCH_LISTS_BYTES_MAX ((size_t)1 << 17)
-#define PIECE_FIRST           8 /* The number of rows in the first piece after a duplicate. */
+/* After IGNORE has skipped a duplicate, the next request carries this many rows. The number doubles
+ * with each request that succeeds. */
+#define PIECE_FIRST 8
 
 void dml_batch_open(struct dml_batch *batch, struct execution *execution,
                     const struct table *table) {
@@ -36,7 +38,8 @@ void dml_batch_add(struct dml_batch *batch, const struct row_write *write) {
     batch->bytes += write->row.size + write->old_row.size;
 }
 
-/* The factor of two leaves a margin, because `size` may be an overestimate. */
+/* Returns whether a row of `size` bytes certainly fills a batch by itself. The factor of two leaves
+ * a margin, because `size` may be an overestimate. */
 bool dml_row_is_long(size_t size) { return size >= 2 * BATCH_BYTES_MAX; }
 
 enum status dml_encode(struct execution *execution, const struct row_layout *layout,
@@ -50,8 +53,8 @@ enum status dml_encode(struct execution *execution, const struct row_layout *lay
 }
 
 /* Returns whether the table has a full-text or multi-valued index. Such a table gets smaller
- * batches, because each word or array element is an index entry and a shard applies a batch in one
- * step. */
+ * batches, because each word or array element is an index entry and a shard applies a whole batch
+ * without yielding. */
 static bool has_key_lists(const struct table *table) {
     for (uint32_t i = 1; i < table->definition->index_count; i++)
         if (index_has_key_list(&table->definition->indexes[i])) return true;
@@ -165,7 +168,8 @@ enum status dml_duplicate_error(struct execution *execution, const struct txn_er
 
 void dml_duplicate_warn(struct execution *execution, const struct txn_error *error) {
     struct diagnostics *diagnostics = execution->eval->diagnostics;
-    /* A warning beyond the limit is only counted, so its text need not be formatted. */
+    /* Once the list of warnings is full, further warnings are only counted, so their text need not
+     * be formatted. */
     bool is_kept = diagnostics->count < diagnostics->count_max;
     diagnostics_warn_text(diagnostics, ER_DUP_ENTRY, "%s",
                           is_kept ? duplicate_text(execution, error, SLICE_EMPTY) : "");
@@ -254,7 +258,8 @@ static enum status piece_send(struct dml_batch *batch, uint32_t at, struct write
     if (status != STATUS_DUPLICATE) return exec_report_failure(batch->execution, status);
     *clean_out = txn_error(txn)->op;
     status = batch->redraw == NULL ? STATUS_END : batch->redraw(batch, at, txn_error(txn)->index);
-    /* The rows have new AUTO_INCREMENT values, so the whole piece is retried. */
+    /* The redraw callback has given the rows new AUTO_INCREMENT values, so all writes of this
+     * request are sent again. */
     if (status == STATUS_OK) *clean_out = spec->count;
     if (status != STATUS_END) return status == STATUS_OK ? STATUS_DUPLICATE : status;
     if (*clean_out > 0 && batch->on_duplicate != DUPLICATE_ERROR) return STATUS_DUPLICATE;
@@ -268,9 +273,9 @@ bool dml_batch_is_inseparable(const struct dml_batch *batch) {
 }
 
 /* Under IGNORE, removes the writes that would violate a foreign key, and sets *count_io to the
- * number of writes to send next. Normally the whole batch is filtered before its first piece. In a
- * self-referencing table each row is checked just before it is sent, because an earlier row may be
- * its parent. */
+ * number of writes to send next. Normally the whole batch is filtered once, before any of it is
+ * sent. In a self-referencing table each row is checked just before it is sent, because an earlier
+ * row may be its parent. */
 static enum status batch_filter(struct dml_batch *batch, uint32_t at, uint32_t *count_io) {
     bool is_ignore = (batch->execution->eval->mode & EVAL_IGNORE) != 0;
     if (batch->foreign_keys == NULL || !is_ignore) return STATUS_OK;

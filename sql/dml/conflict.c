@@ -84,7 +84,8 @@ bool conflict_keys_equal(const struct conflict_search *search, uint32_t index, s
 
 /* ---- reading ---- */
 
-/* Returns whether a lookup in the index keeps its lock when no row has the key (DML-CONFLICT-2). */
+/* Returns whether a lookup in the index keeps its lock when no row has the key. Keeping it makes
+ * statements that insert the same new key queue up (DML-CONFLICT-2). */
 static bool locks_free_key(const struct conflict_search *search, uint32_t index) {
     if (search->use != CONFLICTS_UPDATED) return search->use == CONFLICTS_REPLACED;
     if (index != 0 || !txn_releases_rejected(search->execution->context->txn)) return true;
@@ -104,8 +105,9 @@ static struct scan_spec locking_read(const struct conflict_search *search,
         .flags = locks_free_key(search, lookup->index) ? 0 : READ_RELEASE_FILTERED};
 }
 
-/* Runs the locking read and stores each row found in the state of its key. `places` maps a position
- * of the scan to a key of the lookup. If it is NULL, all positions belong to the first key. */
+/* Runs the locking read and stores each row found in the key_state of its key. places[i] tells
+ * which key of `lookup` the scan's i-th point or range belongs to. If `places` is NULL, all belong
+ * to the first key. */
 static enum status read_into_states(const struct conflict_search *search, struct lookup *lookup,
                                     struct scan_spec *spec, const uint32_t *places) {
     const struct exec_context *context = search->execution->context;
@@ -190,9 +192,10 @@ static enum status read_index(const struct conflict_search *search, struct looku
 
 /* ---- one row, waiting for locks ---- */
 
-/* Looks up the row's key in one index. Returns END if it had to release the attempt's locks in
- * order to wait for a row (DML-CONFLICT-1), so that the caller must start again. If that row still
- * has the key, it stays locked and `state` holds it. */
+/* Looks up the row's key in one index, and locks the stored row that has it. If another transaction
+ * has locked that row, it first releases the locks of this search, because waiting with a lock on
+ * the index entry could deadlock (DML-CONFLICT-1). It then returns END, and the caller must search
+ * again. If the awaited row still has the key, it stays locked and `state` holds it. */
 static enum status find_in_index(const struct conflict_search *search, struct slice row,
                                  uint32_t index, struct key_state *state) {
     struct slice primary_key;
@@ -220,8 +223,9 @@ static enum status find_in_index(const struct conflict_search *search, struct sl
     return STATUS_END;
 }
 
-/* Searches the indexes from conflict_io->index on. Returns END if the search must start again.
- * *locked_io is a row that the attempt has already locked, or is empty. */
+/* Searches the indexes from conflict_io->index on for a conflicting row. Returns END if the search
+ * had to release its locks and must start again. *locked_io is the row that the previous try waited
+ * for and locked, or is empty. */
 static enum status find_once(const struct conflict_search *search, const struct proposal *proposal,
                              struct slice *locked_io, struct conflict *conflict_io) {
     for (; conflict_io->index < search->table->definition->index_count; conflict_io->index++) {
@@ -279,7 +283,8 @@ static struct key_state *state_add(const struct conflict_search *search, uint32_
 }
 
 /* Returns whether the proposed row already conflicts in an index before `index`. InnoDB would stop
- * there, so we must not lock its later keys. REPLACE always goes on. */
+ * at that conflict, so we must not lock the row's keys in later indexes. Always false for REPLACE,
+ * which must find all conflicts. */
 static bool is_decided(const struct conflict_search *search, uint32_t place, uint32_t index) {
     struct key_state **states = states_of(search, place);
     for (uint32_t i = 0; search->use != CONFLICTS_REPLACED && i < index; i++)

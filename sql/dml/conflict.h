@@ -19,7 +19,8 @@ struct proposal {
 struct conflict {
     uint32_t index;   /* The first index, in definition order, that already has the key. */
     struct slice row; /* The row that has the key. Empty with CONFLICTS_SKIPPED. */
-    /* An earlier write of the same batch produced that row. conflict_find leaves this false. */
+    /* True if the conflicting row was written by an earlier row of the same batch, not read from a
+     * shard. conflict_find leaves this false. */
     bool is_written;
 };
 
@@ -41,7 +42,9 @@ struct conflict_search {
     struct key_state **states;
 };
 
-/* Returns whether the index enforces uniqueness. A hidden row id and a delete-only index do not. */
+/* Returns whether a new row can be a duplicate in this index. That is false for a primary key that
+ * is a hidden row id, and for a unique index that a schema change has put into the delete-only
+ * state, in which no entries are added. */
 bool conflict_index_is_unique(const struct table *table, uint32_t index);
 /* Returns whether the proposed row's key in the index needs a lookup. It needs none if the index is
  * not unique, if the key has a NULL, or if it includes a newly generated AUTO_INCREMENT value. */
@@ -51,16 +54,17 @@ bool conflict_is_possible(const struct conflict_search *search, const struct pro
 bool conflict_keys_equal(const struct conflict_search *search, uint32_t index, struct slice row,
                          struct slice other);
 
-/* Finds and locks the first conflict of one proposed row in the indexes from `index_from` on,
- * waiting for locks if necessary. Returns NOT_FOUND if there is no conflict. The row found is
- * allocated in the evaluation arena. The call may restart the lock attempt, so the attempt must not
- * contain writes. */
+/* Finds and locks the first stored row that shares a unique key with the proposed row, in the
+ * indexes from `index_from` on. It waits for locks if necessary, and returns NOT_FOUND if there is
+ * no conflict. The row found is allocated in the evaluation arena. The call may release all locks
+ * taken since txn_begin_attempt and start again, so nothing may have been written since then. */
 MUST_USE enum status conflict_find(const struct conflict_search *search,
                                    const struct proposal *proposal, uint32_t index_from,
                                    struct conflict *conflict_out);
 
-/* Returns whether conflict_batch_load supports the table. Each unique index needs an index table
- * whose entries name their rows, which multi-valued indexes and temporary tables lack. */
+/* Returns whether conflict_batch_load supports the table. It needs each unique index to be stored
+ * as an index table, which maps a unique key to the primary key of its row. Multi-valued indexes
+ * and the indexes of temporary tables have no such mapping. */
 bool conflict_can_batch(const struct table *table);
 /* Locks the keys of all proposed rows and reads the conflicting rows into `arena`. Returns
  * LOCK_NOWAIT instead of waiting, and BUSY if the conflicting rows exceed 8 MiB. */

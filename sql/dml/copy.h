@@ -10,7 +10,9 @@
 struct exec_copy {
     struct txn *txn; /* The transaction of the batch being written, or NULL. */
     uint32_t lock_wait_ms;
-    uint64_t floor;     /* The session's commit timestamp floor. Each commit raises it. */
+    /* A lower bound for the commit timestamp of the next batch. It starts as the session's bound,
+     * and each commit raises it. */
+    uint64_t floor;
     uint64_t row_count; /* The number of rows committed so far. */
     /* A 0 in the AUTO_INCREMENT column is kept, not replaced by a generated value. */
     uint8_t keeps_zero;

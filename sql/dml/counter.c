@@ -39,8 +39,9 @@ enum status insertion_raise_counter(struct insertion *insertion) {
     return status == STATUS_OK ? STATUS_OK : exec_report_failure(insertion->execution, status);
 }
 
-/* Returns the number of rows to draw values for. As in InnoDB, the first draw covers all rows of
- * the VALUES list, including those before the current row. INSERT .. SELECT doubles each draw. */
+/* Returns for how many rows to reserve AUTO_INCREMENT values. As in InnoDB, the first reservation
+ * covers all rows of the VALUES list, including those before the current row. INSERT .. SELECT
+ * doubles the number each time. */
 static uint64_t rows_to_draw(const struct insertion *insertion) {
     const struct counter_state *counter = &insertion->counter;
     if (insertion->plan->query != NULL) return counter->draw_size;
@@ -61,20 +62,23 @@ static enum status range_draw(struct insertion *insertion, enum sequence_kind ki
     return STATUS_OK;
 }
 
-/* Discards the drawn values up to and including an explicit value. */
+/* Discards the reserved AUTO_INCREMENT values up to and including one that a row has given
+ * explicitly, so that later generated values are greater. */
 static void skip_drawn(struct drawn_range *drawn, uint64_t explicit) {
     if (drawn->end > 0 && explicit >= drawn->next) drawn->next = MIN(explicit, drawn->end - 1) + 1;
 }
 
-/* Takes `count` values that the statement's first run drew for the table (DML-COUNTER-4). Returns
- * false if no remembered range has that many left. */
+/* When a statement is restarted, takes `count` of the AUTO_INCREMENT values that its first run
+ * reserved for the table (DML-COUNTER-4). Returns false if no remembered range has that many left.
+ */
 static bool memo_take(struct id_memo *memo, uint64_t table_id, uint64_t count,
                       struct drawn_range *range_out) {
     for (uint32_t i = 0; i < memo->count; i++) {
         struct id_range *range = &memo->ranges[i];
         if (range->table_id != table_id) continue;
         if (range->end - range->next < count) {
-            /* Skip the range, so that later values are not lower than those of this draw. */
+            /* This range is too short. Discard it, because a later call would otherwise get values
+             * below those that are handed out now. */
             range->next = range->end;
             continue;
         }
@@ -100,7 +104,8 @@ static enum status counter_draw_new(struct insertion *insertion, uint64_t count)
     struct counter_state *counter = &insertion->counter;
     struct id_memo *memo = insertion->execution->context->id_memo;
     uint64_t table_id = insertion->table->definition->id;
-    /* The sequence is raised first, so that the new range lies above the explicit values. */
+    /* Raise the table's sequence first, so that the new range lies above the AUTO_INCREMENT values
+     * that earlier rows gave explicitly. */
     enum status status = insertion_raise_counter(insertion);
     if (status != STATUS_OK) return status;
     if (memo != NULL && memo->is_replayed && memo_take(memo, table_id, count, &counter->drawn)) {
@@ -118,7 +123,8 @@ static enum status counter_draw(struct insertion *insertion) {
     uint64_t step = MAX(insertion->execution->context->auto_increment_increment, (uint64_t)1);
     uint64_t count = rows_to_draw(insertion) * step;
     counter->draw_size = MIN((uint64_t)SELECT_DRAW_MAX, counter->draw_size * 2);
-    /* Reuse a range that was drawn for rows which were then undone (DML-COUNTER-3). */
+    /* Reuse a range that was reserved for rows of an upsert which were then undone, so that those
+     * rows get the same values again (DML-COUNTER-3). */
     if (counter->draws_used < insertion->draw_count) {
         counter->drawn = insertion->draws[counter->draws_used++];
         skip_drawn(&counter->drawn, counter->explicit_max);
@@ -153,13 +159,14 @@ enum status insertion_fill_row_id(struct insertion *insertion) {
     return STATUS_OK;
 }
 
-/* Takes the next drawn value of the form auto_increment_offset + n * auto_increment_increment, and
- * draws a new range if necessary. */
+/* Takes the next reserved AUTO_INCREMENT value of the form auto_increment_offset + n *
+ * auto_increment_increment, and reserves a new range from the table's sequence if necessary. */
 static enum status counter_next(struct insertion *insertion, uint64_t *out) {
     struct exec_context *context = insertion->execution->context;
     uint64_t step = MAX(context->auto_increment_increment, (uint64_t)1);
     uint64_t offset = context->auto_increment_offset % step;
-    /* After SET insert_id, the values count up from that number and nothing is drawn. */
+    /* After SET insert_id, the values count up from that number and none are taken from the table's
+     * sequence. */
     if (context->insert_id != 0) {
         *out = insertion->counter.first_generated == 0
                    ? context->insert_id
@@ -260,7 +267,8 @@ bool insertion_counter_is_fresh(const struct insertion *insertion) {
     const struct column_type *type =
         &insertion->table->definition->columns[insertion->counter_column].type;
     if (insertion->execution->context->insert_id != 0) return false;
-    /* A value at the maximum may have been clamped (DML-COUNTER-1). */
+    /* A value at the column's maximum may be a greater value that was clamped, so another row may
+     * already have it (DML-COUNTER-1). */
     return !column_kind_is_integer(type->kind) ||
            insertion->counter.generated < column_type_int_max(type);
 }
@@ -275,7 +283,8 @@ void insertion_give_back_counter(struct insertion *insertion) {
     }
     counter->drawn = before->drawn;
     counter->explicit_max = before->explicit_max;
-    /* In INSERT .. SELECT, InnoDB raises its counter even for a row that is not inserted. */
+    /* The row was not inserted, so its explicit value does not raise the table's sequence. INSERT
+     * .. SELECT is the exception, because InnoDB raises its counter there anyway. */
     if (insertion->plan->query == NULL) counter->raise_to = before->raise_to;
 }
 
@@ -331,7 +340,9 @@ static enum status redraw_row(struct insertion *insertion, struct row_write *wri
     return insertion_encode(insertion, &write->row);
 }
 
-/* All remaining rows of the batch get new values from one draw, so that they stay consecutive. */
+/* Gives the rows of the batch from `at` on new AUTO_INCREMENT values, after a generated value
+ * turned out to exist already. The values come from one new range, so that they stay consecutive.
+ */
 enum status insertion_redraw(struct dml_batch *batch, uint32_t at, uint32_t index) {
     struct insertion *insertion = batch->context;
     struct exec_context *context = insertion->execution->context;

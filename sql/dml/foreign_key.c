@@ -47,7 +47,8 @@ struct dml_foreign_keys {
     /* The table's own foreign keys, and the foreign keys that reference the table. */
     struct resolved_foreign_key *parents, *children;
     uint32_t parent_count, child_count;
-    /* For each entry of `children`, the batch that its action writes. Created on first use. */
+    /* For each entry of `children`, the batch of writes that its CASCADE or SET NULL makes to the
+     * child table. Created on first use. */
     struct dml_batch **batches;
     struct arena *arena; /* Holds the keys that are being looked up. */
 };
@@ -157,7 +158,8 @@ static void warn_of_violation(struct execution *execution, enum mysql_error erro
 
 /* ---- keys ---- */
 
-/* Returns the next piece of the batch, beginning at write `at` (FOREIGN-KEY-5). */
+/* Returns the writes of `spec` from index `at` on, but at most PIECE_WRITES, which is how many keys
+ * one foreign key lookup may carry (FOREIGN-KEY-5). */
 static struct write_spec piece_at(const struct write_spec *spec, uint32_t at) {
     struct write_spec piece = *spec;
     piece.writes = spec->writes + at;
@@ -173,9 +175,11 @@ struct lookup_key {
 struct lookup_keys {
     struct lookup_key *items;
     uint32_t count, capacity;
-    struct slice positions; /* The distinct keys, encoded as the positions of a scan. */
+    /* The distinct keys, encoded as the list of points or ranges that a scan reads. */
+    struct slice positions;
     uint32_t position_count;
-    /* For each position, the index of its first item. One extra entry at the end holds `count`. */
+    /* For each distinct key, the index of its first entry in the sorted `items`. One extra entry at
+     * the end holds `count`. */
     uint32_t *firsts;
 };
 
@@ -185,8 +189,8 @@ static int lookup_key_compare(const void *a, const void *b) {
     return order != 0 ? order : (left->write > right->write) - (left->write < right->write);
 }
 
-/* Sorts the keys and encodes each distinct key as one scan position, either a point or a prefix
- * range. */
+/* Sorts the keys and encodes each distinct key for a scan, either as a point or as the range of all
+ * keys with that prefix. */
 static void keys_finish(struct lookup_keys *keys, enum position_kind kind, struct arena *arena) {
     struct buffer positions = buffer_of(arena);
     keys->firsts = arena_array(arena, uint32_t, keys->count + 1);
@@ -267,7 +271,7 @@ struct parent_lookup {
     const struct resolved_foreign_key *constraint;
     struct lookup_keys keys;
     struct scan *scan;   /* NULL if there are no keys to look up. */
-    uint8_t *is_found;   /* For each scan position, whether the parent exists. */
+    uint8_t *is_found;   /* For each distinct key that is looked up, whether the parent exists. */
     uint8_t *is_refused; /* For each write, whether its parent is missing. */
     uint32_t refused_count;
 };
@@ -302,7 +306,8 @@ static void parent_keys(const struct write_spec *spec, struct parent_lookup *loo
     keys_finish(&lookup->keys, POSITION_POINTS, arena);
 }
 
-/* Inside a lock attempt a write must not wait, so its foreign key checks must not wait either
+/* Returns whether foreign key checks may wait for locks. They may not between txn_begin_attempt and
+ * its end, because an upsert writes speculatively there and undoes its work instead of waiting
  * (ON-DUPLICATE-1). */
 static enum wait_policy wait_policy_of(const struct txn *txn) {
     return txn_is_in_attempt(txn) ? WAIT_NOWAIT : WAIT_TIMEOUT;
@@ -320,8 +325,8 @@ static enum status parent_open(struct txn *txn, struct parent_lookup *lookup,
                                    .position_count = keys->position_count,
                                    .lock_mode = lock_mode,
                                    .wait_policy = wait_policy_of(txn),
-                                   /* With this, READ COMMITTED keeps no lock on a missing parent.
-                                    */
+                                   /* Under READ COMMITTED, this flag leaves no lock on the key of a
+                                    * missing parent. */
                                    .locks_ranges = txn_releases_rejected(txn),
                                    .flags = READ_KEYS_ONLY};
     return scan_open(txn, &spec, arena, &lookup->scan);
@@ -331,16 +336,18 @@ static enum status parent_lookup_start(struct dml_foreign_keys *foreign_keys, st
                                        struct parent_lookup *lookup) {
     const struct resolved_foreign_key *constraint = lookup->constraint;
     bool has_values = lookup->keys.position_count + lookup->refused_count > 0;
-    /* The statement waits for the next schema version (FOREIGN-KEY-6). */
+    /* ALTER TABLE is still adding this foreign key and may yet remove it. OLD_SCHEMA makes the
+     * statement wait for the next dictionary version and run again (FOREIGN-KEY-6). */
     if (has_values && constraint->foreign_key->state == CONSTRAINT_UNUSED) return STATUS_OLD_SCHEMA;
-    /* In an ALTER by copy of a self-referencing table, the parent is the frozen old table. Its rows
-     * cannot be locked, but they cannot change either. */
+    /* In an ALTER by copy of a self-referencing table, the parent is the old table, which is
+     * frozen: it accepts no writes during the copy. Its rows cannot be locked, but they cannot
+     * change either. */
     bool is_frozen = foreign_keys->execution->context->copy != NULL && constraint->parent != NULL &&
                      (constraint->parent->definition->options & TABLE_FROZEN) != 0;
     return parent_open(txn, lookup, is_frozen ? LOCK_NONE : LOCK_SHARED, foreign_keys->arena);
 }
 
-/* Marks as refused all writes that need the key at this scan position. */
+/* Marks as refused all writes that need the distinct key with index `position`. */
 static void mark_refused(const struct lookup_keys *keys, uint32_t position, uint8_t *is_refused) {
     for (uint32_t i = keys->firsts[position]; i < keys->firsts[position + 1]; i++)
         is_refused[keys->items[i].write] = 1;
@@ -366,8 +373,8 @@ static void lookups_close(struct parent_lookup *lookups, uint32_t count) {
 
 enum parent_tables { PARENTS_IN_OTHER_TABLES, PARENTS_IN_SAME_TABLE };
 
-/* Starts the parent lookups, either those in other tables or those in the table itself
- * (FOREIGN-KEY-1). */
+/* Starts the parent lookups, either those in other tables or those in the table itself. The latter
+ * must follow the write, because a row's parent may be in the same batch (FOREIGN-KEY-1). */
 static enum status parent_lookups_start(struct dml_foreign_keys *foreign_keys,
                                         const struct dml_sending *sending,
                                         const struct write_spec *spec,
@@ -414,7 +421,8 @@ enum status dml_parents_find(struct txn *txn, const struct resolved_foreign_key 
 
 /* ---- children ---- */
 
-/* Returns whether the current cascade has already changed `table` (FOREIGN-KEY-4). */
+/* Returns whether the current cascade has already changed `table`. An ON UPDATE action on such a
+ * table acts as RESTRICT (FOREIGN-KEY-4). */
 static bool is_changed_already(const struct dml_foreign_keys *foreign_keys,
                                const struct table *table) {
     for (; foreign_keys != NULL; foreign_keys = foreign_keys->cause)
@@ -424,8 +432,9 @@ static bool is_changed_already(const struct dml_foreign_keys *foreign_keys,
 
 static uint8_t action_of(const struct dml_foreign_keys *foreign_keys,
                          const struct resolved_foreign_key *constraint, enum row_write_kind kind) {
-    if (constraint->foreign_key->state != CONSTRAINT_PUBLIC)
-        return FOREIGN_KEY_RESTRICT; /* The key may still be removed (FOREIGN-KEY-6). */
+    /* ALTER TABLE is still adding the foreign key and may yet remove it, so the key must not change
+     * any rows (FOREIGN-KEY-6). */
+    if (constraint->foreign_key->state != CONSTRAINT_PUBLIC) return FOREIGN_KEY_RESTRICT;
     if (kind == ROW_DELETE) return constraint->foreign_key->on_delete;
     uint8_t action = constraint->foreign_key->on_update;
     return is_changed_already(foreign_keys, constraint->child) ? (uint8_t)FOREIGN_KEY_RESTRICT
@@ -522,7 +531,8 @@ static enum status child_update(struct dml_foreign_keys *foreign_keys,
     return dml_encode(foreign_keys->execution, layout, values, arena, &write->row);
 }
 
-/* Adds the action's delete or update of one child row to the batch of the child table. */
+/* Adds to the child table's batch the delete or update that CASCADE or SET NULL makes of one child
+ * row. */
 static enum status child_add(struct dml_foreign_keys *foreign_keys, uint32_t place,
                              const struct row_write *parent, struct slice row) {
     const struct resolved_foreign_key *constraint = &foreign_keys->children[place];
@@ -571,8 +581,8 @@ static enum status run_actions(struct dml_foreign_keys *foreign_keys,
         const struct resolved_foreign_key *constraint = &foreign_keys->children[i];
         keys_of_children(foreign_keys, constraint, spec, &keys);
         if (keys.position_count == 0) continue;
-        /* Apart from inserts, all writes of a batch have the same kind, so the first one selects
-         * the action. */
+        /* A batch never mixes deletes with updates, and inserts contribute no keys. So the first
+         * write with a key decides between the ON DELETE and the ON UPDATE action. */
         enum row_write_kind kind = spec->writes[keys.items[0].write].kind;
         uint8_t action = action_of(foreign_keys, constraint, kind);
         bool changes_children = action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL;
@@ -773,10 +783,10 @@ static enum status lock_key(const struct dml_sending *sending, const struct writ
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-/* Writes one row. It waits for locks on its keys and for a range lock on the primary key, but
- * returns LOCK_NOWAIT if it first meets a range lock on a secondary index. The reason is that
- * InnoDB checks the parent after it has entered the primary index, and before it enters the foreign
- * key's index. */
+/* Writes one child row. It waits for locks on its keys and for a range lock on the primary index.
+ * If it first meets a range lock on a secondary index, it returns LOCK_NOWAIT, so that the caller
+ * can lock the parent before it waits. This is InnoDB's order of waits: the primary index, then the
+ * parent, then the foreign key's index. */
 static enum status write_outside_ranges(const struct dml_sending *sending,
                                         const struct write_spec *spec) {
     struct txn *txn = sending->txn;
@@ -813,8 +823,8 @@ static enum status try_row(const struct dml_sending *sending, const struct write
     return status;
 }
 
-/* Checks and locks the parents of all writes, piece by piece. Unless `unwritten` is NULL, those
- * writes are sent together with the first lookups. */
+/* Checks and locks the parents of all writes, PIECE_WRITES at a time. Unless `unwritten` is NULL,
+ * those writes are sent together with the first lookups. */
 static enum status check_all_parents(const struct dml_sending *sending,
                                      const struct write_spec *spec,
                                      const struct write_spec *unwritten) {
@@ -852,7 +862,9 @@ static enum status send_with_foreign_keys(const struct dml_sending *sending,
     struct write_spec whole = *spec;
     whole.extent = WRITE_PART;
     enum status status = send_children(sending, &whole);
-    if (status == STATUS_OK) txn_end_attempt(sending->txn); /* Referential actions may wait. */
+    /* Ends a caller's speculative attempt, in which nothing waits for locks, because CASCADE and
+     * SET NULL may have to wait. */
+    if (status == STATUS_OK) txn_end_attempt(sending->txn);
     for (uint32_t at = 0; at < spec->count && status == STATUS_OK; at += PIECE_WRITES) {
         const struct write_spec piece = piece_at(spec, at);
         status = run_actions(foreign_keys, &piece);

@@ -201,8 +201,9 @@ static enum status check_row(struct insertion *insertion, const struct value *co
     return dml_check_row(insertion->execution, &insertion->plan->checks, insertion->values);
 }
 
-/* Returns the arena for the encoded row. A long row gets an arena that is freed with the execution,
- * so that copies do not pile up when the statement is retried. */
+/* Returns the arena for the encoded row. If the batch has no arena of its own, a long row gets a
+ * new one that is freed when this execution ends. In the statement's arena, each retry of the
+ * statement would leave another copy. */
 static struct arena *row_arena(const struct insertion *insertion) {
     struct execution *execution = insertion->execution;
     if (insertion->batch.arena != execution->arena) return insertion->batch.arena;
@@ -296,7 +297,8 @@ static enum status after_row(struct insertion *insertion) {
         return STATUS_OK;
     if (status != STATUS_OK) return status;
     dml_batch_free_rows(&insertion->batch);
-    /* The evaluation arena also holds the results of subqueries (DML-INSERT-6). */
+    /* Keep the temporary values if the statement has subqueries, because later rows still need
+     * their results, which are in the same arena (DML-INSERT-6). */
     if (insertion->plan->subquery_count == 0) exec_free_temporaries(insertion->execution);
     return STATUS_OK;
 }
@@ -422,7 +424,8 @@ static enum status insert_selected(struct insertion *insertion) {
 
 /* ---- the statement ---- */
 
-/* Returns whether each row must be written before the next is computed (DML-INSERT-5,
+/* Returns whether each row must be written before the next is computed, because a trigger, a stored
+ * function or ON DUPLICATE KEY UPDATE could otherwise see that rows are batched (DML-INSERT-5,
  * DML-INSERT-7). */
 static bool is_row_by_row(const struct insertion *insertion) {
     const struct bound_insert *plan = insertion->plan;
@@ -466,12 +469,14 @@ static void insertion_open(struct insertion *insertion, struct execution *execut
     if (insertion->counter_column >= 0) insertion->batch.redraw = insertion_redraw;
     bool has_batches = plan->query != NULL || plan->row_count > 1;
     if (has_batches) {
-        /* Freed after each flush (DML-INSERT-6). */
+        /* The encoded rows get their own arena, which is emptied after each batch is sent, so that
+         * a long INSERT needs bounded memory (DML-INSERT-6). */
         insertion->batch.arena = exec_arena_open(execution);
         insertion->is_row_by_row = is_row_by_row(insertion);
     }
     if (execution->context->copy == NULL) return;
-    /* A table copy gets a separate arena, so that exec_free_temporaries can empty it. */
+    /* The INSERT .. SELECT of an ALTER by copy evaluates expressions in a separate arena, so that
+     * exec_free_temporaries can empty it after each row. */
     execution->eval->arena = exec_arena_open(execution);
 }
 
@@ -506,7 +511,8 @@ static enum status insertion_subqueries(struct insertion *insertion) {
     struct execution *execution = insertion->execution;
     for (uint32_t i = 0; i < insertion->plan->subquery_count; i++) {
         const struct bound_subquery *subquery = insertion->plan->subqueries[i];
-        /* This subquery belongs to an assignment, and runs when the assignment is evaluated. */
+        /* This subquery is part of an assignment of ON DUPLICATE KEY UPDATE, and runs when that
+         * assignment is evaluated. */
         if (execution->context->plan->subquery_plans[i] == NULL) continue;
         struct stage *root;
         enum status status =

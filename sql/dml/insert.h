@@ -5,7 +5,8 @@
 
 #include "sql/dml/conflict.h"
 
-/* Sequence values in [next, end) that the statement has drawn and not used yet. */
+/* Values in [next, end) that the statement has reserved from the table's sequence, for
+ * AUTO_INCREMENT or hidden row ids, and has not used yet. */
 struct drawn_range {
     uint64_t next, end;
 };
@@ -14,7 +15,7 @@ struct drawn_range {
  * were used since then available again. */
 struct counter_state {
     struct drawn_range drawn;
-    uint64_t draw_size;  /* The size of the next draw of INSERT .. SELECT, in rows. */
+    uint64_t draw_size;  /* For how many rows INSERT .. SELECT reserves values next time. */
     uint32_t draws_used; /* How many ranges of insertion.draws have been used. */
     /* The largest explicit value that the table's sequence has not been raised to yet, or 0. */
     uint64_t raise_to;
@@ -42,19 +43,30 @@ struct insertion {
     /* These fields serve AUTO_INCREMENT and hidden row ids. */
     struct value counter_given;
     struct counter_state counter;
-    struct drawn_range *draws; /* Ranges kept for rows that may be undone (DML-COUNTER-3). */
+    /* Reserved ranges, kept so that rows which an upsert undoes and processes again get the same
+     * values (DML-COUNTER-3). */
+    struct drawn_range *draws;
     uint32_t draw_count, draw_capacity;
-    uint32_t redraw_count; /* How often duplicates forced a new draw (DML-COUNTER-2). */
+    /* How often the statement has reserved new values because a generated one existed already
+     * (DML-COUNTER-2). */
+    uint32_t redraw_count;
     struct drawn_range row_ids;
     /* These fields serve ON DUPLICATE KEY UPDATE, REPLACE and IGNORE. */
-    bool is_upsert; /* The statement is one of these three, so the fields below are in use. */
+    /* The statement has ON DUPLICATE KEY UPDATE, or is REPLACE or INSERT IGNORE. Only then are the
+     * fields below in use. */
+    bool is_upsert;
     struct conflict_search search;
     struct counter_state counter_before; /* The state of `counter` before the current row. */
-    struct dml_batch piece; /* The writes of the current speculative piece (ON-DUPLICATE-1). */
-    uint32_t piece_rows;    /* The number of rows in the next piece, or 0 before the first batch. */
+    /* The writes of the current piece, a run of rows that is processed speculatively and written
+     * together (ON-DUPLICATE-1). */
+    struct dml_batch piece;
+    /* How many rows to process together next time, or 0 before the first batch of several rows. */
+    uint32_t piece_rows;
     /* Temporary memory that is freed after each row (ON-DUPLICATE-5). */
     struct temporary_scope row_scope;
-    struct source_values *source; /* The saved columns of the SELECT, or NULL if none are saved. */
+    /* The columns of the SELECT that ON DUPLICATE KEY UPDATE reads, saved for each row. NULL if
+     * none are saved. */
+    struct source_values *source;
     /* Row counts. `touched` counts the rows that ON DUPLICATE KEY UPDATE found, changed or not. */
     uint64_t deleted, updated, touched;
 };
@@ -77,16 +89,19 @@ MUST_USE enum status insertion_fill_row_id(struct insertion *insertion);
  * duplicate in `index` (DML-COUNTER-2). Returns END if the duplicate is a real one. */
 MUST_USE enum status insertion_redraw(struct dml_batch *batch, uint32_t at, uint32_t index);
 
-/* Returns whether the current row's generated value can be assumed to be unused. It cannot after
- * SET insert_id, or at the column's maximum. */
+/* Returns whether we can assume that no stored row has the current row's generated AUTO_INCREMENT
+ * value. We cannot after SET insert_id, or if the value is the column's maximum. */
 bool insertion_counter_is_fresh(const struct insertion *insertion);
-/* Returns the AUTO_INCREMENT value of a row that was not inserted, so that the next row gets it. */
+/* Takes back the AUTO_INCREMENT value of a row that was not inserted, so that the next row gets it.
+ */
 void insertion_give_back_counter(struct insertion *insertion);
-/* Discards the drawn range, because the current row's generated value already exists
- * (DML-COUNTER-2). Returns false, and discards nothing, if the statement has redrawn too often. */
+/* Discards the reserved AUTO_INCREMENT values, because a stored row already has the one that was
+ * generated for the current row (DML-COUNTER-2). Returns false, and discards nothing, if the
+ * statement has done this too often. */
 bool insertion_discard_counter(struct insertion *insertion);
-/* Drops the ranges kept for undone rows, once all are used. The caller must not restore an earlier
- * counter_state afterwards (DML-COUNTER-3). */
+/* Forgets the AUTO_INCREMENT ranges that were kept for processing undone rows again, provided that
+ * all have been used. The caller must not restore an earlier counter_state afterwards, because that
+ * would refer to them (DML-COUNTER-3). */
 void insertion_forget_draws(struct insertion *insertion);
 /* Records the AUTO_INCREMENT value in `values` as that of the last row processed. */
 void insertion_note_last_counter(struct insertion *insertion, const struct value *values);
@@ -103,9 +118,9 @@ MUST_USE enum status insertion_upsert(struct insertion *insertion, enum write_ex
 
 /* ---- columns of the query that ON DUPLICATE KEY UPDATE reads (dml/source.c) ---- */
 
-/* Prepares to save the SELECT's columns with each row. Leaves `source` NULL if ON DUPLICATE KEY
- * UPDATE reads none of them, or if each row must be written before the next is read. The other
- * functions of this section then do nothing. */
+/* Prepares to save, with each row of an INSERT .. SELECT, the SELECT's columns that ON DUPLICATE
+ * KEY UPDATE reads. Leaves insertion->source NULL if it reads none, or if each row must be written
+ * before the next is read. The other insertion_source_ functions then do nothing. */
 void insertion_source_open(struct insertion *insertion);
 /* Saves the SELECT's current values for the write that is added to the batch next. */
 void insertion_source_save(struct insertion *insertion);

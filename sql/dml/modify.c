@@ -49,8 +49,8 @@ enum keeping { KEEP_BATCH, KEEP_ALL, KEEP_IN_MEMORY };
 struct modification {
     struct execution *execution;
     const struct plan_modify *plan;
-    /* For each target, the first target of the same table. Aliases of one table share the entries
-     * of that target in the three arrays below. */
+    /* For each target, the index of the first target that names the same table. `batches`, `seen`
+     * and `raises_to` are indexed by it, so that aliases of one table share an entry. */
     uint32_t *first_aliases;
     struct dml_batch *batches; /* The pending writes of each table. */
     /* For each table, the rows that the join has produced. NULL if there is no join. */
@@ -178,8 +178,9 @@ enum status dml_update_row(struct execution *execution, struct dml_update *updat
     return STATUS_OK;
 }
 
-/* Returns whether the hash table of produced rows may take another key. Only a join with one target
- * can spill (DML-MODIFY-6). */
+/* Returns whether `seen`, the hash table of the target rows that the join has produced, may take
+ * another key. With several targets it always may, because only a join with one target can spill to
+ * files (DML-MODIFY-6). */
 static bool has_room(const struct modification *modification, const struct value_table *seen) {
     return seen->count == 0 || modification->plan->bound->target_count > 1 ||
            partitions_has_room(&modification->parts, modification->execution, seen->arena);
@@ -249,8 +250,9 @@ static enum status update_target(struct modification *modification, uint32_t tar
     return update.is_changed ? STATUS_OK : STATUS_END;
 }
 
-/* Returns bytes of the old row that stay valid until the batch is sent. Under KEEP_BATCH a long row
- * needs no copy, because it fills the batch and is sent before the source moves on. */
+/* Returns bytes of the old row that stay valid until the batch is sent. If batches are sent as soon
+ * as they are full (KEEP_BATCH), a long row needs no copy, because it fills the batch and is sent
+ * before the next row is read. */
 static struct slice keep_old_row(const struct modification *modification, struct dml_batch *batch,
                                  struct slice row) {
     if (dml_row_is_long(row.size)) {
@@ -473,8 +475,8 @@ static enum status flush_kept(struct modification *modification, uint32_t target
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-/* Sends the pending writes of all targets, children before parents. The last round ignores that
- * order, because foreign keys may form a cycle. */
+/* Sends the pending writes of all targets, child tables before their parents. The last pass over
+ * the targets ignores that order, because foreign keys may form a cycle. */
 static enum status flush_all(struct modification *modification) {
     uint32_t count = modification->plan->bound->target_count;
     enum status status = STATUS_OK;
@@ -561,9 +563,10 @@ static bool is_value_error(enum status status) {
            status == STATUS_DIVISION_BY_ZERO || status == STATUS_UNSUPPORTED;
 }
 
-/* Handles a value that a shard refused. Normally it returns UNSUPPORTED, so that the statement runs
- * again in the SQL daemon (DML-MODIFY-1). If the refusal has ended the transaction, it reports an
- * error that can name only the column. */
+/* Handles a pushed-down UPDATE in which a shard could not compute or store a value. Normally it
+ * returns UNSUPPORTED, so that the statement runs again in the SQL daemon, which can name the row
+ * and the value (DML-MODIFY-1). If the failure has ended the transaction, it reports an error that
+ * names only the column. */
 static enum status value_refused(struct modification *modification, enum status status) {
     struct execution *execution = modification->execution;
     struct txn *txn = execution->context->txn;
@@ -612,8 +615,9 @@ static enum status modify_pushed(struct modification *modification) {
     struct change_spec spec;
     enum status status = change_spec_fill(execution, plan, &spec);
     if (status != STATUS_OK) return status == STATUS_END ? STATUS_OK : status;
-    /* Strict mode may have rejected a parameter or a range bound. Fail now, because under
-     * autocommit the shard would commit the change at once. */
+    /* Evaluating a parameter or a range bound may have raised a warning that strict mode turns into
+     * an error. Fail before sending the change, because under autocommit the shard would commit it
+     * at once. */
     if (exec_has_deferred_error(execution)) return STATUS_INVALID;
     struct change_result changed;
     status = txn_change(execution->context->txn, &spec, execution->arena, &changed);

@@ -30,7 +30,8 @@
 #include "sql/dml/insert.h"
 #include "sql/expr/function.h"
 
-#define PIECE_BYTES_MAX ((size_t)16 * MIB) /* The most bytes of rows that one piece may write. */
+/* The most bytes of rows that one piece (a run of rows that are upserted together) may write. */
+#define PIECE_BYTES_MAX ((size_t)16 * MIB)
 /* How often an insert is tried without waiting for a lock (ON-DUPLICATE-7). */
 #define EAGER_TRIES 2
 /* Bounds the retries of one row. Each retry means that another transaction got in between. */
@@ -42,9 +43,10 @@ struct upsert_row {
     struct proposal proposal;
     bool is_generated; /* The row's AUTO_INCREMENT value is generated, not explicit. */
     enum write_extent extent;
-    /* Collects the writes of the piece. NULL if the row is processed alone. */
+    /* Collects the writes of the piece, the run of rows that are upserted together with this one.
+     * NULL if the row is processed alone. */
     struct dml_batch *piece;
-    uint32_t place; /* The row's position in its piece. */
+    uint32_t place; /* The row's index among the rows that are upserted together. */
     /* The first index to search. REPLACE has already removed the conflicts in earlier indexes. */
     uint32_t index_from;
     uint32_t try_count;
@@ -56,8 +58,9 @@ static struct txn *txn_of(const struct insertion *insertion) {
 
 /* ---- writes ---- */
 
-/* Adds a write to the current piece, or sends it at once if the row is processed alone. In that
- * case it may return DUPLICATE, or END if IGNORE skipped the write. */
+/* Adds a write to row->piece, which is sent later as one batch. If the row is processed alone, it
+ * sends the write at once instead, and may then return DUPLICATE, or END if IGNORE skipped the
+ * write. */
 static enum status row_change(struct upsert_row *row, const struct row_write *write,
                               enum write_extent extent) {
     if (row->piece == NULL) {
@@ -69,12 +72,15 @@ static enum status row_change(struct upsert_row *row, const struct row_write *wr
     return STATUS_OK;
 }
 
-/* Inserts a row that is processed alone, and ends its lock attempt. Returns LOCK_NOWAIT or
- * DUPLICATE if its keys must be looked up again. */
+/* Inserts a row that is processed alone, after its unique keys were locked and found free. Returns
+ * LOCK_NOWAIT or DUPLICATE if the insert was refused. Those locks are then released, and the caller
+ * must look the keys up again. */
 static enum status insert_alone(struct upsert_row *row, const struct row_write *write) {
     struct insertion *insertion = row->insertion;
     struct write_spec spec = {.writes = write, .count = 1, .extent = row->extent};
-    /* From now on the insert may wait, so its key locks are released first (ON-DUPLICATE-7). */
+    /* After EAGER_TRIES refusals the insert waits for range locks. It first releases the locks on
+     * its keys, because the owner of the range may insert the same keys and would deadlock with it
+     * (ON-DUPLICATE-7). */
     if (row->try_count >= EAGER_TRIES) txn_undo_attempt(txn_of(insertion));
     enum status status = insertion_raise_counter(insertion);
     if (status == STATUS_OK) status = dml_write(&insertion->batch, &spec);
@@ -142,8 +148,9 @@ static enum status keep_row_id(struct upsert_row *row, struct slice old_row) {
 }
 
 /* Replaces a row with one update instead of a delete and an insert. The caller has checked that no
- * trigger or foreign key can tell the difference. MySQL does this only for the last unique index,
- * so only there does an identical row count as one affected row. */
+ * trigger or foreign key can tell the difference. MySQL takes this shortcut only for a conflict in
+ * the table's last unique index. To match it, replacing a row by an identical one counts as one
+ * affected row in that case, and as two otherwise. */
 static enum status replace_in_place(struct upsert_row *row, struct slice old_row,
                                     enum later_keys later_keys) {
     struct insertion *insertion = row->insertion;
@@ -165,7 +172,8 @@ static enum status replace_in_place(struct upsert_row *row, struct slice old_row
 static enum status row_replace(struct upsert_row *row, const struct conflict *conflict) {
     struct insertion *insertion = row->insertion;
     struct execution *execution = insertion->execution;
-    /* A generated value must not replace a row (ON-DUPLICATE-4). */
+    /* REPLACE must not delete a row just because it has the generated AUTO_INCREMENT value. That is
+     * ER_DUP_ENTRY (ON-DUPLICATE-4). */
     if (row->is_generated && has_counter(insertion, conflict->index)) {
         const struct txn_error error = duplicate_of(row, conflict);
         return dml_duplicate_error(execution, &error, SLICE_EMPTY);
@@ -178,7 +186,9 @@ static enum status row_replace(struct upsert_row *row, const struct conflict *co
     const struct row_write gone = {.kind = ROW_DELETE, .old_row = conflict->row};
     enum status status = dml_fire_write(execution, insertion->table, AST_BEFORE, &gone);
     if (status == STATUS_OK) status = row_change(row, &gone, WRITE_PART);
-    if (status == STATUS_END) return STATUS_OK; /* LOAD DATA LOCAL skipped the row. */
+    /* The delete would violate a foreign key, and the IGNORE that LOAD DATA LOCAL implies has
+     * skipped the row. */
+    if (status == STATUS_END) return STATUS_OK;
     if (status == STATUS_OK) status = dml_fire_write(execution, insertion->table, AST_AFTER, &gone);
     if (status != STATUS_OK) return status;
     insertion->deleted++;
@@ -279,15 +289,17 @@ static enum status row_number(struct upsert_row *row) {
     return dml_check_partition(insertion->execution, insertion->plan->table, row->proposal.row);
 }
 
-/* Returns whether a piece may write a row that it has already written. It may not if the row has
- * long values or the table has children, because both are processed once for the whole batch. */
+/* Returns whether rows that are upserted as one batch may change the same stored row twice. They
+ * may not if the row has long values that are stored separately, or if foreign keys reference the
+ * table. Both kinds of follow-up work are done once per batch, not after each write. */
 static bool may_write_again(const struct upsert_row *row, const struct conflict *conflict) {
     return row->insertion->search.use == CONFLICTS_SKIPPED ||
            (conflict->row.size <= STUB_KEPT_BYTES && row->insertion->table->child_key_count == 0);
 }
 
-/* Finds the row's next conflict. Returns NOT_FOUND if there is none. A row that is processed alone
- * is then still inside its lock attempt. */
+/* Finds the next stored row that conflicts with the proposed row. Returns NOT_FOUND if there is
+ * none. For a row that is processed alone, the scope opened by txn_begin_attempt then stays open,
+ * so that the insert can still release the key locks. */
 static enum status row_find(struct upsert_row *row, struct conflict *conflict_out) {
     struct insertion *insertion = row->insertion;
     if (row->piece == NULL) txn_begin_attempt(txn_of(insertion));
@@ -319,7 +331,8 @@ static enum status row_prepare_retry(struct upsert_row *row, enum status refusal
     return insertion_discard_counter(insertion) ? row_number(row) : STATUS_OK;
 }
 
-/* Looks for one conflict and acts on it. Returns END if the row needs another step. */
+/* Looks for one conflict, and inserts, updates, replaces or skips the row accordingly. Returns END
+ * if REPLACE has deleted a conflicting row and the caller must look for the next conflict. */
 static enum status row_step(struct upsert_row *row) {
     struct insertion *insertion = row->insertion;
     struct conflict conflict;
@@ -352,7 +365,7 @@ static enum status row_decide(struct upsert_row *row) {
 }
 
 /* Inserts, updates, replaces or skips the row at index `at` of the batch. Returns BUSY if the row
- * cannot be processed as a part of its piece. */
+ * cannot be processed together with the other rows of row->piece, and must be processed alone. */
 static enum status row_upsert(struct upsert_row *row, uint32_t at) {
     struct insertion *insertion = row->insertion;
     struct execution *execution = insertion->execution;
@@ -376,7 +389,8 @@ static enum status row_upsert(struct upsert_row *row, uint32_t at) {
 
 /* ---- pieces (ON-DUPLICATE-1) ---- */
 
-/* The state in the SQL daemon that must be restored when a piece is undone. */
+/* The counters and warnings in the SQL daemon that must be restored when the speculative upsert of
+ * a run of rows is undone. */
 struct checkpoint {
     struct counter_state counter;
     uint64_t written, deleted, updated, touched;
@@ -441,7 +455,8 @@ static enum status piece_try(struct insertion *insertion, uint32_t at, uint32_t 
     return dml_write(&insertion->batch, &spec);
 }
 
-/* Processes `count` rows as one speculative piece. Returns END if the piece was undone. */
+/* Upserts `count` rows together, speculatively and without waiting for locks. Returns END if it met
+ * a lock or a refused write, and has undone all of them. */
 static enum status piece_upsert(struct insertion *insertion, uint32_t at, uint32_t count,
                                 enum write_extent extent) {
     struct dml_batch *piece = &insertion->piece;
@@ -489,10 +504,11 @@ static bool is_repeatable(const struct insertion *insertion) {
     return true;
 }
 
-/* Decides whether the statement may use speculative pieces. It runs at the first batch with several
- * rows. */
+/* Decides whether the statement may upsert many rows together, speculatively, or must process each
+ * row alone. It runs at the first batch with several rows. */
 static enum status pieces_open(struct insertion *insertion) {
-    /* With a cycle of foreign keys, rows of one piece could be each other's parents. */
+    /* With a cycle of foreign keys, rows that are written together could be each other's parents,
+     * so each row is processed alone. */
     bool has_cycle;
     enum status status = dml_foreign_keys_find_cycle(insertion->batch.foreign_keys, &has_cycle);
     bool may_batch = !has_cycle && is_repeatable(insertion) && conflict_can_batch(insertion->table);
@@ -513,9 +529,9 @@ void insertion_upsert_open(struct insertion *insertion) {
     insertion_source_open(insertion);
 }
 
-/* Processes one piece or one row from *at_io on, and advances *at_io. An undone piece halves the
- * size of the next one and a successful piece doubles it, so wasted work stays in proportion to
- * useful work. */
+/* Upserts a run of rows together (a piece), or one row alone, from *at_io on, and advances *at_io.
+ * A piece that had to be undone halves the size of the next one, and a successful piece doubles it,
+ * so wasted work stays in proportion to useful work. */
 static enum status upsert_some(struct insertion *insertion, uint32_t *at_io,
                                enum write_extent extent) {
     uint32_t left = insertion->batch.count - *at_io, count = MIN(insertion->piece_rows, left);

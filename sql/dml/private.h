@@ -107,8 +107,8 @@ MUST_USE enum status dml_check_partition(struct execution *execution,
  */
 MUST_USE enum status dml_arrays_complete(const struct table *table, struct value *values,
                                          struct arena *arena);
-/* Sets the positions of `spec` so that the scan finds every row that shares a key with `row` in the
- * multi-valued index spec->index. */
+/* Sets the key ranges of `spec` so that the scan finds every row that shares a key with `row` in
+ * the multi-valued index spec->index. */
 void dml_array_positions(struct slice row, struct arena *arena, struct scan_spec *spec);
 /* Returns the indexed JSON array of a row that was refused as a duplicate, for the error message.
  */

@@ -257,8 +257,9 @@ static enum status convert_timestamp(struct execution *execution,
     return status != STATUS_OK ? status : zoned;
 }
 
-/* Returns whether the conversion dropped decimal places, the time of a DATE, or trailing spaces.
- * MySQL reports these with a note, even in strict mode. */
+/* Returns whether the conversion dropped decimal places, the time of day of a value stored in a
+ * DATE, or trailing spaces. MySQL reports these with a warning of level Note, even in strict mode.
+ */
 static bool is_shortened(struct execution *execution, const struct column_definition *column,
                          const struct value *given, const struct value *out) {
     const struct column_type *type = &column->type;

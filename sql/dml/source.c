@@ -38,7 +38,8 @@ void insertion_source_open(struct insertion *insertion) {
     struct execution *execution = insertion->execution;
     if (!plan->reads_source_columns || plan->subquery_count > 0 || dml_has_triggers(execution))
         return;
-    /* The SELECT may assign the variable for each row, so rows cannot be batched. */
+    /* An assignment of ON DUPLICATE KEY UPDATE uses a user variable, which the SELECT may set anew
+     * for each row. Rows then cannot be batched, so nothing is saved. */
     for (uint32_t i = 0; i < plan->on_duplicate_count; i++)
         if (expr_has_variable(plan->on_duplicate[i].value)) return;
     insertion->source = arena_new(execution->arena, struct source_values);
