@@ -35,7 +35,7 @@ static uint64_t sort_and_check(const uint32_t *keys, uint32_t count, uint32_t cu
     return compared;
 }
 
-Test(abbreviated_sort, things_are_in_order_and_equal_ones_stay_as_they_came) {
+Test(abbreviated_sort, the_sort_is_correct_and_stable) {
     static const uint32_t counts[] = {0, 1, 2, 3, 5, 8, 64, 100, COUNT_MAX};
     uint32_t keys[COUNT_MAX];
     struct random random;
@@ -48,7 +48,7 @@ Test(abbreviated_sort, things_are_in_order_and_equal_ones_stay_as_they_came) {
     }
 }
 
-Test(abbreviated_sort, things_with_different_heads_are_not_compared) {
+Test(abbreviated_sort, items_with_different_abbreviated_keys_are_not_compared) {
     uint32_t keys[COUNT_MAX];
     for (uint32_t i = 0; i < COUNT_MAX; i++) keys[i] = i * 2654435761u;
     cr_assert_eq(sort_and_check(keys, COUNT_MAX, 0), 0);

@@ -50,7 +50,7 @@ Test(arena, a_reset_arena_does_not_touch_its_source_for_small_work) {
     cr_assert_eq(chunks.out_bytes, 0);
 }
 
-Test(arena, over_its_budget_it_goes_on_and_says_so) {
+Test(arena, allocation_over_budget_succeeds_and_is_reported) {
     struct chunks chunks = chunks_open();
     struct arena arena;
     arena_open(&arena, &chunks.source, 20000);
@@ -83,7 +83,7 @@ Test(arena, texts_are_copied_with_a_nul) {
     arena_close(&arena);
 }
 
-Test(arena, a_buffer_grows_and_keeps_what_it_has) {
+Test(arena, a_buffer_grows_and_keeps_its_bytes) {
     struct chunks chunks = chunks_open();
     struct arena arena;
     arena_open(&arena, &chunks.source, 0);
@@ -113,7 +113,7 @@ Test(arena, an_array_grows_and_keeps_its_items) {
     arena_close(&arena);
 }
 
-Test(arena, what_came_behind_a_mark_is_forgotten_and_what_was_before_stays) {
+Test(arena, rewinding_frees_only_later_allocations) {
     struct chunks chunks = chunks_open();
     struct arena arena;
     arena_open(&arena, &chunks.source, 100000);

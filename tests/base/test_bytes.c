@@ -2,7 +2,7 @@
 
 #include "base/bytes.h"
 
-Test(bytes, a_varint_comes_back_as_it_was) {
+Test(bytes, a_varint_round_trips) {
     static const uint64_t values[] = {
         0,       1,          127,        128,        16383,           16384,
         1 << 21, UINT32_MAX, UINT64_MAX, 1ull << 63, (1ull << 63) - 1};
@@ -70,7 +70,7 @@ Test(bytes, slices_compare_as_memcmp_with_the_prefix_first) {
     cr_assert(!slice_equal_nocase(SLICE_LITERAL("a["), SLICE_LITERAL("A{")));
 }
 
-Test(bytes, numbers_are_stored_in_the_order_their_names_say) {
+Test(bytes, integers_are_stored_in_the_named_byte_order) {
     uint8_t bytes[8];
     store_be64(bytes, 0x0102030405060708);
     cr_assert_eq(bytes[0], 1);
@@ -80,7 +80,7 @@ Test(bytes, numbers_are_stored_in_the_order_their_names_say) {
     cr_assert_eq(load_le24(bytes), 0xabcdef);
 }
 
-Test(bytes, a_head_is_the_first_eight_bytes_with_zeros_behind_the_end) {
+Test(bytes, an_abbreviated_key_is_the_first_eight_bytes_padded_with_zeros) {
     static const uint8_t bytes[] = {0x81, 2, 3, 4, 5, 6, 7, 8, 9};
     for (size_t size = 0; size <= sizeof bytes; size++) {
         uint8_t filled[sizeof bytes] = {0};

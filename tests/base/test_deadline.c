@@ -6,7 +6,7 @@
 
 enum { COUNT = 300 };
 
-Test(deadline, they_come_in_time_order_whatever_was_moved_or_disarmed) {
+Test(deadline, deadlines_fire_in_time_order_after_moves_and_disarms) {
     struct chunks chunks = chunks_open();
     struct deadline_heap heap;
     deadline_open(&heap, &chunks.source);

@@ -28,7 +28,7 @@ static void count_forever(struct fiber *self, void *argument) {
     }
 }
 
-Test(fiber, it_goes_on_where_it_was_a_million_times) {
+Test(fiber, a_fiber_resumes_correctly_a_million_times) {
     void *stack = stack_map(FIBER_STACK_BYTES);
     struct fiber fiber;
     uint64_t count = 0;
@@ -49,7 +49,7 @@ static void count_to_three(struct fiber *self, void *argument) {
     }
 }
 
-Test(fiber, when_its_entry_returns_it_is_done_and_its_stack_serves_again) {
+Test(fiber, a_fiber_ends_with_its_entry_and_its_stack_is_reusable) {
     void *stack = stack_map(FIBER_STACK_BYTES);
     for (int round = 0; round < 1000; round++) {
         struct fiber fiber;
@@ -160,7 +160,7 @@ static void resume_given(struct fiber *self, void *argument) {
     fiber_resume(argument);
 }
 
-Test(fiber, it_may_be_resumed_by_another_than_before) {
+Test(fiber, a_fiber_may_be_resumed_by_a_different_caller) {
     void *stack = stack_map(FIBER_STACK_BYTES), *other_stack = stack_map(FIBER_STACK_BYTES);
     struct fiber fiber, other;
     uint64_t count = 0;

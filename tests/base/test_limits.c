@@ -2,7 +2,7 @@
 
 #include "base/limits.h"
 
-Test(limits, numbers_that_are_stored_or_travel_stay) {
+Test(limits, stored_and_transmitted_limits_do_not_change) {
     cr_assert_eq(BUCKET_COUNT, 3840);
     cr_assert_eq(PACKET_PIECE_BYTES_MAX, 0xffffff);
     cr_assert_eq(PACKET_BYTES_MAX, 1073741824);

@@ -11,7 +11,7 @@ static int number_of(struct list_link *link) {
     return CONTAINER_OF(link, struct member, link)->number;
 }
 
-Test(list, a_queue_gives_back_in_order) {
+Test(list, a_queue_is_first_in_first_out) {
     struct list queue;
     list_open(&queue);
     struct member members[3] = {{.number = 1}, {.number = 2}, {.number = 3}};

@@ -35,7 +35,7 @@ Test(machine, an_illegal_move_aborts, .signal = SIGABRT) {
     machine_move(&machine, DONE);
 }
 
-Test(machine, a_state_that_is_none_aborts, .signal = SIGABRT) {
+Test(machine, an_invalid_state_aborts, .signal = SIGABRT) {
     struct machine machine;
     machine_open(&machine, states, IDLE);
     machine_move(&machine, 64);

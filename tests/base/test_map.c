@@ -36,7 +36,7 @@ Test(map, it_agrees_with_an_array_after_any_puts_and_removals) {
     cr_assert_eq(chunks.out_bytes, 0);
 }
 
-Test(map, a_walk_visits_each_member_once_in_an_order_free_of_addresses) {
+Test(map, iteration_visits_each_member_once_regardless_of_addresses) {
     struct chunks chunks = chunks_open();
     struct map first, second;
     map_open(&first, &chunks.source);

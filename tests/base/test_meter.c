@@ -63,7 +63,7 @@ Test(meter, short_statements_do_not_reach_the_owner) {
     cr_assert_eq(limited.change_count, 1);
 }
 
-Test(meter, an_arena_takes_its_charge_along) {
+Test(meter, a_moved_arena_keeps_its_charge) {
     struct chunks chunks = chunks_open();
     struct limited limited;
     struct arena arena;

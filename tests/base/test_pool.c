@@ -5,7 +5,7 @@
 #include "base/sanitize.h"
 #include "tests/base/chunks.h"
 
-Test(pool, at_its_maximum_it_gives_null_until_one_comes_back) {
+Test(pool, a_full_pool_returns_null_until_an_object_is_freed) {
     struct chunks chunks = chunks_open();
     struct pool pool;
     pool_open(&pool, &chunks.source, 40, 1000);
@@ -52,7 +52,7 @@ Test(pool, a_large_object_gets_a_block_that_holds_it) {
     pool_abandon(&pool);
 }
 
-Test(pool, closing_with_an_object_out_aborts, .signal = SIGABRT) {
+Test(pool, closing_with_an_allocated_object_aborts, .signal = SIGABRT) {
     struct chunks chunks = chunks_open();
     struct pool pool;
     pool_open(&pool, &chunks.source, 16, 1);

@@ -99,7 +99,7 @@ Test(text, integers_are_read_to_their_bounds) {
     cr_assert_eq(text_parse_u64(SLICE_LITERAL("000"), &large), STATUS_OK);
 }
 
-Test(text, what_is_no_integer_is_invalid) {
+Test(text, malformed_integers_are_invalid) {
     static const char *const texts[] = {
         "", "-", "+", "--1", " 1", "1 ", "1.0", "0x1", "99999999999999999999999x"};
     int64_t value;
@@ -107,7 +107,7 @@ Test(text, what_is_no_integer_is_invalid) {
         cr_assert_eq(parse_i64(texts[i], &value), STATUS_INVALID);
 }
 
-Test(text, what_is_no_double_is_invalid) {
+Test(text, malformed_doubles_are_invalid) {
     static const char *const texts[] = {"",    ".",   "-",     "e1", ".e1",   "1e", "1e+",
                                         "inf", "nan", "0x1p3", "1 ", "1.2.3", "1f"};
     double value;

@@ -36,13 +36,13 @@ Test(trace, the_hash_tells_times_texts_and_values_apart) {
     cr_assert_neq(hash_after(1, "text", 2), hash_after(1, "text", 4));
 }
 
-Test(trace, no_trace_is_a_trace_that_keeps_nothing) {
+Test(trace, a_null_trace_records_nothing) {
     trace_step(NULL, 1);
     trace_add(NULL, "text", 0, 0, 0);
     trace_move(NULL, "job", 1, "idle", "busy");
 }
 
-Test(trace, a_line_is_cut_to_its_memory) {
+Test(trace, a_line_is_truncated_to_its_buffer) {
     struct trace_record records[2];
     struct trace trace;
     trace_open(&trace, records, 2);

@@ -3,7 +3,7 @@
 #include "base/random.h"
 #include "base/utf8.h"
 
-Test(utf8, every_character_comes_back_and_nothing_else_is_one) {
+Test(utf8, every_character_round_trips_and_other_bytes_are_invalid) {
     uint8_t bytes[UTF8_BYTES_MAX];
     for (uint32_t code = 0; code <= UTF8_CODE_MAX; code++) {
         if (code == 0xd800) code = 0xe000;

@@ -51,7 +51,7 @@ Test(wait, a_waiter_runs_when_it_was_woken_and_not_before) {
     guest_close(&guest);
 }
 
-Test(wait, a_yield_comes_back_in_the_next_run) {
+Test(wait, a_yield_resumes_in_the_next_run) {
     struct wait_queue queue;
     wait_queue_open(&queue);
     struct guest guest;

@@ -48,7 +48,7 @@ static void keep(struct mover *mover, struct slice bytes) {
     CHECK(slice_equal(yielding_arena_copy(&mover->waiter, &mover->arena, bytes), bytes));
 }
 
-Test(yielding, a_copy_takes_a_turn_a_piece) { cr_assert_eq(turns_of(keep), 4); }
+Test(yielding, a_copy_yields_after_each_chunk) { cr_assert_eq(turns_of(keep), 4); }
 
 static void append_twice(struct mover *mover, struct slice bytes) {
     struct buffer buffer = buffer_of(&mover->arena);
@@ -59,7 +59,9 @@ static void append_twice(struct mover *mover, struct slice bytes) {
         CHECK(slice_equal(slice_part(buffer_slice(&buffer), at, SIZE), bytes));
 }
 
-Test(yielding, what_a_buffer_has_moves_in_pieces_too) { cr_assert_eq(turns_of(append_twice), 10); }
+Test(yielding, a_growing_buffer_is_copied_in_chunks_too) {
+    cr_assert_eq(turns_of(append_twice), 10);
+}
 
 static void compare(struct mover *mover, struct slice bytes) {
     uint8_t *other = memcpy(arena_alloc(&mover->arena, SIZE), bytes.data, SIZE);

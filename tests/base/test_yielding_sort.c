@@ -14,7 +14,7 @@ static int thing_order(const void *a, const void *b, void *of) {
     return (left->key > right->key) - (left->key < right->key);
 }
 
-Test(yielding_sort, things_are_in_order_and_equal_ones_stay_as_they_came) {
+Test(yielding_sort, the_sort_is_correct_and_stable) {
     static const uint32_t counts[] = {0, 1, 2, 3, 5, 64, 1000, 10007};
     struct chunks chunks = chunks_open();
     struct arena arena;

@@ -17,7 +17,7 @@ Test(cluster, a_pool_of_one_becomes_ready) {
     test_cluster_close(test_cluster);
 }
 
-Test(cluster, a_created_table_is_there) {
+Test(cluster, a_created_table_exists) {
     struct test_cluster *test_cluster = test_cluster_open(&single);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, create_plain, NULL);
     const struct table *table =

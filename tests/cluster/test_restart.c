@@ -50,9 +50,9 @@ static void restart_all(const struct test_cluster_options *options) {
     test_cluster_close(test_cluster);
 }
 
-Test(restart, a_single_node_comes_back_with_its_rows) { restart_all(&single); }
-Test(restart, a_synced_pair_comes_back_with_its_rows) { restart_all(&twin); }
-Test(restart, a_replicated_pair_comes_back_with_its_rows) { restart_all(&twin_replicated); }
+Test(restart, a_single_node_restarts_with_its_rows) { restart_all(&single); }
+Test(restart, a_pair_in_sync_mode_restarts_with_its_rows) { restart_all(&twin); }
+Test(restart, a_pair_in_replicated_mode_restarts_with_its_rows) { restart_all(&twin_replicated); }
 
 static void lock_a_row(struct test_cluster_fiber *fiber) {
     const struct table *table = test_cluster_table(fiber->cluster, "t");
@@ -88,7 +88,7 @@ static void insert_without_meta(struct test_cluster_fiber *fiber) {
     CHECK(cluster_ddl(fiber->cluster, &fiber->waiter, &change) == STATUS_UNAVAILABLE);
 }
 
-Test(restart, without_meta_transactions_go_on_and_schema_changes_say_so) {
+Test(restart, without_the_controller_transactions_work_and_schema_changes_fail) {
     struct test_cluster *test_cluster = test_cluster_open(&twin);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, create_and_fill, NULL);
     test_cluster_kill(test_cluster, NODE_META_FIRST);
@@ -150,7 +150,7 @@ static void insert_without_long_gaps(struct test_cluster_fiber *fiber) {
 }
 
 /* The silent node behaves like a paused process, which neither answers nor disconnects. */
-Test(restart, a_silent_node_stops_nobody_for_a_second) {
+Test(restart, a_silent_node_blocks_requests_for_less_than_a_second) {
     for (uint64_t messages = 50; messages < 800; messages += 61) {
         struct test_cluster *test_cluster =
             test_cluster_open(messages % 2 == 0 ? &twin : &twin_replicated);
@@ -208,7 +208,7 @@ static void count_anew(struct test_cluster_fiber *fiber) {
     cr_expect(known != NULL && known->rows == 50);
 }
 
-Test(restart, what_a_daemon_asked_of_a_table_before_it_was_given_up_is_asked_again) {
+Test(restart, a_table_request_is_repeated_after_the_daemon_was_declared_dead) {
     struct test_cluster *test_cluster = test_cluster_open(&twin);
     struct naming naming = {.stage = NAMING_SILENT};
     test_cluster_call(test_cluster, NODE_SQL_FIRST, create_and_fill, NULL);
@@ -226,7 +226,7 @@ Test(restart, what_a_daemon_asked_of_a_table_before_it_was_given_up_is_asked_aga
 
 /* A transaction id with incarnation 0 is not unique. A delayed QUERY_OUTCOME for such an id could
  * abort an unrelated transaction. */
-Test(restart, a_transaction_that_begins_between_two_incarnations_waits_for_its_name) {
+Test(restart, a_transaction_begun_between_two_incarnations_waits_for_the_new_one) {
     struct test_cluster *test_cluster = test_cluster_open(&twin);
     struct naming naming = {.stage = NAMING_SILENT};
     struct cluster *cluster = test_cluster_node(test_cluster, NODE_SQL_FIRST)->cluster;

@@ -36,16 +36,16 @@ static void expect_bounds(uint64_t memory_bytes, uint32_t processors_milli) {
     cr_expect_eq(bounds.processors_milli, processors_milli, "%u", bounds.processors_milli);
 }
 
-Test(cgroup, a_machine_without_groups_has_no_bounds) { expect_bounds(UINT64_MAX, UINT32_MAX); }
+Test(cgroup, a_machine_without_cgroups_has_no_limits) { expect_bounds(UINT64_MAX, UINT32_MAX); }
 
-Test(cgroup, max_is_no_bound) {
+Test(cgroup, max_means_unlimited) {
     there_is("/proc/self", "cgroup", "0::/a\n");
     there_is("/sys/fs/cgroup/a", "memory.max", "max\n");
     there_is("/sys/fs/cgroup/a", "cpu.max", "max 100000\n");
     expect_bounds(UINT64_MAX, UINT32_MAX);
 }
 
-Test(cgroup, the_tightest_bound_on_the_way_up_counts) {
+Test(cgroup, the_tightest_limit_of_all_ancestors_applies) {
     there_is("/proc/self", "cgroup", "0::/a/b/c\n");
     there_is("/sys/fs/cgroup/a/b/c", "memory.max", "max\n");
     there_is("/sys/fs/cgroup/a/b", "memory.max", "1073741824\n");

@@ -87,7 +87,7 @@ Test(channel, a_full_ring_tells_when_it_has_room) {
     cr_assert_eq(accepted.received, CHANNEL_RING_BYTES);
 }
 
-Test(channel, a_ring_that_was_silent_for_long_is_heard) {
+Test(channel, a_ring_still_delivers_after_a_long_idle_time) {
     hand_over();
     for (size_t count = 1; count <= 3; count++) {
         for (int i = 0; i < 4; i++) loop_turn(loop, clock_monotonic_us() + 3000);

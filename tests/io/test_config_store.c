@@ -117,7 +117,7 @@ Test(config_store, a_removed_pair_is_absent) {
     world_close(&world);
 }
 
-Test(config_store, what_was_changed_is_there_after_a_restart) {
+Test(config_store, changes_survive_a_restart) {
     struct world world;
     world_open(&world);
     cr_assert_eq(change(&world, "a", "1", 0), STATUS_OK);
@@ -128,7 +128,7 @@ Test(config_store, what_was_changed_is_there_after_a_restart) {
     world_close(&world);
 }
 
-Test(config_store, a_file_that_is_no_database_is_refused) {
+Test(config_store, a_file_that_is_not_a_database_is_refused) {
     struct world world;
     struct config_store *store;
     char path[128];
@@ -181,7 +181,7 @@ static void disk_may_fail(void) {
     sqlite3_vfs_register(&vfs, 1);
 }
 
-Test(config_store, a_change_without_room_is_refused_and_made_when_there_is_some) {
+Test(config_store, a_change_fails_on_a_full_disk_and_succeeds_later) {
     struct world world;
     disk_may_fail();
     world_open(&world);

@@ -48,7 +48,7 @@ static struct disk_job *run(struct world *world, enum disk_job_kind kind, const 
     return &world->job;
 }
 
-Test(disk, what_was_written_is_read_back) {
+Test(disk, written_bytes_are_read_back) {
     struct world world;
     world_open(&world);
     cr_assert_eq(run(&world, DISK_JOB_WRITE_SYNC, "a", "hello")->status, STATUS_OK);
@@ -71,7 +71,7 @@ Test(disk, a_missing_file_is_not_found) {
 }
 
 /* The loop may write by itself only if that overtakes no write of the thread (IO-DISK-7). */
-Test(disk, the_loop_writes_where_that_overtakes_nothing) {
+Test(disk, the_loop_writes_directly_only_if_that_reorders_nothing) {
     struct world world;
     world_open(&world);
     struct disk_job small = {
@@ -91,7 +91,7 @@ Test(disk, the_loop_writes_where_that_overtakes_nothing) {
 }
 
 /* The test keeps the file open, to see that its removal truncates it in pieces (IO-DISK-5). */
-Test(disk, a_large_file_is_taken_away_in_pieces) {
+Test(disk, a_large_file_is_removed_in_steps) {
     struct world world;
     world_open(&world);
     char path[128];

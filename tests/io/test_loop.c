@@ -31,7 +31,7 @@ static void bell_close(struct bell *bell) {
 }
 
 /* A turn must end even if its descriptors stay ready (LOOP-2). */
-Test(loop, a_turn_calls_once_what_is_always_ready) {
+Test(loop, a_turn_calls_an_always_ready_watch_once) {
     struct loop *loop = loop_open();
     struct bell bells[2];
     for (int i = 0; i < 2; i++) bell_open(&bells[i], loop);
@@ -63,7 +63,7 @@ Test(loop, spinning_lasts_as_long_as_it_pays) {
     cr_assert_leq(spin_through(&spin, 1000, 2 * SPIN_GAIN_US), 1000 * 2, "dearer than wake-ups");
 }
 
-Test(loop, it_knows_how_busy_it_is) {
+Test(loop, the_loop_measures_its_load) {
     struct loop *loop = loop_open();
     for (uint64_t end_us = clock_monotonic_us() + 20000; loop_turn(loop, 0) < end_us;) {}
     loop_turn(loop, 0);

@@ -5,7 +5,7 @@
 #include "base/limits.h"
 #include "io/io.h"
 
-Test(memory, chunks_that_come_back_are_counted) {
+Test(memory, freed_chunks_are_counted) {
     struct heap heap;
     heap_open(&heap);
     struct chunk_source *source = &heap.source;

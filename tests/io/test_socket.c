@@ -59,7 +59,7 @@ Test(socket, connecting_without_a_listener_is_unavailable) {
     cr_assert_eq(socket_connect(address, &fd), STATUS_UNAVAILABLE);
 }
 
-Test(socket, nonsense_is_no_address) {
+Test(socket, a_malformed_address_is_refused) {
     static const char *const texts[] = {"",      "127.0.0.1",    "127.0.0.1:",    ":80",
                                         "unix:", "host:1234567", "127.0.0.1:http"};
     int fd;

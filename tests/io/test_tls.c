@@ -99,7 +99,7 @@ Test(tls, version_11_is_refused) {
     world_close(&world);
 }
 
-Test(tls, garbage_ends_it) {
+Test(tls, garbage_ends_the_connection) {
     struct world world;
     world_open(&world, TLS1_3_VERSION);
     cr_assert_eq(tls_feed(world.server, SLICE_LITERAL("GET / HTTP/1.1\r\n\r\n")), STATUS_CORRUPT);

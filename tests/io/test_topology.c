@@ -25,7 +25,7 @@ static int first_processor(void) {
     return first;
 }
 
-Test(topology, what_the_affinity_mask_forbids_is_left_out) {
+Test(topology, processors_outside_the_affinity_mask_are_left_out) {
     struct topology topology;
     char list[16];
     int first = first_processor();
@@ -52,7 +52,7 @@ Test(topology, pinning_respects_the_affinity_mask) {
     cr_assert_eq(first_processor(), first);
 }
 
-Test(topology, an_invented_machine_is_as_described) {
+Test(topology, a_synthetic_topology_matches_its_description) {
     struct topology topology;
     char list[CORE_LIST_BYTES_MAX];
     cr_assert_eq(topology_parse("numa:2(memory=4GiB) l3:2 core:3 pu:2", &topology), STATUS_OK);
@@ -68,7 +68,7 @@ Test(topology, an_invented_machine_is_as_described) {
     cr_assert_str_eq(list, "22,23");
 }
 
-Test(topology, a_machine_that_says_nothing_of_cores_has_one_for_each_processor) {
+Test(topology, without_core_information_each_processor_is_a_core) {
     struct topology topology;
     cr_assert_eq(topology_parse("pu:3", &topology), STATUS_OK);
     cr_assert_eq(topology.core_count, 3);

@@ -42,7 +42,7 @@ Test(decision, a_key_that_is_put_twice_has_the_later_value) {
 }
 
 /* This would take about a minute if each new pair were compared with all earlier ones. */
-Test(decision, a_database_of_many_partitions_goes_at_once) {
+Test(decision, a_database_of_many_partitions_is_dropped_in_one_decision) {
     limit_cpu_seconds(10);
     enum { PARTITIONS = 300000 };
     open_decision();

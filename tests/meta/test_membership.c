@@ -97,7 +97,7 @@ Test(membership, a_closed_connection_has_some_time_to_open_again) {
     meta_world_close(&world);
 }
 
-Test(membership, what_is_decided_of_nodes_and_shards_is_noted_once_with_its_reason) {
+Test(membership, each_decision_is_logged_once_with_its_reason) {
     open_pair();
     cr_assert(meta_world_has_noted(&world, "n11 has registered as incarnation 2\n"));
     meta_world_peer(&world, A, PEER_CLOSED);
@@ -113,7 +113,7 @@ Test(membership, what_is_decided_of_nodes_and_shards_is_noted_once_with_its_reas
     meta_world_close(&world);
 }
 
-Test(membership, a_store_without_room_is_noted_once_and_again_when_it_has_some) {
+Test(membership, a_full_store_and_its_recovery_are_each_logged_once) {
     open_pair();
     world.store.is_full = true;
     meta_world_peer(&world, A, PEER_CLOSED);
@@ -139,7 +139,7 @@ Test(membership, a_suspect_whose_connection_is_closed_is_dead_soon) {
     meta_world_close(&world);
 }
 
-Test(membership, a_node_that_was_called_dead_and_speaks_is_live_again_but_leads_nothing) {
+Test(membership, a_node_declared_dead_rejoins_but_leads_no_shard) {
     open_pair();
     meta_world_suspect(&world, B, A, 0);
     meta_world_pass(&world, 300000);
@@ -152,7 +152,7 @@ Test(membership, a_node_that_was_called_dead_and_speaks_is_live_again_but_leads_
     meta_world_close(&world);
 }
 
-Test(membership, a_daemon_that_is_gone_is_ended_for_ever) {
+Test(membership, the_incarnation_of_a_dead_daemon_ends_permanently) {
     open_pair();
     uint32_t incarnation = meta_world_register(&world, S, 501, 0);
     meta_world_peer(&world, S, PEER_CLOSED);
@@ -199,7 +199,7 @@ static void say_learned(uint16_t node, uint32_t version) {
 
 /* If a delayed report lowered a daemon's dictionary version, the DDL would wait forever, because
  * the daemon sends no further report. */
-Test(membership, a_report_of_versions_that_comes_late_takes_nothing_back) {
+Test(membership, a_late_version_report_reverts_nothing) {
     open_pair();
     meta_world_register(&world, S, 501, 0);
     meta_world_register(&world, S + 1, 502, 0);
@@ -255,7 +255,7 @@ static void expect_one_decision(uint64_t revision) {
     meta_world_close(&world);
 }
 
-Test(membership, proofs_of_death_on_one_host_are_one_decision) {
+Test(membership, death_notices_from_one_host_cause_one_decision) {
     open_hosts();
     uint64_t revision = world.configuration->revision;
     for (uint16_t i = 1; i < 8; i += 2) {

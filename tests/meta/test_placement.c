@@ -98,7 +98,7 @@ Test(placement, a_member_that_a_new_controller_hears_of_again_leads_at_once) {
     meta_world_close(&world);
 }
 
-Test(placement, in_sync_the_first_member_that_comes_back_leads) {
+Test(placement, in_sync_mode_the_first_member_to_return_leads) {
     restart(DURABILITY_SYNC, 5);
     meta_world_live(&world, 3000000, A, 0); /* B is declared dead meanwhile. */
     cr_assert_eq(meta_world_shard(&world, 1)->primary, A);
@@ -106,7 +106,7 @@ Test(placement, in_sync_the_first_member_that_comes_back_leads) {
     meta_world_close(&world);
 }
 
-Test(placement, in_replicated_all_members_are_waited_for_and_the_longest_log_leads) {
+Test(placement, replicated_mode_waits_for_all_members_and_the_longest_log_leads) {
     restart(DURABILITY_REPLICATED, 5);
     uint32_t term = meta_world_shard(&world, 1)->term;
     meta_world_live(&world, 10000000, A, 0);

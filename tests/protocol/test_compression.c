@@ -90,10 +90,10 @@ static void round_trip(enum compress_method method) {
     free(stream.data);
 }
 
-Test(compression, zlib_goes_both_ways) { round_trip(COMPRESS_ZLIB); }
-Test(compression, zstd_goes_both_ways) { round_trip(COMPRESS_ZSTD); }
+Test(compression, zlib_round_trips) { round_trip(COMPRESS_ZLIB); }
+Test(compression, zstd_round_trips) { round_trip(COMPRESS_ZSTD); }
 
-Test(compression, numbers_start_again_with_each_command) {
+Test(compression, sequence_numbers_restart_with_each_command) {
     struct compressed compressed = compressed_open(COMPRESS_ZLIB);
     struct bytes command = {0}, stream = {0};
     put_command(&command, COMMAND_PING, "");
@@ -109,7 +109,7 @@ Test(compression, numbers_start_again_with_each_command) {
     free(stream.data);
 }
 
-Test(compression, rubbish_is_1157_and_closes) {
+Test(compression, garbage_closes_the_connection_with_an_uncompress_error) {
     struct compressed compressed = compressed_open(COMPRESS_ZLIB);
     peer_send(compressed.peer, "\4\0\0\0\x64\0\0rubb", 11);
     cr_assert_str_eq(compressed.peer->log, "close; ");
@@ -119,14 +119,14 @@ Test(compression, rubbish_is_1157_and_closes) {
     free(plain.data);
 }
 
-Test(compression, a_wrong_number_closes) {
+Test(compression, a_wrong_sequence_number_closes_the_connection) {
     struct compressed compressed = compressed_open(COMPRESS_ZSTD);
     peer_send(compressed.peer, "\4\0\0\7\0\0\0rubb", 11);
     cr_assert_str_eq(compressed.peer->log, "close; ");
     peer_close(compressed.peer);
 }
 
-Test(compression, every_size_that_a_piece_says_wrongly_is_refused) {
+Test(compression, every_wrong_size_in_a_compressed_header_is_refused) {
     for (size_t wrong = 0; wrong < 300; wrong += 7) {
         struct compressed compressed = compressed_open(COMPRESS_ZLIB);
         struct bytes stream = {0}, command = {0};

@@ -100,7 +100,7 @@ Test(connection, packets_above_16_mib_are_joined) {
     peer_close(peer);
 }
 
-Test(connection, a_packet_above_max_allowed_packet_is_1153) {
+Test(connection, a_packet_above_max_allowed_packet_is_refused) {
     struct peer *peer = peer_open_with(0, 1000);
     peer_login(peer, 0);
     peer_send(peer, "\xE9\3\0\0", 4); /* The header announces 1,001 bytes. */
@@ -110,7 +110,7 @@ Test(connection, a_packet_above_max_allowed_packet_is_1153) {
     peer_close(peer);
 }
 
-Test(connection, packets_out_of_order_are_1156) {
+Test(connection, packets_out_of_order_are_refused) {
     struct peer *peer = peer_open();
     peer_login(peer, 0);
     peer_send(peer, "\1\0\0\1\16", 5);
@@ -182,7 +182,7 @@ Test(connection, an_idle_connection_keeps_little) {
     peer_close(peer);
 }
 
-Test(connection, the_end_says_why) {
+Test(connection, a_closed_connection_reports_its_reason) {
     struct peer *peer = peer_open();
     peer_login(peer, 0);
     protocol_end(peer->protocol, ER_SERVER_SHUTDOWN, SLICE_EMPTY);

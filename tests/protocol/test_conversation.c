@@ -147,7 +147,7 @@ Test(conversation, every_client_gets_in_and_is_answered) {
     }
 }
 
-Test(conversation, where_the_network_cuts_makes_no_difference) {
+Test(conversation, the_way_the_stream_is_split_makes_no_difference) {
     for (size_t i = 0; i < ARRAY_COUNT(conversations); i++) {
         /* The RSA path hashes 5,000 rounds for each login, which is too slow here. It has its own
          * test below. */
@@ -190,7 +190,7 @@ Test(conversation, a_stream_that_ends_anywhere_does_no_harm) {
     }
 }
 
-Test(conversation, any_changed_byte_is_borne) {
+Test(conversation, any_changed_byte_is_tolerated) {
     struct bytes stream = stream_of(&conversations[0]);
     for (size_t at = 0; at < stream.size; at++) {
         for (unsigned bit = 0; bit < 8; bit++) {

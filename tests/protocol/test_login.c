@@ -41,7 +41,7 @@ static struct peer *walk_full(const char *user, const char *guess) {
     return peer;
 }
 
-Test(login, an_unknown_user_walks_the_same_exchange) {
+Test(login, an_unknown_user_gets_the_same_exchange) {
     struct peer *known = walk_full("root", "wrong!"), *unknown = walk_full("nobody", "wrong!");
     cr_assert_str_eq(known->log, "ask root; key; decrypt; verify; close; ");
     cr_assert_str_eq(unknown->log, "ask nobody; key; decrypt; verify; close; ");
@@ -84,7 +84,7 @@ Test(login, the_fast_path_takes_one_packet) {
     peer_close(peer);
 }
 
-Test(login, a_wrong_proof_leads_to_the_full_path) {
+Test(login, a_wrong_scramble_leads_to_the_full_path) {
     struct peer *peer = peer_open();
     uint8_t proof[32] = {0};
     peer_password(peer, SCRAMBLE_CACHING_SHA2, password);
@@ -237,7 +237,7 @@ Test(login, a_header_of_16_mib_before_login_closes) {
     peer_close(peer);
 }
 
-Test(login, a_stranger_costs_at_most_64_kb) {
+Test(login, an_unauthenticated_client_costs_at_most_64_kb) {
     struct peer *peer = peer_open();
     /* The compressor and the connection are already allocated. */
     size_t before = peer->chunks.out_bytes;
@@ -251,7 +251,7 @@ Test(login, a_stranger_costs_at_most_64_kb) {
     free(stream.data);
 }
 
-Test(login, a_stranger_who_sends_ahead_is_cut_off) {
+Test(login, an_unauthenticated_client_that_sends_ahead_is_disconnected) {
     struct peer *peer = peer_open();
     uint8_t *chunk = calloc(1, 30000);
     peer_send(peer, chunk, 30000);
@@ -297,7 +297,7 @@ Test(login, answers_that_come_after_the_end_do_nothing) {
     free(stream.data);
 }
 
-Test(login, a_client_without_plugins_can_only_prove_a_native_password) {
+Test(login, a_client_without_plugins_can_only_use_a_native_password) {
     struct bytes stream = {0};
     uint8_t proof[20];
     struct login_packet login = {

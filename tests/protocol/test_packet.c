@@ -12,7 +12,7 @@ static void write_packet(struct output *output, size_t size, uint8_t *sequence) 
 }
 
 /* The packet reader must return exactly the payload that the packet writer was given. */
-Test(packet, what_is_written_is_read_back_at_every_size_around_16_mib) {
+Test(packet, packets_round_trip_at_every_size_around_16_mib) {
     static const size_t sizes[] = {0,
                                    1,
                                    PACKET_PIECE_BYTES_MAX - 1,

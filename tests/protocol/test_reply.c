@@ -34,7 +34,7 @@ Test(reply, ok_counts_in_length_encoded_integers) {
     peer_close(peer);
 }
 
-Test(reply, session_changes_are_told_to_who_asked) {
+Test(reply, session_changes_are_sent_only_if_requested) {
     static const struct session_change changes[] = {
         {CHANGE_SYSTEM_VARIABLE, SLICE_LITERAL("autocommit"), SLICE_LITERAL("OFF")},
         {CHANGE_SCHEMA, SLICE_EMPTY, SLICE_LITERAL("shop")},
@@ -107,7 +107,7 @@ Test(reply, a_result_set_ends_with_eof_or_with_ok) {
     peer_close(new);
 }
 
-Test(reply, a_cursor_ends_behind_the_definitions) {
+Test(reply, a_cursor_reply_ends_after_the_column_definitions) {
     struct peer *old = peer_in(0), *new = peer_in(CAPABILITY_DEPRECATE_EOF);
     struct peer *peers[] = {old, new};
     for (size_t i = 0; i < 2; i++) {

@@ -221,7 +221,7 @@ static void expect_in_parts(enum row_format format, uint32_t parts) {
     peer_close(peer);
 }
 
-Test(reply_row, a_long_row_leaves_in_parts) {
+Test(reply_row, a_long_row_is_sent_in_parts) {
     expect_in_parts(ROW_TEXT, 2);
     expect_in_parts(ROW_BINARY, 2);
 }
@@ -262,7 +262,7 @@ static void expect_long_value(enum row_format format, size_t size) {
     peer_close(peer);
 }
 
-Test(reply_row, a_long_value_leaves_a_packet_at_a_time) {
+Test(reply_row, a_long_value_is_sent_one_packet_at_a_time) {
     /* The long value ends exactly at a packet boundary. */
     expect_long_value(ROW_TEXT, 2 * PACKET_PIECE_BYTES_MAX - 9);
     expect_long_value(ROW_BINARY, 2 * PACKET_PIECE_BYTES_MAX + 5);

@@ -39,7 +39,7 @@ Test(scramble, a_stored_form_of_another_shape_is_corrupt) {
     cr_assert_eq(scramble_verify_stored(text, stored), STATUS_CORRUPT);
 }
 
-Test(scramble, the_decoy_is_well_formed_and_opens_nothing) {
+Test(scramble, the_decoy_is_well_formed_and_matches_no_password) {
     cr_assert_eq(scramble_verify_stored(SLICE_LITERAL("x"), scramble_decoy()), STATUS_DENIED);
     cr_assert_eq(scramble_verify_stored(SLICE_EMPTY, scramble_decoy()), STATUS_DENIED);
 }
@@ -50,7 +50,7 @@ Test(scramble, an_empty_password_is_stored_as_nothing) {
     cr_assert_eq(scramble_make_native(SLICE_EMPTY, memory).size, 0);
 }
 
-Test(scramble, native_proofs_are_checked) {
+Test(scramble, native_scrambles_are_checked) {
     uint8_t memory[SCRAMBLE_STORED_BYTES_MAX], proof[20], nonce[PROTOCOL_NONCE_BYTES];
     struct slice stored = scramble_make_native(SLICE_LITERAL("password"), memory);
     cr_assert(slice_equal(stored, SLICE_LITERAL("*2470C0C06DEE42FD1618BB99005ADCA2EC9D1E19")));
@@ -66,7 +66,7 @@ Test(scramble, native_proofs_are_checked) {
     cr_assert_not(scramble_check_native(slice_of(proof, 20), nonce, stored));
 }
 
-Test(scramble, cached_proofs_are_checked) {
+Test(scramble, cached_scrambles_are_checked) {
     uint8_t proof[32], nonce[PROTOCOL_NONCE_BYTES], digest[SCRAMBLE_CACHE_BYTES];
     scramble_nonce(greeting_random, nonce);
     scramble_cache_digest(SLICE_LITERAL("secret"), digest);

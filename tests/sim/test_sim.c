@@ -148,7 +148,7 @@ static uint32_t crash_run(uint64_t seed, void *plant, struct client *client, uin
     return losses;
 }
 
-Test(sim, a_quiet_world_answers_every_question) {
+Test(sim, a_run_without_faults_answers_every_request) {
     struct client client = {0};
     struct sim *sim = open_sim(1, &quiet, &client, NULL);
     while (sim_step(sim, 1000000)) {}
@@ -168,7 +168,7 @@ Test(sim, the_same_seed_gives_the_same_trace_and_another_one_does_not) {
     cr_assert_eq(a.seen, b.seen);
 }
 
-Test(sim, what_was_answered_after_a_sync_survives_every_crash) {
+Test(sim, replies_sent_after_a_sync_survive_every_crash) {
     for (uint64_t seed = 1; seed <= 20; seed++) {
         struct client client = {0};
         uint64_t hash;

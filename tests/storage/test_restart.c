@@ -98,7 +98,7 @@ Test(restart, a_part_of_items_holds_one_large_prepared_record) {
 }
 
 /* A prepared transaction is decided while the scan of the shard is in progress (SHARD-ITEMS-2). */
-Test(restart, what_is_decided_while_a_copy_is_taken_is_whole_in_it) {
+Test(restart, a_transaction_decided_during_a_copy_is_complete_in_the_copy) {
     struct world *world = world_open(1, 2);
     world_create_table(world);
     for (uint64_t txn = 1; txn <= 3; txn++) prepare_rows(world, txn, 2);
@@ -130,7 +130,7 @@ static void tell_horizon(struct world *world) {
     world_run(world);
 }
 
-Test(restart, rows_and_their_updates_start_in_the_memory_that_they_ran_in) {
+Test(restart, recovery_needs_no_more_memory_than_the_original_run) {
     struct world *world = world_open_logged(1, 16 * MIB);
     world_create_table(world);
     uint32_t row_count = 600; /* 60% of the memory */
@@ -160,7 +160,7 @@ Test(restart, old_versions_of_one_shard_make_room_for_the_rows_of_another) {
     world_close(world);
 }
 
-Test(restart, tables_that_came_and_went_leave_room_for_others) {
+Test(restart, dropped_tables_leave_room_for_others) {
     struct world *world = world_open_logged(1, 16 * MIB);
     world->table_count = 64;
     restart(world);
@@ -173,7 +173,7 @@ Test(restart, tables_that_came_and_went_leave_room_for_others) {
     world_close(world);
 }
 
-Test(restart, a_memory_that_is_too_small_is_told_from_damage) {
+Test(restart, too_little_memory_is_distinguished_from_damage) {
     struct world *world = world_open_logged(1, 16 * MIB);
     world_create_table(world);
     for (uint32_t id = 0; id < 600; id++) put_row(world, id, 1, ROW_BYTES);
@@ -210,7 +210,7 @@ static uint32_t fill(struct world *world, uint16_t shard) {
 
 /* Two primaries accept rows at the same time, and each must also store the other's. That must leave
  * enough reserve to delete rows (ROWS-MEMORY-6). */
-Test(restart, what_two_primaries_take_at_once_fits_into_each_and_can_be_deleted) {
+Test(restart, rows_accepted_by_two_primaries_at_once_fit_both_and_can_be_deleted) {
     struct world *world = world_open(2, 2);
     world->memory_spare_bytes = WORLD_MEMORY / 3;
     world->memory_bytes = WORLD_MEMORY - world->memory_spare_bytes;
@@ -240,7 +240,7 @@ Test(restart, what_two_primaries_take_at_once_fits_into_each_and_can_be_deleted)
 
 /* Each allocation size class takes a whole page, so a replica needs a reserve to apply one row of
  * each size. */
-Test(restart, a_small_memory_has_room_for_one_cell_of_each_size_beside_its_rows) {
+Test(restart, a_small_memory_fits_one_allocation_of_each_size_beside_its_rows) {
     struct world *world = world_open(1, 1);
     world->memory_bytes = MIB;
     world->memory_spare_bytes = store_spare_bytes(MIB);
@@ -261,7 +261,7 @@ static void draw_number(struct world *world, uint32_t table_id) {
     cr_assert(sequence_reply != NULL && sequence_reply->sequence_reply.status == STATUS_OK);
 }
 
-Test(restart, the_counter_of_a_table_goes_with_it) {
+Test(restart, the_counter_of_a_table_is_dropped_with_it) {
     struct world *world = world_open(1, 1);
     for (uint32_t i = 1; i <= 20; i++) {
         cr_assert_eq(world_change_schema(world, SCHEMA_CREATE, 100 + i, 2 * i), STATUS_OK);

@@ -44,7 +44,7 @@ Test(shard, a_node_without_a_configuration_asks_again) {
     world_close(world);
 }
 
-Test(shard, requests_during_a_take_over_wait_for_its_end) {
+Test(shard, requests_during_a_failover_wait_for_its_end) {
     struct world *world = world_open(2, 1);
     world_create_table(world);
     world_kill(world, 0);

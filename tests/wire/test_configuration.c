@@ -59,7 +59,7 @@ static struct slice written(const struct cluster_configuration *c) {
     return writer_written(&writer);
 }
 
-Test(configuration, what_is_written_reads_back) {
+Test(configuration, a_configuration_round_trips) {
     struct slice bytes = written(sample());
     struct cluster_configuration *back;
     cr_assert_eq(configuration_read(bytes, &arena, &back), STATUS_OK);
@@ -74,7 +74,7 @@ Test(configuration, what_is_written_reads_back) {
     cr_assert(slice_equal(written(back), bytes));
 }
 
-Test(configuration, every_shorter_text_is_refused) {
+Test(configuration, every_truncated_encoding_is_refused) {
     struct slice bytes = written(sample());
     struct cluster_configuration *back;
     for (size_t size = 0; size < bytes.size; size++) {

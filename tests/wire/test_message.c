@@ -39,7 +39,7 @@ static struct message sample(void) {
                                      .program = SLICE_LITERAL("bytes")}};
 }
 
-Test(message, what_is_encoded_decodes_to_the_same) {
+Test(message, every_message_round_trips) {
     struct message message = sample(), back;
     struct slice frame = encoded(&message);
     cr_assert_eq(message_decode(frame, &back), STATUS_OK);

@@ -15,7 +15,7 @@ static void open_arena(void) {
 static void close_arena(void) { arena_close(&arena); }
 TestSuite(pack, .init = open_arena, .fini = close_arena);
 
-Test(pack, points_ranges_and_ops_come_back_in_order) {
+Test(pack, points_ranges_and_ops_round_trip_in_order) {
     struct buffer buffer = buffer_of(&arena);
     pack_point(&buffer, SLICE_LITERAL("k1"));
     pack_point(&buffer, SLICE_LITERAL(""));
@@ -74,7 +74,7 @@ Test(pack, a_cut_list_fails_its_reader) {
     cr_assert(reader.failed);
 }
 
-Test(pack, effects_grow_and_keep_what_was_queued) {
+Test(pack, effects_grow_and_keep_their_queued_entries) {
     struct effects effects;
     effects_open(&effects, &arena);
     for (uint32_t i = 0; i < 100; i++) {
@@ -90,7 +90,7 @@ Test(pack, effects_grow_and_keep_what_was_queued) {
     cr_assert_eq(effects.deadline_us, UINT64_MAX);
 }
 
-Test(pack, an_answer_goes_back_to_who_asked) {
+Test(pack, a_reply_is_addressed_to_the_requester) {
     struct effects effects;
     effects_open(&effects, &arena);
     struct message request = {.header = {.kind = MESSAGE_READ,

@@ -23,7 +23,7 @@ static void check(enum cipher_mode mode, const char *expected) {
     cr_assert_str_eq(hex, expected);
 }
 
-Test(cipher, modes_give_the_standards_values) {
+Test(cipher, modes_match_the_standard_test_vectors) {
     check(CIPHER_ECB, "3ad77bb40d7a3660a89ecaf32466ef97");
     check(CIPHER_CBC, "7649abac8119b246cee98e9b12e9197d");
     check(CIPHER_CFB8, "3b79424c9c0dd436bace9e0ed4586a4f");
@@ -31,7 +31,7 @@ Test(cipher, modes_give_the_standards_values) {
     check(CIPHER_OFB, "3b3fd92eb72dad20333449f8e83cfb4a");
 }
 
-Test(cipher, every_mode_and_size_comes_back) {
+Test(cipher, every_mode_and_size_round_trips) {
     for (enum cipher_mode mode = CIPHER_ECB; mode <= CIPHER_OFB; mode++) {
         for (size_t size = 0; size <= sizeof plain; size++) {
             uint8_t out[32], back[33];
@@ -49,7 +49,7 @@ Test(cipher, every_mode_and_size_comes_back) {
 
 /* A long text is encrypted in pieces. Apart from the padding, the result must equal that of
  * encrypting two parts of it with a chained IV. */
-Test(cipher, a_long_text_goes_on_where_a_piece_ended) {
+Test(cipher, long_input_continues_across_chunks) {
     enum { SIZE = 300000 };
     static uint8_t text[SIZE], out[SIZE + 16], back[SIZE + 16];
     for (size_t i = 0; i < SIZE; i++) text[i] = (uint8_t)(i * i >> 5);
@@ -68,7 +68,7 @@ Test(cipher, a_long_text_goes_on_where_a_piece_ended) {
     }
 }
 
-Test(cipher, another_key_shows_in_the_padding) {
+Test(cipher, a_wrong_key_fails_the_padding_check) {
     uint8_t out[32], back[32], other[16] = {1};
     size_t size;
     struct cipher cipher = cipher_of(CIPHER_CBC);

@@ -54,8 +54,8 @@ static void every_size_comes_back(enum compress_method method) {
     cr_assert_eq(chunks.out_bytes, 0);
 }
 
-Test(compress, zlib_gives_every_size_back) { every_size_comes_back(COMPRESS_ZLIB); }
-Test(compress, zstd_gives_every_size_back) { every_size_comes_back(COMPRESS_ZSTD); }
+Test(compress, zlib_round_trips_every_size) { every_size_comes_back(COMPRESS_ZLIB); }
+Test(compress, zstd_round_trips_every_size) { every_size_comes_back(COMPRESS_ZSTD); }
 
 static void broken_bytes_are_refused(enum compress_method method) {
     fill_plain();

@@ -4,7 +4,7 @@
 #include "base/random.h"
 
 /* The expected values are those of RFC 3720, appendix B.4, and the standard check value. */
-Test(crc32c, known_values_come_out) {
+Test(crc32c, matches_known_test_vectors) {
     uint8_t bytes[32] = {0};
     cr_assert_eq(crc32c(0, slice_of(bytes, 32)), 0x8a9136aa);
     memset(bytes, 0xff, 32);
@@ -25,7 +25,7 @@ static uint32_t crc32c_slowly(struct slice bytes) {
     return ~state;
 }
 
-Test(crc32c, every_length_and_every_cut_give_the_same) {
+Test(crc32c, every_length_and_split_gives_the_same_checksum) {
     static uint8_t bytes[3000];
     struct random random;
     random_open(&random, 1);

@@ -9,7 +9,7 @@ static const char *hex(const uint8_t *bytes, size_t size) {
     return text;
 }
 
-Test(digest, known_values_come_out_however_the_bytes_are_parted) {
+Test(digest, test_vectors_match_however_the_input_is_split) {
     struct slice parts[] = {SLICE_LITERAL("a"), SLICE_EMPTY, SLICE_LITERAL("bc")};
     uint8_t out[64];
     digest_md5(parts, 3, out);

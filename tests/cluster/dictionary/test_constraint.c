@@ -110,7 +110,7 @@ static struct adding unproven(uint16_t index_count) {
         .state = CONSTRAINT_UNPROVEN, .index_count = index_count, .status = STATUS_BUSY};
 }
 
-Test(constraint, is_public_behind_its_proof) {
+Test(constraint, is_public_only_after_validation) {
     for (uint16_t index_count = 0; index_count < 2; index_count++) {
         struct test_cluster *test_cluster = open_both();
         struct adding adding = unproven(index_count);
@@ -123,7 +123,7 @@ Test(constraint, is_public_behind_its_proof) {
     }
 }
 
-Test(constraint, whose_proof_fails_goes_with_its_index) {
+Test(constraint, is_dropped_with_its_index_if_validation_fails) {
     for (uint16_t index_count = 0; index_count < 2; index_count++) {
         struct test_cluster *test_cluster = open_both();
         struct adding adding = unproven(index_count);
@@ -136,7 +136,7 @@ Test(constraint, whose_proof_fails_goes_with_its_index) {
 }
 
 /* Checks CONSTRAINT-1 in every dictionary version that a SQL daemon receives. */
-Test(constraint, that_needs_no_proof_is_not_public_before_its_index) {
+Test(constraint, without_validation_is_not_public_before_its_index) {
     for (enum constraint_state state = CONSTRAINT_UNUSED; state <= CONSTRAINT_TRUSTED; state++) {
         struct test_cluster *test_cluster = open_both();
         struct adding adding = {.state = state, .index_count = 1, .status = STATUS_BUSY};
@@ -200,7 +200,7 @@ static struct test_cluster_fiber *request(struct test_cluster *test_cluster,
 
 /* The validation waits for the first writer, and for the second, which began while the first was
  * open. It does not wait for the third, and blocks none of them (CONSTRAINT-2, CONSTRAINT-3). */
-Test(constraint, is_proven_behind_the_writers_of_before_and_those_that_met_them) {
+Test(constraint, is_validated_after_earlier_writers_and_their_overlapping_writers) {
     static const char *const tables[] = {"t", "p"};
     for (uint32_t i = 0; i < 4; i++) {
         struct test_cluster *test_cluster = open_both();
@@ -231,7 +231,7 @@ static void hold_version(struct test_cluster_fiber *fiber) {
 
 /* The change is killed or times out while it waits for a transaction or a statement, which
  * continues. */
-Test(constraint, that_is_given_up_is_gone_when_its_requester_hears_of_it) {
+Test(constraint, is_removed_before_its_cancellation_is_reported) {
     for (uint32_t i = 0; i < 8; i++) {
         struct test_cluster *test_cluster = open_both();
         struct adding adding = unproven(i % 2);
@@ -264,7 +264,7 @@ static void truncate_parent(struct test_cluster_fiber *fiber) {
     *(enum status *)fiber->argument = cluster_ddl(fiber->cluster, &fiber->waiter, &change);
 }
 
-Test(constraint, is_seen_by_who_wanted_to_empty_its_parent_meanwhile) {
+Test(constraint, is_seen_by_a_concurrent_truncate_of_its_parent) {
     struct test_cluster *test_cluster = open_both();
     struct adding adding = unproven(1);
     struct writing writing = {"t", 0};
@@ -283,7 +283,7 @@ Test(constraint, is_seen_by_who_wanted_to_empty_its_parent_meanwhile) {
 
 #define MESSAGES_MAX 100 /* This exceeds the number of messages that the change needs. */
 
-Test(constraint, survives_its_controller_at_any_message) {
+Test(constraint, survives_a_controller_crash_at_any_message) {
     for (uint64_t messages = 1; messages < MESSAGES_MAX; messages += 3) {
         struct test_cluster *test_cluster = open_both();
         struct adding adding = unproven(1);
@@ -303,7 +303,7 @@ Test(constraint, survives_its_controller_at_any_message) {
     }
 }
 
-Test(constraint, goes_when_its_requester_has_stopped_waiting_for_a_controller) {
+Test(constraint, is_removed_when_its_requester_stops_waiting_for_the_controller) {
     struct test_cluster *test_cluster = open_both();
     struct adding adding = unproven(1);
     struct writing writing = {"p", 0};
@@ -319,7 +319,7 @@ Test(constraint, goes_when_its_requester_has_stopped_waiting_for_a_controller) {
     close_both(test_cluster);
 }
 
-Test(constraint, whose_requester_dies_is_proven_or_gone) {
+Test(constraint, is_validated_or_removed_if_its_requester_dies) {
     uint32_t made_count = 0, gone_count = 0;
     for (uint64_t messages = 1; messages < MESSAGES_MAX; messages += 3) {
         struct test_cluster *test_cluster = open_both();
@@ -382,7 +382,7 @@ static void add_key_unobserved(struct test_cluster_fiber *fiber) {
     adding->status = cluster_ddl_copied(fiber->cluster, &fiber->waiter, &proving, STATUS_OK);
 }
 
-Test(constraint, is_proven_when_all_shards_refuse_a_dead_daemon_whose_old_plans_then_fail) {
+Test(constraint, is_validated_after_all_shards_fence_a_dead_daemon) {
     for (uint32_t rejoins = 0; rejoins < 2; rejoins++) {
         struct test_cluster *test_cluster = open_both();
         struct adding adding = unproven(0);

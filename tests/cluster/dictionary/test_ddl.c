@@ -40,7 +40,7 @@ static void add_index_in_vain(struct test_cluster_fiber *fiber) {
     CHECK(test_cluster_add_index(fiber, "t", "more", TEST_CLUSTER_PLAIN) == STATUS_FULL);
 }
 
-Test(ddl, the_end_of_table_ids_and_index_ids_is_a_status) {
+Test(ddl, running_out_of_table_or_index_ids_is_an_error) {
     struct test_cluster *test_cluster = test_cluster_open(&wide);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, create_plain, NULL);
     struct meta_dictionary *dictionary = &test_cluster->nodes[0].controller->state.dictionary;
@@ -88,7 +88,7 @@ Test(ddl, a_table_and_its_object_are_dropped_in_one_change) {
     test_cluster_close(test_cluster);
 }
 
-Test(ddl, what_fits_in_no_message_is_refused) {
+Test(ddl, a_change_larger_than_a_message_is_refused) {
     struct test_cluster *test_cluster = test_cluster_open(&wide);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, create_plain, NULL);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, put_objects, NULL);
@@ -223,14 +223,14 @@ static void change_outdated(struct test_cluster_fiber *fiber) {
     schema_release(cluster, schema);
 }
 
-Test(ddl, what_was_made_from_an_older_object_overwrites_none) {
+Test(ddl, a_change_based_on_a_stale_object_overwrites_nothing) {
     struct test_cluster *test_cluster = test_cluster_open(&wide);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, create_plain, NULL);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, change_outdated, NULL);
     test_cluster_close(test_cluster);
 }
 
-Test(ddl, rename_truncate_and_drop_do_what_they_say) {
+Test(ddl, rename_truncate_and_drop_take_effect) {
     struct test_cluster *test_cluster = test_cluster_open(&wide);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, create_plain, NULL);
     test_cluster_call(test_cluster, NODE_SQL_FIRST + 1, rename_truncate_drop, NULL);
@@ -326,7 +326,7 @@ static void add_at_once(struct test_cluster_fiber *fiber) {
     CHECK(fiber->waiter.now_us - from_us < 10000);
 }
 
-Test(ddl, a_change_that_nobody_holds_up_waits_for_no_timer) {
+Test(ddl, an_unblocked_change_waits_for_no_timer) {
     struct test_cluster *test_cluster = test_cluster_open(&wide);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, create_plain, NULL);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, insert_rows, NULL);
@@ -383,7 +383,7 @@ static void change_without_controller(struct test_cluster *test_cluster,
     cr_assert_eq(status, STATUS_OK, "%s after %d", status_name(status), (int)messages);
 }
 
-Test(ddl, a_change_survives_its_controller_at_any_message) {
+Test(ddl, a_change_survives_a_controller_crash_at_any_message) {
     for (uint64_t messages = 1; messages < 90; messages += 8) {
         struct test_cluster *test_cluster = test_cluster_open(&wide);
         test_cluster_call(test_cluster, NODE_SQL_FIRST, create_plain, NULL);
@@ -496,12 +496,12 @@ static void give_up_beside_a_transaction(void (*change)(struct test_cluster_fibe
     test_cluster_close(test_cluster);
 }
 
-Test(ddl, a_change_that_is_killed_while_a_transaction_writes_goes_back) {
+Test(ddl, a_change_killed_while_a_transaction_writes_is_rolled_back) {
     give_up_beside_a_transaction(add_plain, 0, STATUS_CANCELLED);
     give_up_beside_a_transaction(add_unique, 0, STATUS_CANCELLED);
 }
 
-Test(ddl, a_change_waits_for_transactions_as_long_as_it_is_told) {
+Test(ddl, a_change_waits_for_transactions_until_its_timeout) {
     give_up_beside_a_transaction(add_plain, 1, STATUS_TIMEOUT);
     give_up_beside_a_transaction(add_unique, 1, STATUS_TIMEOUT);
 }
@@ -572,7 +572,7 @@ Test(ddl, a_change_that_waits_for_a_transaction_lets_others_write) {
     test_cluster_close(test_cluster);
 }
 
-Test(ddl, a_change_is_made_beside_transactions_that_are_all_long) {
+Test(ddl, a_change_completes_among_overlapping_long_transactions) {
     struct test_cluster *test_cluster = test_cluster_open(&wide);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, create_plain, NULL);
     cr_assert_lt(longest_beside_a_change(test_cluster, 400000, 40000000), 2000000);
@@ -591,7 +591,7 @@ static void drop_one(struct test_cluster_fiber *fiber) {
 
 /* Table locks are dictionary objects. The transaction that the change waits for may itself wait for
  * a table lock, so dropping an object must not queue after the change. */
-Test(ddl, an_object_goes_while_a_change_waits_for_a_transaction) {
+Test(ddl, an_object_is_dropped_while_a_change_waits_for_a_transaction) {
     struct test_cluster *test_cluster = test_cluster_open(&wide);
     enum status altered = STATUS_BUSY, dropped = STATUS_BUSY;
     test_cluster_call(test_cluster, NODE_SQL_FIRST, create_plain, NULL);
@@ -718,7 +718,7 @@ Test(ddl, a_copy_that_fails_leaves_the_table_as_it_was) {
     test_cluster_close(test_cluster);
 }
 
-Test(ddl, a_rebuild_survives_its_controller_at_any_message) {
+Test(ddl, a_rebuild_survives_a_controller_crash_at_any_message) {
     for (uint64_t messages = 1; messages < 110; messages += 9) {
         struct test_cluster *test_cluster = test_cluster_with_rows();
         change_without_controller(test_cluster, rebuild_well, messages);
@@ -727,7 +727,7 @@ Test(ddl, a_rebuild_survives_its_controller_at_any_message) {
     }
 }
 
-Test(ddl, a_rebuild_whose_daemon_dies_is_taken_back_or_done) {
+Test(ddl, a_rebuild_whose_daemon_dies_is_rolled_back_or_completed) {
     for (uint64_t messages = 1; messages < 400; messages += 21) {
         struct test_cluster *test_cluster = test_cluster_with_rows();
         enum status status = STATUS_BUSY;

@@ -58,7 +58,7 @@ static bool make_late(struct test_cluster *test_cluster, const struct message *m
 
 /* The daemon cannot request the whole dictionary before it is registered. It must remember to do
  * so, because the delayed first transfer is older than the update that it dropped. */
-Test(dictionary, a_push_that_overtakes_the_registration_is_made_up_for) {
+Test(dictionary, a_daemon_catches_up_after_a_push_overtakes_its_registration) {
     struct test_cluster *test_cluster = test_cluster_open(&wide);
     struct test_cluster_node *second = test_cluster_node(test_cluster, NODE_SQL_FIRST + 1);
     struct late late = {0};

@@ -118,7 +118,7 @@ static bool exchange_with_death(struct trial *trial, uint16_t node, uint64_t mes
     return is_under_way;
 }
 
-Test(exchange, survives_its_controller) {
+Test(exchange, survives_a_controller_crash) {
     for (int way = 0; way < 2; way++) {
         struct trial trial = {.is_copy = way == 1};
         for (uint64_t at = 1; exchange_with_death(&trial, NODE_META_FIRST, at); at += 3)
@@ -126,7 +126,7 @@ Test(exchange, survives_its_controller) {
     }
 }
 
-Test(exchange, whose_daemon_dies_is_made_whole_or_not_at_all) {
+Test(exchange, is_atomic_if_its_daemon_dies) {
     for (int way = 0; way < 2; way++) {
         struct trial trial = {.is_copy = way == 1};
         uint32_t taken_back = 0;

@@ -135,7 +135,7 @@ static uint32_t child_keys_of(const struct schema *schema, uint32_t id) {
 }
 
 /* Checks DICTIONARY-SCHEMA-4. */
-Test(schema, a_table_knows_in_each_version_who_refers_to_it, .init = setup, .fini = teardown) {
+Test(schema, each_version_of_a_table_lists_its_child_keys, .init = setup, .fini = teardown) {
     struct schemas schemas;
     schemas_open(&schemas, &chunks);
     cr_assert_eq(push(&schemas, (struct dictionary){.version = 1}, 1, 2), STATUS_OK);
@@ -182,7 +182,7 @@ Test(schema, a_hundred_thousand_tables_come_one_by_one, .init = setup, .fini = t
     schemas_close(&schemas);
 }
 
-Test(schema, a_whole_dictionary_counts_when_its_last_part_is_there, .init = setup,
+Test(schema, a_transferred_dictionary_takes_effect_with_its_last_part, .init = setup,
      .fini = teardown) {
     struct schemas schemas;
     schemas_open(&schemas, &chunks);

@@ -83,13 +83,13 @@ static uint64_t work_with_busy(uint8_t first_percent, uint8_t other_percent) {
     return backup_reads() - before;
 }
 
-Test(leader_check, a_newest_read_needs_no_round_of_the_primary) {
+Test(leader_check, a_latest_read_needs_no_leader_check_by_the_primary) {
     test_cluster_call(test_cluster, NODE_SQL_FIRST, read_each, NULL);
     cr_assert_eq(sent[MESSAGE_CHECK_LEADER], ROWS * (STORES - 1));
     cr_assert_eq(sent[MESSAGE_APPEND], 0);
 }
 
-Test(leader_check, without_their_word_the_answer_does_not_count_and_the_primary_proves) {
+Test(leader_check, an_unconfirmed_read_is_repeated_with_a_leader_check_by_the_primary) {
     lost_kind = MESSAGE_LEADER_CHECKED;
     test_cluster_call(test_cluster, NODE_SQL_FIRST, read_each, NULL);
     cr_assert_gt(sent[MESSAGE_READ], ROWS);
@@ -104,7 +104,7 @@ Test(spread, backups_read_while_their_primary_alone_is_hot) {
     cr_assert_eq(work_with_busy(50, 50), 0);
 }
 
-Test(spread, a_backup_without_cover_reads_nothing_and_the_primary_answers) {
+Test(spread, the_primary_answers_if_a_backup_has_no_read_index) {
     lost_kind = MESSAGE_READ_INDEX_REPLY;
     cr_assert_eq(work_with_busy(100, 20), 0);
     cr_assert(sent[MESSAGE_READ_INDEX] > 0 && sent[MESSAGE_READ_INDEX] <= 6,

@@ -11,7 +11,7 @@ static const enum status of_statement[] = {STATUS_DUPLICATE, STATUS_LOCK_TIMEOUT
 
 /* After such a refusal, a retry still counts as the transaction's first request to the shard (X1,
  * X8). */
-Test(refusal, who_is_not_the_shards_primary_has_taken_nothing) {
+Test(refusal, a_node_that_is_not_primary_has_not_accepted_the_request) {
     for (size_t i = 0; i < ARRAY_COUNT(not_taken); i++) {
         cr_assert_not(refusal_is_taken(not_taken[i]), "%s", status_name(not_taken[i]));
         cr_assert(refusal_is_beyond_statement(not_taken[i]));
@@ -19,7 +19,7 @@ Test(refusal, who_is_not_the_shards_primary_has_taken_nothing) {
 }
 
 /* A failed statement undoes itself and nothing else (X9). */
-Test(refusal, an_error_of_a_statement_leaves_its_transaction) {
+Test(refusal, a_statement_error_keeps_the_transaction_open) {
     for (size_t i = 0; i < ARRAY_COUNT(of_statement); i++) {
         cr_assert(refusal_is_taken(of_statement[i]), "%s", status_name(of_statement[i]));
         cr_assert_not(refusal_is_beyond_statement(of_statement[i]));
@@ -30,13 +30,13 @@ Test(refusal, an_error_of_a_statement_leaves_its_transaction) {
 
 /* A refusal does not prove that a commit has aborted, even if the term has changed (X7). A deadlock
  * is the exception, because it is detected before anything is logged. */
-Test(refusal, a_commit_may_be_done_whatever_was_answered) {
+Test(refusal, a_commit_may_have_succeeded_whatever_the_reply) {
     for (size_t i = 0; i < ARRAY_COUNT(not_taken); i++)
         cr_assert(refusal_leaves_doubt(not_taken[i]), "%s", status_name(not_taken[i]));
     cr_assert(refusal_leaves_doubt(STATUS_ABORTED) && refusal_leaves_doubt(STATUS_WRONG_ORDER));
     cr_assert_not(refusal_leaves_doubt(STATUS_DEADLOCK));
 }
 
-Test(refusal, numbers_of_a_later_release_are_errors_of_the_statement) {
+Test(refusal, unknown_statuses_are_statement_errors) {
     cr_assert_eq(refusal_of((enum status)200), REFUSAL_OF_REQUEST);
 }

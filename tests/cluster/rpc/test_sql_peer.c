@@ -34,7 +34,7 @@ static void query_peers(struct test_cluster_fiber *fiber) {
     CHECK(asked->answers == answers.count);
 }
 
-Test(sql_peer, all_others_answer) {
+Test(sql_peer, all_peers_answer) {
     struct test_cluster *test_cluster = test_cluster_open(&three);
     struct asked asked = {.timeout_ms = 1000};
     test_cluster_spawn(test_cluster, NODE_SQL_FIRST, answer_one, NULL);
@@ -45,7 +45,7 @@ Test(sql_peer, all_others_answer) {
     test_cluster_close(test_cluster);
 }
 
-Test(sql_peer, one_alone_is_asked) {
+Test(sql_peer, a_single_peer_can_be_queried) {
     struct test_cluster *test_cluster = test_cluster_open(&three);
     struct asked asked = {.node = NODE_SQL_FIRST + 2, .timeout_ms = 1000};
     test_cluster_spawn(test_cluster, NODE_SQL_FIRST + 2, answer_one, NULL);
@@ -55,7 +55,7 @@ Test(sql_peer, one_alone_is_asked) {
     test_cluster_close(test_cluster);
 }
 
-Test(sql_peer, who_is_silent_or_gone_is_left_out) {
+Test(sql_peer, silent_and_dead_peers_are_left_out) {
     struct test_cluster *test_cluster = test_cluster_open(&three);
     struct asked asked = {.timeout_ms = 200};
     test_cluster_kill(test_cluster, NODE_SQL_FIRST + 2);
@@ -66,7 +66,7 @@ Test(sql_peer, who_is_silent_or_gone_is_left_out) {
 }
 
 /* Also checks for leaks, because the queued queries must be freed when the daemon closes. */
-Test(sql_peer, more_questions_than_are_kept_are_dropped) {
+Test(sql_peer, queries_beyond_the_queue_limit_are_dropped) {
     struct test_cluster *test_cluster = test_cluster_open(&three);
     struct asked asked = {.node = NODE_SQL_FIRST + 1, .timeout_ms = 1};
     for (uint32_t i = 0; i < 300; i++)

@@ -251,7 +251,7 @@ static void read_ids(struct test_cluster_fiber *fiber) {
     CHECK(test_cluster_commit(txn) == STATUS_OK);
 }
 
-Test(overflow, who_wants_other_columns_fetches_no_part) { run_and_expect(read_ids, ROW_COUNT / 2); }
+Test(overflow, reading_other_columns_fetches_no_part) { run_and_expect(read_ids, ROW_COUNT / 2); }
 
 /* For an even stamp, the filter's parameter is also too long for a message (OVERFLOW-3). */
 static void filter_bodies(struct test_cluster_fiber *fiber) {
@@ -343,7 +343,7 @@ static void write_beside_snapshot(struct test_cluster_fiber *fiber) {
     CHECK(test_cluster_commit(old) == STATUS_OK && test_cluster_commit(new) == STATUS_OK);
 }
 
-Test(overflow, parts_go_with_their_row_and_a_snapshot_keeps_them) {
+Test(overflow, parts_are_deleted_with_their_row_but_stay_in_a_snapshot) {
     run_and_expect(write_beside_snapshot, ROW_COUNT / 2 - 1);
 }
 
@@ -416,7 +416,7 @@ static void change_where_they_are(struct test_cluster_fiber *fiber) {
     CHECK(test_cluster_commit(txn) == STATUS_OK);
 }
 
-Test(overflow, shards_change_other_columns_and_refuse_what_needs_the_value) {
+Test(overflow, shards_update_other_columns_but_refuse_updates_that_need_the_value) {
     run_and_expect(change_where_they_are, ROW_COUNT / 2);
 }
 
@@ -426,7 +426,7 @@ static void delete_unread(struct test_cluster_fiber *fiber) {
     CHECK(test_cluster_commit(txn) == STATUS_OK);
 }
 
-Test(overflow, a_delete_by_program_takes_the_parts_along) { run_and_expect(delete_unread, 0); }
+Test(overflow, a_pushed_down_delete_also_deletes_the_parts) { run_and_expect(delete_unread, 0); }
 
 static void index_and_read(struct test_cluster_fiber *fiber) {
     CHECK(test_cluster_add_index(fiber, "t", "once", TEST_CLUSTER_UNIQUE) == STATUS_OK);
@@ -505,7 +505,7 @@ Test(overflow, a_killed_write_leaves_no_stub_and_no_part) {
     cr_assert_gt(strike_at_any_moment(BLOW_KILL_QUERY), 5);
 }
 
-Test(overflow, a_fail_over_leaves_rows_whole) {
+Test(overflow, a_failover_leaves_rows_whole) {
     cr_assert_gt(strike_at_any_moment(BLOW_FIRST_STORE) + strike_at_any_moment(BLOW_SECOND_STORE),
                  5);
 }

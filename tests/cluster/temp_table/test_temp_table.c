@@ -160,4 +160,4 @@ static void fill(struct test_cluster_fiber *fiber) {
     temp_tables_close(temp_tables);
 }
 
-Test(local, a_full_session_is_told_and_keeps_what_it_has) { run_beside_table(fill); }
+Test(local, a_full_session_gets_an_error_and_keeps_its_rows) { run_beside_table(fill); }

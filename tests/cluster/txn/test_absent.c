@@ -110,9 +110,13 @@ static uint32_t meet(void (*create)(struct test_cluster_fiber *fiber), uint32_t 
     return deadlocks;
 }
 
-Test(absent, of_two_who_find_no_row_one_inserts_it) { cr_assert_gt(meet(create_plain, 0), 0); }
+Test(absent, only_one_of_two_transactions_inserts_a_missing_row) {
+    cr_assert_gt(meet(create_plain, 0), 0);
+}
 
-Test(absent, so_it_is_when_they_look_for_one_at_most) { cr_assert_gt(meet(create_plain, 1), 0); }
+Test(absent, only_one_inserts_a_missing_row_after_reads_with_a_limit) {
+    cr_assert_gt(meet(create_plain, 1), 0);
+}
 
 /* Neither client gets a duplicate key error. If both found no row, they deadlock, as with InnoDB's
  * gap locks. */
@@ -141,7 +145,7 @@ static void work(struct test_cluster_fiber *fiber) {
 }
 
 /* The waiting worker must hold no lock after the row that it waits for (SCAN-7). */
-Test(absent, who_waits_for_the_first_job_keeps_nobody_from_adding_some) {
+Test(absent, a_waiter_for_the_first_queue_row_does_not_block_inserts) {
     struct test_cluster *test_cluster = test_cluster_open(&wide);
     struct looker one = {1, 100, 5, false, STATUS_OK}, two = {1, 200, 5, false, STATUS_OK};
     test_cluster_call(test_cluster, NODE_SQL_FIRST, create_plain, NULL);

@@ -108,7 +108,7 @@ static void wait_too_long(struct test_cluster_fiber *fiber) {
     expect_rows(fiber, ROW_COUNT, 100, ROW_COUNT + 2);
 }
 
-Test(change, a_lock_time_out_undoes_its_statement_alone) {
+Test(change, a_lock_timeout_undoes_its_statement_alone) {
     struct test_cluster *test_cluster = test_cluster_with_rows();
     uint64_t hold_us = 2000000;
     test_cluster_spawn(test_cluster, NODE_SQL_FIRST + 1, hold_row_5, &hold_us);
@@ -208,7 +208,7 @@ static void leave(struct test_cluster_fiber *fiber) {
     doctor->status = status;
 }
 
-Test(change, what_a_serializable_transaction_has_read_does_not_change_before_it_ends) {
+Test(change, rows_read_by_a_serializable_transaction_do_not_change_until_it_ends) {
     struct test_cluster *test_cluster = test_cluster_with_rows();
     struct doctor doctors[2] = {{.id = 3, .other = 4}, {.id = 4, .other = 3}};
     for (uint32_t i = 0; i < 2; i++)
@@ -262,7 +262,7 @@ static void lose_answer(enum loss loss) {
 
 /* The row count must survive, because a client that does a compare-and-set with UPDATE relies on
  * it. */
-Test(change, a_commit_whose_answer_is_lost_is_told_with_its_count) {
+Test(change, a_commit_whose_reply_is_lost_still_reports_its_row_count) {
     lose_answer(LOSS_OF_CONNECTION);
     lose_answer(LOSS_OF_NODE);
 }

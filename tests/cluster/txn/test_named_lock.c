@@ -73,7 +73,7 @@ static void reconnect_holder(struct test_cluster *test_cluster) {
         test_cluster_reconnect(test_cluster, NODE_SQL_FIRST, (uint16_t)(NODE_STORAGE_FIRST + i));
 }
 
-Test(named_lock, is_kept_over_broken_connections_and_fail_overs) {
+Test(named_lock, is_kept_over_broken_connections_and_failovers) {
     struct contest contest;
     contest_open(&contest);
     reconnect_holder(contest.test_cluster);

@@ -61,7 +61,7 @@ static bool count_draws(struct test_cluster *test_cluster, const struct message 
     return false;
 }
 
-Test(sequence, values_rise_across_daemons_and_fail_overs) {
+Test(sequence, values_rise_across_daemons_and_failovers) {
     struct test_cluster *test_cluster = test_cluster_open(&twin);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, create_plain, NULL);
     for (uint16_t i = 1; i <= 100; i++)
@@ -73,7 +73,7 @@ Test(sequence, values_rise_across_daemons_and_fail_overs) {
     test_cluster_close(test_cluster);
 }
 
-Test(sequence, draws_of_one_turn_share_a_request) {
+Test(sequence, allocations_of_one_turn_share_a_request) {
     struct test_cluster *test_cluster = test_cluster_open(&twin);
     uint32_t request_count = 0;
     uint64_t values[8];

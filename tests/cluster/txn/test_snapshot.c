@@ -157,7 +157,7 @@ static void hold(struct test_cluster_fiber *fiber) {
 
 /* A shard rolls back the transactions of a closed connection, because it cannot know whether the
  * SQL daemon is alive (X10). The daemon must then not assume that it still holds the locks. */
-Test(snapshot, a_transaction_whose_connection_was_closed_is_told_so) {
+Test(snapshot, a_transaction_whose_connection_was_closed_gets_an_error) {
     struct test_cluster *test_cluster = test_cluster_open(&small);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, set_up, NULL);
     test_cluster_spawn(test_cluster, NODE_SQL_FIRST, hold, NULL);

@@ -89,7 +89,7 @@ static void scan_many(struct test_cluster_fiber *fiber) {
     for (int64_t i = 0; i < 9; i++) CHECK(rows.ids[i] == i);
 }
 
-Test(txn, rows_without_an_order_come_by_their_keys_while_each_shard_answers_once) {
+Test(txn, unordered_rows_arrive_in_key_order_if_each_shard_replies_once) {
     struct test_cluster *test_cluster = test_cluster_open(&wide);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, create_plain, NULL);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, many_rows, NULL);
@@ -116,7 +116,7 @@ static void scan_behind_a_commit(struct test_cluster_fiber *fiber) {
     scan_few(fiber);
 }
 
-Test(txn, rows_without_an_order_come_by_their_keys_right_behind_a_commit) {
+Test(txn, unordered_rows_arrive_in_key_order_right_after_a_commit) {
     uint32_t lost = 4;
     struct test_cluster *test_cluster = test_cluster_open(&wide);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, create_plain, NULL);
@@ -237,7 +237,7 @@ static void fail_over_at(uint64_t messages, uint16_t victim) {
     test_cluster_close(test_cluster);
 }
 
-Test(txn, a_fail_over_loses_nothing_that_was_acknowledged) {
+Test(txn, a_failover_loses_nothing_that_was_acknowledged) {
     for (uint64_t messages = 100; messages < 800; messages += 97)
         fail_over_at(messages, (uint16_t)(NODE_STORAGE_FIRST + messages % 2));
 }
@@ -325,7 +325,7 @@ static void insert_many(struct test_cluster_fiber *fiber) {
 
 /* One shard accepts its rows while the other refuses. The accepted rows must be undone before the
  * retry, which would otherwise find them as duplicates. */
-Test(txn, a_write_over_shards_that_a_fail_over_interrupts_does_not_meet_itself) {
+Test(txn, a_write_interrupted_by_a_failover_does_not_conflict_with_itself) {
     for (uint64_t messages = 30; messages < 330; messages += 7) {
         struct test_cluster *test_cluster = test_cluster_open(&twin);
         struct many_inserts inserts = {.next = 1};
@@ -363,7 +363,7 @@ static void wait_for_row(struct test_cluster_fiber *fiber) {
 
 /* The shard must release the locks without help from the controller and without any further request
  * (X10). */
-Test(txn, locks_of_a_closed_connection_come_at_once_to_who_waits) {
+Test(txn, locks_of_a_closed_connection_pass_to_waiters_at_once) {
     struct test_cluster *test_cluster = test_cluster_open(&wide);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, create_plain, NULL);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, set_up_accounts, NULL);
@@ -409,7 +409,7 @@ static void lock_as_told(struct test_cluster_fiber *fiber) {
     txn_rollback(txn, &floor);
 }
 
-Test(txn, a_waiter_that_times_out_lets_those_behind_it_pass) {
+Test(txn, a_waiter_that_times_out_unblocks_later_waiters) {
     struct test_cluster *test_cluster = test_cluster_open(&wide);
     struct row_reader readers[] = {{LOCK_SHARED, 1000, 5000, STATUS_OK, false},
                                    {LOCK_EXCLUSIVE, 300, 1, STATUS_LOCK_TIMEOUT, false},
@@ -452,7 +452,7 @@ static void write_much(struct test_cluster_fiber *fiber) {
     CHECK(test_cluster_get_now(fiber, table, 20 * BATCH - 1, &value) == STATUS_OK && value == 1);
 }
 
-Test(txn, one_that_is_larger_than_a_record_is_committed) {
+Test(txn, a_transaction_larger_than_a_record_commits) {
     struct test_cluster *test_cluster = test_cluster_open(&single);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, create_plain, NULL);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, write_much, NULL);
@@ -485,7 +485,7 @@ static void roll_back_and_wait(struct test_cluster_fiber *fiber) {
     txn_rollback(txn, &floor);
 }
 
-Test(txn, a_rollback_waits_for_its_shards_but_not_for_ever) {
+Test(txn, a_rollback_waits_for_its_shards_but_not_forever) {
     for (int loses_aborts = 0; loses_aborts < 2; loses_aborts++) {
         struct rollback_watch watch = {.loses_aborts = loses_aborts};
         struct test_cluster *test_cluster = test_cluster_open(&wide);

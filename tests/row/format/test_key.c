@@ -78,7 +78,7 @@ Test(key, parts_compare_one_after_the_other, .timeout = 100) {
     fixture_close(&fixture);
 }
 
-Test(key, without_its_marks_it_is_that_of_columns_that_are_not_null, .timeout = 100) {
+Test(key, without_null_markers_a_key_equals_that_of_not_null_columns, .timeout = 100) {
     struct fixture fixture, inner;
     struct arena *arena = fixture_open(&fixture);
     struct random random;
@@ -132,7 +132,7 @@ static bool in_bounds(const struct key_bounds *bounds, const struct value *v, ui
     return low_ok && high_ok;
 }
 
-Test(key, ranges_hold_what_their_bounds_say, .timeout = 200) {
+Test(key, ranges_contain_exactly_the_keys_within_their_bounds, .timeout = 200) {
     struct fixture fixture;
     struct arena *arena = fixture_open(&fixture);
     struct random random;

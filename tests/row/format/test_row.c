@@ -14,7 +14,7 @@ static struct slice encode(const struct row_layout *layout, const struct value *
     return row;
 }
 
-Test(row, values_of_every_kind_come_back, .timeout = 100) {
+Test(row, values_of_every_kind_round_trip, .timeout = 100) {
     struct fixture fixture;
     struct arena *arena = fixture_open(&fixture);
     struct random random;
@@ -97,7 +97,7 @@ Test(row, columns_added_later_read_as_their_default) {
     fixture_close(&fixture);
 }
 
-Test(row, long_values_take_wide_ends) {
+Test(row, long_values_use_wide_offsets) {
     struct fixture fixture;
     struct arena *arena = fixture_open(&fixture);
     struct column_type types[2] = {{.kind = COLUMN_MEDIUMTEXT, .collation = 255},

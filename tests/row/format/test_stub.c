@@ -71,7 +71,7 @@ static struct slice put_together(struct sample *s, struct slice row, struct slic
     return whole;
 }
 
-Test(stub, a_row_comes_back_byte_for_byte) {
+Test(stub, a_row_round_trips_byte_for_byte) {
     const uint32_t sizes[] = {0, STUB_KEPT_BYTES, STUB_KEPT_BYTES + 1, 4 * PART_BYTES, 70001};
     struct sample s;
     sample_open(&s);
@@ -87,7 +87,7 @@ Test(stub, a_row_comes_back_byte_for_byte) {
     arena_close(&s.arena);
 }
 
-Test(stub, it_has_the_keys_of_its_row) {
+Test(stub, a_stub_has_the_keys_of_its_row) {
     struct sample s;
     sample_open(&s);
     const struct slice row = sample_row(&s, 9000, 3);
@@ -110,7 +110,7 @@ Test(stub, a_list_of_keys_is_not_cut) {
     arena_close(&s.arena);
 }
 
-Test(stub, what_passes_the_check_can_be_walked) {
+Test(stub, a_stub_that_passes_validation_can_be_iterated) {
     struct sample s;
     sample_open(&s);
     const struct slice stub = stub_of_row(&s.recipe, sample_row(&s, 4000, 20000), &s.arena);

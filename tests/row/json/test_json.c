@@ -13,7 +13,7 @@ static const char *normal(const char *text, struct arena *arena) {
 
 #define EXPECT(text, expected) cr_expect_str_eq(normal((text), arena), (expected))
 
-Test(json, members_stand_by_length_and_bytes_and_the_last_of_a_name_counts) {
+Test(json, members_sort_by_length_then_bytes_and_the_last_duplicate_wins) {
     struct fixture fixture;
     struct arena *arena = fixture_open(&fixture);
     EXPECT(" { \"bb\" : 1 , \"a\":[ ],\"b\":{},\"bb\":2 } ", "{\"a\": [], \"b\": {}, \"bb\": 2}");
@@ -35,7 +35,7 @@ Test(json, numbers_are_integers_or_doubles) {
     fixture_close(&fixture);
 }
 
-Test(json, escapes_are_read_and_only_what_must_be_is_escaped) {
+Test(json, escapes_are_parsed_and_printed_only_where_required) {
     struct fixture fixture;
     struct arena *arena = fixture_open(&fixture);
     EXPECT("\"\\u00e9\\/\\ud83d\\ude00\\u0001\\n\"", "\"\u00e9/\U0001F600\\u0001\\n\"");
@@ -46,7 +46,7 @@ Test(json, escapes_are_read_and_only_what_must_be_is_escaped) {
     fixture_close(&fixture);
 }
 
-Test(json, faults_have_a_place_and_depth_has_an_end) {
+Test(json, errors_have_a_position_and_depth_is_limited) {
     struct fixture fixture;
     struct arena *arena = fixture_open(&fixture);
     EXPECT("", "0: The document is empty.");

@@ -230,7 +230,7 @@ Test(program, a_bloom_filter_has_all_added_keys_and_few_others) {
 }
 
 /* The program is CASE WHEN k < 0 THEN 'neg' WHEN k IS NULL THEN name ELSE 'pos' END. */
-Test(program, cases_jump) {
+Test(program, case_expressions_select_their_branch) {
     struct bench b;
     bench_open(&b);
     struct column_type type = column_type_varchar(20, 255);
@@ -392,7 +392,7 @@ Test(program, groups_aggregate_by_collation) {
     bench_close(&b);
 }
 
-Test(program, aggregates_of_nothing_are_one_row) {
+Test(program, aggregates_of_no_rows_give_one_row) {
     struct bench b;
     bench_open(&b);
     struct column_type count = column_type_bigint(0), sum = column_type_double();
@@ -637,7 +637,7 @@ Test(program, work_adds_up_over_rows_and_a_row_stops_at_the_budget) {
     bench_close(&b);
 }
 
-Test(program, nothing_is_collected_of_a_row_that_was_given_up) {
+Test(program, an_abandoned_row_is_not_aggregated) {
     struct bench b;
     const struct column_type count = column_type_bigint(0);
     bench_open(&b);

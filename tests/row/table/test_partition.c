@@ -59,7 +59,7 @@ Test(partition, a_range_ends_below_its_bound) {
     fixture_close(&fixture);
 }
 
-Test(partition, a_range_of_keys_marks_what_may_have_rows) {
+Test(partition, a_key_range_selects_the_partitions_that_may_have_rows) {
     struct fixture fixture;
     struct arena *arena = fixture_open(&fixture);
     struct partitioning partitioning = ranges(arena);
@@ -77,7 +77,7 @@ Test(partition, a_range_of_keys_marks_what_may_have_rows) {
     fixture_close(&fixture);
 }
 
-Test(partition, a_hash_is_of_the_number) {
+Test(partition, hash_partitioning_uses_the_numeric_value) {
     struct fixture fixture;
     struct arena *arena = fixture_open(&fixture);
     struct partitioning partitioning = {.kind = PARTITION_BY_HASH, .count = 4};
@@ -93,7 +93,7 @@ Test(partition, a_hash_is_of_the_number) {
     fixture_close(&fixture);
 }
 
-Test(partition, the_shards_have_a_table_of_each_and_of_its_unique_keys) {
+Test(partition, each_partition_and_its_unique_keys_have_physical_tables) {
     struct fixture fixture;
     struct arena *arena = fixture_open(&fixture);
     static const uint64_t hidden[3] = {0, 0, 99};

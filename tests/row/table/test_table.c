@@ -35,7 +35,7 @@ Test(table, a_table_without_a_primary_key_gets_a_hidden_one) {
     fixture_close(&fixture);
 }
 
-Test(table, a_unique_index_has_a_hidden_table_of_its_own) {
+Test(table, a_unique_index_has_its_own_index_table) {
     struct fixture fixture;
     struct arena *arena = fixture_open(&fixture);
     struct table_definition *table = table_sample(arena);
@@ -51,7 +51,7 @@ Test(table, a_unique_index_has_a_hidden_table_of_its_own) {
     fixture_close(&fixture);
 }
 
-Test(table, definitions_come_back_from_bytes) {
+Test(table, definitions_round_trip) {
     struct fixture fixture;
     struct arena *arena = fixture_open(&fixture);
     struct table_definition *table = table_sample(arena), *back;
@@ -66,7 +66,7 @@ Test(table, definitions_come_back_from_bytes) {
     fixture_close(&fixture);
 }
 
-Test(table, the_head_is_read_past_the_storage_options) {
+Test(table, the_header_is_read_past_the_storage_options) {
     struct fixture fixture;
     struct arena *arena = fixture_open(&fixture);
     struct table_definition *table = table_sample(arena);

@@ -79,7 +79,7 @@ static void check_own_bytes(uint8_t charset, struct slice bytes, struct arena *a
     cr_assert_eq(charset_size(charset, text), bytes.size);
 }
 
-Test(charset, own_bytes_come_back_whatever_they_are) {
+Test(charset, arbitrary_native_bytes_round_trip) {
     struct fixture fixture;
     struct arena *arena = fixture_open(&fixture);
     for (uint8_t charset = CHARSET_BIG5; charset <= CHARSET_SWE7; charset++) {
@@ -94,7 +94,7 @@ Test(charset, own_bytes_come_back_whatever_they_are) {
     fixture_close(&fixture);
 }
 
-Test(charset, every_character_has_bytes_in_the_sets_of_unicode) {
+Test(charset, unicode_charsets_encode_every_character) {
     struct fixture fixture;
     struct arena *arena = fixture_open(&fixture);
     static const uint8_t sets[] = {CHARSET_UTF16, CHARSET_UTF16LE, CHARSET_UTF32, CHARSET_GB18030};
@@ -116,7 +116,7 @@ Test(charset, every_character_has_bytes_in_the_sets_of_unicode) {
     fixture_close(&fixture);
 }
 
-Test(charset, a_text_fits_by_its_own_bytes) {
+Test(charset, a_string_is_measured_in_its_native_bytes) {
     struct slice text = S("a\u00e9\U0001F600b");
     cr_assert_eq(charset_size(CHARSET_UTF16, text), 10);
     cr_assert_eq(charset_fitting(CHARSET_UTF16, text, 7), 3);

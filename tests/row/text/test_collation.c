@@ -70,7 +70,7 @@ Test(collation, the_default_ignores_case_and_accents_but_not_spaces) {
     cr_assert_eq(order(255, "\uac00", "\u1100\u1161"), 0);
 }
 
-Test(collation, levels_tell_accents_and_case) {
+Test(collation, levels_distinguish_accents_and_case) {
     cr_assert_eq(order(305, "a", "A"), 0);
     cr_assert_eq(order(305, "a", "\u00e1"), -1);
     cr_assert_eq(order(278, "a", "A"), -1);
@@ -78,7 +78,7 @@ Test(collation, levels_tell_accents_and_case) {
     cr_assert_eq(order(278, "\u00e1", "b"), -1);
 }
 
-Test(collation, pad_space_strings_go_on_with_spaces) {
+Test(collation, pad_space_compares_as_if_padded_with_spaces) {
     for (size_t i = 0; i < ARRAY_COUNT(ids); i++) {
         bool pad = collation_find(ids[i])->pad_space;
         cr_assert_eq(order(ids[i], "a", "a  ") == 0, pad, "%u", ids[i]);
@@ -132,7 +132,7 @@ static struct slice random_text(struct random *random, uint8_t charset, struct a
     return arena_copy(arena, slice_of(bytes, size));
 }
 
-Test(collation, keys_heads_and_hashes_agree_with_compare, .timeout = 200) {
+Test(collation, keys_abbreviated_keys_and_hashes_agree_with_compare, .timeout = 200) {
     struct fixture fixture;
     struct arena *arena = fixture_open(&fixture);
     struct random random;
@@ -374,7 +374,7 @@ Test(collation, a_long_text_is_hashed_by_its_first_part) {
     fixture_close(&fixture);
 }
 
-Test(collation, any_bytes_are_borne, .timeout = 100) {
+Test(collation, arbitrary_bytes_are_tolerated, .timeout = 100) {
     struct fixture fixture;
     struct arena *arena = fixture_open(&fixture);
     struct random random;

@@ -68,7 +68,7 @@ static bool like_slowly(const char *text, const char *pattern) {
     return *text != '\0' && is_equal && like_slowly(text + 1, pattern + 1);
 }
 
-Test(like, says_what_its_definition_says) {
+Test(like, agrees_with_a_reference_implementation) {
     struct random random;
     random_open(&random, 11);
     for (uint32_t i = 0; i < 300000; i++) {

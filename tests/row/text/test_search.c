@@ -38,7 +38,7 @@ static size_t search(uint16_t id, struct slice text, struct slice what) {
     return status == STATUS_OK ? place : SIZE_MAX;
 }
 
-Test(search, finds_what_comparing_at_each_place_finds) {
+Test(search, agrees_with_a_naive_search) {
     struct fixture fixture;
     struct arena *arena = fixture_open(&fixture);
     struct random random;
@@ -59,7 +59,7 @@ Test(search, finds_what_comparing_at_each_place_finds) {
 
 /* The text is 4 MB of "a", and the pattern is 400,000 times "a" and then "b". A quadratic search
  * would take hours. */
-Test(search, a_long_text_in_a_longer_one_takes_their_sum) {
+Test(search, search_time_is_linear_in_both_lengths) {
     limit_cpu_seconds(20);
     struct fixture fixture;
     struct arena *arena = fixture_open(&fixture);

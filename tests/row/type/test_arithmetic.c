@@ -86,7 +86,7 @@ Test(arithmetic, the_wider_kind_wins) {
     fixture_close(&fixture);
 }
 
-Test(arithmetic, bits_are_of_64) {
+Test(arithmetic, bit_operations_use_64_bits) {
     struct fixture fixture;
     struct arena *arena = fixture_open(&fixture);
     EXPECT(BIT_AND, I(-1), I(5), STATUS_OK, VALUE_UINT, "5");

@@ -13,7 +13,7 @@ static void check(const char *expected, enum status status, const struct decimal
     fixture_close(&fixture);
 }
 
-Test(decimal, texts_come_back_as_they_went_in) {
+Test(decimal, strings_round_trip) {
     static const char *const texts[] = {
         "0",
         "1",
@@ -83,7 +83,7 @@ Test(decimal, arithmetic_keeps_mysqls_scales) {
     cr_assert_eq(decimal_mod(&a, &b, &r), STATUS_DIVISION_BY_ZERO);
 }
 
-Test(decimal, too_many_digits_are_out_of_range_unless_places_can_go) {
+Test(decimal, too_many_digits_overflow_unless_the_fraction_can_be_rounded) {
     struct decimal nines =
         decimal_of("99999999999999999999999999999999999999999999999999999999999999999");
     struct decimal one = decimal_of("1"), small = decimal_of("0.4"), r;
@@ -234,7 +234,7 @@ Test(decimal, quotients_agree_with_gmp, .timeout = 100) {
     mpz_clears(x, y, z, got, NULL);
 }
 
-Test(decimal, stored_bytes_come_back_for_every_precision) {
+Test(decimal, stored_bytes_round_trip_forevery_precision) {
     struct random random;
     random_open(&random, 3);
     for (uint8_t precision = 1; precision <= DECIMAL_PRECISION_MAX; precision++) {
@@ -262,7 +262,7 @@ Test(decimal, stored_bytes_come_back_for_every_precision) {
     cr_assert_eq(decimal_load(ones, sizeof(ones), 0, &d), STATUS_CORRUPT);
 }
 
-Test(decimal, doubles_and_decimals_meet) {
+Test(decimal, doubles_and_decimals_convert_to_each_other) {
     struct decimal d;
     enum status status = decimal_from_double(0.1, &d);
     check("0.1", status, &d, STATUS_OK);

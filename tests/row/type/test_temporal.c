@@ -22,7 +22,7 @@ Test(temporal, day_numbers_are_mysqls) {
     cr_assert_eq(temporal_day_number(0, 0, 0), 0);
 }
 
-Test(temporal, every_day_number_comes_back, .timeout = 100) {
+Test(temporal, every_day_number_round_trips, .timeout = 100) {
     for (int64_t day = 366; day <= 3652424; day++) {
         struct date_time t = temporal_unpack(temporal_from_day_number(day));
         cr_assert_eq(temporal_day_number(t.year, t.month, t.day), day);
@@ -129,7 +129,7 @@ Test(temporal, sql_modes_refuse_zeros_and_allow_invalid_days) {
     cr_assert_eq(temporal_parse_date_time(invalid, 0, TEMPORAL_ALLOW_INVALID, &p), STATUS_OK);
 }
 
-Test(temporal, offsets_are_told) {
+Test(temporal, time_zone_offsets_are_reported) {
     struct temporal_parsed p;
     enum status status =
         temporal_parse_date_time(SLICE_LITERAL("2024-01-01 00:00:00-05:30"), 0, 0, &p);
@@ -171,7 +171,7 @@ Test(temporal, times_are_read_in_all_their_spellings) {
     }
 }
 
-Test(temporal, numbers_are_dates) {
+Test(temporal, numbers_convert_to_dates) {
     int64_t packed, us;
     cr_assert_eq(temporal_from_number(20240131, 0, &packed), STATUS_OK);
     cr_assert_eq(packed, date_time_of("2024-01-31"));
@@ -257,7 +257,7 @@ Test(temporal, differences_count_whole_units) {
     cr_assert_eq(temporal_difference(INTERVAL_QUARTER, a, date_time_of("2004-02-01")), 4);
 }
 
-Test(temporal, epochs_come_back) {
+Test(temporal, epochs_round_trip) {
     int64_t packed;
     cr_assert_eq(temporal_to_epoch_us(date_time_of("1970-01-01")), 0);
     cr_assert_eq(temporal_from_epoch_us(INT64_C(1700000000123456), &packed), STATUS_OK);

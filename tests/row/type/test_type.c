@@ -91,7 +91,7 @@ Test(type, impossible_types_are_refused) {
     cr_assert_eq(column_type_check(&type), STATUS_INVALID);
 }
 
-Test(type, every_type_comes_back_from_bytes) {
+Test(type, every_type_round_trips) {
     struct fixture fixture;
     struct arena *arena = fixture_open(&fixture);
     struct column_type types[EVERY_TYPE_COUNT_MAX];

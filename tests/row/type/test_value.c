@@ -95,7 +95,7 @@ Test(value, kinds_that_do_not_compare_are_refused_but_ordered) {
     cr_assert(value_compare_total(&text, &number, 255) > 0);
 }
 
-Test(value, truth_is_mysqls) {
+Test(value, truth_values_match_mysql) {
     struct value null = value_null(), zero = text_value("0", 255), word = text_value("abc", 255);
     struct value two = text_value("2x", 255), tenth = value_of_double(0.1);
     cr_assert_eq(value_truth(&null), -1);
@@ -182,7 +182,7 @@ Test(value, every_kind_has_its_text) {
     fixture_close(&fixture);
 }
 
-Test(value, encoded_values_come_back) {
+Test(value, encoded_values_round_trip) {
     struct fixture fixture;
     struct arena *arena = fixture_open(&fixture);
     struct value values[17];

@@ -17,7 +17,7 @@ Test(disk_files, a_name_is_read_back) {
     }
 }
 
-Test(disk_files, other_names_are_not_ours) {
+Test(disk_files, unrelated_file_names_are_not_recognized) {
     static const char *const names[] = {"pid",
                                         "log",
                                         "redo/0-1.redo",

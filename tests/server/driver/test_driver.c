@@ -270,7 +270,7 @@ static void chatterer_step(void *machine, const struct event *event, struct effe
     chatterer->said_bytes += sizeof words;
 }
 
-Test(driver, a_machine_that_is_never_silent_takes_no_more_memory_and_others_have_deadlines) {
+Test(driver, a_busy_machine_takes_no_more_memory_and_starves_no_deadline) {
     struct world world;
     struct requester other = {0};
     struct chatterer chatterer = {0};

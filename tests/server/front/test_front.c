@@ -112,7 +112,7 @@ Test(front, an_unknown_user_is_refused_as_a_known_one) {
     expect(CLIENT "-u nobody -pbyron -e 'SELECT 1' 2>&1 | grep -q '1045.*28000'");
 }
 
-Test(front, a_native_password_is_switched_to) {
+Test(front, authentication_switches_to_a_native_password) {
     expect("test \"$(" CLIENT "-u ada_native -plovelace -e 'SELECT 1')\" = 1");
 }
 
@@ -136,7 +136,7 @@ Test(front, a_client_that_goes_away_in_a_statement_is_forgotten) {
     expect(CLIENT "-u root -e 'ROWS' | head -n 1; " CLIENT "-u root -e 'SELECT 1'");
 }
 
-Test(front, one_connection_too_many_is_told_so) {
+Test(front, one_connection_too_many_gets_an_error) {
     struct world world;
     world_open(&world, "1");
     cr_expect_eq(

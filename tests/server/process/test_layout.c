@@ -132,7 +132,7 @@ Test(layout, little_memory_makes_few_daemons) {
 
 /* ---- explicit options ---- */
 
-Test(layout, what_is_asked_for_wins) {
+Test(layout, explicit_options_override_the_layout) {
     struct topology topology;
     machine_make(&topology, 32, 2, 128 * GIB);
     struct layout layout = layout_of(&topology, (struct layout_options){.storage = 2});

@@ -51,7 +51,7 @@ static enum setting_outcome read_options(struct options *options, int count, cha
     read_options(options, (int)ARRAY_COUNT(((char *[]){"test", __VA_ARGS__})),                     \
                  (char *[]){"test", __VA_ARGS__})
 
-Test(setting, values_follow_their_option_either_way) {
+Test(setting, a_value_follows_its_option_after_a_space_or_an_equals_sign) {
     struct options options = {0};
     cr_assert_eq(READ(&options, "--data", "here", "--port-number=70", "--memory", "2G",
                       "--durability=replicated", "--embedded", "word"),
@@ -65,7 +65,7 @@ Test(setting, values_follow_their_option_either_way) {
     cr_assert_str_eq(options.words[0], "word");
 }
 
-Test(setting, what_is_not_in_the_table_is_refused, .init = cr_redirect_stderr) {
+Test(setting, an_unknown_option_is_refused, .init = cr_redirect_stderr) {
     struct options options = {0};
     cr_expect_eq(READ(&options, "--bogus"), SETTING_REFUSED);
     cr_expect_eq(READ(&options, "-p"), SETTING_REFUSED);

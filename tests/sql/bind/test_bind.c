@@ -20,7 +20,7 @@ static void expect_bound(const struct eval_case *cases, size_t count) {
 }
 #define EXPECT(cases) expect_bound(cases, ARRAY_COUNT(cases))
 
-Test(bind, takes_what_sysbench_sends) {
+Test(bind, binds_the_statements_of_sysbench) {
     static const struct eval_case cases[] = {
         {"SELECT c FROM t WHERE id=?", "ok"},
         {"SELECT c FROM t WHERE id BETWEEN ? AND ?", "ok"},
@@ -75,7 +75,7 @@ Test(bind, names_are_found_or_refused_with_mysqls_errors) {
     EXPECT(cases);
 }
 
-Test(bind, groupings_hide_what_does_not_depend_on_their_keys) {
+Test(bind, grouping_hides_columns_that_do_not_depend_on_its_keys) {
     static const struct eval_case cases[] = {
         {"SELECT COUNT(*) FROM t", "ok"},
         {"SELECT k, COUNT(*) FROM t GROUP BY k", "ok"},
@@ -183,7 +183,7 @@ Test(bind, changes_check_their_columns) {
     EXPECT(cases);
 }
 
-Test(bind, collations_that_cannot_be_mixed_are_1267) {
+Test(bind, an_illegal_mix_of_collations_is_refused) {
     static const struct eval_case cases[] = {
         {"SELECT 'a' COLLATE utf8mb4_bin = 'a' COLLATE utf8mb4_general_ci",
          "1267: Illegal mix of collations (utf8mb4_bin,EXPLICIT) and (utf8mb4_general_ci,EXPLICIT) "
@@ -197,7 +197,7 @@ Test(bind, collations_that_cannot_be_mixed_are_1267) {
     EXPECT(cases);
 }
 
-Test(bind, only_what_is_read_has_a_slot) {
+Test(bind, only_columns_that_are_read_have_a_slot) {
     struct bind_world world;
     bind_world_open(&world);
     cr_assert_eq(world_bind(&world, "SELECT c FROM t WHERE id = 5"), STATUS_OK);

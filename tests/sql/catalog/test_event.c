@@ -48,7 +48,7 @@ static struct stored_schedule every(uint64_t interval, enum interval_unit unit, 
         .is_repeated = 1, .unit = (uint8_t)unit, .interval = interval, .starts_s = starts_s};
 }
 
-Test(event, that_is_repeated_is_due_on_a_grid_from_its_start_to_its_end) {
+Test(event, a_recurring_event_is_due_at_fixed_steps_from_start_to_end) {
     struct stored_schedule schedule = every(10, INTERVAL_MINUTE, at(NULL, "2026-01-01 00:05:00"));
     cr_expect_str_eq(due(&schedule, NULL, "2025-01-01"), "2026-01-01 00:05:00");
     cr_expect_str_eq(due(&schedule, NULL, "2026-01-01 00:05:00"), "2026-01-01 00:05:00");
@@ -59,7 +59,7 @@ Test(event, that_is_repeated_is_due_on_a_grid_from_its_start_to_its_end) {
     cr_expect_str_eq(due(&schedule, NULL, "2026-01-01 00:15:01"), "never");
 }
 
-Test(event, of_a_day_stays_at_its_hour_when_clocks_change) {
+Test(event, a_daily_event_keeps_its_hour_when_clocks_change) {
     const struct time_zone *zone = berlin();
     struct stored_schedule daily = every(1, INTERVAL_DAY, at(zone, "2026-03-01 03:30:00"));
     cr_expect_str_eq(due(&daily, zone, "2026-03-28 12:00:00"), "2026-03-29 03:30:00");
@@ -67,14 +67,14 @@ Test(event, of_a_day_stays_at_its_hour_when_clocks_change) {
     cr_expect_str_eq(due(&daily, zone, "2026-12-01 03:30:00"), "2026-12-01 03:30:00");
 }
 
-Test(event, of_an_hour_runs_in_the_hour_that_comes_twice) {
+Test(event, an_hourly_event_runs_in_the_repeated_hour) {
     const struct time_zone *zone = berlin();
     struct stored_schedule hourly = every(1, INTERVAL_HOUR, at(zone, "2026-10-25 00:00:00"));
     int64_t first_s = event_due_s(&hourly, zone, at(zone, "2026-10-25 02:00:00"));
     cr_expect_eq(event_due_s(&hourly, zone, first_s + 1), first_s + 3600);
 }
 
-Test(event, of_a_month_keeps_its_day_as_far_as_there_is_one) {
+Test(event, a_monthly_event_keeps_its_day_if_the_month_has_it) {
     struct stored_schedule monthly = every(1, INTERVAL_MONTH, at(NULL, "2024-01-31 12:00:00"));
     cr_expect_str_eq(due(&monthly, NULL, "2024-02-01"), "2024-02-29 12:00:00");
     cr_expect_str_eq(due(&monthly, NULL, "2025-02-01"), "2025-02-28 12:00:00");
@@ -82,7 +82,7 @@ Test(event, of_a_month_keeps_its_day_as_far_as_there_is_one) {
 }
 
 /* Compares the computed time with the result of adding one interval at a time to the start. */
-Test(event, is_never_left_out_whatever_the_time_that_is_asked_from) {
+Test(event, no_run_is_skipped_whatever_the_starting_time) {
     const struct time_zone *zone = berlin();
     static const enum interval_unit units[] = {INTERVAL_HOUR, INTERVAL_DAY, INTERVAL_WEEK,
                                                INTERVAL_MONTH, INTERVAL_YEAR_MONTH};
@@ -108,7 +108,7 @@ static const char *interval(enum interval_unit unit, const char *text) {
     return arena_text(&arena, buffer_slice(&out));
 }
 
-Test(event, interval_is_shown_as_it_can_be_given) {
+Test(event, an_interval_is_printed_in_its_input_syntax) {
     cr_expect_str_eq(interval(INTERVAL_HOUR, "5"), "5");
     cr_expect_str_eq(interval(INTERVAL_HOUR_MINUTE, "1:90"), "'2:30'");
     cr_expect_str_eq(interval(INTERVAL_DAY_SECOND, "1 2:3:4"), "'1 2:3:4'");

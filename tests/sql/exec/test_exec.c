@@ -156,7 +156,7 @@ Test(exec, subqueries) {
 
 /* The sort leaves a value in the innermost subquery's slot, and then frees its memory. The cached
  * result must therefore be written to the slot again (APPLY-2). */
-Test(exec, a_subquery_that_is_run_again_finds_what_its_own_subqueries_gave) {
+Test(exec, a_repeated_subquery_reuses_the_results_of_its_own_subqueries) {
     expect("CREATE TABLE o (id INT PRIMARY KEY, a INT, s VARCHAR(40))", "ok");
     expect("CREATE TABLE n (id INT PRIMARY KEY, a INT)", "ok");
     expect("INSERT INTO o VALUES (1, 1, '3'), (2, 2, '2'), (3, 3, '1')", "ok 3");

@@ -91,7 +91,7 @@ Test(exec_spill, a_small_limit_needs_no_file) {
 
 /* Operators that each stay within their own limit must still spill if their sum is too large
  * (EXEC-SPILL-4). */
-Test(exec_spill, what_a_statement_keeps_in_several_places_is_one_sum) {
+Test(exec_spill, all_buffers_of_a_statement_share_one_budget) {
     open_table();
     expect("INSERT INTO t SELECT id + 2048, k, name, d, CONCAT(id, REPEAT('y', 190)) FROM t",
            "ok 2048");

@@ -52,7 +52,7 @@ static void expect(const struct row *rows, size_t row_count, const struct eval_c
     bind_world_close(&world);
 }
 
-Test(aggregate, of_some_rows) {
+Test(aggregate, aggregates_of_several_rows) {
     static const struct row rows[] = {{3, "b"}, {1, "a"}, {INT64_MIN, "c"}, {3, "B"}, {5, "d"}};
     static const struct eval_case cases[] = {
         {"COUNT(*)", "5"},
@@ -86,7 +86,7 @@ Test(aggregate, of_some_rows) {
     expect(rows, ARRAY_COUNT(rows), cases, ARRAY_COUNT(cases));
 }
 
-Test(aggregate, parts_that_are_united_are_the_whole) {
+Test(aggregate, merged_partial_aggregates_equal_the_total) {
     static const struct row rows[] = {{3, "b"}, {1, "a"}, {INT64_MIN, "c"}, {3, "B"}, {5, "d"}};
     static const char *const aggregates[] = {
         "COUNT(*)",   "COUNT(k)",   "SUM(k)",           "SUM(k / 2)", "SUM(k * 1e0)", "AVG(k)",
@@ -105,7 +105,7 @@ Test(aggregate, parts_that_are_united_are_the_whole) {
     bind_world_close(&world);
 }
 
-Test(aggregate, of_no_row) {
+Test(aggregate, aggregates_of_no_rows) {
     static const struct eval_case cases[] = {
         {"COUNT(*)", "0"},           {"COUNT(k)", "0"},
         {"SUM(k)", "NULL"},          {"AVG(k)", "NULL"},

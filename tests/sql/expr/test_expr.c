@@ -110,7 +110,7 @@ Test(expr, in_between_like) {
     EXPECT(cases);
 }
 
-Test(expr, choices_have_one_type) {
+Test(expr, the_branches_of_a_conditional_have_one_type) {
     static const struct eval_case cases[] = {
         {"CASE 2 WHEN 1 THEN 'a' WHEN 2 THEN 'b' END", "b"},
         {"CASE WHEN 0 THEN 1 ELSE 2.50 END", "2.50"},
@@ -132,7 +132,7 @@ Test(expr, choices_have_one_type) {
     EXPECT(cases);
 }
 
-Test(expr, casts_change_what_does_not_fit) {
+Test(expr, casts_adjust_values_that_do_not_fit) {
     static const struct eval_case cases[] = {
         {"CAST('12abc' AS SIGNED)", "12"},
         {"CAST(-1 AS UNSIGNED)", "18446744073709551615"},
@@ -158,7 +158,7 @@ Test(expr, casts_change_what_does_not_fit) {
     EXPECT(cases);
 }
 
-Test(expr, facts_of_the_session) {
+Test(expr, information_functions_read_the_session) {
     static const struct eval_case cases[] = {
         {"DATABASE()", "test"},
         {"USER()", "root@localhost"},

@@ -40,7 +40,7 @@ static size_t add_pieces(struct random *random, uint8_t *data, size_t size) {
     return size;
 }
 
-Test(match, what_is_found_has_a_word_that_leads_there) {
+Test(match, every_match_contains_a_word_that_the_index_looks_up) {
     struct random random;
     random_open(&random, 7);
     for (uint32_t i = 0; i < 20000; i++) {

@@ -24,7 +24,7 @@ static const char *program_text(struct bind_world *world, const char *condition)
     return arena_text(&world->arena, buffer_slice(&out));
 }
 
-Test(expr_program, what_the_rows_can_compute_goes_down) {
+Test(expr_program, expressions_that_shards_can_compute_are_pushed_down) {
     static const struct eval_case cases[] = {
         {"id = 5", "1 parameters"},
         {"id = 5 OR id = 5", "1 parameters"},

@@ -52,7 +52,7 @@ Test(timezone, every_day_of_two_centuries_agrees_with_libc) {
     }
 }
 
-Test(timezone, local_time_comes_back_from_utc) {
+Test(timezone, local_time_round_trips_through_utc) {
     const struct time_zone *zone = zone_of("Europe/Berlin");
     for (int64_t s = 0; s < 2000000000; s += 86400 * 3 + 7) {
         int64_t local = time_zone_from_utc(zone, s * 1000000);
@@ -60,7 +60,7 @@ Test(timezone, local_time_comes_back_from_utc) {
     }
 }
 
-Test(timezone, a_time_that_comes_twice_is_the_earlier_one) {
+Test(timezone, an_ambiguous_local_time_means_the_earlier_instant) {
     const struct time_zone *zone = zone_of("Europe/Berlin");
     /* 2024-10-27 02:30 occurs twice in Berlin, at 00:30 UTC in summer time and at 01:30 UTC in
      * winter time. */

@@ -53,7 +53,7 @@ Test(function_date_arithmetic, times_are_added) {
     EXPECT(cases);
 }
 
-Test(function_date_arithmetic, what_lies_between_is_counted) {
+Test(function_date_arithmetic, differences_between_dates_are_computed) {
     static const struct eval_case cases[] = {
         {"datediff('2007-12-31 23:59:59', '2007-12-30')", "1"},
         {"datediff('2010-11-30 23:59:59', '2010-12-31')", "-31"},

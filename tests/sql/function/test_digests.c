@@ -21,7 +21,7 @@ Test(function_digests, digests_are_lower_case_hex) {
     EXPECT(cases);
 }
 
-Test(function_digests, aes_goes_there_and_back) {
+Test(function_digests, aes_round_trips) {
     static const struct eval_case cases[] = {
         {"aes_decrypt(aes_encrypt('text', 'password'), 'password')", "text"},
         {"aes_decrypt(aes_encrypt('text', 'password'), 'other')", "NULL"},

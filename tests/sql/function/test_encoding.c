@@ -34,7 +34,7 @@ Test(function_encoding, codes_become_bytes) {
     EXPECT(cases);
 }
 
-Test(function_encoding, hex_and_base64_go_both_ways) {
+Test(function_encoding, hex_and_base64_round_trip) {
     static const struct eval_case cases[] = {
         {"hex(255)", "FF"},
         {"hex('abc')", "616263"},
@@ -87,7 +87,7 @@ Test(function_encoding, numbers_change_their_base) {
     EXPECT(cases);
 }
 
-Test(function_encoding, numbers_are_grouped_for_people) {
+Test(function_encoding, format_groups_digits) {
     static const struct eval_case cases[] = {
         {"format(12332.123456, 4)", "12,332.1235"},
         {"format(12332.1, 4)", "12,332.1000"},
@@ -106,7 +106,7 @@ Test(function_encoding, numbers_are_grouped_for_people) {
     EXPECT(cases);
 }
 
-Test(function_encoding, what_sounds_alike_is_coded_alike) {
+Test(function_encoding, soundex_gives_similar_words_the_same_code) {
     static const struct eval_case cases[] = {
         {"soundex('Hello')", "H400"},
         {"soundex('Quadratically')", "Q36324"},

@@ -64,7 +64,7 @@ Test(function_formats, patterns_have_names) {
     EXPECT(cases);
 }
 
-Test(function_formats, seconds_since_1970_come_and_go) {
+Test(function_formats, unix_timestamps_convert_in_both_directions) {
     static const struct eval_case cases[] = {
         {"unix_timestamp()", "1709210096"},
         {"unix_timestamp('2015-11-13 10:20:19')", "1447410019"},

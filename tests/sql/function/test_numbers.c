@@ -42,7 +42,7 @@ Test(function_numbers, exact_numbers_stay_exact) {
     EXPECT(cases);
 }
 
-Test(function_numbers, analysis_is_double) {
+Test(function_numbers, transcendental_functions_return_doubles) {
     static const struct eval_case cases[] = {
         {"sqrt(4)", "2"},
         {"sqrt(20)", "4.47213595499958"},
@@ -74,7 +74,7 @@ Test(function_numbers, analysis_is_double) {
     EXPECT(cases);
 }
 
-Test(function_numbers, bits_chance_and_extremes) {
+Test(function_numbers, bit_functions_rand_least_and_greatest) {
     static const struct eval_case cases[] = {
         {"bit_count(64)", "1"},
         {"bit_count(b'1101010')", "4"},
@@ -93,7 +93,7 @@ Test(function_numbers, bits_chance_and_extremes) {
     EXPECT(cases);
 }
 
-Test(function_numbers, types_follow_the_args) {
+Test(function_numbers, types_follow_the_arguments) {
     struct bind_world world;
     bind_world_open(&world);
     cr_expect_str_eq(world_type_of(&world, "abs(1.5)"), "decimal(2,1)");

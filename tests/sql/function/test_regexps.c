@@ -23,7 +23,7 @@ Test(function_regexps, texts_match_as_their_collation_says) {
     EXPECT(cases);
 }
 
-Test(function_regexps, places_are_counted_in_characters) {
+Test(function_regexps, positions_are_counted_in_characters) {
     static const struct eval_case cases[] = {
         {"regexp_instr('dog cat dog', 'dog')", "1"},
         {"regexp_instr('dog cat dog', 'dog', 2)", "9"},

@@ -2,7 +2,7 @@
 
 #define EXPECT(cases) world_expect(cases, ARRAY_COUNT(cases))
 
-Test(function_searches, places_are_counted_in_characters_from_one) {
+Test(function_searches, positions_are_counted_in_characters_from_one) {
     static const struct eval_case cases[] = {
         {"instr('foobarbar', 'bar')", "4"},     {"instr('xbar', 'foobar')", "0"},
         {"instr('äöbar', 'BAR')", "3"},         {"instr('abc', 'C' COLLATE utf8mb4_bin)", "0"},

@@ -59,7 +59,7 @@ Test(function_strings, parts_count_in_characters) {
     EXPECT(cases);
 }
 
-Test(function_strings, trimming_takes_whole_texts_off) {
+Test(function_strings, trim_removes_whole_strings) {
     static const struct eval_case cases[] = {
         {"trim('  bar   ')", "bar"},
         {"trim(LEADING 'x' FROM 'xxxbarxxx')", "barxxx"},
@@ -97,7 +97,7 @@ Test(function_strings, padding_and_repeating) {
     EXPECT(cases);
 }
 
-Test(function_strings, what_is_too_long_is_null_with_a_warning) {
+Test(function_strings, an_overlong_result_is_null_with_a_warning) {
     struct bind_world world;
     bind_world_open(&world);
     cr_assert_str_eq(world_eval(&world, "repeat('abc', 100000000)"), "NULL");
@@ -109,7 +109,7 @@ Test(function_strings, what_is_too_long_is_null_with_a_warning) {
     bind_world_close(&world);
 }
 
-Test(function_strings, letters_and_order_change) {
+Test(function_strings, case_conversion_and_reversal) {
     static const struct eval_case cases[] = {
         {"lower('QUADRATICALLY')", "quadratically"},
         {"lcase('ÄÖÜ')", "äöü"},
@@ -131,7 +131,7 @@ Test(function_strings, letters_and_order_change) {
     EXPECT(cases);
 }
 
-Test(function_strings, types_and_collations_follow_the_args) {
+Test(function_strings, types_and_collations_follow_the_arguments) {
     struct bind_world world;
     bind_world_open(&world);
     cr_expect_str_eq(world_type_of(&world, "concat('ab', 'cde')"), "varchar(5)");

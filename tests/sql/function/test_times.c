@@ -3,7 +3,7 @@
 #define EXPECT(cases) world_expect(cases, ARRAY_COUNT(cases))
 
 /* The fixture's clock is fixed at 2024-02-29 12:34:56.789012 UTC. */
-Test(function_times, clocks_are_cut_to_their_digits) {
+Test(function_times, the_current_time_is_truncated_to_the_requested_precision) {
     static const struct eval_case cases[] = {
         {"now()", "2024-02-29 12:34:56"},
         {"now(3)", "2024-02-29 12:34:56.789"},
@@ -102,7 +102,7 @@ Test(function_times, parts_of_times) {
     EXPECT(cases);
 }
 
-Test(function_times, extract_gives_units_and_rows_of_units) {
+Test(function_times, extract_returns_simple_and_compound_units) {
     static const struct eval_case cases[] = {
         {"extract(YEAR FROM '2019-07-02')", "2019"},
         {"extract(YEAR_MONTH FROM '2019-07-02 01:02:03')", "201907"},
@@ -138,7 +138,7 @@ Test(function_times, dates_and_times_are_made_of_texts) {
     EXPECT(cases);
 }
 
-Test(function_times, what_is_no_date_is_a_warning) {
+Test(function_times, an_invalid_date_is_a_warning) {
     struct bind_world world;
     bind_world_open(&world);
     cr_assert_str_eq(world_eval(&world, "year('abc')"), "NULL");
@@ -151,7 +151,7 @@ Test(function_times, what_is_no_date_is_a_warning) {
     bind_world_close(&world);
 }
 
-Test(function_times, types_have_the_digits_of_their_args) {
+Test(function_times, types_have_the_digits_of_their_arguments) {
     struct bind_world world;
     bind_world_open(&world);
     cr_expect_str_eq(world_type_of(&world, "now()"), "datetime");

@@ -13,7 +13,7 @@ static bool is_printed_from_tree(enum ast_kind kind) {
            kind == AST_DELETE;
 }
 
-Test(ast_print, what_is_printed_reads_back_as_the_same_tree) {
+Test(ast_print, a_printed_statement_parses_to_the_same_tree) {
     size_t printed = 0;
     for (size_t i = 0; i < ARRAY_COUNT(statements); i++) {
         struct parsed first, second;
@@ -65,7 +65,7 @@ Test(ast_print, operators_bind_as_in_mysql) {
                  "select (concat(`a`,`b`) + `c`) as `a || b + c`");
 }
 
-Test(ast_print, assignments_are_loosest) {
+Test(ast_print, assignments_have_the_lowest_precedence) {
     expect_print(
         "SELECT @a := b OR c, d + (@e := 1)", 0,
         "select (@`a` := (`b` or `c`)) as `@a := b OR c`,(`d` + (@`e` := 1)) as `d + (@e := 1)`");

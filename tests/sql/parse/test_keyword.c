@@ -78,7 +78,7 @@ Test(keyword, words_that_are_not_reserved_are_names) {
     }
 }
 
-Test(keyword, reserved_words_are_names_only_in_quotes_and_behind_a_dot) {
+Test(keyword, reserved_words_are_names_only_in_quotes_or_after_a_dot) {
     size_t count;
     const struct keyword *keywords = keyword_list(&count);
     for (size_t i = 0; i < count; i++) {

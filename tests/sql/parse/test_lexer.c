@@ -67,7 +67,7 @@ Test(lexer, strings_undo_their_escapes) {
     expect_value("@a.b$c", 0, "a.b$c");
 }
 
-Test(lexer, unfinished_things_are_illegal) {
+Test(lexer, unterminated_tokens_are_illegal) {
     static const char *const texts[] = {
         "'abc", "'abc\\'", "\"x", "`x",         "/* x", "/*! x", "x'1",    "@",
         "@@",   "@'x",     "N'x", "/*!99999 x", "\\",   ":",     "@@a.`b", "/*!50000 '"};
@@ -81,7 +81,7 @@ Test(lexer, unfinished_things_are_illegal) {
     }
 }
 
-Test(lexer, comments_are_nothing_and_executable_ones_are_text) {
+Test(lexer, comments_are_skipped_unless_executable) {
     expect_kinds("/* a */ 1 -- b\n2 # c\n3 --", 0,
                  KINDS(TOKEN_INTEGER_NUMBER, TOKEN_INTEGER_NUMBER, TOKEN_INTEGER_NUMBER));
     expect_kinds("1--1", 0,
@@ -94,7 +94,7 @@ Test(lexer, comments_are_nothing_and_executable_ones_are_text) {
         KINDS(TOKEN_INTEGER_NUMBER, TOKEN_STAR, TOKEN_INTEGER_NUMBER, TOKEN_INTEGER_NUMBER));
 }
 
-Test(lexer, hints_are_tokens_only_behind_their_word) {
+Test(lexer, hints_are_tokens_only_after_their_keyword) {
     expect_kinds("SELECT /*+ x */ 1 /*+ y */", 0,
                  KINDS(TOKEN_SELECT, TOKEN_HINT, TOKEN_INTEGER_NUMBER));
 }

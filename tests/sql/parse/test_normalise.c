@@ -53,7 +53,7 @@ Test(normalise, literals_in_conditions_and_values_are_lifted) {
                "INSERT INTO t VALUES (#) ON DUPLICATE KEY UPDATE a = VALUES(a) + #");
 }
 
-Test(normalise, what_names_columns_or_decides_types_stays) {
+Test(normalise, literals_that_name_columns_or_decide_types_are_not_lifted) {
     expect_key("SELECT 1, a+2, 'x' FROM t WHERE b=3", "SELECT 1, a+2, 'x' FROM t WHERE b=#");
     expect_key("SELECT a FROM t GROUP BY 1 HAVING b > 2 ORDER BY 3",
                "SELECT a FROM t GROUP BY 1 HAVING b > 2 ORDER BY 3");
@@ -75,7 +75,7 @@ Test(normalise, what_names_columns_or_decides_types_stays) {
                "SELECT a FROM t WHERE b = # UNION SELECT 2 FROM u WHERE c = #");
 }
 
-Test(normalise, comments_go_but_where_they_name_a_column) {
+Test(normalise, comments_are_removed_unless_they_name_a_column) {
     expect_key("/* app */ SELECT a /* n */ , b FROM t /* trace=1 */ WHERE c = 1 -- x",
                "SELECT a /* n */ , b FROM t WHERE c = #");
     expect_key("SELECT /*+ hint */ a FROM t WHERE b = 1 ; ",
@@ -197,7 +197,7 @@ Test(normalise, the_parser_counts_the_same_literals) {
     cr_expect_gt(checked, 50);
 }
 
-Test(normalise, values_of_literals_are_undone_on_demand) {
+Test(normalise, literals_are_decoded_on_demand) {
     struct chunks chunks = chunks_open();
     struct arena arena;
     arena_open(&arena, &chunks.source, 0);

@@ -19,7 +19,7 @@ static void expect_as_by_grammar(const char *text) {
     parsed_close(&listed);
 }
 
-Test(packed_rows, mean_what_the_grammar_makes_of_them) {
+Test(packed_rows, have_the_same_values_as_rows_parsed_by_the_grammar) {
     static const char *const texts[] = {
         "INSERT INTO t VALUES (1)",
         "INSERT INTO t VALUES (1, 'a'), (2, 'b')",
@@ -65,7 +65,7 @@ Test(packed_rows, leave_errors_to_the_grammar) {
     for (size_t i = 0; i < ARRAY_COUNT(texts); i++) expect_as_by_grammar(texts[i]);
 }
 
-Test(packed_rows, know_their_place_among_the_others) {
+Test(packed_rows, keep_their_position_among_unpacked_rows) {
     struct parsed parsed;
     parse_text(&parsed, "INSERT INTO t VALUES (1, 2), (3, 4), (now(), 5), (6, -7), (8), (9)", 0);
     cr_assert_eq(parsed.status, STATUS_OK);
@@ -160,7 +160,7 @@ static void expect_turns(const char *row, uint32_t rows, uint32_t turns_min) {
     arena_close(&arena);
 }
 
-Test(packed_rows, and_others_are_read_turn_by_turn) {
+Test(packed_rows, packed_and_unpacked_rows_may_alternate) {
     expect_turns("(1,2,3)", 20000, 14);
     expect_turns("(1,a,3)", 20000, 20);
 }

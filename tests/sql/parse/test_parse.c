@@ -11,7 +11,7 @@ static const char *const bad[] = {
 };
 #undef S
 
-Test(parse, takes_every_statement_of_the_list) {
+Test(parse, accepts_every_valid_statement_of_the_list) {
     for (size_t i = 0; i < ARRAY_COUNT(good); i++) {
         struct parsed parsed;
         parse_text(&parsed, good[i], PARSE_LIFT_LITERALS);
@@ -20,7 +20,7 @@ Test(parse, takes_every_statement_of_the_list) {
     }
 }
 
-Test(parse, refuses_every_text_of_the_other_list) {
+Test(parse, refuses_every_invalid_statement_of_the_list) {
     for (size_t i = 0; i < ARRAY_COUNT(bad); i++) {
         struct parsed parsed;
         parse_text(&parsed, bad[i], 0);
@@ -32,7 +32,7 @@ Test(parse, refuses_every_text_of_the_other_list) {
 
 /* The parser must not crash on any prefix of a statement, or on a statement with one byte removed.
  */
-Test(parse, bears_cut_and_damaged_texts) {
+Test(parse, tolerates_truncated_and_damaged_statements) {
     for (size_t i = 0; i < ARRAY_COUNT(good); i += 3) {
         size_t size = strlen(good[i]);
         for (size_t cut = 0; cut < size; cut += 1 + size / 40) {
@@ -53,7 +53,7 @@ Test(parse, bears_cut_and_damaged_texts) {
     "server "                                                                                      \
     "version for the right syntax to use "
 
-Test(parse, errors_say_where) {
+Test(parse, errors_report_their_position) {
     expect_error("SELECT 1 FROM", 1064, SYNTAX "near '' at line 1");
     expect_error("SELECT 1\nFROM\n  where x", 1064, SYNTAX "near 'where x' at line 3");
     expect_error("SELEC 1", 1064, SYNTAX "near 'SELEC 1' at line 1");
@@ -202,7 +202,7 @@ Test(parse, parameters_are_counted_in_the_order_of_the_text) {
     parsed_close(&parsed);
 }
 
-Test(parse, statements_that_are_not_looked_into_have_a_name) {
+Test(parse, unparsed_statements_have_a_name) {
     struct parsed parsed;
     parse_text(&parsed, "CREATE SERVER s FOREIGN DATA WRAPPER mysql OPTIONS (USER 'a')", 0);
     cr_assert_eq(parsed.status, STATUS_OK);

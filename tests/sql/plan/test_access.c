@@ -95,7 +95,7 @@ Test(access, conditions_become_keys) {
 
 /* The index ranges must include every row that the condition accepts. The data has NULLs and values
  * at the limits of their types. */
-Test(access, keys_cover_what_the_conditions_accept) {
+Test(access, key_ranges_cover_all_rows_that_the_conditions_accept) {
     run("INSERT INTO two VALUES (1, 1, 1), (1, 2, 2), (1, 32767, 3), (2, -5, 4), (2147483647, 0, "
         "5), (-2147483648, 0, 6)");
     static const struct {

@@ -174,7 +174,7 @@ Test(plan, statements_become_operators) {
     }
 }
 
-Test(plan, members_of_a_kept_subquery_follow_the_rules_of_null) {
+Test(plan, in_with_a_materialized_subquery_follows_the_rules_of_null) {
     run("INSERT INTO a VALUES (1, 10, 'one'), (2, NULL, 'two'), (3, 30, NULL), (4, 40, 'FOUR')");
     run("INSERT INTO b VALUES (1, 1, 10), (2, NULL, 30), (3, 3, NULL), (4, 4, 40)");
     static const struct {
@@ -211,7 +211,7 @@ Test(plan, members_of_a_kept_subquery_follow_the_rules_of_null) {
     }
 }
 
-Test(plan, patterns_are_those_of_each_row) {
+Test(plan, a_pattern_may_differ_for_each_row) {
     run("INSERT INTO a VALUES (1, 10, 'one'), (2, NULL, 'two'), (3, 30, NULL), (4, 40, 'FOUR')");
     static const struct {
         const char *text, *answer;
@@ -264,7 +264,7 @@ Test(plan, rules_that_fired_are_named_and_can_be_left_out) {
     world->rules_off = 0;
 }
 
-Test(plan, an_or_about_two_indexes_reads_both_of_a_large_table) {
+Test(plan, an_or_over_two_indexes_of_a_large_table_reads_both) {
     static const char *const with[] = {"Remove duplicates", "Union of ranges",
                                        "Index lookup on b using a_id", "row index lookup on b",
                                        "\nRules: index_merge"};
@@ -300,7 +300,7 @@ Test(plan, conditions_without_an_index_are_tried_on_a_sample) {
     world->rules_off = 0;
 }
 
-Test(plan, a_hash_join_tells_the_other_scan_its_keys) {
+Test(plan, a_hash_join_pushes_its_keys_to_the_other_scan) {
     static const char *const with[] = {"Hash inner join", "Table scan on b, with pushed",
                                        "with Bloom filter", "\nRules: join_bloom_filters"};
     static const char *const without[] = {"Table scan on b  ("};
@@ -328,7 +328,7 @@ static long figure_of(const char *text, const char *label) {
     return strtol(at + strlen(label), NULL, 10);
 }
 
-Test(plan, a_column_that_only_a_pushed_condition_reads_is_not_brought) {
+Test(plan, a_column_read_only_by_a_pushed_condition_is_not_fetched) {
     const char *text = "EXPLAIN ANALYZE SELECT v FROM a JOIN c ON c.id = a.x WHERE name LIKE 'n%'";
     run("INSERT INTO a VALUES (1, 1, REPEAT('n', 20))");
     run("INSERT INTO c VALUES (1, 7)");
@@ -338,7 +338,7 @@ Test(plan, a_column_that_only_a_pushed_condition_reads_is_not_brought) {
     cr_expect_geq(figure_of(text, "bytes="), bytes + 20);
 }
 
-Test(plan, each_row_is_expected_to_find_one_of_a_key_of_two_parts) {
+Test(plan, a_lookup_by_a_two_part_key_is_estimated_at_one_row) {
     const char *text =
         "EXPLAIN FORMAT=TREE SELECT b.id FROM b JOIN k ON k.p = b.a_id AND k.q = b.v";
     run("CREATE TABLE k (p INT, q INT, PRIMARY KEY (p, q))");

@@ -82,7 +82,7 @@ static const char *const wheres[] = {
 };
 static const char *const groups[] = {"", "a", "s", "n, e", "a, s", "d", "e", "u"};
 
-Test(plan_push, any_aggregates_are_those_of_the_front_end) {
+Test(plan_push, pushed_aggregates_equal_those_of_the_sql_daemon) {
     struct random random;
     random_open(&random, 4711);
     fill(&random, 1000);
@@ -100,7 +100,7 @@ Test(plan_push, any_aggregates_are_those_of_the_front_end) {
     }
 }
 
-Test(plan_push, any_first_rows_are_those_of_the_front_end) {
+Test(plan_push, pushed_limits_give_the_same_rows_as_the_sql_daemon) {
     struct random random;
     random_open(&random, 815);
     fill(&random, 500);
@@ -116,7 +116,7 @@ Test(plan_push, any_first_rows_are_those_of_the_front_end) {
     }
 }
 
-Test(plan_push, writes_of_the_own_transaction_count) {
+Test(plan_push, the_transaction_sees_its_own_writes) {
     struct random random;
     random_open(&random, 1);
     fill(&random, 100);
@@ -129,7 +129,7 @@ Test(plan_push, writes_of_the_own_transaction_count) {
                      "0|NULL");
 }
 
-Test(plan_push, rows_that_are_only_counted_are_those_that_would_be_read) {
+Test(plan_push, a_pushed_count_equals_the_number_of_rows_read) {
     static const char *const places[] = {"",
                                          "WHERE a IS NULL",
                                          "WHERE a IN (1, 3) OR a > 50",
@@ -163,7 +163,7 @@ static void expect_extra(const char *text, const char *part) {
     cr_expect(strstr(answer, part) != NULL, "%s: %s", text, answer);
 }
 
-Test(plan_push, explain_tells) {
+Test(plan_push, explain_shows_pushed_operations) {
     run("CREATE TABLE t (id INT PRIMARY KEY, a INT, s VARCHAR(20))");
     expect_extra("SELECT COUNT(*) FROM t", "Using pushed aggregates");
     expect_extra("SELECT a, MAX(s) FROM t GROUP BY a", "Using pushed aggregates");

@@ -139,7 +139,7 @@ static const struct rule_case cases[] = {
      "91|196287"},
 };
 
-Test(plan_rules, each_has_its_tree_and_none_has_other_rows) {
+Test(plan_rules, each_rule_gives_its_expected_plan_and_the_same_rows) {
     for (uint32_t i = 0; i < ARRAY_COUNT(cases); i++) {
         const struct rule_case *item = &cases[i];
         const char *explained = arena_printf(&world->arena, "EXPLAIN FORMAT=TREE %s", item->text);
@@ -166,7 +166,7 @@ static struct slice classes_of(const char *text) {
     return world->classes;
 }
 
-Test(plan_rules, what_a_skip_scan_leaves_decides_which_values_share_its_plan) {
+Test(plan_rules, the_remaining_conditions_of_a_skip_scan_decide_plan_reuse) {
     struct slice few = classes_of("SELECT COUNT(*) FROM many WHERE v > 690");
     cr_assert_gt(few.size, 0);
     cr_expect(slice_equal(few, classes_of("SELECT COUNT(*) FROM many WHERE v > 691")));

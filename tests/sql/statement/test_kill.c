@@ -64,7 +64,7 @@ static void expect_no_lock_left(const char *text, const char *undo) {
     cr_assert_fail("%s waits more than %u times", text, WAITS_MAX);
 }
 
-Test(kill, of_a_rename_of_several_tables_leaves_none_half_done) {
+Test(kill, a_killed_rename_of_several_tables_is_atomic) {
     for (uint32_t wait_count = 1; wait_count <= WAITS_MAX; wait_count++) {
         sql_pool_cancel_at(session_world_pool(world), wait_count);
         session_world_ask(world, VICTIM, "RENAME TABLE t TO x, u TO t, x TO u");
@@ -77,22 +77,22 @@ Test(kill, of_a_rename_of_several_tables_leaves_none_half_done) {
     cr_assert_fail("it waits more than %u times", WAITS_MAX);
 }
 
-Test(kill, of_changes) {
+Test(kill, interrupts_row_changes_at_every_wait) {
     expect_no_lock_left("UPDATE t SET b = 'y'", NULL);
     expect_no_lock_left("DELETE FROM u WHERE id > 2", "REPLACE INTO u SELECT * FROM t");
     expect_no_lock_left("REPLACE INTO u SELECT * FROM t", NULL);
     expect_no_lock_left("SELECT * FROM t FOR UPDATE", NULL);
 }
 
-Test(kill, of_an_update_of_two_tables) {
+Test(kill, interrupts_an_update_of_two_tables) {
     expect_no_lock_left("UPDATE t JOIN u ON u.id = t.id SET t.b = 'z', u.b = 'z'", NULL);
 }
 
-Test(kill, of_insert_select) {
+Test(kill, interrupts_insert_select) {
     expect_no_lock_left("INSERT INTO t SELECT id + 10, a, b FROM u", "DELETE FROM t WHERE id > 10");
 }
 
-Test(kill, of_what_takes_locks_by_name) {
+Test(kill, interrupts_statements_that_take_named_locks) {
     expect_no_lock_left("DO GET_LOCK('k', 1)", "DO RELEASE_ALL_LOCKS()");
     expect_no_lock_left("LOCK TABLES t WRITE, u READ", "UNLOCK TABLES");
     expect_no_lock_left("LOCK TABLES t READ", "UNLOCK TABLES");
@@ -114,7 +114,7 @@ Test(kill, between_two_attempts_does_not_report_the_error_of_the_first) {
     cr_assert_fail("it waits more than %u times", WAITS_MAX);
 }
 
-Test(kill, of_changes_of_tables) {
+Test(kill, interrupts_schema_changes) {
     expect_no_lock_left("ALTER TABLE t ADD COLUMN z INT FIRST", "ALTER TABLE t DROP COLUMN z");
     expect_no_lock_left("CREATE INDEX k ON t (b)", "DROP INDEX k ON t");
     expect_no_lock_left("CREATE TABLE x AS SELECT * FROM t", "DROP TABLE IF EXISTS x");
@@ -123,7 +123,7 @@ Test(kill, of_changes_of_tables) {
 
 /* The other session's ALTER TABLE queues after the killed one, so it returns only when the cleanup
  * has finished. */
-Test(kill, of_new_constraints_leaves_all_or_nothing) {
+Test(kill, a_killed_addition_of_constraints_is_atomic) {
     static const char *const count =
         "SELECT (SELECT COUNT(*) FROM information_schema.table_constraints WHERE table_name = 'u'),"
         " (SELECT COUNT(*) FROM information_schema.statistics WHERE table_name = 'u')";
@@ -150,7 +150,7 @@ Test(kill, of_new_constraints_leaves_all_or_nothing) {
     cr_assert_fail("it waits more than %u times", WAITS_MAX);
 }
 
-Test(kill, of_programs_that_call_one_another_and_have_a_few_steps_each) {
+Test(kill, interrupts_short_stored_programs_that_call_each_other) {
     expect(VICTIM, "SET max_sp_recursion_depth = 12", "ok 0");
     expect(VICTIM, "CREATE PROCEDURE p(n INT) IF n > 0 THEN CALL p(n - 1); CALL p(n - 1); END IF",
            "ok 0");
@@ -198,7 +198,7 @@ static void expect_true_answers_with(const struct late_case *late, enum cancel_c
     cr_assert_fail("%s waits more than %u times", late->killed, WAITS_MAX);
 }
 
-Test(kill, of_a_commit_gives_an_error_only_if_nothing_is_committed) {
+Test(kill, a_killed_commit_fails_only_if_nothing_is_committed) {
     static const char *const inserted = "SELECT COUNT(*) > 0 FROM u WHERE id > 4";
     static const char *const delete = "DELETE FROM u WHERE id > 4";
     static const char *const insert = "INSERT INTO u (id, a) VALUES (5, 5), (6, 6), (7, 7)";
@@ -226,7 +226,7 @@ Test(kill, of_a_commit_gives_an_error_only_if_nothing_is_committed) {
 
 #define COUNT_COLUMNS "SELECT COUNT(*) FROM information_schema.columns WHERE table_schema = 'test' "
 
-Test(kill, of_ddl_gives_an_error_only_if_nothing_has_changed) {
+Test(kill, killed_ddl_fails_only_if_nothing_has_changed) {
     const struct late_case cases[] = {
         {{0},
          "CREATE TABLE x AS SELECT id FROM t",
@@ -256,7 +256,7 @@ Test(kill, of_ddl_gives_an_error_only_if_nothing_has_changed) {
     }
 }
 
-Test(kill, of_what_reads_whole_tables) {
+Test(kill, interrupts_statements_that_read_whole_tables) {
     expect_no_lock_left("ANALYZE TABLE t", NULL);
     expect_no_lock_left("CHECK TABLE t", NULL);
     expect_no_lock_left("OPTIMIZE TABLE t", NULL);

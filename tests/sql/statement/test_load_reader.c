@@ -67,7 +67,7 @@ Test(load_reader, fields_end_at_tabs_and_lines_at_newlines) {
     expect_lines("", &plain, "");
 }
 
-Test(load_reader, escapes_take_the_meaning_of_what_is_behind) {
+Test(load_reader, an_escape_is_decoded_by_the_next_character) {
     const struct ast_file_format plain = {0};
     expect_lines("a\\tb\tc\\\\d\n", &plain, "a\tb|c\\d;");
     expect_lines("\\N\tx\\N\tN\n", &plain, "~|xN|N;");
@@ -99,7 +99,7 @@ static enum status same_piece_read(struct result_sink *sink, struct slice *piece
     return STATUS_OK;
 }
 
-Test(load_reader, of_a_file_without_terminators_no_more_is_kept_than_a_row_takes) {
+Test(load_reader, a_file_without_terminators_buffers_at_most_one_row) {
     struct chunks chunks = chunks_open();
     struct arena arena;
     struct load_reader reader;

@@ -99,7 +99,7 @@ Test(table_lock, partition_changes_wait) {
     expect(CHANGER, "SELECT * FROM other", "1");
 }
 
-Test(table_lock, tables_behind_foreign_keys_triggers_and_views_are_in_use) {
+Test(table_lock, tables_reached_through_foreign_keys_triggers_and_views_are_in_use) {
     run(HOLDER, "CREATE TABLE child (id INT PRIMARY KEY, t_id INT, "
                 "FOREIGN KEY (t_id) REFERENCES t (id) ON DELETE CASCADE)");
     run(HOLDER, "CREATE TABLE grandchild (id INT, FOREIGN KEY (id) REFERENCES child (id) "

@@ -27,7 +27,7 @@ static void add_items(struct buffer *items, uint32_t count) {
     }
 }
 
-Test(checkpoint, items_come_back_as_they_were, .init = setup, .fini = teardown) {
+Test(checkpoint, items_round_trip, .init = setup, .fini = teardown) {
     struct buffer items = buffer_of(&arena);
     add_items(&items, 100);
     struct item term = {.kind = ITEM_TERM};
@@ -63,7 +63,8 @@ Test(checkpoint, cut_items_and_unknown_kinds_are_refused, .init = setup, .fini =
     cr_assert_eq(item_next(&foreign, &item), STATUS_CORRUPT);
 }
 
-Test(checkpoint, a_block_comes_back_and_any_changed_byte_is_seen, .init = setup, .fini = teardown) {
+Test(checkpoint, a_block_round_trips_and_any_changed_byte_is_detected, .init = setup,
+     .fini = teardown) {
     struct compressor *compressor = compressor_open(&chunks.source);
     struct buffer items = buffer_of(&arena);
     add_items(&items, 200);
@@ -95,7 +96,7 @@ static struct world *fresh(uint64_t seed) {
     return world;
 }
 
-Test(checkpoint, it_is_due_when_the_log_has_grown) {
+Test(checkpoint, a_checkpoint_is_due_when_the_log_has_grown) {
     struct world *world = fresh(1);
     cr_assert_not(checkpoint_is_due(world->checkpoint));
     for (int i = 0; i < 40; i++) {
@@ -112,7 +113,7 @@ Test(checkpoint, it_is_due_when_the_log_has_grown) {
 
 /* A completed block write must not produce another block, because only deadlines do (CHECKPOINT-5).
  */
-Test(checkpoint, what_is_written_makes_no_more_of_it_in_the_same_turn) {
+Test(checkpoint, a_completed_write_starts_no_more_work_in_the_same_turn) {
     struct world *world = world_open(5, 1 * MIB);
     world->block_bytes = 64;
     cr_assert_eq(world_recover(world), RECOVERY_DONE);
@@ -143,7 +144,7 @@ static uint64_t unsynced_bytes(const struct world *world) {
 }
 
 /* A checkpoint is synced as it is written, so its unsynced bytes stay small (CHECKPOINT-4). */
-Test(checkpoint, little_of_it_is_ever_written_and_not_synced) {
+Test(checkpoint, unsynced_checkpoint_bytes_are_bounded) {
     struct world *world = world_open(4, 1 * MIB);
     world->block_bytes = 64;
     cr_assert_eq(world_recover(world), RECOVERY_DONE);
@@ -171,7 +172,7 @@ Test(checkpoint, two_are_kept_and_older_ones_removed) {
     world_close(world);
 }
 
-Test(checkpoint, an_abandoned_one_leaves_nothing) {
+Test(checkpoint, an_abandoned_checkpoint_leaves_no_file) {
     struct world *world = fresh(3);
     world_append(world, 0, 100);
     world_flush(world);

@@ -48,7 +48,7 @@ static uint32_t cursors_in_use(void) {
     return count;
 }
 
-Test(log_tail, readers_at_different_places_keep_their_own) {
+Test(log_tail, readers_keep_independent_positions) {
     append_to(2000);
     for (uint64_t i = 1; i <= 900; i++) { /* three readers, far apart */
         expect_record(i + 1000);
@@ -58,7 +58,7 @@ Test(log_tail, readers_at_different_places_keep_their_own) {
     cr_expect_eq(cursors_in_use(), 3);
 }
 
-Test(log_tail, any_order_finds_the_records) {
+Test(log_tail, records_are_found_in_any_order) {
     struct random random;
     random_open(&random, 3);
     append_to(500);
@@ -84,7 +84,7 @@ Test(log_tail, records_that_were_cut_are_not_found_again) {
     }
 }
 
-Test(log_tail, a_reset_forgets_all_places) {
+Test(log_tail, a_reset_forgets_all_positions) {
     append_to(100);
     expect_record(70);
     log_tail_reset(&tail, 5000);

@@ -71,7 +71,7 @@ static struct record random_record(struct random *random, uint8_t kind) {
     return record;
 }
 
-Test(record, every_kind_comes_back_as_it_was, .init = setup, .fini = teardown) {
+Test(record, every_kind_round_trips, .init = setup, .fini = teardown) {
     struct random random;
     random_open(&random, 1);
     for (int round = 0; round < 200; round++) {
@@ -156,7 +156,7 @@ Test(record, ops_are_iterated_in_order, .init = setup, .fini = teardown) {
     cr_assert_not(record_op_next(&reader, &op));
 }
 
-Test(record, it_prints_its_kind_and_place, .init = setup, .fini = teardown) {
+Test(record, a_record_prints_its_kind_and_position, .init = setup, .fini = teardown) {
     struct record record = {.kind = RECORD_ENDED, .shard = 2, .term = 5, .position = 17};
     record.ended.incarnation = 40;
     struct buffer text = buffer_of(&arena);

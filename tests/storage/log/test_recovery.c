@@ -34,7 +34,7 @@ Test(recovery, an_empty_disk_is_an_empty_log) {
     world_close(world);
 }
 
-Test(recovery, what_was_synced_survives_every_crash, .timeout = 3600) {
+Test(recovery, synced_records_survive_every_crash, .timeout = 3600) {
     uint64_t crashes = 0, checkpoints = 0, cuts = 0, resets = 0, lost = 0, kept = 0, torn = 0,
              old = 0;
     for (uint64_t seed = 1; seed <= seed_count(150); seed++) {
@@ -177,7 +177,7 @@ Test(recovery, a_damaged_checkpoint_falls_back_to_the_previous_one) {
     }
 }
 
-Test(recovery, without_a_whole_checkpoint_nothing_is_believed) {
+Test(recovery, recovery_trusts_nothing_without_an_intact_checkpoint) {
     uint64_t appended[WORLD_SHARDS];
     struct world *world = settled(77, appended);
     world_checkpoint(world);

@@ -28,7 +28,7 @@ Test(redo, a_record_is_synced_only_when_its_write_is_done) {
     world_close(world);
 }
 
-Test(redo, replicated_is_kept_when_written_and_synced_within_ten_milliseconds) {
+Test(redo, replicated_mode_acknowledges_on_write_and_syncs_within_ten_ms) {
     struct world *world = fresh(2);
     redo_set_durability(world->redo, WORLD_SHARD(1), DURABILITY_REPLICATED);
     uint64_t syncs = world->disk->sync_count;
@@ -45,7 +45,7 @@ Test(redo, replicated_is_kept_when_written_and_synced_within_ten_milliseconds) {
 }
 
 /* Batches are written beside a background sync until that sync is overdue (REDO-6). */
-Test(redo, batches_go_on_beside_a_sync_until_it_is_late) {
+Test(redo, batches_are_written_during_a_sync_until_it_is_overdue) {
     struct world *world = fresh(2);
     redo_set_durability(world->redo, WORLD_SHARD(1), DURABILITY_REPLICATED);
     for (uint64_t late_us = 0; late_us <= REDO_SYNC_US; late_us += REDO_SYNC_US) {
@@ -67,7 +67,7 @@ Test(redo, batches_go_on_beside_a_sync_until_it_is_late) {
 
 /* A SCHEMA record counts as stored only once it is synced (REDO-5). Otherwise, after all replicas
  * lose power, a shard could lack a table that the dictionary names. */
-Test(redo, a_change_of_a_table_is_kept_when_it_is_synced) {
+Test(redo, a_schema_change_is_durable_only_after_a_sync) {
     struct world *world = fresh(2);
     redo_set_durability(world->redo, WORLD_SHARD(1), DURABILITY_REPLICATED);
     world_append(world, 1, 100);
@@ -133,7 +133,7 @@ Test(redo, a_record_of_half_a_segment_fits_and_a_larger_one_is_refused) {
     world_close(world);
 }
 
-Test(redo, an_idle_log_falls_silent) {
+Test(redo, an_idle_log_stops_writing) {
     struct world *world = fresh(6);
     for (int i = 0; i < 20; i++) world_append(world, (uint32_t)i % WORLD_SHARDS, 100);
     world_settle(world);
@@ -145,7 +145,7 @@ Test(redo, an_idle_log_falls_silent) {
     world_close(world);
 }
 
-Test(redo, a_wanted_sync_covers_what_is_only_written) {
+Test(redo, a_requested_sync_covers_written_records) {
     struct world *world = fresh(7);
     redo_set_durability(world->redo, WORLD_SHARD(1), DURABILITY_REPLICATED);
     world_append(world, 1, 100);
@@ -242,7 +242,7 @@ static enum status read_piece(struct world *world, uint32_t reader, struct redo_
 }
 
 /* An open reader prevents trimming until it lags by more than held_bytes (REDO-READER-3). */
-Test(redo, an_open_reader_holds_the_log_behind_it_until_that_is_too_much) {
+Test(redo, an_open_reader_retains_the_log_up_to_a_limit) {
     struct world *world = fresh(10);
     struct redo_piece piece;
     uint32_t reader;

@@ -27,7 +27,7 @@ static uint64_t digest(struct world *world, uint32_t node) {
     return inspect_fragment_digest(table->fragment);
 }
 
-Test(replica, backups_apply_what_is_confirmed) {
+Test(replica, backups_apply_confirmed_records) {
     struct world *world = world_with_table(2);
     for (uint32_t id = 1; id <= 20; id++) cr_assert_eq(put_now(world, id, 5), STATUS_OK);
     world_run_for(world, 20000);
@@ -50,7 +50,7 @@ Test(replica, a_backup_takes_over_with_everything_acknowledged) {
     world_close(world);
 }
 
-Test(replica, a_killed_replica_rejoins_and_is_listed_again) {
+Test(replica, a_killed_replica_rejoins_and_is_in_sync_again) {
     struct world *world = world_with_table(2);
     for (uint32_t id = 1; id <= 20; id++) cr_assert_eq(put_now(world, id, 5), STATUS_OK);
     world_kill(world, 0);
@@ -91,7 +91,7 @@ static bool is_whole(struct world *world, uint32_t node) {
 }
 
 /* The simulator's checkers rely on is_whole to skip a replica with a partial copy. */
-Test(replica, a_learner_that_takes_a_copy_is_not_whole_until_it_has_all) {
+Test(replica, a_learner_is_incomplete_until_its_copy_ends) {
     struct world *world = world_with_table(2);
     for (uint32_t id = 1; id <= 20; id++) cr_assert_eq(put_now(world, id, 5), STATUS_OK);
     world_kill(world, 1);
@@ -124,7 +124,7 @@ static void put_rows(struct world *world, uint32_t count, int32_t k) {
 }
 
 /* Freeing all old versions in one step would stall the node. */
-Test(replica, a_learner_gives_up_what_it_had_in_pieces) {
+Test(replica, a_learner_frees_its_old_rows_in_steps) {
     enum { ROWS = 800, VERSIONS = 15, CELLS = 5000 };
     struct world *world = world_with_table(2);
     for (int32_t k = 1; k <= VERSIONS; k++) put_rows(world, ROWS, k);
@@ -159,7 +159,7 @@ static uint64_t required_by_primary(struct world *world) {
 
 /* Commits must wait for a learner from the moment when the controller may add it to the in-sync set
  * (R1). */
-Test(replica, a_learner_is_required_before_it_is_listed) {
+Test(replica, commits_wait_for_a_learner_before_it_is_in_sync) {
     struct world *world = world_with_table(2);
     world_kill(world, 1);
     world_run_for(world, 2000000);
@@ -172,7 +172,7 @@ Test(replica, a_learner_is_required_before_it_is_listed) {
     world_close(world);
 }
 
-Test(replica, writes_wait_for_a_silent_backup_until_it_is_unlisted) {
+Test(replica, writes_wait_for_a_silent_backup_until_it_leaves_the_in_sync_set) {
     struct world *world = world_with_table(2);
     cr_assert_eq(put_now(world, 1, 5), STATUS_OK);
     world_pause(world, 1);
@@ -199,7 +199,7 @@ static bool drop_peer_events(struct world *world, const struct message *message)
     return message->header.kind == MESSAGE_PEER;
 }
 
-Test(replica, a_backup_that_meta_calls_dead_is_not_waited_for) {
+Test(replica, a_backup_declared_dead_is_not_waited_for) {
     struct world *world = world_with_table(3);
     world->drops = drop_peer_events; /* only the controller notices the death */
     world_kill(world, 1);
@@ -278,7 +278,7 @@ static bool of_proposals(struct world *world, const struct message *message) {
 }
 
 /* If the primary died now, the controller would rely on this replica's log (REPLICA-6). */
-Test(replica, nobody_gives_up_his_log_for_a_copy_while_he_is_listed) {
+Test(replica, an_in_sync_replica_never_discards_its_log_for_a_copy) {
     struct world *world = world_with_table(2);
     for (uint32_t id = 1; id <= 100; id++) cr_assert_eq(put_now(world, id, 5), STATUS_OK);
     world->drops = of_proposals; /* so that the killed replica stays in the in-sync set */
@@ -299,7 +299,7 @@ Test(replica, nobody_gives_up_his_log_for_a_copy_while_he_is_listed) {
 }
 
 /* With a partial log, a replica with a new disk could be chosen as primary (REPLICA-6). */
-Test(replica, who_has_a_new_disk_gets_no_log_while_he_is_listed) {
+Test(replica, a_replica_with_a_new_disk_gets_no_log_while_it_counts_as_in_sync) {
     struct world *world = world_with_table(2);
     for (uint32_t id = 1; id <= 100; id++) cr_assert_eq(put_now(world, id, 5), STATUS_OK);
     world->drops = of_proposals;
@@ -375,7 +375,7 @@ static bool drop_confirms(struct world *world, const struct message *message) {
     return message->header.kind == MESSAGE_CONFIRM;
 }
 
-Test(replica, a_newest_read_is_not_answered_without_proof) {
+Test(replica, a_latest_read_is_not_answered_without_a_leader_check) {
     struct world *world = world_with_table(2);
     cr_assert_eq(put_now(world, 1, 5), STATUS_OK);
     world_run_for(world, 50000);
@@ -390,7 +390,7 @@ Test(replica, a_newest_read_is_not_answered_without_proof) {
 
 /* While a backup is silent, the held replies must use bounded memory, and further reads must be
  * refused at once (LEADER-CHECK-3). */
-Test(replica, who_finds_the_queue_of_proofs_full_is_told) {
+Test(replica, a_full_queue_of_leader_checks_refuses_the_request) {
     enum { READS = 70, POINTS = 52 }; /* each reply is about a megabyte */
     struct world *world = world_with_table(2);
     struct world_write write = {.shard = 1,
@@ -433,7 +433,7 @@ static bool drop_half(struct world *world, const struct message *message) {
     return is_between && random_chance(&world->random, 0.3);
 }
 
-Test(replica, lost_appends_and_confirms_are_made_up_for) {
+Test(replica, lost_appends_and_confirms_are_recovered) {
     struct world *world = world_with_table(3);
     world->drops = drop_half;
     for (uint32_t id = 1; id <= 30; id++) {
@@ -536,7 +536,7 @@ Test(replica, a_copy_whose_checkpoint_was_abandoned_asks_for_another) {
     world_close(world);
 }
 
-Test(replica, nobody_is_proposed_who_lacks_something_acknowledged) {
+Test(replica, a_replica_that_lacks_an_acknowledged_commit_is_not_proposed) {
     struct world *world = world_with_table(2);
     const struct shard *primary = world_shard(world, 0, 1);
     cr_assert_gt(primary->log.confirmed, 0);
@@ -567,7 +567,7 @@ static void fall_behind(struct world *world) {
     log_tail_reset(&primary->log.tail, primary->log.appended);
 }
 
-Test(replica, who_was_away_gets_what_memory_has_not_from_the_log_on_disk) {
+Test(replica, a_returning_replica_gets_older_records_from_the_log_on_disk) {
     struct world *world = world_with_table(2);
     uint32_t copies = 0;
     fall_behind(world);
@@ -582,7 +582,7 @@ Test(replica, who_was_away_gets_what_memory_has_not_from_the_log_on_disk) {
     world_close(world);
 }
 
-Test(replica, who_needs_a_damaged_part_of_the_log_gets_a_copy) {
+Test(replica, a_replica_that_needs_a_damaged_part_of_the_log_gets_a_copy) {
     struct world *world = world_with_table(2);
     uint32_t copies = 0;
     fall_behind(world);

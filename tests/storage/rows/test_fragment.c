@@ -529,7 +529,7 @@ Test(fragment, agrees_with_the_model_when_memory_is_short) {
     cr_assert(full_count > 20, "refused %zu times", (size_t)full_count);
 }
 
-Test(fragment, indexes_come_and_go_while_work_goes_on) {
+Test(fragment, indexes_are_added_and_dropped_during_writes) {
     for (uint64_t seed = 31; seed <= 36; seed++) {
         struct model *model = model_open(seed, 16 << 20, 2);
         struct test_table *table = &model->table;

@@ -23,7 +23,7 @@ static uint64_t versions_after(struct test_table *table, uint64_t below, const u
     return inspect_garbage_of(table->fragments).version_count;
 }
 
-Test(fragment_collect, what_a_live_snapshot_sees_stays_until_it_ends) {
+Test(fragment_collect, versions_visible_to_a_live_snapshot_stay_until_it_ends) {
     struct test_table table;
     test_table_open(&table, 4 << 20, 2);
     for (uint64_t i = 1; i <= 10; i++) put(&table, i, 1, (int32_t)i);
@@ -70,7 +70,7 @@ Test(fragment_collect, a_collected_update_moves_back_into_its_row) {
     test_table_close(&table);
 }
 
-Test(fragment_collect, deleted_rows_go_with_their_entries) {
+Test(fragment_collect, deleted_rows_are_collected_with_their_index_entries) {
     struct test_table table;
     test_table_open(&table, 4 << 20, 3);
     for (uint64_t i = 1; i <= 50; i++) put(&table, i, (uint32_t)i, (int32_t)i);

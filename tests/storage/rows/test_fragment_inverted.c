@@ -133,7 +133,7 @@ Test(fragment_inverted, a_row_without_keys_has_one_entry) {
     test_table_close(&table);
 }
 
-Test(fragment_inverted, a_row_comes_under_its_last_key_alone) {
+Test(fragment_inverted, a_row_is_returned_only_under_its_last_key) {
     struct test_table table;
     open_inverted(&table, 4 << 20);
     uint32_t writer = test_writer(&table, 1);

@@ -84,7 +84,7 @@ Test(fragment_scan, ranges_that_are_sought_together_have_their_rows) {
     test_table_close(&table);
 }
 
-Test(fragment_scan, an_old_entry_leads_only_the_snapshot_that_has_it) {
+Test(fragment_scan, an_old_entry_is_visible_only_to_its_snapshot) {
     struct test_table table;
     struct fragment_row room[ROOM];
     struct fragment_batch batch = {0};
@@ -146,7 +146,7 @@ Test(fragment_scan, a_locking_scan_gets_rows_that_another_is_changing) {
     test_table_close(&table);
 }
 
-Test(fragment_scan, a_statement_does_not_meet_its_own_work) {
+Test(fragment_scan, a_statement_does_not_see_its_own_writes) {
     struct test_table table;
     struct fragment_row room[ROOM];
     struct fragment_batch batch = {0};

@@ -26,7 +26,7 @@ static uint64_t hash_of_row(const struct memory *memory, uint32_t row) {
     return hash_bytes(row_key(row_at(memory, row)));
 }
 
-Test(hash_index, finds_what_was_inserted_and_nothing_else) {
+Test(hash_index, finds_exactly_the_inserted_keys) {
     struct region region;
     struct row_hash_index index;
     enum { COUNT = 100000 };

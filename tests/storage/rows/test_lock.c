@@ -62,7 +62,7 @@ static int granted(struct locks *locks) {
     return (int)ended.owner;
 }
 
-Test(lock, shared_ones_agree_and_exclusive_ones_wait) {
+Test(lock, shared_locks_are_compatible_and_exclusive_locks_wait) {
     struct locks locks;
     locks_open(&locks);
     cr_assert_eq(acquire(&locks, 0, 1, LOCK_SHARED), LOCK_GRANTED);
@@ -81,7 +81,7 @@ Test(lock, shared_ones_agree_and_exclusive_ones_wait) {
     locks_close(&locks);
 }
 
-Test(lock, asking_again_is_granted_and_an_upgrade_goes_first) {
+Test(lock, a_repeated_request_is_granted_and_an_upgrade_goes_first) {
     struct locks locks;
     locks_open(&locks);
     cr_assert_eq(acquire(&locks, 0, 1, LOCK_SHARED), LOCK_GRANTED);
@@ -135,7 +135,7 @@ Test(lock, waits_end_at_their_deadlines_in_order) {
     locks_close(&locks);
 }
 
-Test(lock, a_cancelled_wait_lets_those_behind_go_on) {
+Test(lock, a_cancelled_wait_unblocks_later_waiters) {
     struct locks locks;
     locks_open(&locks);
     cr_assert_eq(acquire(&locks, 0, 1, LOCK_SHARED), LOCK_GRANTED);
@@ -150,7 +150,7 @@ Test(lock, a_cancelled_wait_lets_those_behind_go_on) {
 
 /* Requests that arrived during a failover run one after another before the shard fetches any
  * grants. A request can thus be cancelled after it was granted. */
-Test(lock, a_request_that_is_cancelled_after_its_grant_leaves_none_behind) {
+Test(lock, a_request_cancelled_after_its_grant_leaves_no_lock) {
     struct locks locks;
     locks_open(&locks);
     cr_assert_eq(acquire(&locks, 1, 1, LOCK_EXCLUSIVE), LOCK_GRANTED);
@@ -183,7 +183,7 @@ Test(lock, a_lock_is_released_alone_and_then_the_rest) {
     locks_close(&locks);
 }
 
-Test(lock, a_cycle_of_any_length_is_refused_to_the_last) {
+Test(lock, the_request_that_closes_a_cycle_of_any_length_is_refused) {
     struct locks locks;
     locks_open(&locks);
     for (uint32_t i = 0; i < OWNER_COUNT; i++)
@@ -229,7 +229,7 @@ Test(lock, a_queue_is_reported_with_its_holders_once_and_an_upgrade_apart) {
 }
 
 /* One large group of owners shares row 1 and waits for row 2, which another large group shares. */
-Test(lock, a_search_through_crowds_is_linear_and_finds_no_false_deadlock) {
+Test(lock, a_search_through_long_queues_is_linear_and_finds_no_false_deadlock) {
     struct locks locks;
     locks_open(&locks);
     for (uint32_t i = 0; i < 2 * CROWD; i++)
@@ -330,7 +330,7 @@ static void model_acquire(struct model *model, struct locks *locks, struct rando
     }
 }
 
-Test(lock, random_work_keeps_the_rules) {
+Test(lock, random_operations_keep_the_invariants) {
     for (uint64_t seed = 1; seed <= 10; seed++) {
         struct locks locks;
         struct random random;
@@ -378,7 +378,7 @@ Test(lock, the_table_grows_with_its_locks) {
     locks_close(&locks);
 }
 
-Test(lock, an_owner_can_say_what_it_holds_and_did_not_write) {
+Test(lock, an_owner_lists_its_locks_on_unwritten_rows) {
     struct locks locks;
     locks_open(&locks);
     for (uint64_t key = 1; key <= 3; key++)
@@ -419,7 +419,7 @@ Test(lock, an_uncontended_lock_is_one_allocation) {
 
 /* A large prepare record is built over many steps, so the iteration over an owner's locks must
  * survive requests by others (LOCK-7). */
-Test(lock, an_owner_is_asked_what_it_holds_while_others_come) {
+Test(lock, the_locks_of_an_owner_are_listed_while_other_requests_arrive) {
     struct locks locks;
     locks_open(&locks);
     for (uint64_t key = 1; key <= 3; key++)

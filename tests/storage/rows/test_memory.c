@@ -56,7 +56,7 @@ Test(memory, nodes_and_groups_lie_on_their_cache_lines) {
     region_close(&region);
 }
 
-Test(memory, the_reserve_is_for_what_shrinks_and_its_rest_for_what_is_decided) {
+Test(memory, the_reserves_serve_only_shrinking_and_decided_operations) {
     struct region region;
     region_open(&region, 64 * MEMORY_PAGE_BYTES, 25);
     uint32_t handle, count = 0, less = 0, more = 0;
@@ -90,7 +90,7 @@ Test(memory, large_allocations_are_reusable_runs_of_pages) {
     region_close(&region);
 }
 
-Test(memory, random_takes_and_gives_keep_every_byte) {
+Test(memory, random_allocations_and_frees_keep_every_byte) {
     struct region region;
     struct random random;
     region_open(&region, 8 << 20, 0);
@@ -131,7 +131,7 @@ static uint32_t fill(struct memory *memory, size_t size, uint32_t *handles, uint
 }
 
 /* After every fourth row of a full memory is freed, new rows and their index nodes must fit. */
-Test(memory, holes_serve_what_is_smaller_and_let_indexes_grow) {
+Test(memory, holes_serve_smaller_allocations_and_let_indexes_grow) {
     static uint32_t rows[70000], nodes[1000];
     static const size_t row_bytes[] = {2000, 100};
     for (uint32_t i = 0; i < ARRAY_COUNT(row_bytes); i++) {

@@ -158,7 +158,7 @@ Test(ordered_index, agrees_with_a_sorted_array) {
     for (uint64_t seed = 1; seed <= 6; seed++) random_work(seed, 9000, 16 << 20);
 }
 
-Test(ordered_index, a_full_memory_leaves_a_good_tree) {
+Test(ordered_index, running_out_of_memory_leaves_a_valid_tree) {
     for (uint64_t seed = 11; seed <= 14; seed++) random_work(seed, 6000, 20 * MEMORY_PAGE_BYTES);
 }
 
@@ -219,7 +219,7 @@ Test(ordered_index, a_point_may_be_longer_than_any_key) {
     region_close(&region);
 }
 
-Test(ordered_index, entries_are_found_by_their_share) {
+Test(ordered_index, entries_are_found_by_relative_position) {
     struct region region;
     struct ordered_index index;
     struct random random;

@@ -64,7 +64,7 @@ static void release(struct ranges *ranges, uint32_t owner) {
     cr_assert(lock_release_all(ranges->table, owner, UINT32_MAX));
 }
 
-Test(range_lock, what_comes_inside_is_barred_and_what_is_outside_is_not) {
+Test(range_lock, only_writes_inside_the_range_are_blocked) {
     struct ranges ranges;
     ranges_open(&ranges, 8 << 20);
     cr_assert_not(range_is_any(ranges.table, TABLE));
@@ -80,7 +80,7 @@ Test(range_lock, what_comes_inside_is_barred_and_what_is_outside_is_not) {
     ranges_close(&ranges);
 }
 
-Test(range_lock, ranges_overlap_and_who_writes_waits_for_one_after_the_other) {
+Test(range_lock, a_writer_waits_for_each_overlapping_range_in_turn) {
     struct ranges ranges;
     ranges_open(&ranges, 8 << 20);
     struct lock_ended ended;
@@ -108,7 +108,7 @@ Test(range_lock, ranges_overlap_and_who_writes_waits_for_one_after_the_other) {
     ranges_close(&ranges);
 }
 
-Test(range_lock, a_scan_that_goes_on_keeps_one_range) {
+Test(range_lock, a_continued_scan_keeps_one_range) {
     struct ranges ranges;
     ranges_open(&ranges, 8 << 20);
     char at[] = "b", *letter = at;
@@ -135,7 +135,7 @@ static enum status lock_number(struct ranges *ranges, uint32_t index_id, uint32_
                    (struct range_end){key, ORDERED_AFTER_PREFIX});
 }
 
-Test(range_lock, too_many_are_joined_index_by_index) {
+Test(range_lock, too_many_ranges_are_merged_per_index) {
     struct ranges ranges;
     ranges_open(&ranges, 8 << 20);
     cr_assert_eq(lock_number(&ranges, 3, 5), STATUS_OK);
@@ -153,7 +153,7 @@ Test(range_lock, too_many_are_joined_index_by_index) {
     ranges_close(&ranges);
 }
 
-Test(range_lock, without_memory_nothing_is_left_of_it) {
+Test(range_lock, a_failed_allocation_leaves_no_range) {
     struct ranges ranges;
     ranges_open(&ranges, 17 * MEMORY_PAGE_BYTES);
     static const uint8_t long_bytes[ORDERED_KEY_BYTES_MAX + 100] = {1};
@@ -220,7 +220,7 @@ static struct range_end random_end(struct random *random, struct arena *arena) {
                               (enum ordered_side)random_below(random, 3)};
 }
 
-Test(range_lock, agrees_with_a_model_that_looks_at_all) {
+Test(range_lock, agrees_with_a_brute_force_model) {
     struct ranges ranges;
     struct model model = {0};
     struct random random;

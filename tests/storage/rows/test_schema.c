@@ -8,7 +8,7 @@
 
 /* During DROP INDEX, only requests that were planned before it may still read the index
  * (ROWS-SCHEMA-3). */
-Test(schema, an_index_on_its_way_out_is_read_by_what_was_planned_before_alone) {
+Test(schema, an_index_being_dropped_is_read_only_by_earlier_plans) {
     struct region region;
     struct chunk_source chunks = region_chunks();
     struct arena arena;
@@ -120,7 +120,7 @@ Test(schema, a_table_that_takes_the_place_of_another_is_never_refused_for_room) 
     catalog_close(&catalog);
 }
 
-Test(schema, a_shard_that_is_full_of_tables_says_so_and_goes_on) {
+Test(schema, a_shard_that_is_full_of_tables_reports_it_and_keeps_serving) {
     struct catalog catalog;
     catalog_open(&catalog, (size_t)4 << 20, 64);
     uint32_t id = 1;

@@ -126,7 +126,7 @@ Test(version, a_decided_commit_is_seen_before_all_its_rows_are_stamped) {
     test_table_close(&table);
 }
 
-Test(version, a_slot_that_is_closed_serves_again) {
+Test(version, a_closed_slot_is_reused) {
     struct test_table table;
     test_table_open(&table, 4 << 20, 2);
     struct writers *writers = fragments_writers(table.fragments);

@@ -75,7 +75,7 @@ Test(named_lock, a_session_that_would_wait_for_itself_is_refused) {
     world_close(world);
 }
 
-Test(named_lock, a_get_that_is_given_up_leaves_nothing) {
+Test(named_lock, an_abandoned_request_leaves_no_lock) {
     struct world *world = world_open(1, 1);
     cr_assert_eq(get(world, 1, "job", 0), STATUS_OK);
     cr_assert_eq(get(world, 2, "job", LONG_WAIT_MS), WAITS);
@@ -121,7 +121,7 @@ static bool drops_revisions(struct world *world, const struct message *message) 
     return message->header.kind == MESSAGE_HAS_REVISION;
 }
 
-Test(named_lock, of_a_dead_daemon_is_freed_when_all_shards_refuse_its_writes) {
+Test(named_lock, is_freed_when_all_shards_have_fenced_its_dead_daemon) {
     struct world *world = world_open(2, 2);
     cr_assert_eq(get(world, 1, "job", 0), STATUS_OK);
     struct message *next = request_of(world, NAMED_LOCK_GET, 2, "job", LONG_WAIT_MS);

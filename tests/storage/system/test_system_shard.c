@@ -34,7 +34,7 @@ Test(system_shard, values_of_a_sequence_are_given_once) {
 
 /* A counter that was removed begins at 1 again. Table ids are never reused, so only a test can see
  * that. */
-Test(system_shard, counters_go_with_their_table) {
+Test(system_shard, counters_are_dropped_with_their_table) {
     struct world *world = world_open(1, 1);
     const uint32_t names[] = {WORLD_TABLE, WORLD_TABLE | SEQUENCE_ROW_ID_BIT, WORLD_TABLE + 100};
     world_create_table(world);
@@ -50,7 +50,7 @@ static bool drop_confirms(struct world *world, const struct message *message) {
     return message->header.kind == MESSAGE_CONFIRM;
 }
 
-Test(system_shard, a_draw_is_not_answered_without_a_leader_check) {
+Test(system_shard, a_sequence_request_is_not_answered_without_a_leader_check) {
     struct world *world = world_open(2, 1);
     cr_assert_eq(draw(world, 3, 1, 0)->first, 1);
     world->drops = drop_confirms;
@@ -63,7 +63,7 @@ Test(system_shard, a_draw_is_not_answered_without_a_leader_check) {
     world_close(world);
 }
 
-Test(system_shard, few_draws_write_a_record) {
+Test(system_shard, few_sequence_requests_write_a_record) {
     struct world *world = world_open(1, 1);
     const struct shard *shard = world_shard(world, 0, SHARD_SYSTEM);
     uint64_t before = shard->log.appended;
@@ -101,7 +101,7 @@ static void live(struct world *world, uint64_t complete_below, uint64_t snapshot
 
 /* A report of live snapshots that reaches a node which is not the primary must be refused, not
  * dropped. An idle SQL daemon would not repeat it, and old versions would stay forever. */
-Test(system_shard, who_reports_too_early_is_told) {
+Test(system_shard, a_report_that_comes_too_early_is_refused) {
     struct world *world = world_open(2, 1);
     for (uint16_t node = 0; node < 2; node++) {
         struct message *message = world_request(world, MESSAGE_LIVE, SHARD_SYSTEM);
@@ -115,7 +115,7 @@ Test(system_shard, who_reports_too_early_is_told) {
     world_close(world);
 }
 
-Test(system_shard, versions_stay_for_a_live_snapshot_and_go_with_it) {
+Test(system_shard, versions_are_kept_until_their_snapshot_ends) {
     struct world *world = world_open(1, 1);
     world_create_table(world);
     struct world_write write = {
@@ -137,7 +137,7 @@ Test(system_shard, versions_stay_for_a_live_snapshot_and_go_with_it) {
 
 /* A new primary's fence also advances the snapshot counter. Later commits are then above the last
  * GC horizon although no snapshot was taken, so the horizon must follow. */
-Test(system_shard, who_only_writes_leaves_no_old_versions) {
+Test(system_shard, a_write_only_workload_leaves_no_old_versions) {
     struct world *world = world_open(1, 1);
     world_create_table(world);
     live(world, 1, 0);
@@ -197,7 +197,7 @@ static uint64_t horizon_of(struct world *world, uint32_t node) {
     return world_shard(world, node, 1)->horizon.complete_below;
 }
 
-Test(system_shard, a_replica_listed_after_the_last_change_hears_the_horizon) {
+Test(system_shard, a_replica_that_becomes_in_sync_later_receives_the_horizon) {
     struct world *world = world_open(2, 1);
     world_kill(world, 1);
     world_run_for(world, 2000000);
@@ -215,7 +215,7 @@ static bool drops_horizon(struct world *world, const struct message *message) {
            message->header.to_node != world->shards[0].primary;
 }
 
-Test(system_shard, what_was_published_is_said_again_over_a_new_connection) {
+Test(system_shard, the_published_horizon_is_resent_over_a_new_connection) {
     struct world *world = world_open(2, 1);
     world->drops = drops_horizon;
     live(world, world_snapshot(world) + 1, 0);
@@ -229,7 +229,7 @@ Test(system_shard, what_was_published_is_said_again_over_a_new_connection) {
     world_close(world);
 }
 
-Test(system_shard, other_shards_get_their_floor_from_it) {
+Test(system_shard, other_shards_get_their_commit_timestamp_floor_from_it) {
     struct world *world = world_open(1, 2);
     world_create_table(world);
     uint64_t snapshot = 0;
@@ -276,7 +276,7 @@ Test(system_shard, rows_keep_their_history_beyond_46_bits_of_time) {
     world_close(world);
 }
 
-Test(system_shard, the_end_of_the_counter_is_a_status) {
+Test(system_shard, an_exhausted_counter_is_an_error) {
     struct world *world = world_open(1, 2);
     world_create_table(world);
     counter_jump(world, TIMESTAMP_MAX - TIMESTAMP_MAX / 16 - 1);

@@ -59,7 +59,7 @@ static size_t list_size(struct world *world) {
     return answer->branch_list.list.size;
 }
 
-Test(branch, is_finished_by_nobody_but_its_manager) {
+Test(branch, is_finished_only_by_its_transaction_manager) {
     struct world *world = world_with_branch(2);
     world_run_for(world, 5000000);
     cr_assert_eq(list_size(world), 4 + 8 + 1 + NAME.size + 2 + 4 + 2);
@@ -101,7 +101,7 @@ Test(branch, has_a_name_of_its_own) {
 
 /* The client was never told that the branch is prepared, so the shards abort it like any orphan
  * (BRANCH-1). */
-Test(branch, that_is_prepared_in_one_shard_alone_is_an_orphan) {
+Test(branch, is_an_orphan_if_prepared_in_only_one_shard) {
     struct world *world = world_of_two(1);
     cr_assert_eq(enter(world, 5, NAME), STATUS_OK);
     cr_assert_eq(world_put(world, 2, 5, 2, 21), STATUS_OK);
@@ -122,7 +122,7 @@ static bool drops_appends_of_first(struct world *world, const struct message *me
 }
 
 /* A reader may skip a prepared branch's rows only after a leader check (BRANCH-3). */
-Test(branch, readers_do_not_pass_on_the_word_of_an_unconfirmed_primary) {
+Test(branch, readers_do_not_skip_a_branch_on_the_reply_of_an_unconfirmed_primary) {
     struct world *world = world_with_branch(2);
     world_run_for(world, 1000000);
     (void)world_snapshot(world); /* skip the snapshot that an earlier promise already covers */

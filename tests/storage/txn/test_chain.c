@@ -74,7 +74,7 @@ Test(chain, a_long_transaction_is_on_every_replica) {
     world_close(world);
 }
 
-Test(chain, a_long_prepared_transaction_survives_restarts_and_take_overs) {
+Test(chain, a_long_prepared_transaction_survives_restarts_and_failovers) {
     struct world *world = world_open(2, 2);
     world_create_table(world);
     write_rows(world, 1, 100, 5);
@@ -129,7 +129,7 @@ Test(chain, a_crash_while_it_is_logged_leaves_all_or_nothing) {
     cr_assert(whole > 0 && nothing > 0, "%u whole, %u nothing", whole, nothing);
 }
 
-Test(chain, a_checkpoint_holds_what_is_logged_and_not_decided) {
+Test(chain, a_checkpoint_holds_logged_but_undecided_transactions) {
     struct world *world = world_open(1, 2);
     world_create_table(world);
     write_rows(world, 1, 100, 5);

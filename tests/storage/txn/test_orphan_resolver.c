@@ -65,7 +65,7 @@ static struct message *lock_row(struct world *world, uint64_t txn, uint32_t requ
 
 /* The client gets OK once all shards are prepared. From then on, the transaction's locks must not
  * make NOWAIT fail or SKIP LOCKED skip a row. */
-Test(orphan_resolver, a_prepared_row_is_not_locked_for_who_does_not_wait) {
+Test(orphan_resolver, a_request_that_does_not_wait_cannot_lock_a_prepared_row) {
     struct world *world = world_of_two(1);
     for (uint32_t policy = WAIT_NOWAIT; policy <= WAIT_SKIP_LOCKED; policy++) {
         uint64_t txn = 10 * policy;
@@ -87,7 +87,7 @@ Test(orphan_resolver, a_prepared_row_is_not_locked_for_who_does_not_wait) {
     world_close(world);
 }
 
-Test(orphan_resolver, a_missing_prepare_is_buried_after_200_ms) {
+Test(orphan_resolver, a_missing_prepare_gets_an_abort_marker_after_200_ms) {
     struct world *world = world_of_two(2);
     cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
     cr_assert_eq(world_put(world, 2, 5, 2, 20), STATUS_OK);
@@ -120,7 +120,7 @@ Test(orphan_resolver, an_orphan_of_512_shards_is_finished_like_any) {
     world_close(world);
 }
 
-Test(orphan_resolver, the_second_shard_prepared_alone_finds_the_first_without_it) {
+Test(orphan_resolver, a_transaction_prepared_only_in_its_second_shard_is_resolved) {
     struct world *world = world_of_two(2);
     cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
     cr_assert_eq(world_put(world, 2, 5, 2, 20), STATUS_OK);
@@ -132,7 +132,7 @@ Test(orphan_resolver, the_second_shard_prepared_alone_finds_the_first_without_it
     world_close(world);
 }
 
-Test(orphan_resolver, a_new_primary_finishes_what_it_finds_prepared) {
+Test(orphan_resolver, a_new_primary_finishes_prepared_transactions) {
     struct world *world = world_of_two(3);
     cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
     cr_assert_eq(world_put(world, 2, 5, 2, 20), STATUS_OK);
@@ -292,7 +292,7 @@ Test(orphan_resolver, a_new_primary_knows_the_locks_of_rows_that_were_only_read)
 }
 
 /* The PREPARE record must also list range locks, even if the ranges contain no row (X12). */
-Test(orphan_resolver, a_new_primary_keeps_closed_what_undecided_transactions_looked_through) {
+Test(orphan_resolver, a_new_primary_keeps_the_range_locks_of_undecided_transactions) {
     struct world *world = world_of_two(3);
     struct message *looked = world_read_message(world, 1, 0, 0);
     struct buffer positions = buffer_of(&world->arena);
@@ -318,7 +318,7 @@ Test(orphan_resolver, a_new_primary_keeps_closed_what_undecided_transactions_loo
     world_close(world);
 }
 
-Test(orphan_resolver, who_reads_a_prepared_row_waits_no_longer_than_for_a_lock) {
+Test(orphan_resolver, a_read_of_a_prepared_row_obeys_the_lock_wait_timeout) {
     struct world *world = world_of_two(2);
     cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
     cr_assert_eq(world_put(world, 2, 5, 2, 20), STATUS_OK);
@@ -410,7 +410,7 @@ Test(orphan_resolver, a_daemon_learns_the_outcome_of_its_commit) {
     world_close(world);
 }
 
-Test(orphan_resolver, marks_let_outcomes_go) {
+Test(orphan_resolver, low_watermarks_release_outcomes) {
     struct world *world = world_of_two(1);
     for (uint64_t txn = 1; txn <= 10; txn++) {
         struct world_write write = {.shard = 1,
@@ -437,7 +437,7 @@ Test(orphan_resolver, marks_let_outcomes_go) {
     world_close(world);
 }
 
-Test(orphan_resolver, deadlocks_over_two_shards_end_one_of_two) {
+Test(orphan_resolver, a_deadlock_over_two_shards_aborts_one_transaction) {
     struct world *world = world_of_two(2);
     cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
     cr_assert_eq(world_put(world, 2, 6, 2, 20), STATUS_OK);

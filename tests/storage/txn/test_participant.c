@@ -144,7 +144,7 @@ Test(participant, a_lock_wait_times_out) {
     world_close(world);
 }
 
-Test(participant, a_deadlock_ends_its_requester) {
+Test(participant, a_deadlock_aborts_its_requester) {
     struct world *world = world_with_table(1, 1);
     cr_assert_eq(insert(world, 5, 1, 1, 10), STATUS_OK);
     cr_assert_eq(insert(world, 6, 1, 2, 20), STATUS_OK);
@@ -161,7 +161,7 @@ Test(participant, a_deadlock_ends_its_requester) {
     world_close(world);
 }
 
-Test(participant, a_closed_connection_takes_its_transactions_along) {
+Test(participant, a_closed_connection_aborts_its_transactions) {
     struct world *world = world_with_table(1, 1);
     cr_assert_eq(insert(world, 5, 1, 1, 10), STATUS_OK);
     struct message peer = {
@@ -192,7 +192,7 @@ static struct message *put_many(struct world *world, uint32_t first, uint32_t co
 
 /* Undoing a large transaction and running its waiters must share one work budget, so that no step
  * takes too long. */
-Test(participant, the_end_of_a_large_transaction_shares_its_steps_with_those_who_waited) {
+Test(participant, ending_a_large_transaction_shares_its_steps_with_waiters) {
     enum { ROWS = 1000, CELLS_OF_A_ROW = 5 };
     struct world *world = world_with_table(1, 1);
     struct message *message = put_many(world, 1, ROWS);
@@ -241,7 +241,7 @@ static struct message *ask_behind_a_ready_one(struct world *world, struct messag
     return second;
 }
 
-Test(participant, a_request_waits_behind_one_that_is_ready) {
+Test(participant, a_request_queues_after_a_ready_request) {
     struct world *world = world_with_table(1, 1);
     struct world_write write = {
         .shard = 1, .txn = 5, .request = 3, .statement = 3, .kind = WRITE_PUT, .id = 2000, .k = 30};
@@ -254,7 +254,7 @@ Test(participant, a_request_waits_behind_one_that_is_ready) {
     world_close(world);
 }
 
-Test(participant, a_commit_waits_behind_a_request_that_is_ready) {
+Test(participant, a_commit_queues_after_a_ready_request) {
     struct world *world = world_with_table(1, 1);
     struct message *commit = world_request(world, MESSAGE_COMMIT, 1);
     commit->commit = (struct commit){WORLD_INCARNATION, 5, 2};
@@ -297,7 +297,7 @@ static uint64_t digest(struct world *world, uint32_t node) {
 
 /* Stamping everything in one step would stall the node long enough to be declared dead
  * (PARTICIPANT-REPLICA-2). */
-Test(participant, what_a_former_primary_has_committed_is_stamped_in_pieces) {
+Test(participant, commits_of_a_former_primary_are_stamped_in_steps) {
     enum { ROWS = 1000, REQUESTS = 10, CELLS_OF_A_ROW = 5 };
     struct world *world = world_with_table(2, 1);
     struct shard *shard = world_shard(world, 0, 1);
@@ -398,7 +398,7 @@ Test(participant, commits_that_wait_for_the_log_end_with_the_term) {
     world_close(world);
 }
 
-Test(participant, what_was_acknowledged_survives_a_loss_of_power) {
+Test(participant, acknowledged_commits_survive_a_power_loss) {
     struct world *world = world_with_table(1, 1);
     for (uint32_t id = 1; id <= 50; id++) cr_assert_eq(put_now(world, id, (int32_t)id), STATUS_OK);
     cr_assert_eq(insert(world, 5, 1, 100, 10), STATUS_OK); /* never committed */

@@ -65,7 +65,7 @@ static enum status put(struct world *world, enum write_kind kind, uint32_t id, i
     return status_of(world_ask(world, write_of(world, 0, kind, id, k)));
 }
 
-Test(participant_range, a_row_that_was_not_there_does_not_come_before_the_end) {
+Test(participant_range, no_phantom_appears_before_the_transaction_ends) {
     struct world *world = world_with_table();
     look_at(world, 5, 1, 50);
     struct message *late = write_of(world, 0, WRITE_INSERT, 1, 50);
@@ -88,7 +88,7 @@ Test(participant_range, without_the_flag_only_rows_are_locked) {
     world_close(world);
 }
 
-Test(participant_range, of_two_who_looked_and_both_insert_one_is_told_so) {
+Test(participant_range, one_of_two_transactions_that_scan_and_insert_is_refused) {
     struct world *world = world_with_table();
     look_at(world, 5, 1, 50);
     look_at(world, 6, 1, 50);
@@ -103,7 +103,7 @@ Test(participant_range, of_two_who_looked_and_both_insert_one_is_told_so) {
     world_close(world);
 }
 
-Test(participant_range, a_row_is_not_moved_into_it_either) {
+Test(participant_range, an_update_cannot_move_a_row_into_a_locked_range) {
     struct world *world = world_with_table();
     cr_assert_eq(put(world, WRITE_INSERT, 1, 10), STATUS_OK);
     cr_assert_eq(put(world, WRITE_INSERT, 2, 50), STATUS_OK);
@@ -120,7 +120,7 @@ Test(participant_range, a_row_is_not_moved_into_it_either) {
 }
 
 /* As in UPDATE .. ORDER BY k, id LIMIT 1, the range after the last returned row stays unlocked. */
-Test(participant_range, a_limit_closes_what_is_before_its_last_row) {
+Test(participant_range, a_limit_locks_the_range_up_to_its_last_row) {
     struct world *world = world_with_table();
     cr_assert_eq(put(world, WRITE_INSERT, 10, 50), STATUS_OK);
     cr_assert_eq(put(world, WRITE_INSERT, 20, 50), STATUS_OK);
@@ -133,7 +133,7 @@ Test(participant_range, a_limit_closes_what_is_before_its_last_row) {
     world_close(world);
 }
 
-Test(participant_range, backwards_a_limit_closes_what_is_behind_its_last_row) {
+Test(participant_range, a_backward_limit_locks_the_range_down_to_its_last_row) {
     struct world *world = world_with_table();
     cr_assert_eq(put(world, WRITE_INSERT, 10, 50), STATUS_OK);
     cr_assert_eq(put(world, WRITE_INSERT, 20, 50), STATUS_OK);
@@ -162,7 +162,7 @@ Test(participant_range, the_key_of_a_row_that_waits_is_free) {
 
 /* Other transactions keep locking the range. The writer's lock wait timeout of 1 s covers all of
  * these waits together. */
-Test(participant_range, who_waits_for_one_after_the_other_gives_up_in_time) {
+Test(participant_range, waiting_for_several_ranges_in_turn_obeys_the_timeout) {
     struct world *world = world_with_table();
     look_at(world, 100, 1, 50);
     struct message *late = write_of(world, 0, WRITE_INSERT, 1, 50);
@@ -180,7 +180,7 @@ Test(participant_range, who_waits_for_one_after_the_other_gives_up_in_time) {
     world_close(world);
 }
 
-Test(participant_range, of_each_position_one_row_comes_when_that_is_enough) {
+Test(participant_range, each_position_returns_one_row_if_that_suffices) {
     struct world *world = world_with_table();
     static const int32_t values[] = {50, 50, 50, 60, 70, 70};
     for (uint32_t id = 0; id < ARRAY_COUNT(values); id++)
@@ -230,7 +230,7 @@ static void look_up_all(struct world *world, uint64_t txn, uint32_t first, uint3
     }
 }
 
-Test(participant_range, very_many_shared_look_ups_lock_the_table_instead_of_each_key) {
+Test(participant_range, very_many_shared_lookups_lock_the_table_instead_of_each_key) {
     struct world *world = world_with_table();
     const struct lock_table *locks = world_shard(world, 0, 1)->locks;
     cr_assert_eq(put(world, WRITE_INSERT, 15000, 1), STATUS_OK);
@@ -252,7 +252,7 @@ Test(participant_range, very_many_shared_look_ups_lock_the_table_instead_of_each
     world_close(world);
 }
 
-Test(participant_range, an_escalated_look_up_waits_for_a_row_that_is_being_written) {
+Test(participant_range, an_escalated_lookup_waits_for_a_row_that_is_being_written) {
     struct world *world = world_with_table();
     look_at(world, 6, 1, 50);
     cr_assert_eq(status_of(world_ask(world, write_of(world, 6, WRITE_INSERT, 15000, 1))),
