@@ -22,8 +22,8 @@ struct arena_chunk {
     struct arena_chunk *next;
     size_t size; /* The size includes this header. */
 };
-static_assert(sizeof(struct arena_chunk) == 16, "pieces behind the header are aligned to 16");
-static_assert(ARENA_CHUNK_BYTES % 16 == 0, "what fits still fits when it is rounded up");
+static_assert(sizeof(struct arena_chunk) == 16, "allocations after the header are 16-byte aligned");
+static_assert(ARENA_CHUNK_BYTES % 16 == 0, "rounding a size up cannot overflow a chunk");
 
 enum { BUFFER_BYTES_MIN = 64 };
 

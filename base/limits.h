@@ -92,9 +92,10 @@ static_assert(KEY_PARTS_MAX <= 64, "a set of key parts is a uint64_t");
 static_assert(COLUMNS_MAX >= KEY_PARTS_MAX && COLUMNS_MAX <= UINT16_MAX, "columns are 16 bits");
 static_assert(INDEXES_MAX + 1 <= UINT8_MAX, "index numbers are bytes, 0 is the primary key");
 static_assert(KEY_ENCODED_BYTES_MAX < ROW_INLINE_BYTES_MAX, "an encoded key fits inline");
-static_assert(2 * ROW_INLINE_BYTES_MAX < MESSAGE_BYTES_MAX, "before and after fit in one message");
+static_assert(2 * ROW_INLINE_BYTES_MAX < MESSAGE_BYTES_MAX,
+              "a row's old and new images fit in one message");
 static_assert(PACKET_PIECE_BYTES_MAX < MESSAGE_BYTES_MAX, "a full packet fits in one message");
-static_assert(PACKET_BYTES_MAX <= VALUE_BYTES_MAX, "a value holds what a packet brings");
+static_assert(PACKET_BYTES_MAX <= VALUE_BYTES_MAX, "a value can hold a whole packet");
 static_assert(PACKET_BYTES_MAX < UINT32_MAX && MESSAGE_BYTES_MAX < UINT32_MAX, "sizes are 32 bits");
 static_assert(FIBER_STACK_BYTES >= FIBER_STACK_BYTES_MIN, "stacks are usable");
 static_assert(FIBER_STACK_RESERVE_BYTES < FIBER_STACK_BYTES, "checked recursion has room");

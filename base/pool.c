@@ -20,7 +20,7 @@ struct pool_block {
     struct pool_block *next;
     size_t size; /* The size includes this header. */
 };
-static_assert(sizeof(struct pool_block) == 16, "objects behind the header are aligned to 16");
+static_assert(sizeof(struct pool_block) == 16, "objects after the header are 16-byte aligned");
 
 struct pool_free {
     struct pool_free *next;

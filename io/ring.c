@@ -30,7 +30,7 @@ struct ring_control {
     _Atomic uint32_t awake;
 };
 static_assert(2 * sizeof(struct ring_control) == RING_HEAD_BYTES, "shared format");
-static_assert(ATOMIC_LLONG_LOCK_FREE == 2, "a lock would be of one process");
+static_assert(ATOMIC_LLONG_LOCK_FREE == 2, "atomics in shared memory must be lock-free");
 
 void ring_open(struct ring *ring, enum ring_role role, void *memory, uint32_t capacity) {
     CHECK(capacity > 0 && (capacity & (capacity - 1)) == 0);

@@ -22,8 +22,10 @@
 #define PUSH_PART_BYTES  MIB /* A part ends with the entry that reaches this size. */
 #define CHANGE_PARTS_MAX 48  /* One change may be as large as this many parts. */
 
-static_assert(PUSH_PART_BYTES + DEFINITION_BYTES_MAX + MIB < MESSAGE_BYTES_MAX, "a part fits");
-static_assert((CHANGE_PARTS_MAX + 1) * PUSH_PART_BYTES < MESSAGE_BYTES_MAX, "a change fits");
+static_assert(PUSH_PART_BYTES + DEFINITION_BYTES_MAX + MIB < MESSAGE_BYTES_MAX,
+              "a dictionary part fits in one message");
+static_assert((CHANGE_PARTS_MAX + 1) * PUSH_PART_BYTES < MESSAGE_BYTES_MAX,
+              "a dictionary change fits in one message");
 
 /* A DICTIONARY message under construction. */
 struct dictionary_push {

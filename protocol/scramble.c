@@ -166,7 +166,8 @@ static void crypt_first(struct crypt *crypt) {
 static void crypt_sequences(struct crypt *crypt) {
     struct slice parts[16 + UINT8_MAX];
     uint8_t digest[CRYPT_BYTES];
-    static_assert(PROTOCOL_PASSWORD_BYTES_MAX <= 16 + UINT8_MAX, "one part for each byte");
+    static_assert(PROTOCOL_PASSWORD_BYTES_MAX <= 16 + UINT8_MAX,
+                  "parts has an element for each password byte");
     for (size_t i = 0; i < crypt->password.size; i++) parts[i] = crypt->password;
     digest_sha256(parts, crypt->password.size, digest);
     repeat(digest, crypt->password_bytes, crypt->password.size);

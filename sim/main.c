@@ -43,7 +43,7 @@ static const struct {
     [FAULT_PASS_PREPARES] = {"pass-prepares", FOUND_SNAPSHOT, WORLD_NARROW},
     [FAULT_KEEP_PUBLISHED_TERM] = {"keep-published-term", FOUND_STALE, WORLD_NARROW},
     [FAULT_OLD_FLOOR] = {"old-floor", FOUND_FUTURE, WORLD_NARROW},
-    [FAULT_UNCONFIRMED_PROMISE] = {"unproven-promise", FOUND_SNAPSHOT, WORLD_XA},
+    [FAULT_UNCONFIRMED_PROMISE] = {"unconfirmed-promise", FOUND_SNAPSHOT, WORLD_XA},
     [FAULT_FORGET_BRANCH_OWNER] = {"forget-branch-owner", FOUND_OWNER, WORLD_XA},
     [FAULT_FORGET_ENTRY_OWNERS] = {"forget-entry-owners", FOUND_OWNER, WORLD_XA},
     [FAULT_FORGET_NAMED_LOCKS] = {"forget-named-locks", FOUND_TWICE, WORLD_NAMED_LOCKS},

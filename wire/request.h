@@ -330,7 +330,7 @@ enum outcome_state {
 #define LOCK_WAIT_LIST_FIELDS(F) F(bytes, list)
 
 /* SNAPSHOT: SQL daemon -> system shard. It requests one snapshot on behalf of `count` transactions
- * (T1). The reply, GIVEN, carries the snapshot and the current fence (T9), and is valid
+ * (T1). The reply, SNAPSHOT_REPLY, carries the snapshot and the current fence (T9), and is valid
  * only after a leader check (T10).
  *
  * `sequence` rises with each SNAPSHOT and LIVE message of a daemon, so that the system shard
@@ -340,7 +340,7 @@ enum outcome_state {
 #define SNAPSHOT_REPLY_FIELDS(F) F(u8, status) F(u64, snapshot) F(u64, fence)
 
 /* SEQUENCE: SQL daemon -> system shard. It allocates `count` values of an AUTO_INCREMENT counter,
- * or raises the counter to at_least (X11). The reply, DRAWN, grants the values from
+ * or raises the counter to at_least (X11). The reply, SEQUENCE_REPLY, grants the values from
  * `first` to first + count - 1. To address a table's counter of hidden row ids, set
  * SEQUENCE_ROW_ID_BIT in table_id. */
 #define SEQUENCE_ROW_ID_BIT      0x80000000u
@@ -377,7 +377,7 @@ enum named_lock_kind { NAMED_LOCK_GET = 1, NAMED_LOCK_RELEASE = 2, NAMED_LOCK_IS
     F(u64, owner) F(u8, named_lock_kind) F(u32, wait_ms) F(bytes, name) F(u64, sequence)
 
 /* STATISTICS: SQL daemon -> primary. It requests the statistics of the shard's fragment of a table,
- * for the planner and for SHOW TABLE STATUS. The reply is COUNTED:
+ * for the planner and for SHOW TABLE STATUS. The reply is STATISTICS_REPLY:
  *
  *     distinct     One u64 for each index of the table, with the number of distinct keys.
  *     samples      For each index, a u8 count and that many keys, each with a u8 size. The keys

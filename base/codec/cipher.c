@@ -12,7 +12,7 @@
 
 #include "base/wait.h"
 
-static_assert(AES_BLOCK_BYTES == AES_BLOCK_SIZE, "sizes are libcrypto's");
+static_assert(AES_BLOCK_BYTES == AES_BLOCK_SIZE, "the size must match libcrypto's");
 
 /* The bytes between two yields. It must be a multiple of the block size. */
 #define PIECE_BYTES ((size_t)131072)

@@ -41,10 +41,10 @@ DIGEST_DEFINE(digest_sha256, SHA256_CTX, SHA256_Init, SHA256_Update, SHA256_Fina
 DIGEST_DEFINE(digest_sha384, SHA512_CTX, SHA384_Init, SHA384_Update, SHA384_Final)
 DIGEST_DEFINE(digest_sha512, SHA512_CTX, SHA512_Init, SHA512_Update, SHA512_Final)
 
-static_assert(DIGEST_MD5_BYTES == MD5_DIGEST_LENGTH, "sizes are libcrypto's");
-static_assert(DIGEST_SHA1_BYTES == SHA_DIGEST_LENGTH, "sizes are libcrypto's");
-static_assert(DIGEST_SHA256_BYTES == SHA256_DIGEST_LENGTH, "sizes are libcrypto's");
-static_assert(DIGEST_SHA512_BYTES == SHA512_DIGEST_LENGTH, "sizes are libcrypto's");
+static_assert(DIGEST_MD5_BYTES == MD5_DIGEST_LENGTH, "the size must match libcrypto's");
+static_assert(DIGEST_SHA1_BYTES == SHA_DIGEST_LENGTH, "the size must match libcrypto's");
+static_assert(DIGEST_SHA256_BYTES == SHA256_DIGEST_LENGTH, "the size must match libcrypto's");
+static_assert(DIGEST_SHA512_BYTES == SHA512_DIGEST_LENGTH, "the size must match libcrypto's");
 
 /* HMAC(key, m) = H(key ^ outer, H(key ^ inner, m)), where the key is padded with zeros to one
  * block. */

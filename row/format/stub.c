@@ -18,7 +18,7 @@
 #define FULL_PARTS_MAX (STUB_PARTS_MAX - TABLE_COLUMN_COUNT_MAX)
 
 static_assert(STUB_PARTS_MAX <= UINT16_MAX, "numbers of parts are 16 bits");
-static_assert(ROW_BYTES_MAX / FULL_PARTS_MAX < STUB_PART_BYTES, "no part is longer than usual");
+static_assert(ROW_BYTES_MAX / FULL_PARTS_MAX < STUB_PART_BYTES, "no part exceeds STUB_PART_BYTES");
 
 struct cut {
     uint16_t column;

@@ -127,7 +127,8 @@ static enum json_tag tag_of(const struct json *json) {
 
 void json_write(const struct json *json, struct json_writer *writer) {
     char digits[TEXT_DOUBLE_BYTES_MAX];
-    static_assert(TEXT_U64_BYTES_MAX <= TEXT_DOUBLE_BYTES_MAX, "any number");
+    static_assert(TEXT_U64_BYTES_MAX <= TEXT_DOUBLE_BYTES_MAX,
+                  "the buffer for a double also holds an integer");
     struct slice text = SLICE_EMPTY;
     if (!writer_may_continue(writer)) return;
     enum json_tag tag = writer->tags != NULL ? tag_of(json) : JSON_TAG_NONE;

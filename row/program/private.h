@@ -24,7 +24,7 @@ struct program_code {
     uint16_t dst;
     uint16_t a, b, c, d;
 };
-static_assert(sizeof(struct program_code) == 12, "travels as it is");
+static_assert(sizeof(struct program_code) == 12, "the struct is part of the wire format");
 
 struct program_output_item { /* an output or a group key */
     uint16_t operand, type;
@@ -35,9 +35,9 @@ struct program_aggregate {
 struct program_order {
     uint16_t column, flags;
 };
-static_assert(sizeof(struct program_output_item) == 4, "travels as it is");
-static_assert(sizeof(struct program_aggregate) == 6, "travels as it is");
-static_assert(sizeof(struct program_order) == 4, "travels as it is");
+static_assert(sizeof(struct program_output_item) == 4, "the struct is part of the wire format");
+static_assert(sizeof(struct program_aggregate) == 6, "the struct is part of the wire format");
+static_assert(sizeof(struct program_order) == 4, "the struct is part of the wire format");
 
 struct program_section_range {
     uint16_t start, end;

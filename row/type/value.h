@@ -64,7 +64,7 @@ struct value {
         const struct decimal *decimal;
     };
 };
-static_assert(sizeof(struct value) == 16, "two registers");
+static_assert(sizeof(struct value) == 16, "a value is passed in two registers");
 
 static inline struct value value_null(void) { return (struct value){.kind = VALUE_NULL}; }
 static inline struct value value_of_int(int64_t i) {
@@ -109,7 +109,8 @@ static inline void value_put(struct value *out, uint64_t head, uint64_t bits) {
 static inline uint64_t value_head_of(enum value_kind kind, uint8_t scale) {
     return (uint64_t)kind | (uint64_t)scale << 8;
 }
-static_assert(offsetof(struct value, scale) == 1 && offsetof(struct value, size) == 4, "heads");
+static_assert(offsetof(struct value, scale) == 1 && offsetof(struct value, size) == 4,
+              "value_head_of assumes these offsets");
 
 static inline bool value_is_null(const struct value *value) { return value->kind == VALUE_NULL; }
 /* Returns the bytes of a STRING or JSON value. */

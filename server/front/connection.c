@@ -2,13 +2,13 @@
  * commands on a fiber.
  *
  *            login step or command        task ends
- *     CALM ----------------------> WORKING ----------> CALM
+ *     IDLE ----------------------> WORKING ----------> IDLE
  *       |                             |
  *       | client gone,                | client gone, timeout or KILL: the task is cancelled
  *       | timeout or KILL             v
  *       +------------------------> LEAVING --the session is closed--> freed
  *
- * An idle connection (CALM) has no fiber and no stack. Received bytes go to the protocol machine at
+ * An idle connection (IDLE) has no fiber and no stack. Received bytes go to the protocol machine at
  * once. When that machine has a login step or a command ready, the connection starts a task (a
  * pooled fiber), which runs until no such work is left.
  *
@@ -37,7 +37,7 @@
 enum { IDLE, WORKING, LEAVING };
 
 static const struct machine_state states[] = {
-    [IDLE] = {"calm", TO(WORKING) | TO(LEAVING)},
+    [IDLE] = {"idle", TO(WORKING) | TO(LEAVING)},
     [WORKING] = {"working", TO(IDLE) | TO(LEAVING)},
     [LEAVING] = {"leaving", 0},
 };

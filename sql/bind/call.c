@@ -15,8 +15,10 @@
 #include "sql/expr/aggregate.h"
 #include "sql/expr/geometry/args.h"
 
-static_assert((int)AST_UNIT_YEAR_MONTH == (int)INTERVAL_YEAR_MONTH, "units are numbered alike");
-static_assert((int)AST_UNIT_DAY == (int)INTERVAL_DAY, "units are numbered alike");
+static_assert((int)AST_UNIT_YEAR_MONTH == (int)INTERVAL_YEAR_MONTH,
+              "the parser's units match the interval units");
+static_assert((int)AST_UNIT_DAY == (int)INTERVAL_DAY,
+              "the parser's units match the interval units");
 
 /* ---- scalar functions ---- */
 

@@ -42,7 +42,7 @@ static const struct info_table tables[] = {
 #undef TABLE
 #undef COLUMN
 #undef END
-static_assert(ARRAY_COUNT(tables) <= INFO_TABLE_MAX, "room for all");
+static_assert(ARRAY_COUNT(tables) <= INFO_TABLE_MAX, "INFO_TABLE_MAX covers all tables");
 
 struct info_virtual {
     struct virtual_table base;

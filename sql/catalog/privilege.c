@@ -18,9 +18,9 @@ static const struct privilege_info infos[PRIVILEGE_COUNT] = {
 #undef P
 
 static_assert(NEED_SELECT == PRIVILEGE(SELECT) && NEED_INSERT == PRIVILEGE(INSERT),
-              "one numbering");
+              "NEED_ bits equal the privilege bits");
 static_assert(NEED_UPDATE == PRIVILEGE(UPDATE) && NEED_DELETE == PRIVILEGE(DELETE),
-              "one numbering");
+              "NEED_ bits equal the privilege bits");
 
 const struct privilege_info *privilege_info(enum privilege_place place) {
     CHECK(place < PRIVILEGE_COUNT);

@@ -25,7 +25,7 @@
 #define BLOCK_BYTES      ((size_t)64 * 1024)
 #define SHORT_SHARE      16 /* under pressure an operator keeps 1/16 of the budget (EXEC-SPILL-4) */
 #define SHORT_KEEP_BYTES (512 * KIB) /* the limit when the connection is short of memory */
-static_assert(BLOCK_BYTES <= SPILL_PIECE_BYTES_MAX, "a block is one call");
+static_assert(BLOCK_BYTES <= SPILL_PIECE_BYTES_MAX, "a block is read or written in one call");
 
 /* ---- packed rows ---- */
 

@@ -16,7 +16,8 @@ static const struct keyword keywords[] = {
 };
 #undef K
 
-static_assert(ARRAY_COUNT(keywords) == KEYWORD_COUNT, "the hash is of this list");
+static_assert(ARRAY_COUNT(keywords) == KEYWORD_COUNT,
+              "the perfect hash was generated from this list");
 
 /* Compares `data` with an upper-case keyword, ignoring the case of ASCII letters. */
 static bool equal_upper(const uint8_t *data, const char *upper, size_t size) {

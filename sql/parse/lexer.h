@@ -26,7 +26,7 @@ struct token {
     uint8_t flags; /* Bits of enum token_flag. */
 };
 
-static_assert(sizeof(struct token) == 16, "the parser's stack is made of these");
+static_assert(sizeof(struct token) == 16, "tokens stay small for the parser's stack");
 
 struct lexer {
     const uint8_t *at, *end;

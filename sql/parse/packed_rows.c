@@ -24,7 +24,7 @@
 
 #define RUN_LITERALS_MAX 4096 /* A block of this many literals takes 64 KiB. */
 
-static_assert(sizeof(struct ast_packed_literal) == 16, "what a row costs");
+static_assert(sizeof(struct ast_packed_literal) == 16, "a packed literal takes 16 bytes");
 
 /* ---- finding the start of a row ---- */
 

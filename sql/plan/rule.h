@@ -19,7 +19,7 @@ enum plan_rule {
     RULE_COUNT
 };
 #undef R
-static_assert(RULE_COUNT <= 64, "a rule is a bit");
+static_assert(RULE_COUNT <= 64, "a set of rules is a uint64_t");
 
 const char *rule_name(enum plan_rule rule);
 /* Parses a switch of the form "name=on,name=off,.." and returns the rules that are off, as bits of

@@ -183,7 +183,7 @@ static void gate_use_related(struct gate *gate, const struct table *table, uint3
     }
 }
 
-static bool has_relations(const struct table *table) {
+static bool is_in_foreign_key(const struct table *table) {
     return table->definition->foreign_key_count + table->child_key_count > 0;
 }
 
@@ -212,7 +212,7 @@ static void gate_use_all(struct gate *gate, const struct bound_statement *bound)
             continue;
         }
         gate_use(gate, need->base, access.mode);
-        if (follows_keys && access.mode == TABLE_LOCK_WRITE && has_relations(need->base))
+        if (follows_keys && access.mode == TABLE_LOCK_WRITE && is_in_foreign_key(need->base))
             gate_use_cascades(gate, need);
     }
 }

@@ -96,7 +96,7 @@ static const uint8_t by_kind[] = {
     [AST_RESTART] = TALLY_restart,
     [AST_UNSUPPORTED] = TALLY_COUNT,
 };
-static_assert(TALLY_COUNT <= UINT8_MAX, "by_kind holds them");
+static_assert(TALLY_COUNT <= UINT8_MAX, "counter numbers fit the bytes of by_kind");
 
 static const uint8_t by_show[] = {
     [AST_SHOW_DATABASES] = TALLY_show_databases,

@@ -19,7 +19,7 @@ static const struct variable_info infos[VARIABLE_COUNT] = {
 #undef V
 
 static_assert((VARIABLE_SET_BYTES_MAX + KIB) * VARIABLE_COUNT < MESSAGE_BYTES_MAX,
-              "a SQL daemon that starts is told of all in one message (sql/catalog/sql_peer.c)");
+              "a starting SQL daemon gets all variables in one message (sql/catalog/sql_peer.c)");
 
 const struct variable_info *variable_info(enum variable variable) {
     CHECK(variable < VARIABLE_COUNT);

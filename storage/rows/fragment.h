@@ -350,10 +350,10 @@ struct fragment_statistics {
 };
 void fragment_statistics_of(const struct fragment *fragment,
                             struct fragment_statistics *statistics_out);
-/* Appends evenly spaced sample keys of each index, in the format of the COUNTED message. */
+/* Appends evenly spaced sample keys of each index, in the format of STATISTICS_REPLY. */
 void fragment_sample(const struct fragment *fragment, struct buffer *out);
-/* Appends a sample of rows, which may include uncommitted ones, in the format of the COUNTED
- * message. */
+/* Appends a sample of rows, which may include uncommitted ones, in the format of STATISTICS_REPLY.
+ */
 void fragment_sample_rows(const struct fragment *fragment, uint32_t shard, struct buffer *out);
 
 #endif

@@ -68,7 +68,7 @@ struct garbage_entry {
 };
 #define GARBAGE_TIMESTAMP_MASK (((uint64_t)1 << 45) - 1)
 static_assert(FRAGMENTS_MAX == 1u << 18, "a slot fits its field");
-static_assert(sizeof(struct garbage_entry) == MEMORY_UNIT_BYTES, "the smallest cell");
+static_assert(sizeof(struct garbage_entry) == MEMORY_UNIT_BYTES, "it fits the smallest allocation");
 
 struct garbage_queue {
     uint32_t first, last;

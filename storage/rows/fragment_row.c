@@ -25,9 +25,9 @@
 enum { INLINE_BYTES_MAX = 8192 };
 static_assert(INLINE_BYTES_MAX + VERSION_HEADER_BYTES + KEY_ENCODED_BYTES_MAX + 64 <=
                   MEMORY_PAGE_BYTES / 2,
-              "a row's cell has a size class");
+              "a row's allocation has a size class");
 static_assert(MEMORY_PAGE_BYTES / 2 / MEMORY_UNIT_BYTES <= ROW_INLINE_UNITS_MASK,
-              "the room fits its field");
+              "the inline capacity fits its bit field");
 static_assert(KEY_ENCODED_BYTES_MAX <= UINT16_MAX, "key sizes are 16 bits");
 
 /* ---- deferred freeing ---- */
@@ -38,8 +38,10 @@ struct retired {
     uint32_t next;
     uint32_t size;
 };
-static_assert(sizeof(struct retired) <= sizeof(struct row_anchor), "a key stays readable");
-static_assert(sizeof(struct retired) <= VERSION_TOMBSTONE_BYTES, "a row stays readable");
+static_assert(sizeof(struct retired) <= sizeof(struct row_anchor),
+              "retiring an anchor does not overwrite its key");
+static_assert(sizeof(struct retired) <= VERSION_TOMBSTONE_BYTES,
+              "retiring a version does not overwrite its row");
 
 void fragment_retire(struct fragment *fragment, uint32_t handle, size_t size) {
     CHECK(handle != MEMORY_NONE);

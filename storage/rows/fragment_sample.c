@@ -56,7 +56,7 @@ static uint32_t place_of(uint32_t number) {
         place = place * 2 + number % 2;
     return place;
 }
-static_assert((SAMPLE_ROWS_MAX & (SAMPLE_ROWS_MAX - 1)) == 0, "places are bits turned round");
+static_assert((SAMPLE_ROWS_MAX & (SAMPLE_ROWS_MAX - 1)) == 0, "bit reversal needs a power of two");
 
 void fragment_sample_rows(const struct fragment *fragment, uint32_t shard, struct buffer *out) {
     const struct fragments *owner = fragment->owner;

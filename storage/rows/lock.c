@@ -32,7 +32,7 @@ enum {
     RELEASES_AHEAD = 8,
 };
 static_assert(BUCKETS_MAX * sizeof(uint32_t) <= MEMORY_ALLOCATION_BYTES_MAX,
-              "the array is one cell");
+              "the bucket array is one allocation");
 
 /* ---- buckets ---- */
 

@@ -46,7 +46,7 @@ struct lock {
         };
     };
 };
-static_assert(sizeof(struct lock) == 32, "two locks a cache line");
+static_assert(sizeof(struct lock) == 32, "two locks fit in a cache line");
 #define LOCK_OWNERS_MAX (1u << 24)
 
 /* One owner's granted or waiting request for one lock. */
@@ -56,10 +56,10 @@ struct lock_entry {
     uint32_t upgrades; /* for a waiting upgrade: the owner's granted entry; else MEMORY_NONE */
     struct lock_holding holding;
 };
-static_assert(sizeof(struct lock_entry) == 32, "as large as a lock: the one becomes the other");
+static_assert(sizeof(struct lock_entry) == 32, "an entry and a lock are converted in place");
 static_assert(offsetof(struct lock, holding) == MEMORY_UNIT_BYTES &&
                   offsetof(struct lock_entry, holding) == MEMORY_UNIT_BYTES,
-              "holding_at finds it without knowing which it is");
+              "holding_at needs the same offset in both structs");
 
 /* The lock state of one transaction, indexed by its writer slot. */
 struct lock_owner {

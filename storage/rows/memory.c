@@ -61,9 +61,9 @@ static const uint16_t class_bytes[CLASS_COUNT] = {
     3328, 3584, 3840, 4096, 4672, 5456, 6544, 8192, 10912, 16384,
 };
 static_assert(CLASS_COUNT <= MEMORY_CLASS_MAX, "memory.h has a list for each class");
-static_assert(MEMORY_PAGE_BYTES / 16 < UINT16_MAX, "cell numbers are 16 bits");
+static_assert(MEMORY_PAGE_BYTES / 16 < UINT16_MAX, "slot numbers are 16 bits");
 static_assert(MEMORY_ALLOCATION_BYTES_MAX % MEMORY_PAGE_BYTES == 0,
-              "the largest cell is whole pages");
+              "the largest allocation is a whole number of pages");
 
 static uint32_t class_of(size_t size) {
     CHECK(size > 0 && size <= SLOT_BYTES_MAX);

@@ -26,7 +26,7 @@ struct ordered_slot {
     uint16_t key_size;
     uint16_t tail; /* offset in the node of the tail, or of a long tail's handle; 0 if none */
 };
-static_assert(sizeof(struct ordered_slot) == ORDERED_SLOT_BYTES, "four slots a cache line");
+static_assert(sizeof(struct ordered_slot) == ORDERED_SLOT_BYTES, "four slots fit in a cache line");
 
 struct ordered_node {
     uint32_t change_count;
@@ -43,7 +43,7 @@ static_assert(sizeof(struct ordered_node) == ORDERED_HEADER_BYTES,
               "slots begin at half a cache line");
 static_assert(ORDERED_KEY_BYTES_MAX <= UINT16_MAX, "key sizes are 16 bits");
 static_assert(ORDERED_ROOM_BYTES / 2 - ORDERED_ENTRY_BYTES_MAX >= ORDERED_ENTRY_BYTES_MAX,
-              "a half node takes an entry");
+              "a node has room for an entry after a split");
 
 /* An entry that is about to be inserted into a node. */
 struct ordered_entry {

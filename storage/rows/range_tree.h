@@ -35,7 +35,7 @@ struct range {
     uint8_t lower_side, upper_side; /* enum ordered_side */
     uint8_t bytes[];                /* the lower key, followed by the upper key */
 };
-static_assert(ORDERED_KEY_BYTES_MAX <= UINT16_MAX, "the sizes of an end fit");
+static_assert(ORDERED_KEY_BYTES_MAX <= UINT16_MAX, "the key sizes of a range are 16 bits");
 
 static inline struct range *range_at(const struct memory *memory, uint32_t range) {
     return memory_at(memory, range);

@@ -36,8 +36,9 @@ enum {
     POSITION_HIGH_BITS = POSITION_BITS - POSITION_LOW_BITS,
 };
 static_assert(POSITION_HIGH_BITS == VERSION_OLDER_SHIFT, "128 bits: 56 + 36 + 32 + 4");
-static_assert(VERSION_ADDED_BITS == POSITION_HIGH_BITS, "the marks take the place of these bits");
-static_assert(WRITER_CHUNK_BYTES <= 1024, "a chunk is a cell of that class");
+static_assert(VERSION_ADDED_BITS == POSITION_HIGH_BITS,
+              "the added flags reuse the high position bits");
+static_assert(WRITER_CHUNK_BYTES <= 1024, "a chunk fits the 1024-byte size class");
 
 static const uint64_t position_high_mask = ((uint64_t)1 << POSITION_HIGH_BITS) - 1;
 static const uint64_t position_low_mask = ((uint64_t)1 << POSITION_LOW_BITS) - 1;

@@ -150,7 +150,8 @@ struct version {
 #define VERSION_HEADER_BYTES 20
 static_assert(offsetof(struct version, bytes) == VERSION_HEADER_BYTES, "bytes follow the size");
 #define VERSION_TOMBSTONE_BYTES 16 /* omits `size`, because deletes must fit when memory is full */
-static_assert(offsetof(struct version, size) == VERSION_TOMBSTONE_BYTES, "the smallest cell");
+static_assert(offsetof(struct version, size) == VERSION_TOMBSTONE_BYTES,
+              "it fits the smallest allocation");
 
 struct row_anchor {
     uint32_t newest;       /* handle of the newest version, which may be the inline one */

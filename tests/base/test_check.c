@@ -3,7 +3,7 @@
 
 #include "base/check.h"
 
-Test(check, a_true_check_does_not_abort) {
+Test(check, a_true_check_passes_and_min_and_max_work) {
     CHECK(1 + 1 == 2);
     cr_assert_eq(MIN(3, 4), 3);
     cr_assert_eq(MAX(3, 4), 4);

@@ -78,10 +78,10 @@ Test(disk, the_loop_writes_directly_only_if_that_reorders_nothing) {
         .kind = DISK_JOB_WRITE, .name = "a", .offset = 5, .bytes = SLICE_LITERAL("!")};
     cr_assert_not(disk_write_inline(world.disk, &small), "the file is not there");
     disk_submit(world.disk, run(&world, DISK_JOB_WRITE, "a", "hello"));
-    cr_assert_not(disk_write_inline(world.disk, &small), "the thread writes");
+    cr_assert_not(disk_write_inline(world.disk, &small), "the disk thread has a write in progress");
     while (world.done_count < 2) loop_turn(world.loop, UINT64_MAX);
     small.kind = DISK_JOB_WRITE_SYNC;
-    cr_assert_not(disk_write_inline(world.disk, &small), "it is to be synced");
+    cr_assert_not(disk_write_inline(world.disk, &small), "a synced write is never done inline");
     small.kind = DISK_JOB_WRITE;
     cr_assert(disk_write_inline(world.disk, &small));
     struct disk_job *job = run(&world, DISK_JOB_READ, "a", "");

@@ -58,9 +58,10 @@ static uint64_t spin_through(struct spin *spin, uint32_t count, uint64_t wait_us
 Test(loop, spinning_lasts_as_long_as_it_pays) {
     struct spin spin = {0};
     cr_assert_eq(spin_through(&spin, 1000, 1000), 0, "long waits");
-    cr_assert_geq(spin_through(&spin, 1000, 10), 900 * 10, "short ones");
-    cr_assert_leq(spin_through(&spin, 1000, 1000), SPIN_CREDIT_US_MAX, "long ones again");
-    cr_assert_leq(spin_through(&spin, 1000, 2 * SPIN_GAIN_US), 1000 * 2, "dearer than wake-ups");
+    cr_assert_geq(spin_through(&spin, 1000, 10), 900 * 10, "short waits");
+    cr_assert_leq(spin_through(&spin, 1000, 1000), SPIN_CREDIT_US_MAX, "long waits again");
+    cr_assert_leq(spin_through(&spin, 1000, 2 * SPIN_GAIN_US), 1000 * 2,
+                  "spinning costs more than waking");
 }
 
 Test(loop, the_loop_measures_its_load) {

@@ -42,7 +42,7 @@ foreach fault : [
     'pass-prepares',
     'keep-published-term',
     'old-floor',
-    'unproven-promise',
+    'unconfirmed-promise',
     'forget-branch-owner',
     'forget-entry-owners',
     'forget-named-locks',

@@ -108,5 +108,5 @@ Test(spread, the_primary_answers_if_a_backup_has_no_read_index) {
     lost_kind = MESSAGE_READ_INDEX_REPLY;
     cr_assert_eq(work_with_busy(100, 20), 0);
     cr_assert(sent[MESSAGE_READ_INDEX] > 0 && sent[MESSAGE_READ_INDEX] <= 6,
-              "it rests after each refusal");
+              "the daemon backs off after each refusal");
 }

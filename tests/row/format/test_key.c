@@ -208,7 +208,7 @@ Test(key, an_index_key_ends_with_the_primary_key) {
     struct value a[3] = {text_value("abcdeX", 255), value_of_int(1), value_of_uint(5)};
     struct value b[3] = {text_value("ABCDEY", 255), value_of_int(1), value_of_uint(5)};
     cr_assert(slice_equal(key_of(entry, a, 3, arena), key_of(entry, b, 3, arena)),
-              "five characters count");
+              "only the five-character prefix is compared");
     struct key_layout *partition = key_layout_of_partition(table, row, arena);
     cr_assert_eq(partition->part_count, 1);
     fixture_close(&fixture);

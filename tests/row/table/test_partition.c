@@ -89,7 +89,8 @@ Test(partition, hash_partitioning_uses_the_numeric_value) {
         (struct partitioning){.kind = PARTITION_BY_HASH, .flags = PARTITIONING_LINEAR, .count = 6};
     rule = rule_of(&partitioning, arena);
     cr_assert_eq(place_of(rule, value_of_int(2003), arena), 3);
-    cr_assert_eq(place_of(rule, value_of_int(1998), arena), 2, "6 is too large: one bit less");
+    cr_assert_eq(place_of(rule, value_of_int(1998), arena), 2,
+                 "partition 6 does not exist, so the mask is halved");
     fixture_close(&fixture);
 }
 

@@ -160,7 +160,7 @@ static void expect_turns(const char *row, uint32_t rows, uint32_t turns_min) {
     arena_close(&arena);
 }
 
-Test(packed_rows, packed_and_unpacked_rows_may_alternate) {
+Test(packed_rows, parsing_packed_and_unpacked_rows_yields) {
     expect_turns("(1,2,3)", 20000, 14);
     expect_turns("(1,a,3)", 20000, 20);
 }

@@ -92,7 +92,7 @@ Test(kill, interrupts_insert_select) {
     expect_no_lock_left("INSERT INTO t SELECT id + 10, a, b FROM u", "DELETE FROM t WHERE id > 10");
 }
 
-Test(kill, interrupts_statements_that_take_named_locks) {
+Test(kill, interrupts_get_lock_and_table_lock_statements) {
     expect_no_lock_left("DO GET_LOCK('k', 1)", "DO RELEASE_ALL_LOCKS()");
     expect_no_lock_left("LOCK TABLES t WRITE, u READ", "UNLOCK TABLES");
     expect_no_lock_left("LOCK TABLES t READ", "UNLOCK TABLES");

@@ -27,11 +27,13 @@ Test(fragment_collect, versions_visible_to_a_live_snapshot_stay_until_it_ends) {
     struct test_table table;
     test_table_open(&table, 4 << 20, 2);
     for (uint64_t i = 1; i <= 10; i++) put(&table, i, 1, (int32_t)i);
-    cr_assert_eq(versions_after(&table, 5, NULL, 0), 5, "those that something <= 5 superseded go");
+    cr_assert_eq(versions_after(&table, 5, NULL, 0), 5,
+                 "versions superseded by timestamp 5 are collected");
     uint64_t live[] = {6, 8};
     cr_assert_eq(versions_after(&table, 10, live, 2), 2);
     put(&table, 11, 1, 11);
-    cr_assert_eq(versions_after(&table, 11, live, 2), 2, "10 goes though 6 and 8 stay");
+    cr_assert_eq(versions_after(&table, 11, live, 2), 2,
+                 "version 10 is collected although 6 and 8 are kept");
     cr_assert_eq(versions_after(&table, 11, live + 1, 1), 1);
     cr_assert_eq(versions_after(&table, 11, NULL, 0), 0);
     test_table_close(&table);
@@ -52,7 +54,7 @@ Test(fragment_collect, an_update_loop_keeps_memory_flat) {
     }
     cr_assert(table.region.memory.used_bytes <= used + used / 50);
     cr_assert_eq(versions_after(&table, 5000, &live, 1), 99,
-                 "one for the reader, of each row it sees");
+                 "one version is kept for each row that the reader sees");
     cr_assert_eq(versions_after(&table, 5000, NULL, 0), 0);
     test_table_close(&table);
 }

@@ -68,7 +68,8 @@ Test(lock, shared_locks_are_compatible_and_exclusive_locks_wait) {
     cr_assert_eq(acquire(&locks, 0, 1, LOCK_SHARED), LOCK_GRANTED);
     cr_assert_eq(acquire(&locks, 1, 1, LOCK_SHARED), LOCK_GRANTED);
     cr_assert_eq(acquire(&locks, 2, 1, LOCK_EXCLUSIVE), LOCK_QUEUED);
-    cr_assert_eq(acquire(&locks, 3, 1, LOCK_SHARED), LOCK_QUEUED, "it does not pass the X");
+    cr_assert_eq(acquire(&locks, 3, 1, LOCK_SHARED), LOCK_QUEUED,
+                 "it queues after the exclusive request");
     cr_assert_eq(acquire(&locks, 3 + 1, 2, LOCK_EXCLUSIVE), LOCK_GRANTED, "another key");
     release(&locks, 0);
     cr_assert_eq(granted(&locks), -1);
@@ -326,7 +327,7 @@ static void model_acquire(struct model *model, struct locks *locks, struct rando
         model->waits_for[owner] = -1;
         return;
     case LOCK_REFUSED:
-    case LOCK_FULL: cr_assert_fail("nobody asked for that");
+    case LOCK_FULL: cr_assert_fail("the request was refused unexpectedly");
     }
 }
 
@@ -397,7 +398,7 @@ Test(lock, an_owner_lists_its_locks_on_unwritten_rows) {
         cr_assert_eq(held.is_written, key == 3);
     }
     cr_assert_not(lock_held_next(locks.table, 0, &cursor, &held));
-    cr_assert_not(lock_held_next(locks.table, 0, &cursor, &held), "and stays at the end");
+    cr_assert_not(lock_held_next(locks.table, 0, &cursor, &held), "the cursor stays at the end");
     release(&locks, 0);
     release(&locks, 1);
     locks_close(&locks);

@@ -97,7 +97,8 @@ Test(range_lock, a_writer_waits_for_each_overlapping_range_in_turn) {
             struct lock_request circle = {.owner = first, .mode = LOCK_SHARED};
             cr_assert(range_is_barred(ranges.table, &other, &circle.name));
             cr_assert_eq(lock_acquire(ranges.table, &circle), LOCK_QUEUED);
-            cr_assert_eq(lock_find_victim(ranges.table, first), first, "both write there");
+            cr_assert_eq(lock_find_victim(ranges.table, first), first,
+                         "both owners write into the other's range");
         }
         release(&ranges, first);
         cr_assert(lock_grant_next(ranges.table, &ended));
@@ -119,7 +120,7 @@ Test(range_lock, a_continued_scan_keeps_one_range) {
     cr_assert_eq(ranges.region.memory.allocation_count, after_one + 2, "a range and its gate");
     cr_assert(barred(&ranges, 0, "c") && barred(&ranges, 0, "z") && !barred(&ranges, 0, "b"));
     lock_text(&ranges, 0, "a", "c");
-    cr_assert(barred(&ranges, 1, "x"), "a shorter one takes nothing away");
+    cr_assert(barred(&ranges, 1, "x"), "a shorter range does not shrink the lock");
     ranges_close(&ranges);
 }
 
@@ -144,7 +145,8 @@ Test(range_lock, too_many_ranges_are_merged_per_index) {
     cr_assert_not(barred_in(&ranges, 1, 2, number_key(&ranges, 11)));
     for (uint32_t i = RANGES_OF_OWNER_MAX; i < 100000; i++)
         cr_assert_eq(lock_number(&ranges, 2, 10 + 2 * i), STATUS_OK);
-    cr_assert(barred_in(&ranges, 1, 2, number_key(&ranges, 11)), "between two of them");
+    cr_assert(barred_in(&ranges, 1, 2, number_key(&ranges, 11)),
+              "the merged range covers the gap between two keys");
     cr_assert_not(barred_in(&ranges, 1, 2, number_key(&ranges, 9)));
     cr_assert_not(barred_in(&ranges, 1, 2, number_key(&ranges, 200010)));
     cr_assert(barred_in(&ranges, 1, 3, number_key(&ranges, 5)));

@@ -122,7 +122,7 @@ Test(deadlock, a_long_queue_costs_linear_work_and_hides_no_cycle) {
     world_run_for(world, 1000000);
     cr_assert_eq(lock_wait_count(shard->locks), WAITERS);
     cr_assert_leq(lock_visit_count(shard->locks), WAITERS);
-    cr_assert_geq(detector_work(world), WAITERS, "it has seen them all");
+    cr_assert_geq(detector_work(world), WAITERS, "the detector has visited every waiter");
     cr_assert_leq(detector_work(world), 20 * WAITERS, "a few passes for each refresh");
     struct message *holder = send_put(
         world, (struct world_write){.shard = 1, .txn = 5, .request = 1, .id = 2, .weight = 1});

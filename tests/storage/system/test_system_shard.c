@@ -101,7 +101,7 @@ static void live(struct world *world, uint64_t complete_below, uint64_t snapshot
 
 /* A report of live snapshots that reaches a node which is not the primary must be refused, not
  * dropped. An idle SQL daemon would not repeat it, and old versions would stay forever. */
-Test(system_shard, a_report_that_comes_too_early_is_refused) {
+Test(system_shard, a_report_to_a_node_that_is_not_primary_is_refused) {
     struct world *world = world_open(2, 1);
     for (uint16_t node = 0; node < 2; node++) {
         struct message *message = world_request(world, MESSAGE_LIVE, SHARD_SYSTEM);

@@ -65,7 +65,7 @@ static struct message *lock_row(struct world *world, uint64_t txn, uint32_t requ
 
 /* The client gets OK once all shards are prepared. From then on, the transaction's locks must not
  * make NOWAIT fail or SKIP LOCKED skip a row. */
-Test(orphan_resolver, a_request_that_does_not_wait_cannot_lock_a_prepared_row) {
+Test(orphan_resolver, a_prepared_row_does_not_make_nowait_fail_or_skip_locked_skip) {
     struct world *world = world_of_two(1);
     for (uint32_t policy = WAIT_NOWAIT; policy <= WAIT_SKIP_LOCKED; policy++) {
         uint64_t txn = 10 * policy;
@@ -175,7 +175,8 @@ Test(orphan_resolver, a_new_primary_serves_all_rows_but_those_of_undecided_trans
     cr_assert_eq(world_read(world, 1, 3, 0), 30);
     uint64_t snapshot = world_snapshot(world);
     cr_assert_eq(world_read(world, 1, 3, snapshot), 30);
-    cr_assert_eq(world_read(world, 1, 1, before), WORLD_ABSENT, "it commits later than that");
+    cr_assert_eq(world_read(world, 1, 1, before), WORLD_ABSENT,
+                 "the commit is after that snapshot");
     cr_assert_eq(world_put(world, 1, 6, 3, 31), STATUS_OK);
     cr_assert_eq(world_commit(world, 1, 6, 1), STATUS_OK);
     struct message *newest = world_read_message(world, 1, 1, 0);

@@ -112,7 +112,8 @@ Test(participant_range, an_update_cannot_move_a_row_into_a_locked_range) {
     struct message *moved = write_of(world, 0, WRITE_UPDATE, 1, 50);
     cr_assert_eq(status_of(world_ask(world, moved)), STATUS_TIMEOUT);
     struct message *own = write_of(world, 5, WRITE_UPDATE, 2, 50);
-    cr_assert_eq(status_of(world_ask(world, own)), STATUS_OK, "his own range is in nobody's way");
+    cr_assert_eq(status_of(world_ask(world, own)), STATUS_OK,
+                 "an owner is not blocked by its own range");
     cr_assert_eq(world_commit(world, 1, 5, 2), STATUS_OK);
     world_run(world);
     cr_assert_eq(status_of(world_answer(world, moved)), STATUS_OK);
