@@ -28,7 +28,7 @@
 bool constraints_step(struct table_definition *next, const struct table_definition *now,
                       const struct table_definition *target, struct arena *arena) {
     bool is_unused = table_has_constraint(target, CONSTRAINT_UNUSED);
-    bool is_trusted = !is_unused && !table_has_constraint(target, CONSTRAINT_UNPROVEN);
+    bool is_trusted = !is_unused && !table_has_constraint(target, CONSTRAINT_UNVALIDATED);
     if (!alter_has_indexes(next, target)) {
         /* The indexes must be public first (CONSTRAINT-1). */
         if (!is_unused) *next = table_without_pending(next, arena);
@@ -76,7 +76,7 @@ static void await_begin(struct controller *controller, const struct table_defini
         const struct foreign_key_definition *foreign_key = &current->foreign_keys[i];
         const struct meta_table *parent = dictionary_table(
             &controller->state.dictionary, foreign_key->database, foreign_key->table);
-        if (foreign_key->state == CONSTRAINT_UNPROVEN && parent != NULL)
+        if (foreign_key->state == CONSTRAINT_UNVALIDATED && parent != NULL)
             await_table(changes, meta_table_definition(parent, arena), round);
     }
 }

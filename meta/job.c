@@ -174,7 +174,7 @@ void job_on_decided(struct controller *controller) {
     changes->needs_validation =
         changes->job.kind == DDL_ALTER_TABLE &&
         table_has_constraint(job_definition(changes->job.target, &changes->job_arena),
-                             CONSTRAINT_UNPROVEN);
+                             CONSTRAINT_UNVALIDATED);
     changes->fill_answer = 0;
     changes->since_us = controller->now_us;
     if (is_other_job || changes->job.status != STATUS_OK) changes->given_up = STATUS_OK;
@@ -462,7 +462,7 @@ static bool job_decide_drained(struct controller *controller, struct decision *d
     struct changes *changes = &controller->changes;
     struct table_definition *current = job_definition(changes->job.current, decision->arena);
     struct table_definition *target = job_definition(changes->job.target, decision->arena);
-    if (table_has_constraint(current, CONSTRAINT_UNPROVEN))
+    if (table_has_constraint(current, CONSTRAINT_UNVALIDATED))
         return job_decide_validation(controller, decision);
     bool has_unique = alter_has_unfilled(current, target, INDEX_UNIQUE);
     bool has_ordered = alter_has_unfilled(current, target, INDEX_ORDERED);
@@ -516,7 +516,7 @@ static void job_request_fill(struct controller *controller) {
     struct table_definition *current = job_definition(changes->job.current, &changes->job_arena);
     struct table_definition *target = job_definition(changes->job.target, &changes->job_arena);
     bool is_copy = changes->job.kind == DDL_REBUILD_TABLE;
-    bool is_validation = table_has_constraint(current, CONSTRAINT_UNPROVEN);
+    bool is_validation = table_has_constraint(current, CONSTRAINT_UNVALIDATED);
     if (!is_copy && !is_validation && !alter_has_unfilled(current, target, INDEX_UNIQUE)) return;
     struct ddl_done request = {STATUS_BUSY, changes->job.nonce, changes->job.version,
                                changes->job.table_id, 0};

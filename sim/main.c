@@ -25,33 +25,33 @@
 static const struct {
     const char *name;
     enum found found;
-    enum world world; /* The default for --world when this fault is planted. */
+    enum scenario scenario; /* The default for --world when this fault is planted. */
 } faults[FAULT_COUNT] = {
-    [FAULT_NONE] = {"none", FOUND_NOTHING, WORLD_NARROW},
-    [FAULT_SKIP_SYNC] = {"skip-sync", FOUND_LOST, WORLD_NARROW},
-    [FAULT_SKIP_TERM_CHECK] = {"skip-term-check", FOUND_TERM, WORLD_NARROW},
-    [FAULT_ANSWER_EARLY] = {"answer-early", FOUND_LOST, WORLD_NARROW},
-    [FAULT_SERVE_UNCONFIRMED] = {"serve-unconfirmed", FOUND_STALE, WORLD_NARROW},
-    [FAULT_FORGET_OUTCOME] = {"forget-outcome", FOUND_GHOST, WORLD_NARROW},
-    [FAULT_RAISE_TO_COMMIT] = {"raise-to-commit", FOUND_STALE, WORLD_NARROW},
-    [FAULT_KEEP_PLAN] = {"keep-plan", FOUND_CONSTRAINT, WORLD_NARROW},
-    [FAULT_IGNORE_USERS] = {"ignore-users", FOUND_TABLE_LOCK, WORLD_NARROW},
-    [FAULT_OPEN_RANGES] = {"open-ranges", FOUND_TWICE, WORLD_NARROW},
-    [FAULT_HIDE_HOSTS] = {"hide-hosts", FOUND_HOST, WORLD_NARROW},
-    [FAULT_FALSE_LEADER_CHECK] = {"false-leader-check", FOUND_STALE, WORLD_NARROW},
-    [FAULT_READ_UNCOVERED] = {"read-uncovered", FOUND_STALE, WORLD_NARROW},
-    [FAULT_PASS_PREPARES] = {"pass-prepares", FOUND_SNAPSHOT, WORLD_NARROW},
-    [FAULT_KEEP_PUBLISHED_TERM] = {"keep-published-term", FOUND_STALE, WORLD_NARROW},
-    [FAULT_OLD_FLOOR] = {"old-floor", FOUND_FUTURE, WORLD_NARROW},
-    [FAULT_UNCONFIRMED_PROMISE] = {"unconfirmed-promise", FOUND_SNAPSHOT, WORLD_XA},
-    [FAULT_FORGET_BRANCH_OWNER] = {"forget-branch-owner", FOUND_OWNER, WORLD_XA},
-    [FAULT_FORGET_ENTRY_OWNERS] = {"forget-entry-owners", FOUND_OWNER, WORLD_XA},
-    [FAULT_FORGET_NAMED_LOCKS] = {"forget-named-locks", FOUND_TWICE, WORLD_NAMED_LOCKS},
-    [FAULT_UNFENCED_HOLDER] = {"unfenced-holder", FOUND_TWICE, WORLD_NAMED_LOCKS},
-    [FAULT_WAIT_IN_BATCH] = {"wait-in-batch", FOUND_DEADLOCK, WORLD_LOCK_ORDER},
-    [FAULT_KEEP_TENTATIVE] = {"keep-tentative", FOUND_DEADLOCK, WORLD_LOCK_ORDER},
-    [FAULT_FORGET_ESCALATION] = {"forget-escalation", FOUND_SHARED_LOCK, WORLD_LOCK_ORDER},
-    [FAULT_SKIP_CHANGES] = {"skip-changes", FOUND_DICTIONARY, WORLD_NARROW},
+    [FAULT_NONE] = {"none", FOUND_NOTHING, SCENARIO_NARROW},
+    [FAULT_SKIP_SYNC] = {"skip-sync", FOUND_LOST, SCENARIO_NARROW},
+    [FAULT_SKIP_TERM_CHECK] = {"skip-term-check", FOUND_TERM, SCENARIO_NARROW},
+    [FAULT_ANSWER_EARLY] = {"answer-early", FOUND_LOST, SCENARIO_NARROW},
+    [FAULT_SERVE_UNCONFIRMED] = {"serve-unconfirmed", FOUND_STALE, SCENARIO_NARROW},
+    [FAULT_FORGET_OUTCOME] = {"forget-outcome", FOUND_GHOST, SCENARIO_NARROW},
+    [FAULT_RAISE_TO_COMMIT] = {"raise-to-commit", FOUND_STALE, SCENARIO_NARROW},
+    [FAULT_KEEP_PLAN] = {"keep-plan", FOUND_CONSTRAINT, SCENARIO_NARROW},
+    [FAULT_IGNORE_USERS] = {"ignore-users", FOUND_TABLE_LOCK, SCENARIO_NARROW},
+    [FAULT_OPEN_RANGES] = {"open-ranges", FOUND_TWICE, SCENARIO_NARROW},
+    [FAULT_HIDE_HOSTS] = {"hide-hosts", FOUND_HOST, SCENARIO_NARROW},
+    [FAULT_FALSE_LEADER_CHECK] = {"false-leader-check", FOUND_STALE, SCENARIO_NARROW},
+    [FAULT_READ_UNCOVERED] = {"read-uncovered", FOUND_STALE, SCENARIO_NARROW},
+    [FAULT_PASS_PREPARES] = {"pass-prepares", FOUND_SNAPSHOT, SCENARIO_NARROW},
+    [FAULT_KEEP_PUBLISHED_TERM] = {"keep-published-term", FOUND_STALE, SCENARIO_NARROW},
+    [FAULT_OLD_FLOOR] = {"old-floor", FOUND_FUTURE, SCENARIO_NARROW},
+    [FAULT_UNCONFIRMED_PROMISE] = {"unconfirmed-promise", FOUND_SNAPSHOT, SCENARIO_XA},
+    [FAULT_FORGET_BRANCH_OWNER] = {"forget-branch-owner", FOUND_OWNER, SCENARIO_XA},
+    [FAULT_FORGET_ENTRY_OWNERS] = {"forget-entry-owners", FOUND_OWNER, SCENARIO_XA},
+    [FAULT_FORGET_NAMED_LOCKS] = {"forget-named-locks", FOUND_TWICE, SCENARIO_NAMED_LOCKS},
+    [FAULT_UNFENCED_HOLDER] = {"unfenced-holder", FOUND_TWICE, SCENARIO_NAMED_LOCKS},
+    [FAULT_WAIT_IN_BATCH] = {"wait-in-batch", FOUND_DEADLOCK, SCENARIO_LOCK_ORDER},
+    [FAULT_KEEP_TENTATIVE] = {"keep-tentative", FOUND_DEADLOCK, SCENARIO_LOCK_ORDER},
+    [FAULT_FORGET_ESCALATION] = {"forget-escalation", FOUND_SHARED_LOCK, SCENARIO_LOCK_ORDER},
+    [FAULT_SKIP_CHANGES] = {"skip-changes", FOUND_DICTIONARY, SCENARIO_NARROW},
 };
 
 struct totals {
@@ -231,13 +231,13 @@ static enum found found_of(const char *name) {
     return (enum found)no_such("checker", name);
 }
 
-static enum world world_of(const char *name) {
-    if (strcmp(name, "wide") == 0) return WORLD_WIDE;
-    if (strcmp(name, "xa") == 0) return WORLD_XA;
-    if (strcmp(name, "named-locks") == 0) return WORLD_NAMED_LOCKS;
-    if (strcmp(name, "lock-order") == 0) return WORLD_LOCK_ORDER;
-    if (strcmp(name, "narrow") == 0) return WORLD_NARROW;
-    return (enum world)no_such("world", name);
+static enum scenario world_of(const char *name) {
+    if (strcmp(name, "wide") == 0) return SCENARIO_WIDE;
+    if (strcmp(name, "xa") == 0) return SCENARIO_XA;
+    if (strcmp(name, "named-locks") == 0) return SCENARIO_NAMED_LOCKS;
+    if (strcmp(name, "lock-order") == 0) return SCENARIO_LOCK_ORDER;
+    if (strcmp(name, "narrow") == 0) return SCENARIO_NARROW;
+    return (enum scenario)no_such("world", name);
 }
 
 static const char usage[] =
@@ -289,10 +289,11 @@ int main(int argc, char **argv) {
         case 'p':
             options.fault = fault_of(optarg);
             options.only = faults[options.fault].found;
-            if (options.world == WORLD_NARROW) options.world = faults[options.fault].world;
+            if (options.scenario == SCENARIO_NARROW)
+                options.scenario = faults[options.fault].scenario;
             break;
         case 'o': options.only = found_of(optarg); break;
-        case 'w': options.world = world_of(optarg); break;
+        case 'w': options.scenario = world_of(optarg); break;
         case 't': options.prints_events = true; break;
         case 'h': print_help(); return 0;
         case 'v': puts("tessera-sim " TESSERA_VERSION); return 0;

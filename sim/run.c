@@ -387,7 +387,7 @@ void run_seed(const struct run_options *options, struct seed_result *result_out)
     random_open(&run.random, options->seed ^ 0x5eed);
     /* The options do not depend on the planted fault, so a seed can be compared with and without
      * it. */
-    struct sim_cluster_options cluster_options = seed_options_draw(&run.random, options->world);
+    struct sim_cluster_options cluster_options = seed_options_draw(&run.random, options->scenario);
     cluster_options.seed = options->seed;
     cluster_options.fault = options->fault;
     run.sim_cluster = sim_cluster_open(&cluster_options);

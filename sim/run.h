@@ -9,7 +9,7 @@
 
 struct run_options {
     uint64_t seed;
-    enum world world;
+    enum scenario scenario;
     enum planted_fault fault;
     enum found only; /* If this is not FOUND_NOTHING, only this kind of violation counts. */
     bool prints_events;

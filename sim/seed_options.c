@@ -41,7 +41,7 @@ static uint32_t doubled(struct random *random, uint32_t least, uint32_t doubling
     return least << random_below(random, doublings + 1);
 }
 
-/* Draws the limits of WORLD_WIDE, and adds the bulk clients that reach them. */
+/* Draws the limits of SCENARIO_WIDE, and adds the bulk clients that reach them. */
 static void draw_wide_limits(struct random *random, struct sim_cluster_options *sim_cluster) {
     sim_cluster->bulk_client_count = (uint16_t)random_range(random, 1, 3);
     sim_cluster->client_count = 1;
@@ -71,19 +71,19 @@ static void draw_wide_limits(struct random *random, struct sim_cluster_options *
 /* Adds the clients of XA and named locks, which need two SQL daemons. A cluster with two replicas
  * also gets two node groups, because only then can a shard keep running during the failover of
  * another shard that it depends on. */
-static void add_xa_and_locks(struct random *random, enum world world,
+static void add_xa_and_locks(struct random *random, enum scenario scenario,
                              struct sim_cluster_options *sim_cluster) {
     sim_cluster->has_link_cuts = random_chance(random, 0.25);
     bool is_chosen = sim_cluster->oltp_client_count == 0 && random_chance(random, 0.25);
-    if (world == WORLD_NARROW && !is_chosen) return;
+    if (scenario == SCENARIO_NARROW && !is_chosen) return;
     sim_cluster->has_xa_clients =
-        world == WORLD_NARROW ? random_chance(random, 0.6) : world == WORLD_XA;
+        scenario == SCENARIO_NARROW ? random_chance(random, 0.6) : scenario == SCENARIO_XA;
     sim_cluster->has_lock_clients = !sim_cluster->has_xa_clients || random_chance(random, 0.1);
     sim_cluster->has_link_cuts = random_chance(random, 0.9);
     sim_cluster->sql_node_count = 2;
     sim_cluster->client_count = 1;
     sim_cluster->oltp_client_count = 0;
-    if (world == WORLD_XA) sim_cluster->replica_count = 2;
+    if (scenario == SCENARIO_XA) sim_cluster->replica_count = 2;
     if (sim_cluster->replica_count != 2) return;
     sim_cluster->store_count = 4;
     sim_cluster->shards_per_group = MAX(sim_cluster->shards_per_group, 2);
@@ -92,12 +92,12 @@ static void add_xa_and_locks(struct random *random, enum world world,
 /* Adds the clients that lock in key order, and at least three shards, because the order matters
  * only across shards. Some UNLOCK messages are delayed so long that the deadlock detector would see
  * the locks that they release. */
-static void add_order_clients(struct random *random, enum world world,
+static void add_order_clients(struct random *random, enum scenario scenario,
                               struct sim_cluster_options *sim_cluster) {
     bool has_others = sim_cluster->oltp_client_count > 0 || sim_cluster->has_ddl_clients ||
                       sim_cluster->has_xa_clients || sim_cluster->has_lock_clients;
-    if (world == WORLD_NARROW ? has_others || !random_chance(random, 0.1)
-                              : world != WORLD_LOCK_ORDER)
+    if (scenario == SCENARIO_NARROW ? has_others || !random_chance(random, 0.1)
+                                    : scenario != SCENARIO_LOCK_ORDER)
         return;
     sim_cluster->has_order_clients = true;
     sim_cluster->sql_node_count = ORDER_SQL_NODES_MAX;
@@ -108,7 +108,7 @@ static void add_order_clients(struct random *random, enum world world,
     sim_cluster->faults.slow_unlock_rate = 50 * (uint32_t)random_below(random, 4);
 }
 
-struct sim_cluster_options seed_options_draw(struct random *random, enum world world) {
+struct sim_cluster_options seed_options_draw(struct random *random, enum scenario scenario) {
     struct sim_cluster_options sim_cluster = {.memory_bytes = (size_t)8 << 20,
                                               .log_segment_bytes = 256 << 10};
     uint32_t kind = (uint32_t)random_below(random, 10);
@@ -148,12 +148,12 @@ struct sim_cluster_options seed_options_draw(struct random *random, enum world w
     if (random_chance(&side_random, 0.25))
         sim_cluster.step_work = 256u << random_below(&side_random, 6);
     sim_cluster.faults.published_term_rate = 5000 * (uint32_t)random_below(&side_random, 3);
-    if (world == WORLD_NARROW) add_ddl_clients(*random, &sim_cluster);
-    if (world == WORLD_WIDE)
+    if (scenario == SCENARIO_NARROW) add_ddl_clients(*random, &sim_cluster);
+    if (scenario == SCENARIO_WIDE)
         draw_wide_limits(random, &sim_cluster);
-    else if (world != WORLD_LOCK_ORDER)
-        add_xa_and_locks(&side_random, world, &sim_cluster);
-    add_order_clients(&side_random, world, &sim_cluster);
+    else if (scenario != SCENARIO_LOCK_ORDER)
+        add_xa_and_locks(&side_random, scenario, &sim_cluster);
+    add_order_clients(&side_random, scenario, &sim_cluster);
     /* With tiny parts, a transfer of the dictionary takes many round trips and overlaps with DDL,
      * and some changes are too large for one message. */
     if (random_chance(&side_random, sim_cluster.has_ddl_clients ? 0.7 : 0.2))

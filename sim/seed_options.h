@@ -6,17 +6,17 @@
 #include "sim/sim_cluster.h"
 
 /* A family of configurations, which the option --world selects. */
-enum world {
-    WORLD_NARROW, /* Rows are small, and memory does not run out. */
+enum scenario {
+    SCENARIO_NARROW, /* Rows are small, and memory does not run out. */
     /* Rows and transactions reach the scaled-down limits, and memory and table slots run out. */
-    WORLD_WIDE,
-    /* These are like WORLD_NARROW, but every seed runs the named workload. */
-    WORLD_XA,
-    WORLD_NAMED_LOCKS,
-    WORLD_LOCK_ORDER,
+    SCENARIO_WIDE,
+    /* These are like SCENARIO_NARROW, but every seed runs the named workload. */
+    SCENARIO_XA,
+    SCENARIO_NAMED_LOCKS,
+    SCENARIO_LOCK_ORDER,
 };
 
 /* Draws all options of a cluster except for the seed and the planted fault. */
-struct sim_cluster_options seed_options_draw(struct random *random, enum world world);
+struct sim_cluster_options seed_options_draw(struct random *random, enum scenario scenario);
 
 #endif

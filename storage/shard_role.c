@@ -243,7 +243,7 @@ static void shard_follow(struct shard *shard, enum shard_role role, struct effec
     if (shard_leads(shard)) shard_step_down(shard, out);
     if (shard->role.state == role) return;
     machine_move(&shard->role, (uint8_t)role);
-    backup_join_anew(shard);
+    backup_rejoin(shard);
 }
 
 void shard_on_configuration(struct shard *shard, const struct cluster_configuration *configuration,

@@ -10,7 +10,7 @@ enum refusal refusal_of(enum status status) {
     case STATUS_WRONG_PRIMARY:
     case STATUS_OLD_TERM:
     case STATUS_OLD_MAP:
-    case STATUS_UNAVAILABLE: return REFUSAL_ROUTE_ANEW;
+    case STATUS_UNAVAILABLE: return REFUSAL_REROUTE;
     case STATUS_OLD_SCHEMA: return REFUSAL_PLAN_AGAIN;
     case STATUS_DEADLOCK:
     case STATUS_ABORTED:

@@ -16,7 +16,7 @@ enum refusal {
     /* The shard is at a limit and has not executed the request. It may accept it later. */
     REFUSAL_RETRY,
     /* The request reached a stale primary or was lost, so it needs a new route (X1). */
-    REFUSAL_ROUTE_ANEW,
+    REFUSAL_REROUTE,
     /* The shard has rolled the transaction back, so all other shards must do the same. */
     REFUSAL_OF_TXN,
 };
@@ -27,7 +27,7 @@ enum refusal refusal_of(enum status status);
  * may hold locks for it. */
 static inline bool refusal_is_taken(enum status status) {
     enum refusal refusal = refusal_of(status);
-    return refusal != REFUSAL_RETRY && refusal != REFUSAL_ROUTE_ANEW;
+    return refusal != REFUSAL_RETRY && refusal != REFUSAL_REROUTE;
 }
 /* Returns whether the refusal may affect the whole transaction and not only the statement. */
 static inline bool refusal_is_beyond_statement(enum status status) {

@@ -153,8 +153,8 @@ static enum status request_run(struct cluster *cluster, struct rpc *rpc, struct 
     /* A reply to an earlier incarnation of this daemon grants nothing. */
     if (status != STATUS_CANCELLED && incarnation != cluster->incarnation) status = STATUS_BUSY;
     if (status == STATUS_ABORTED) name_requests_lose(cluster);
-    bool is_to_repeat = status == STATUS_BUSY || status == STATUS_ABORTED ||
-                        refusal_of(status) == REFUSAL_ROUTE_ANEW;
+    bool is_to_repeat =
+        status == STATUS_BUSY || status == STATUS_ABORTED || refusal_of(status) == REFUSAL_REROUTE;
     if (!is_to_repeat) return status;
     if (cluster->now_us >= until_us) return STATUS_UNAVAILABLE;
     status = cluster_wait_change(cluster, rpc->waiter, cluster->now_us + RETRY_US);

@@ -457,7 +457,7 @@ enum status txn_on_refusal(struct txn *txn, const struct txn_refusal *refusal, u
         txn_abandon(txn);
         return refusal->status == STATUS_DEADLOCK ? STATUS_DEADLOCK : STATUS_ABORTED;
     case REFUSAL_RETRY:
-    case REFUSAL_ROUTE_ANEW: break;
+    case REFUSAL_REROUTE: break;
     }
     if (refusal->is_counted) return txn_repeat_counted(txn, shard, since_us);
     if (txn_shard_find(txn, shard) == NULL) return txn_repeat_later(txn, since_us);

@@ -333,7 +333,7 @@ static bool spatial_key_legal(const struct table_definition *table,
  * when the table is renamed. */
 static bool check_legal(const struct check_definition *check) {
     bool is_named = check->ordinal != 0 || name_legal(check->name);
-    if (check->is_enforced > 1 || check->state > CONSTRAINT_UNPROVEN) return false;
+    if (check->is_enforced > 1 || check->state > CONSTRAINT_UNVALIDATED) return false;
     return is_named && check->text.size > 0 && text_legal(check->text);
 }
 

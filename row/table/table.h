@@ -138,7 +138,7 @@ enum constraint_state {
     CONSTRAINT_PUBLIC = 0,
     /* Existing rows are not validated yet. The constraint rejects new violations, but performs no
      * CASCADE or SET NULL. */
-    CONSTRAINT_UNPROVEN = 1,
+    CONSTRAINT_UNVALIDATED = 1,
     /* A foreign key on a new column that is NULL in all rows. A statement that sets the column
      * waits until the key is public. */
     CONSTRAINT_UNUSED = 2,

@@ -18,7 +18,7 @@ bool table_has_constraint(const struct table_definition *table, enum constraint_
 }
 
 bool table_has_pending_constraints(const struct table_definition *table) {
-    return table_has_constraint(table, CONSTRAINT_UNPROVEN) ||
+    return table_has_constraint(table, CONSTRAINT_UNVALIDATED) ||
            table_has_constraint(table, CONSTRAINT_UNUSED) ||
            table_has_constraint(table, CONSTRAINT_TRUSTED);
 }

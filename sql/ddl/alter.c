@@ -311,7 +311,7 @@ static bool is_mixed(const struct ddl_alter *alter, const struct table_definitio
     kept[0].id = alter->old->indexes[0].id;
     rest.indexes = kept;
     if (has_unique) return table_has_pending_constraints(wanted) || !is_same(alter, &rest);
-    return table_has_constraint(wanted, CONSTRAINT_UNPROVEN) && !is_same(alter, &rest);
+    return table_has_constraint(wanted, CONSTRAINT_UNVALIDATED) && !is_same(alter, &rest);
 }
 
 static struct ddl_change change_of(const struct ddl_alter *alter, enum ddl_kind kind,
@@ -468,7 +468,7 @@ static enum status alter_send(struct ddl_alter *alter, const struct alter_clause
         return STATUS_OK;
     if (ddl_is_temporary(alter->old)) return alter_temporary(alter, definition);
     const struct table_definition pending = ddl_with_pending_constraints(alter, definition);
-    bool needs_validation = table_has_constraint(&pending, CONSTRAINT_UNPROVEN);
+    bool needs_validation = table_has_constraint(&pending, CONSTRAINT_UNVALIDATED);
     bool is_too_slow =
         clauses->algorithm_kind == ALTER_INSTANT && (needs_validation || alter->adds_foreign_key);
     bool is_copy = alter->needs_copy || alter->changes_full_text ||

@@ -24,7 +24,7 @@ static struct check_definition check_wanted(const struct table_definition *old,
                                             const struct check_definition *wanted) {
     struct check_definition check = *wanted;
     if (!wanted->is_enforced) return check;
-    check.state = CONSTRAINT_UNPROVEN;
+    check.state = CONSTRAINT_UNVALIDATED;
     for (uint32_t i = 0; i < old->check_count; i++) {
         const struct check_definition *before = &old->checks[i];
         if (!slice_equal(before->name, check.name) || !slice_equal(before->text, check.text))
@@ -46,7 +46,7 @@ static uint8_t foreign_key_state(const struct ddl_alter *alter,
         if (alter->sources[column] < 0 && value_is_null(&wanted->columns[column].absent_value))
             return CONSTRAINT_UNUSED;
     }
-    return CONSTRAINT_UNPROVEN;
+    return CONSTRAINT_UNVALIDATED;
 }
 
 struct table_definition ddl_with_pending_constraints(const struct ddl_alter *alter,
@@ -100,7 +100,7 @@ static enum status conditions_bind(struct validation *validation) {
     for (uint32_t i = 0; i < definition->check_count && status == STATUS_OK; i++) {
         const struct check_definition *check = &definition->checks[i];
         validation->conditions[i] = NULL;
-        if (check->state == CONSTRAINT_UNPROVEN)
+        if (check->state == CONSTRAINT_UNVALIDATED)
             status =
                 bind_row_expression(&input, definition, check->text, &validation->conditions[i]);
     }
@@ -172,7 +172,7 @@ static enum status validate_batch(struct validation *validation, const struct sc
     for (uint32_t i = 0; i < definition->check_count && status == STATUS_OK; i++)
         if (validation->conditions[i] != NULL) status = validate_check(validation, i, batch);
     for (uint32_t i = 0; i < definition->foreign_key_count && status == STATUS_OK; i++)
-        if (definition->foreign_keys[i].state == CONSTRAINT_UNPROVEN)
+        if (definition->foreign_keys[i].state == CONSTRAINT_UNVALIDATED)
             status = validate_foreign_key(validation, i, batch);
     validation->row_count += batch->count;
     return status;

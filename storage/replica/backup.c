@@ -47,7 +47,7 @@ bool backup_follows_log(const struct shard *shard) {
 void backup_give_up(struct shard *shard) {
     shard->following->copy_stage = COPY_DISCARDING;
     store_want_turn_end(shard->store);
-    backup_join_anew(shard);
+    backup_rejoin(shard);
 }
 
 void backup_on_emptied(struct shard *shard) {
@@ -55,11 +55,11 @@ void backup_on_emptied(struct shard *shard) {
     shard->following->copy_stage = COPY_EMPTY;
 }
 
-void backup_join_anew(struct shard *shard) { shard->following->join_sent_us = 0; }
+void backup_rejoin(struct shard *shard) { shard->following->join_sent_us = 0; }
 
 void backup_join_again(struct shard *shard) {
     const struct following *following = shard->following;
-    if (following->join_sent_us != following->joined_us) backup_join_anew(shard);
+    if (following->join_sent_us != following->joined_us) backup_rejoin(shard);
 }
 
 #define COPY_FULL_US 10000000 /* delay before a copy that ran out of memory is requested again */

@@ -66,7 +66,7 @@ bool backup_follows_log(const struct shard *shard);
 void backup_give_up(struct shard *shard);
 void backup_on_emptied(struct shard *shard);
 /* Makes a learner send a new JOIN at once. */
-void backup_join_anew(struct shard *shard);
+void backup_rejoin(struct shard *shard);
 /* Repeats an unanswered JOIN at once. The primary ignores some JOINs while the node's earlier
  * incarnation is in sync (REPLICA-6). */
 void backup_join_again(struct shard *shard);

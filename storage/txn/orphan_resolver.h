@@ -27,7 +27,7 @@
 
 struct json_builder;
 
-#define ORPHAN_RESOLVER_ASK_US 5000 /* a request waits this long before resolution starts (T8) */
+#define ORPHAN_RESOLVER_QUERY_US 5000 /* a request waits this long before resolution starts (T8) */
 /* age at which a prepared transaction counts as an orphan (X4) */
 #define ORPHAN_RESOLVER_ORPHAN_US 200000
 #define ORPHAN_RESOLVER_RETRY_US  50000

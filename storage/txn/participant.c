@@ -417,7 +417,7 @@ static void run_suspend(struct run *run, const struct run_end *end) {
                            run->shard->store->now_us + run_lock_timeout_us(run->message));
         if (other->machine.state == TXN_PREPARED)
             participant_finish_by(run->shard, other,
-                                  run->shard->store->now_us + ORPHAN_RESOLVER_ASK_US);
+                                  run->shard->store->now_us + ORPHAN_RESOLVER_QUERY_US);
         return;
     case RUN_WAIT_TRANSACTION:
         other = participants->by_slot[end->waits_for];

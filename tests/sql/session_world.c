@@ -99,7 +99,7 @@ static void run_command(struct session_world *world, uint32_t session, const cha
     sql_pool_run(world->pool, run, world);
 }
 
-const char *session_world_ask(struct session_world *world, uint32_t session, const char *text) {
+const char *session_world_query(struct session_world *world, uint32_t session, const char *text) {
     run_command(world, session, text, run_question);
     buffer_append_byte(&world->answer, '\0');
     return (const char *)world->answer.data;
@@ -139,8 +139,8 @@ static void open_session(struct session_world *world, uint32_t session) {
                                            .account_host = world->account.host_pattern,
                                            .collation_id = COLLATION_UTF8MB4_0900_AI_CI};
     world->sessions[session] = session_open(world->server, &client);
-    session_world_ask(world, session, "CREATE DATABASE IF NOT EXISTS test");
-    session_world_ask(world, session, "USE test");
+    session_world_query(world, session, "CREATE DATABASE IF NOT EXISTS test");
+    session_world_query(world, session, "USE test");
 }
 
 void session_world_reconnect(struct session_world *world, uint32_t session) {

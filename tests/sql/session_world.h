@@ -21,7 +21,7 @@ struct sql_pool *session_world_pool(struct session_world *world);
 /* Closes the session, and opens a new one in its place. */
 void session_world_reconnect(struct session_world *world, uint32_t session);
 /* Runs a statement in one session. The returned string is valid until the next call. */
-const char *session_world_ask(struct session_world *world, uint32_t session, const char *text);
+const char *session_world_query(struct session_world *world, uint32_t session, const char *text);
 /* Sends COM_STMT_PREPARE. Returns the statement's id, or 0 after an error. */
 uint32_t session_world_prepare(struct session_world *world, uint32_t session, const char *text);
 struct session *session_world_session(struct session_world *world, uint32_t session);

@@ -6,14 +6,14 @@
 
 #include "storage/log/redo_private.h"
 
-static void world_fail(struct world *world, const char *what, uint64_t a, uint64_t b) {
+static void world_fail(struct log_world *world, const char *what, uint64_t a, uint64_t b) {
     if (world->failure[0] != 0) return;
     snprintf(world->failure, sizeof(world->failure), "%s (%" PRIu64 ", %" PRIu64 ")", what, a, b);
 }
 
 /* ---- the recovery sink ---- */
 
-static struct world_recovered *sunk_of(struct world *world, uint16_t shard) {
+static struct world_recovered *sunk_of(struct log_world *world, uint16_t shard) {
     CHECK(shard >= WORLD_SHARD(0) && shard < WORLD_SHARD(WORLD_SHARDS));
     return &world->sunk[shard - WORLD_SHARD(0)];
 }
@@ -24,13 +24,13 @@ static void sunk_reset(struct world_recovered *sunk) {
 }
 
 static void sink_forget(void *context) {
-    struct world *world = context;
+    struct log_world *world = context;
     for (uint32_t i = 0; i < WORLD_SHARDS; i++) sunk_reset(&world->sunk[i]);
     world->sunk_revision = 0;
 }
 
 static enum status sink_item(void *context, uint16_t shard, const struct item *item) {
-    struct world *world = context;
+    struct log_world *world = context;
     if (item->kind == ITEM_REVISION) {
         CHECK(shard == 0);
         world->sunk_revision = MAX(world->sunk_revision, item->revision.revision);
@@ -63,7 +63,7 @@ static void sunk_confirm(struct world_recovered *sunk, uint64_t position) {
     sunk->confirmed = MAX(sunk->confirmed, position);
 }
 
-static void sunk_add(struct world *world, struct world_recovered *sunk,
+static void sunk_add(struct log_world *world, struct world_recovered *sunk,
                      const struct record *record) {
     if (record->position != sunk->tail_base + sunk->tail_count + 1) {
         world_fail(world, "a gap in the replay", record->position,
@@ -79,7 +79,7 @@ static void sunk_add(struct world *world, struct world_recovered *sunk,
 }
 
 static enum status sink_record(void *context, const struct record *record, struct slice bytes) {
-    struct world *world = context;
+    struct log_world *world = context;
     if (record->shard == 0) {
         uint64_t revision = record->kind == RECORD_REVISION ? record->revision.revision : 0;
         world->sunk_revision = MAX(world->sunk_revision, revision);
@@ -114,8 +114,8 @@ static enum status sink_record(void *context, const struct record *record, struc
 
 /* ---- opening ---- */
 
-struct world *world_open(uint64_t seed, uint32_t segment_bytes) {
-    struct world *world = calloc(1, sizeof(*world));
+struct log_world *world_open(uint64_t seed, uint32_t segment_bytes) {
+    struct log_world *world = calloc(1, sizeof(*world));
     random_open(&world->random, seed);
     world->chunks = chunks_open();
     world->disk = fake_disk_open(seed * 31 + 7);
@@ -130,7 +130,7 @@ struct world *world_open(uint64_t seed, uint32_t segment_bytes) {
     return world;
 }
 
-static void world_forget(struct world *world) {
+static void world_forget(struct log_world *world) {
     if (world->redo == NULL) return;
     recovery_close(world->recovery);
     checkpoint_close(world->checkpoint);
@@ -141,7 +141,7 @@ static void world_forget(struct world *world) {
     world->is_reading = false;
 }
 
-void world_close(struct world *world) {
+void world_close(struct log_world *world) {
     world_forget(world);
     sink_forget(world);
     for (uint32_t i = 0; i < WORLD_SHARDS; i++) {
@@ -155,26 +155,26 @@ void world_close(struct world *world) {
     free(world);
 }
 
-void world_crash(struct world *world) {
+void world_crash(struct log_world *world) {
     world_forget(world);
     fake_disk_crash(world->disk);
     world->crash_count++;
 }
 
-void world_kill(struct world *world) {
+void world_kill(struct log_world *world) {
     world_forget(world);
     fake_disk_kill(world->disk);
     world->crash_count++;
 }
 
-static void turn_begin(struct world *world) {
+static void turn_begin(struct log_world *world) {
     arena_reset(&world->turn_arena);
     effects_open(&world->out, &world->turn_arena);
 }
 
-static void turn_end(struct world *world) { fake_disk_take(world->disk, &world->out); }
+static void turn_end(struct log_world *world) { fake_disk_take(world->disk, &world->out); }
 
-enum recovery_outcome world_recover(struct world *world) {
+enum recovery_outcome world_recover(struct log_world *world) {
     sink_forget(world);
     arena_open(&world->node_arena, &world->chunks.source, 0);
     struct redo_options redo = {.segment_bytes = world->segment_bytes,
@@ -220,7 +220,7 @@ static bool prefix_matches(const struct world_recovered *sunk, const struct worl
 
 /* Cuts the model back to the recovered prefix. Histories from before a truncation stay valid until
  * the next sync, because a power loss may follow a kill. */
-static void shard_go_on(struct world *world, struct world_shard *shard,
+static void shard_go_on(struct log_world *world, struct world_shard *shard,
                         const struct world_recovered *sunk, uint64_t appended) {
     shard->history.count = appended - shard->history.base_position;
     shard->applied = sunk->confirmed;
@@ -247,7 +247,7 @@ static void shard_begin_again(struct world_shard *shard, uint64_t position, uint
     shard->whole_after = 0;
 }
 
-static void verify_shard(struct world *world, uint32_t index) {
+static void verify_shard(struct log_world *world, uint32_t index) {
     struct world_shard *shard = &world->shards[index];
     struct world_recovered *sunk = &world->sunk[index];
     uint64_t appended = redo_appended_position(world->redo, WORLD_SHARD(index));
@@ -280,12 +280,12 @@ static void verify_shard(struct world *world, uint32_t index) {
     world_fail(world, "recovered is no prefix with all that was synced", appended, shard->synced);
 }
 
-uint64_t world_appended(const struct world *world, uint32_t shard) {
+uint64_t world_appended(const struct log_world *world, uint32_t shard) {
     return history_end(&world->shards[shard].history);
 }
 
 /* Records the positions that the log reports as synced, which must survive any crash. */
-static void note_synced(struct world *world) {
+static void note_synced(struct log_world *world) {
     uint64_t synced_lsn = redo_synced_lsn(world->redo);
     world->revision_synced = MAX(world->revision_synced, redo_synced_position(world->redo, 0));
     for (uint32_t i = 0; i < WORLD_SHARDS; i++) {
@@ -306,7 +306,7 @@ static void note_synced(struct world *world) {
     }
 }
 
-bool world_verify(struct world *world) {
+bool world_verify(struct log_world *world) {
     for (uint32_t i = 0; i < WORLD_SHARDS && world->failure[0] == 0; i++) verify_shard(world, i);
     uint64_t position = redo_appended_position(world->redo, 0);
     if (position < world->revision_synced || world->sunk_revision > world->revision ||
@@ -329,7 +329,7 @@ bool world_verify(struct world *world) {
 
 /* ---- appending ---- */
 
-bool world_append(struct world *world, uint32_t index, uint32_t row_size) {
+bool world_append(struct log_world *world, uint32_t index, uint32_t row_size) {
     struct world_shard *shard = &world->shards[index];
     if (!redo_has_room(world->redo)) return false;
     struct world_record record = {.term = shard->term,
@@ -348,7 +348,7 @@ bool world_append(struct world *world, uint32_t index, uint32_t row_size) {
     return true;
 }
 
-static void shard_apply(struct world *world, uint32_t index, uint64_t position) {
+static void shard_apply(struct log_world *world, uint32_t index, uint64_t position) {
     struct world_shard *shard = &world->shards[index];
     for (uint64_t at = shard->applied + 1; at <= position; at++) {
         history_apply(shard->rows, &shard->history.records[at - shard->history.base_position - 1],
@@ -358,7 +358,7 @@ static void shard_apply(struct world *world, uint32_t index, uint64_t position) 
     redo_applied(world->redo, WORLD_SHARD(index), shard->applied);
 }
 
-static void shard_keep_old(struct world *world, struct world_shard *shard) {
+static void shard_keep_old(struct log_world *world, struct world_shard *shard) {
     CHECK(shard->old_count < WORLD_OLD_MAX);
     /* the CUT or RESET record comes after this LSN, and after OPENED */
     uint64_t floor_lsn = redo_appended_lsn(world->redo);
@@ -369,7 +369,7 @@ static void shard_keep_old(struct world *world, struct world_shard *shard) {
                                                         .is_whole = shard->is_whole};
 }
 
-static void shard_cut(struct world *world, uint32_t index) {
+static void shard_cut(struct log_world *world, uint32_t index) {
     struct world_shard *shard = &world->shards[index];
     uint64_t end = world_appended(world, index);
     if (shard->applied == end || shard->old_count == WORLD_OLD_MAX) return;
@@ -388,7 +388,7 @@ static void shard_cut(struct world *world, uint32_t index) {
 }
 
 /* Simulates receiving a full copy, which replaces the rows without any log records. */
-static void shard_reset(struct world *world, uint32_t index) {
+static void shard_reset(struct log_world *world, uint32_t index) {
     struct world_shard *shard = &world->shards[index];
     if (shard->old_count == WORLD_OLD_MAX) return;
     uint64_t position = shard->applied + random_below(&world->random, 100);
@@ -419,7 +419,7 @@ static void shard_reset(struct world *world, uint32_t index) {
 
 /* ---- checkpoints ---- */
 
-static void scan_row(struct world *world, struct buffer *items) {
+static void scan_row(struct log_world *world, struct buffer *items) {
     const struct world_row *row = &world->shards[world->scan_shard].rows[world->scan_key];
     uint8_t key = (uint8_t)world->scan_key++;
     if (row->position == 0) return;
@@ -435,7 +435,7 @@ static void scan_row(struct world *world, struct buffer *items) {
 }
 
 static enum status scan_next(void *context, struct buffer *items, size_t bytes) {
-    struct world *world = context;
+    struct log_world *world = context;
     CHECK(bytes > 0);
     if (world->scan_shard == WORLD_SHARDS) return STATUS_END;
     if (!world->is_revision_scanned) {
@@ -471,7 +471,7 @@ static enum status scan_next(void *context, struct buffer *items, size_t bytes) 
     return STATUS_OK;
 }
 
-static void scan_begin(struct world *world) {
+static void scan_begin(struct log_world *world) {
     struct checkpoint_source source = {world, scan_next};
     world->scan_shard = 0;
     world->is_revision_scanned = false;
@@ -481,7 +481,7 @@ static void scan_begin(struct world *world) {
     checkpoint_begin(world->checkpoint, &source, world->now_us, &world->out);
 }
 
-static void scan_published(struct world *world) {
+static void scan_published(struct log_world *world) {
     if (checkpoint_published_count(world->checkpoint) == world->scan_number) return;
     world->scan_number = checkpoint_published_count(world->checkpoint);
     world->checkpoint_count++;
@@ -501,7 +501,7 @@ static void scan_published(struct world *world) {
 
 /* ---- reading back ---- */
 
-static void reader_begin(struct world *world) {
+static void reader_begin(struct log_world *world) {
     uint32_t index = (uint32_t)random_below(&world->random, WORLD_SHARDS);
     uint64_t end = world_appended(world, index);
     uint64_t back = random_below(&world->random, 200);
@@ -514,7 +514,7 @@ static void reader_begin(struct world *world) {
     world->reader_from = from;
 }
 
-static void reader_compare(struct world *world, const struct redo_piece *piece) {
+static void reader_compare(struct log_world *world, const struct redo_piece *piece) {
     const struct world_history *history = &world->shards[world->reader_shard].history;
     struct slice rest = piece->records;
     struct record record;
@@ -541,7 +541,7 @@ static void reader_compare(struct world *world, const struct redo_piece *piece) 
         world_fail(world, "a piece's count", count, piece->record_count);
 }
 
-static void reader_step(struct world *world) {
+static void reader_step(struct log_world *world) {
     struct redo_piece piece;
     if (!world->is_read_asked) {
         world->is_read_asked = true;
@@ -562,7 +562,7 @@ static void reader_step(struct world *world) {
 
 /* ---- turns ---- */
 
-static void world_event(struct world *world, const struct event *event) {
+static void world_event(struct log_world *world, const struct event *event) {
     redo_step(world->redo, event, &world->out);
     checkpoint_step(world->checkpoint, event, &world->out);
     scan_published(world);
@@ -570,7 +570,7 @@ static void world_event(struct world *world, const struct event *event) {
     if (world->is_reading) reader_step(world);
 }
 
-bool world_disk_step(struct world *world) {
+bool world_disk_step(struct log_world *world) {
     turn_begin(world);
     struct event event = {.now_us = world->now_us};
     bool done = fake_disk_next(world->disk, &world->turn_arena, &event);
@@ -579,26 +579,26 @@ bool world_disk_step(struct world *world) {
     return done;
 }
 
-void world_poke(struct world *world) {
+void world_poke(struct log_world *world) {
     turn_begin(world);
     struct event event = {.now_us = world->now_us, .kind = EVENT_DEADLINE};
     world_event(world, &event);
     turn_end(world);
 }
 
-static void deadline_step(struct world *world) {
+static void deadline_step(struct log_world *world) {
     uint64_t deadline =
         MIN(redo_deadline_us(world->redo), checkpoint_deadline_us(world->checkpoint));
     if (deadline <= world->now_us) world_poke(world);
 }
 
-void world_flush(struct world *world) {
+void world_flush(struct log_world *world) {
     turn_begin(world);
     redo_flush(world->redo, world->now_us, &world->out);
     turn_end(world);
 }
 
-static void shard_turn(struct world *world, uint32_t index) {
+static void shard_turn(struct log_world *world, uint32_t index) {
     struct random *random = &world->random;
     if (!world->shards[index].is_whole && world->shards[index].whole_after == 0) {
         shard_reset(world, index);
@@ -623,7 +623,7 @@ static void shard_turn(struct world *world, uint32_t index) {
 }
 
 /* Appends a REVISION record, which belongs to the store and not to a shard. */
-static void revision_append(struct world *world) {
+static void revision_append(struct log_world *world) {
     if (!redo_has_room(world->redo)) return;
     struct record record = {
         .kind = RECORD_REVISION, .term = 1, .position = redo_appended_position(world->redo, 0) + 1};
@@ -634,7 +634,7 @@ static void revision_append(struct world *world) {
     world->revision_position = record.position;
 }
 
-void world_turn(struct world *world) {
+void world_turn(struct log_world *world) {
     struct random *random = &world->random;
     world->now_us += random_below(random, random_chance(random, 0.05) ? 30000 : 1000);
     turn_begin(world);
@@ -654,7 +654,7 @@ void world_turn(struct world *world) {
     deadline_step(world);
 }
 
-void world_settle(struct world *world) {
+void world_settle(struct log_world *world) {
     for (uint32_t idle = 0; idle < 3;) {
         world->now_us += 20000;
         world_poke(world);
@@ -664,20 +664,20 @@ void world_settle(struct world *world) {
     }
 }
 
-void world_checkpoint_begin(struct world *world) {
+void world_checkpoint_begin(struct log_world *world) {
     CHECK(!checkpoint_is_running(world->checkpoint));
     turn_begin(world);
     scan_begin(world);
     turn_end(world);
 }
 
-void world_checkpoint_step(struct world *world) {
+void world_checkpoint_step(struct log_world *world) {
     world->now_us += 1000;
     deadline_step(world);
     world_disk_step(world);
 }
 
-void world_checkpoint(struct world *world) {
+void world_checkpoint(struct log_world *world) {
     world_checkpoint_begin(world);
     while (checkpoint_is_running(world->checkpoint)) world_checkpoint_step(world);
 }

@@ -45,7 +45,7 @@ struct world_recovered {
     uint32_t tail_term; /* the term of the record at tail_base */
 };
 
-struct world {
+struct log_world {
     struct random random;
     struct chunks chunks;
     struct arena node_arena, turn_arena;
@@ -78,32 +78,32 @@ struct world {
     char failure[256]; /* the first failure, or an empty string */
 };
 
-struct world *world_open(uint64_t seed, uint32_t segment_bytes);
-void world_close(struct world *world);
+struct log_world *world_open(uint64_t seed, uint32_t segment_bytes);
+void world_close(struct log_world *world);
 /* Opens the log and the checkpoints on the current disk, and runs recovery to its end. */
-enum recovery_outcome world_recover(struct world *world);
+enum recovery_outcome world_recover(struct log_world *world);
 /* Compares the recovered state with the model, and makes the model continue from it. On a mismatch
  * it returns false and sets world->failure. */
-bool world_verify(struct world *world);
+bool world_verify(struct log_world *world);
 /* Runs one turn of random appends, truncations, checkpoints and disk completions. */
-void world_turn(struct world *world);
+void world_turn(struct log_world *world);
 /* Completes disk operations, without new appends, until the log is idle. */
-void world_settle(struct world *world);
+void world_settle(struct log_world *world);
 /* These two discard all state in memory, as a power loss or a killed process would. */
-void world_crash(struct world *world);
-void world_kill(struct world *world);
+void world_crash(struct log_world *world);
+void world_kill(struct log_world *world);
 /* Writes a whole checkpoint. */
-void world_checkpoint(struct world *world);
+void world_checkpoint(struct log_world *world);
 /* These two start a checkpoint and advance it by one step. */
-void world_checkpoint_begin(struct world *world);
-void world_checkpoint_step(struct world *world);
+void world_checkpoint_begin(struct log_world *world);
+void world_checkpoint_step(struct log_world *world);
 /* Appends one record to the shard. Returns false if the redo buffer is full. */
-bool world_append(struct world *world, uint32_t shard, uint32_t row_bytes);
-uint64_t world_appended(const struct world *world, uint32_t shard);
+bool world_append(struct log_world *world, uint32_t shard, uint32_t row_bytes);
+uint64_t world_appended(const struct log_world *world, uint32_t shard);
 /* Delivers one disk completion. Returns false if no operation was queued. */
-bool world_disk_step(struct world *world);
+bool world_disk_step(struct log_world *world);
 /* Delivers a deadline event, whether or not one is due. */
-void world_poke(struct world *world);
-void world_flush(struct world *world);
+void world_poke(struct log_world *world);
+void world_flush(struct log_world *world);
 
 #endif

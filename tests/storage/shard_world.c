@@ -10,10 +10,10 @@
 
 #define MESSAGES_US_MAX 1000000
 
-static void world_deliver(struct world *world, const struct message *message);
+static void world_deliver(struct shard_world *world, const struct message *message);
 
 /* Returns the table of test_table.h, with the fields that its encoding requires. */
-static struct table_definition *world_definition(struct world *world) {
+static struct table_definition *world_definition(struct shard_world *world) {
     struct table_definition *definition = test_definition(&world->arena, 2, INDEX_PUBLIC);
     definition->database = SLICE_LITERAL("test");
     definition->collation = COLLATION_BINARY;
@@ -26,7 +26,8 @@ static struct table_definition *world_definition(struct world *world) {
 
 /* ---- queue ---- */
 
-static struct world_message *world_message_new(struct world *world, const struct message *message) {
+static struct world_message *world_message_new(struct shard_world *world,
+                                               const struct message *message) {
     struct world_message *item = calloc(1, sizeof *item);
     arena_open(&item->arena, &world->chunks, 0);
     item->message = message_copy(&item->arena, message);
@@ -38,23 +39,23 @@ static void world_message_free(struct world_message *item) {
     free(item);
 }
 
-static void world_post(struct world *world, const struct message *message) {
+static void world_post(struct shard_world *world, const struct message *message) {
     if (world->drops != NULL && world->drops(world, message)) return;
     struct world_message *item = world_message_new(world, message);
     *world->last = item;
     world->last = &item->next;
 }
 
-void world_send(struct world *world, struct message *request) { world_post(world, request); }
+void world_send(struct shard_world *world, struct message *request) { world_post(world, request); }
 
 /* ---- nodes ---- */
 
-static struct world_node *world_node(struct world *world, uint16_t node) {
+static struct world_node *world_node(struct shard_world *world, uint16_t node) {
     uint32_t index = (uint32_t)node - WORLD_NODE_FIRST;
     return index < world->node_count ? &world->nodes[index] : NULL;
 }
 
-static void world_take_effects(struct world *world, struct world_node *node,
+static void world_take_effects(struct shard_world *world, struct world_node *node,
                                struct effects *effects) {
     fake_disk_take(node->disk, effects);
     for (uint32_t i = 0; i < effects->count; i++) {
@@ -64,7 +65,7 @@ static void world_take_effects(struct world *world, struct world_node *node,
     node->deadline_us = effects->deadline_us;
 }
 
-static void world_step(struct world *world, struct world_node *node, struct event *event) {
+static void world_step(struct shard_world *world, struct world_node *node, struct event *event) {
     struct arena arena;
     struct effects effects;
     arena_open(&arena, &world->chunks, 0);
@@ -78,7 +79,7 @@ static void world_step(struct world *world, struct world_node *node, struct even
     arena_close(&arena);
 }
 
-void world_start(struct world *world, uint32_t node_index) {
+void world_start(struct shard_world *world, uint32_t node_index) {
     struct world_node *node = &world->nodes[node_index];
     CHECK(node->store == NULL);
     row_memory_zero(node->memory, WORLD_MEMORY);
@@ -106,13 +107,13 @@ void world_start(struct world *world, uint32_t node_index) {
     arena_close(&arena);
 }
 
-struct world *world_open(uint32_t node_count, uint32_t shard_count) {
+struct shard_world *world_open(uint32_t node_count, uint32_t shard_count) {
     return world_open_durable(node_count, shard_count, DURABILITY_SYNC);
 }
 
-static struct world *world_new(uint32_t node_count, uint32_t shard_count,
-                               enum durability durability, uint32_t log_segment_bytes) {
-    struct world *world = calloc(1, sizeof *world);
+static struct shard_world *world_new(uint32_t node_count, uint32_t shard_count,
+                                     enum durability durability, uint32_t log_segment_bytes) {
+    struct shard_world *world = calloc(1, sizeof *world);
     world->log_segment_bytes = log_segment_bytes;
     world->memory_bytes = WORLD_MEMORY;
     world->transaction_count = 64;
@@ -138,16 +139,16 @@ static struct world *world_new(uint32_t node_count, uint32_t shard_count,
     return world;
 }
 
-struct world *world_open_durable(uint32_t node_count, uint32_t shard_count,
-                                 enum durability durability) {
+struct shard_world *world_open_durable(uint32_t node_count, uint32_t shard_count,
+                                       enum durability durability) {
     return world_new(node_count, shard_count, durability, 1 << 20);
 }
 
-struct world *world_open_logged(uint32_t shard_count, uint32_t log_segment_bytes) {
+struct shard_world *world_open_logged(uint32_t shard_count, uint32_t log_segment_bytes) {
     return world_new(1, shard_count, DURABILITY_SYNC, log_segment_bytes);
 }
 
-void world_close(struct world *world) {
+void world_close(struct shard_world *world) {
     while (world->first != NULL) {
         struct world_message *item = world->first;
         world->first = item->next;
@@ -169,7 +170,7 @@ void world_close(struct world *world) {
 
 /* ---- running ---- */
 
-static bool world_run_message(struct world *world) {
+static bool world_run_message(struct shard_world *world) {
     struct world_message *item = world->first;
     if (item == NULL) return false;
     world->first = item->next;
@@ -198,13 +199,13 @@ static bool world_run_message(struct world *world) {
     return true;
 }
 
-void world_pause(struct world *world, uint32_t node_index) {
+void world_pause(struct shard_world *world, uint32_t node_index) {
     struct world_node *node = &world->nodes[node_index];
     node->is_paused = true;
     node->held_last = &node->held;
 }
 
-void world_resume(struct world *world, uint32_t node_index) {
+void world_resume(struct shard_world *world, uint32_t node_index) {
     struct world_node *node = &world->nodes[node_index];
     node->is_paused = false;
     if (node->held == NULL) return;
@@ -214,7 +215,7 @@ void world_resume(struct world *world, uint32_t node_index) {
     node->held = NULL;
 }
 
-static bool world_run_nodes(struct world *world) {
+static bool world_run_nodes(struct shard_world *world) {
     for (uint32_t i = 0; i < world->node_count; i++) {
         struct world_node *node = &world->nodes[i];
         if (node->store == NULL || node->stopped != NULL || node->is_paused) continue;
@@ -235,7 +236,7 @@ static bool world_run_nodes(struct world *world) {
     return false;
 }
 
-static uint64_t world_next_deadline(const struct world *world) {
+static uint64_t world_next_deadline(const struct shard_world *world) {
     uint64_t next = UINT64_MAX;
     for (uint32_t i = 0; i < world->node_count; i++) {
         const struct world_node *node = &world->nodes[i];
@@ -246,7 +247,7 @@ static uint64_t world_next_deadline(const struct world *world) {
 }
 
 /* Runs one event. Returns false if nothing happens before `end_us`. */
-static bool world_advance(struct world *world, uint64_t end_us) {
+static bool world_advance(struct shard_world *world, uint64_t end_us) {
     if (world_run_message(world) || world_run_nodes(world)) return true;
     uint64_t next = world_next_deadline(world);
     if (next > end_us) return false;
@@ -255,25 +256,25 @@ static bool world_advance(struct world *world, uint64_t end_us) {
     return true;
 }
 
-void world_run_for(struct world *world, uint64_t us) {
+void world_run_for(struct shard_world *world, uint64_t us) {
     uint64_t end_us = world->now_us + us;
     for (uint64_t steps = 0; world_advance(world, end_us); steps++) CHECK(steps < 1000000);
     world->now_us = end_us;
 }
 
-void world_run_messages(struct world *world, uint64_t count) {
+void world_run_messages(struct shard_world *world, uint64_t count) {
     uint64_t end_us = world->now_us + MESSAGES_US_MAX, until = world->delivered_count + count;
     while (world->delivered_count < until && world_advance(world, end_us)) {}
 }
 
-void world_run(struct world *world) { world_run_for(world, 15000); }
+void world_run(struct shard_world *world) { world_run_for(world, 15000); }
 
-struct shard *world_shard(struct world *world, uint32_t node_index, uint16_t shard) {
+struct shard *world_shard(struct shard_world *world, uint32_t node_index, uint16_t shard) {
     struct world_node *node = &world->nodes[node_index];
     return node->store == NULL ? NULL : store_shard(node->store, shard);
 }
 
-int world_primary(struct world *world, uint16_t shard_id) {
+int world_primary(struct shard_world *world, uint16_t shard_id) {
     for (uint32_t i = 0; i < world->node_count; i++) {
         struct shard *shard = world_shard(world, i, shard_id);
         if (shard != NULL && shard_is_primary(shard) &&
@@ -285,7 +286,7 @@ int world_primary(struct world *world, uint16_t shard_id) {
 
 /* ---- the controller ---- */
 
-static struct slice world_configuration(struct world *world, struct arena *arena) {
+static struct slice world_configuration(struct shard_world *world, struct arena *arena) {
     struct configuration_node nodes[WORLD_NODES_MAX + 2] = {
         {.node = WORLD_META, .role = ROLE_META, .is_live = 1, .incarnation = 1}};
     uint32_t count = 1;
@@ -327,7 +328,7 @@ static struct slice world_configuration(struct world *world, struct arena *arena
     return writer_written(&writer);
 }
 
-static void world_tell_all(struct world *world) {
+static void world_tell_all(struct shard_world *world) {
     struct arena arena;
     arena_open(&arena, &world->chunks, 0);
     world->revision++;
@@ -344,7 +345,7 @@ static void world_tell_all(struct world *world) {
     arena_close(&arena);
 }
 
-static void world_form(struct world *world) {
+static void world_form(struct shard_world *world) {
     for (uint32_t s = 0; s < world->shard_count; s++) {
         struct configuration_shard *shard = &world->shards[s];
         uint32_t first = s % world->node_count;
@@ -364,7 +365,7 @@ static void world_form(struct world *world) {
     world->is_formed = true;
 }
 
-static bool world_lists(const struct world *world, const struct configuration_shard *shard,
+static bool world_lists(const struct shard_world *world, const struct configuration_shard *shard,
                         uint32_t index) {
     const struct configuration_replica *replica =
         configuration_replica_find(shard, (uint16_t)(WORLD_NODE_FIRST + index));
@@ -373,7 +374,7 @@ static bool world_lists(const struct world *world, const struct configuration_sh
 
 /* Replaces each dead primary with an in-sync replica. If none is alive, a restarted member of the
  * in-sync set takes over. */
-static void world_repair(struct world *world) {
+static void world_repair(struct shard_world *world) {
     for (uint32_t s = 0; s < world->shard_count; s++) {
         struct configuration_shard *shard = &world->shards[s];
         struct world_node *primary = world_node(world, shard->primary);
@@ -403,7 +404,7 @@ static void world_repair(struct world *world) {
     }
 }
 
-static void world_on_register(struct world *world, const struct message *message) {
+static void world_on_register(struct shard_world *world, const struct message *message) {
     struct world_node *node = world_node(world, message->register_node.node);
     if (!node->is_registered) node->incarnation = ++world->next_incarnation;
     struct message registered = {.header = {.kind = MESSAGE_REGISTERED,
@@ -424,7 +425,7 @@ static void world_on_register(struct world *world, const struct message *message
     if (world->is_formed) world_tell_all(world);
 }
 
-static void world_on_propose(struct world *world, const struct message *message) {
+static void world_on_propose(struct shard_world *world, const struct message *message) {
     struct configuration_shard *shard = &world->shards[message->header.shard - 1];
     const struct propose *propose = &message->propose;
     if (message->header.term != shard->term || message->header.config_version != shard->version)
@@ -459,7 +460,7 @@ static void world_on_propose(struct world *world, const struct message *message)
     world_tell_all(world);
 }
 
-static void world_deliver(struct world *world, const struct message *message) {
+static void world_deliver(struct shard_world *world, const struct message *message) {
     uint16_t to = message->header.to_node;
     if (to == WORLD_META) {
         if (message->header.kind == MESSAGE_REGISTER) world_on_register(world, message);
@@ -472,7 +473,7 @@ static void world_deliver(struct world *world, const struct message *message) {
     world_step(world, node, &event);
 }
 
-void world_depose(struct world *world, uint16_t shard_id) {
+void world_depose(struct shard_world *world, uint16_t shard_id) {
     struct configuration_shard *shard = &world->shards[shard_id - 1];
     for (uint32_t i = 0; i < world->node_count; i++) {
         uint32_t index = (i + (uint32_t)world->now_us) % world->node_count;
@@ -489,7 +490,7 @@ void world_depose(struct world *world, uint16_t shard_id) {
 }
 
 /* Reports the node's connection state to all other running nodes. */
-static void world_tell_peer(struct world *world, uint32_t node_index, enum peer_state state) {
+static void world_tell_peer(struct shard_world *world, uint32_t node_index, enum peer_state state) {
     for (uint32_t i = 0; i < world->node_count; i++) {
         if (i == node_index || world->nodes[i].store == NULL) continue;
         struct message message = {.header = {.kind = MESSAGE_PEER,
@@ -501,11 +502,11 @@ static void world_tell_peer(struct world *world, uint32_t node_index, enum peer_
     }
 }
 
-void world_connect(struct world *world, uint32_t node_index) {
+void world_connect(struct shard_world *world, uint32_t node_index) {
     world_tell_peer(world, node_index, PEER_OPEN);
 }
 
-static void world_gone(struct world *world, uint32_t node_index) {
+static void world_gone(struct shard_world *world, uint32_t node_index) {
     struct world_node *node = &world->nodes[node_index];
     store_close(node->store);
     node->store = NULL;
@@ -515,19 +516,19 @@ static void world_gone(struct world *world, uint32_t node_index) {
     world_tell_all(world);
 }
 
-void world_kill(struct world *world, uint32_t node_index) {
+void world_kill(struct shard_world *world, uint32_t node_index) {
     fake_disk_kill(world->nodes[node_index].disk);
     world_gone(world, node_index);
 }
 
-void world_power_off(struct world *world, uint32_t node_index) {
+void world_power_off(struct shard_world *world, uint32_t node_index) {
     fake_disk_crash(world->nodes[node_index].disk);
     world_gone(world, node_index);
 }
 
 /* ---- the SQL daemon ---- */
 
-struct message *world_request(struct world *world, enum message_kind kind, uint16_t shard) {
+struct message *world_request(struct shard_world *world, enum message_kind kind, uint16_t shard) {
     struct message *message = arena_new(&world->arena, struct message);
     const struct configuration_shard *entry = &world->shards[shard - 1];
     message->header = (struct message_header){.kind = (uint8_t)kind,
@@ -542,19 +543,19 @@ struct message *world_request(struct world *world, enum message_kind kind, uint1
     return message;
 }
 
-const struct message *world_answer(struct world *world, const struct message *request) {
+const struct message *world_answer(struct shard_world *world, const struct message *request) {
     for (const struct world_message *item = world->answers; item != NULL; item = item->next)
         if (item->message->header.request_id == request->header.request_id) return item->message;
     return NULL;
 }
 
-const struct message *world_ask(struct world *world, struct message *request) {
+const struct message *world_ask(struct shard_world *world, struct message *request) {
     world_send(world, request);
     world_run(world);
     return world_answer(world, request);
 }
 
-static enum status world_put_schema(struct world *world, uint16_t shard,
+static enum status world_put_schema(struct shard_world *world, uint16_t shard,
                                     const struct put_schema *change) {
     struct message *message = world_request(world, MESSAGE_SCHEMA, shard);
     message->put_schema = *change;
@@ -569,7 +570,7 @@ static enum status world_put_schema(struct world *world, uint16_t shard,
     return answer == NULL ? STATUS_TIMEOUT : (enum status)answer->done.status;
 }
 
-void world_create_table(struct world *world) {
+void world_create_table(struct shard_world *world) {
     struct put_schema create = {
         .schema_change = SCHEMA_CREATE, .table_id = WORLD_TABLE, .version = 1};
     for (uint16_t shard = 1; shard <= world->shard_count; shard++) {
@@ -578,14 +579,14 @@ void world_create_table(struct world *world) {
     }
 }
 
-enum status world_change_schema(struct world *world, enum schema_change change, uint32_t table_id,
-                                uint32_t version) {
+enum status world_change_schema(struct shard_world *world, enum schema_change change,
+                                uint32_t table_id, uint32_t version) {
     struct put_schema put = {
         .schema_change = (uint8_t)change, .table_id = table_id, .version = version};
     return world_put_schema(world, 1, &put);
 }
 
-struct slice world_key(struct world *world, uint32_t id) {
+struct slice world_key(struct shard_world *world, uint32_t id) {
     struct value value = {.kind = VALUE_UINT, .u = id};
     struct buffer out = buffer_of(&world->arena);
     enum status status = key_of_values(world->primary, &value, 1, &out);
@@ -593,7 +594,7 @@ struct slice world_key(struct world *world, uint32_t id) {
     return buffer_slice(&out);
 }
 
-struct slice world_row(struct world *world, uint32_t id, int32_t k, uint32_t note_bytes) {
+struct slice world_row(struct shard_world *world, uint32_t id, int32_t k, uint32_t note_bytes) {
     uint8_t note[WORLD_NOTE_MAX];
     CHECK(note_bytes <= WORLD_NOTE_MAX);
     random_bytes(&world->random, note, note_bytes);
@@ -608,9 +609,11 @@ struct slice world_row(struct world *world, uint32_t id, int32_t k, uint32_t not
     return row;
 }
 
-uint64_t world_fresh_txn(struct world *world) { return UINT32_MAX + ++world->fresh_txn_count; }
+uint64_t world_fresh_txn(struct shard_world *world) {
+    return UINT32_MAX + ++world->fresh_txn_count;
+}
 
-struct message *world_write_message(struct world *world, const struct world_write *write) {
+struct message *world_write_message(struct shard_world *world, const struct world_write *write) {
     struct message *message = world_request(world, MESSAGE_WRITE, write->shard);
     struct buffer ops = buffer_of(&world->arena);
     struct pack_op op = {.kind = write->kind, .key = world_key(world, write->id)};
@@ -633,12 +636,12 @@ struct message *world_write_message(struct world *world, const struct world_writ
     return message;
 }
 
-enum status world_write(struct world *world, const struct world_write *write) {
+enum status world_write(struct shard_world *world, const struct world_write *write) {
     const struct message *answer = world_ask(world, world_write_message(world, write));
     return answer == NULL ? STATUS_TIMEOUT : (enum status)answer->written.status;
 }
 
-struct message *world_read_message(struct world *world, uint16_t shard, uint32_t id,
+struct message *world_read_message(struct shard_world *world, uint16_t shard, uint32_t id,
                                    uint64_t snapshot) {
     struct message *message = world_request(world, MESSAGE_READ, shard);
     struct buffer points = buffer_of(&world->arena);
@@ -651,7 +654,7 @@ struct message *world_read_message(struct world *world, uint16_t shard, uint32_t
     return message;
 }
 
-int32_t world_read_result(struct world *world, const struct message *request) {
+int32_t world_read_result(struct shard_world *world, const struct message *request) {
     const struct message *answer = world_answer(world, request);
     if (answer == NULL) return WORLD_NO_ANSWER;
     if (answer->rows.status != STATUS_OK) return WORLD_REFUSED;
@@ -663,20 +666,21 @@ int32_t world_read_result(struct world *world, const struct message *request) {
     return (int32_t)row_value(world->row, row.bytes, 1, &world->arena).i;
 }
 
-int32_t world_read(struct world *world, uint16_t shard, uint32_t id, uint64_t snapshot) {
+int32_t world_read(struct shard_world *world, uint16_t shard, uint32_t id, uint64_t snapshot) {
     struct message *request = world_read_message(world, shard, id, snapshot);
     (void)world_ask(world, request);
     return world_read_result(world, request);
 }
 
-enum status world_commit(struct world *world, uint16_t shard, uint64_t txn, uint32_t requests) {
+enum status world_commit(struct shard_world *world, uint16_t shard, uint64_t txn,
+                         uint32_t requests) {
     struct message *message = world_request(world, MESSAGE_COMMIT, shard);
     message->commit = (struct commit){WORLD_INCARNATION, txn, requests};
     const struct message *answer = world_ask(world, message);
     return answer == NULL ? STATUS_TIMEOUT : (enum status)answer->done.status;
 }
 
-uint64_t world_snapshot(struct world *world) {
+uint64_t world_snapshot(struct shard_world *world) {
     struct message *message = world_request(world, MESSAGE_SNAPSHOT, SHARD_SYSTEM);
     message->snapshot = (struct snapshot){WORLD_INCARNATION, 1, message->header.request_id};
     const struct message *answer = world_ask(world, message);

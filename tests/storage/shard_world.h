@@ -41,7 +41,7 @@ struct world_message {
     struct message *message;
 };
 
-struct world {
+struct shard_world {
     struct chunk_source chunks;
     struct arena arena; /* lives as long as the test */
     struct random random;
@@ -59,7 +59,7 @@ struct world {
     enum durability durability;
     bool is_formed, daemon_is_ended, is_verbose;
     /* returns true to drop a message */
-    bool (*drops)(struct world *world, const struct message *message);
+    bool (*drops)(struct shard_world *world, const struct message *message);
     void *drops_argument;
     enum planted_fault fault;
     uint32_t log_segment_bytes;
@@ -71,51 +71,52 @@ struct world {
     uint64_t fresh_txn_count; /* transaction numbers that world_fresh_txn has returned */
 };
 
-struct world *world_open(uint32_t node_count, uint32_t shard_count); /* with sync durability */
-struct world *world_open_durable(uint32_t node_count, uint32_t shard_count,
-                                 enum durability durability);
+/* with sync durability */
+struct shard_world *world_open(uint32_t node_count, uint32_t shard_count);
+struct shard_world *world_open_durable(uint32_t node_count, uint32_t shard_count,
+                                       enum durability durability);
 /* Opens a cluster of one node with the given redo segment size. No checkpoint is due before a
  * segment is full. */
-struct world *world_open_logged(uint32_t shard_count, uint32_t log_segment_bytes);
-void world_close(struct world *world);
+struct shard_world *world_open_logged(uint32_t shard_count, uint32_t log_segment_bytes);
+void world_close(struct shard_world *world);
 /* world_run runs until nothing is left to do at the current time. world_run_for also advances the
  * time by `us`. */
-void world_run(struct world *world);
-void world_run_for(struct world *world, uint64_t us);
+void world_run(struct shard_world *world);
+void world_run_for(struct shard_world *world, uint64_t us);
 /* Runs until `count` messages are delivered, or nothing happens for a second. */
-void world_run_messages(struct world *world, uint64_t count);
+void world_run_messages(struct shard_world *world, uint64_t count);
 
-struct shard *world_shard(struct world *world, uint32_t node_index, uint16_t shard);
+struct shard *world_shard(struct shard_world *world, uint32_t node_index, uint16_t shard);
 /* Returns the index of the node that serves as the shard's primary, or -1. */
-int world_primary(struct world *world, uint16_t shard);
+int world_primary(struct shard_world *world, uint16_t shard);
 /* Kills the node's process and tells the controller. The node's disk survives. */
-void world_kill(struct world *world, uint32_t node_index);
-void world_power_off(struct world *world, uint32_t node_index);
+void world_kill(struct shard_world *world, uint32_t node_index);
+void world_power_off(struct shard_world *world, uint32_t node_index);
 /* Tells the other nodes that their connections to this node have reopened. */
-void world_connect(struct world *world, uint32_t node_index);
+void world_connect(struct shard_world *world, uint32_t node_index);
 /* Suspends the node. Messages to it wait until world_resume. */
-void world_pause(struct world *world, uint32_t node_index);
-void world_resume(struct world *world, uint32_t node_index);
-void world_start(struct world *world, uint32_t node_index);
+void world_pause(struct shard_world *world, uint32_t node_index);
+void world_resume(struct shard_world *world, uint32_t node_index);
+void world_start(struct shard_world *world, uint32_t node_index);
 
 /* Makes another in-sync replica the primary, although the old one is still alive. */
-void world_depose(struct world *world, uint16_t shard);
+void world_depose(struct shard_world *world, uint16_t shard);
 
 /* Creates a request from the SQL daemon to a shard's primary, with its header filled in. */
-struct message *world_request(struct world *world, enum message_kind kind, uint16_t shard);
+struct message *world_request(struct shard_world *world, enum message_kind kind, uint16_t shard);
 /* Sends the request and runs the cluster. Returns the reply, or NULL if the request is still
  * waiting. */
-const struct message *world_ask(struct world *world, struct message *request);
-void world_send(struct world *world, struct message *request);
+const struct message *world_ask(struct shard_world *world, struct message *request);
+void world_send(struct shard_world *world, struct message *request);
 /* Returns the reply to the request, or NULL if none has arrived. */
-const struct message *world_answer(struct world *world, const struct message *request);
+const struct message *world_answer(struct shard_world *world, const struct message *request);
 
-void world_create_table(struct world *world);
+void world_create_table(struct shard_world *world);
 /* Creates or drops a table in shard 1, with the definition that world_create_table uses. */
-MUST_USE enum status world_change_schema(struct world *world, enum schema_change change,
+MUST_USE enum status world_change_schema(struct shard_world *world, enum schema_change change,
                                          uint32_t table_id, uint32_t version);
-struct slice world_key(struct world *world, uint32_t id);
-struct slice world_row(struct world *world, uint32_t id, int32_t k, uint32_t note_bytes);
+struct slice world_key(struct shard_world *world, uint32_t id);
+struct slice world_row(struct shard_world *world, uint32_t id, int32_t k, uint32_t note_bytes);
 
 /* One operation of a transaction. The caller numbers the requests of a transaction. If `txn` is 0,
  * the write is the first request of a new transaction, whose number is above all that tests use. */
@@ -131,19 +132,19 @@ struct world_write {
     uint32_t weight;
 };
 /* Returns an unused transaction number, above all that tests choose themselves. */
-uint64_t world_fresh_txn(struct world *world);
-struct message *world_write_message(struct world *world, const struct world_write *write);
-MUST_USE enum status world_write(struct world *world, const struct world_write *write);
+uint64_t world_fresh_txn(struct shard_world *world);
+struct message *world_write_message(struct shard_world *world, const struct world_write *write);
+MUST_USE enum status world_write(struct shard_world *world, const struct world_write *write);
 /* world_read returns the row's column k, or one of these values. */
 #define WORLD_ABSENT    INT32_MIN
 #define WORLD_NO_ANSWER (INT32_MIN + 1)
 #define WORLD_REFUSED   (INT32_MIN + 2)
-int32_t world_read(struct world *world, uint16_t shard, uint32_t id, uint64_t snapshot);
-struct message *world_read_message(struct world *world, uint16_t shard, uint32_t id,
+int32_t world_read(struct shard_world *world, uint16_t shard, uint32_t id, uint64_t snapshot);
+struct message *world_read_message(struct shard_world *world, uint16_t shard, uint32_t id,
                                    uint64_t snapshot);
-int32_t world_read_result(struct world *world, const struct message *request);
-MUST_USE enum status world_commit(struct world *world, uint16_t shard, uint64_t txn,
+int32_t world_read_result(struct shard_world *world, const struct message *request);
+MUST_USE enum status world_commit(struct shard_world *world, uint16_t shard, uint64_t txn,
                                   uint32_t requests);
-uint64_t world_snapshot(struct world *world);
+uint64_t world_snapshot(struct shard_world *world);
 
 #endif

@@ -9,7 +9,7 @@
 
 #define ROW_BYTES 8000 /* four rows fit in a page */
 
-static void put_row_in(struct world *world, uint16_t shard, uint32_t id, int32_t k,
+static void put_row_in(struct shard_world *world, uint16_t shard, uint32_t id, int32_t k,
                        uint32_t note_bytes) {
     struct world_write write = {.shard = shard,
                                 .kind = WRITE_PUT,
@@ -20,11 +20,11 @@ static void put_row_in(struct world *world, uint16_t shard, uint32_t id, int32_t
     cr_assert_eq(world_write(world, &write), STATUS_OK, "row %u", id);
 }
 
-static void put_row(struct world *world, uint32_t id, int32_t k, uint32_t note_bytes) {
+static void put_row(struct shard_world *world, uint32_t id, int32_t k, uint32_t note_bytes) {
     put_row_in(world, 1, id, k, note_bytes);
 }
 
-static void restart(struct world *world) {
+static void restart(struct shard_world *world) {
     world_kill(world, 0);
     world_start(world, 0);
     world_run_for(world, 3000000);
@@ -34,7 +34,7 @@ static void restart(struct world *world) {
 
 /* Scans the shard's checkpoint items, requesting `bytes` in each call. Returns the size of the
  * largest result. */
-static size_t largest_part(struct world *world, size_t bytes) {
+static size_t largest_part(struct shard_world *world, size_t bytes) {
     struct arena arena;
     arena_open(&arena, &world->chunks, 0);
     struct shard_items *scan = shard_items_begin(&arena, world_shard(world, 0, 1));
@@ -51,7 +51,7 @@ static size_t largest_part(struct world *world, size_t bytes) {
 }
 
 Test(restart, a_part_of_items_holds_one_large_row) {
-    struct world *world = world_open(1, 1);
+    struct shard_world *world = world_open(1, 1);
     world_create_table(world);
     for (uint32_t id = 0; id < 100; id++) put_row(world, id, 1, WORLD_NOTE_MAX);
     cr_assert_leq(largest_part(world, 4096), 4096 + WORLD_NOTE_MAX + 1024);
@@ -59,7 +59,7 @@ Test(restart, a_part_of_items_holds_one_large_row) {
     world_close(world);
 }
 
-static void prepare_rows(struct world *world, uint64_t txn, uint32_t rows) {
+static void prepare_rows(struct shard_world *world, uint64_t txn, uint32_t rows) {
     for (uint32_t i = 0; i < rows; i++) {
         struct world_write write = {.shard = 1,
                                     .txn = txn,
@@ -82,14 +82,14 @@ static void prepare_rows(struct world *world, uint64_t txn, uint32_t rows) {
     cr_assert(answer != NULL && answer->prepared.status == STATUS_OK);
 }
 
-static void complete(struct world *world, uint64_t txn, uint64_t timestamp) {
+static void complete(struct shard_world *world, uint64_t txn, uint64_t timestamp) {
     struct message *message = world_request(world, MESSAGE_COMPLETE, 1);
     message->complete = (struct complete){WORLD_INCARNATION, txn, timestamp};
     (void)world_ask(world, message);
 }
 
 Test(restart, a_part_of_items_holds_one_large_prepared_record) {
-    struct world *world = world_open(1, 2);
+    struct shard_world *world = world_open(1, 2);
     world_create_table(world);
     for (uint64_t txn = 1; txn <= 6; txn++) prepare_rows(world, txn, 8);
     size_t record_bytes = 8 * (WORLD_NOTE_MAX + 64) + 1024;
@@ -99,7 +99,7 @@ Test(restart, a_part_of_items_holds_one_large_prepared_record) {
 
 /* A prepared transaction is decided while the scan of the shard is in progress (SHARD-ITEMS-2). */
 Test(restart, a_transaction_decided_during_a_copy_is_complete_in_the_copy) {
-    struct world *world = world_open(1, 2);
+    struct shard_world *world = world_open(1, 2);
     world_create_table(world);
     for (uint64_t txn = 1; txn <= 3; txn++) prepare_rows(world, txn, 2);
     struct arena arena;
@@ -123,7 +123,7 @@ Test(restart, a_transaction_decided_during_a_copy_is_complete_in_the_copy) {
     world_close(world);
 }
 
-static void tell_horizon(struct world *world) {
+static void tell_horizon(struct shard_world *world) {
     struct message *message = world_request(world, MESSAGE_HORIZON, 1);
     message->horizon.complete_below = world_shard(world, 0, 1)->times.max_commit_timestamp;
     world_send(world, message);
@@ -131,7 +131,7 @@ static void tell_horizon(struct world *world) {
 }
 
 Test(restart, recovery_needs_no_more_memory_than_the_original_run) {
-    struct world *world = world_open_logged(1, 16 * MIB);
+    struct shard_world *world = world_open_logged(1, 16 * MIB);
     world_create_table(world);
     uint32_t row_count = 600; /* 60% of the memory */
     for (int32_t round = 1; round <= 3; round++)
@@ -147,7 +147,7 @@ Test(restart, recovery_needs_no_more_memory_than_the_original_run) {
 /* Replay keeps old versions while half of the memory is free. One shard's old versions must then be
  * freed for the rows of another shard. */
 Test(restart, old_versions_of_one_shard_make_room_for_the_rows_of_another) {
-    struct world *world = world_open_logged(2, 32 * MIB);
+    struct shard_world *world = world_open_logged(2, 32 * MIB);
     world_create_table(world);
     for (int32_t round = 1; round <= 4; round++) {
         for (uint32_t id = 0; id < 100; id++) put_row(world, id, round, ROW_BYTES);
@@ -161,7 +161,7 @@ Test(restart, old_versions_of_one_shard_make_room_for_the_rows_of_another) {
 }
 
 Test(restart, dropped_tables_leave_room_for_others) {
-    struct world *world = world_open_logged(1, 16 * MIB);
+    struct shard_world *world = world_open_logged(1, 16 * MIB);
     world->table_count = 64;
     restart(world);
     for (uint32_t i = 1; i <= 300; i++) {
@@ -174,7 +174,7 @@ Test(restart, dropped_tables_leave_room_for_others) {
 }
 
 Test(restart, too_little_memory_is_distinguished_from_damage) {
-    struct world *world = world_open_logged(1, 16 * MIB);
+    struct shard_world *world = world_open_logged(1, 16 * MIB);
     world_create_table(world);
     for (uint32_t id = 0; id < 600; id++) put_row(world, id, 1, ROW_BYTES);
     world->memory_bytes = WORLD_MEMORY / 2;
@@ -192,7 +192,7 @@ Test(restart, too_little_memory_is_distinguished_from_damage) {
 
 /* Writes rows in one transaction until memory is full. Returns the number of requests that it made.
  */
-static uint32_t fill(struct world *world, uint16_t shard) {
+static uint32_t fill(struct shard_world *world, uint16_t shard) {
     struct world_write write = {.shard = shard,
                                 .txn = shard,
                                 .statement = 1,
@@ -211,7 +211,7 @@ static uint32_t fill(struct world *world, uint16_t shard) {
 /* Two primaries accept rows at the same time, and each must also store the other's. That must leave
  * enough reserve to delete rows (ROWS-MEMORY-6). */
 Test(restart, rows_accepted_by_two_primaries_at_once_fit_both_and_can_be_deleted) {
-    struct world *world = world_open(2, 2);
+    struct shard_world *world = world_open(2, 2);
     world->memory_spare_bytes = WORLD_MEMORY / 3;
     world->memory_bytes = WORLD_MEMORY - world->memory_spare_bytes;
     for (uint32_t i = 0; i < 2; i++) {
@@ -241,7 +241,7 @@ Test(restart, rows_accepted_by_two_primaries_at_once_fit_both_and_can_be_deleted
 /* Each allocation size class takes a whole page, so a replica needs a reserve to apply one row of
  * each size. */
 Test(restart, a_small_memory_fits_one_allocation_of_each_size_beside_its_rows) {
-    struct world *world = world_open(1, 1);
+    struct shard_world *world = world_open(1, 1);
     world->memory_bytes = MIB;
     world->memory_spare_bytes = store_spare_bytes(MIB);
     restart(world);
@@ -254,7 +254,7 @@ Test(restart, a_small_memory_fits_one_allocation_of_each_size_beside_its_rows) {
     world_close(world);
 }
 
-static void draw_number(struct world *world, uint32_t table_id) {
+static void draw_number(struct shard_world *world, uint32_t table_id) {
     struct message *draw = world_request(world, MESSAGE_SEQUENCE, SHARD_SYSTEM);
     draw->sequence = (struct sequence){.table_id = table_id, .count = 1};
     const struct message *sequence_reply = world_ask(world, draw);
@@ -262,7 +262,7 @@ static void draw_number(struct world *world, uint32_t table_id) {
 }
 
 Test(restart, the_counter_of_a_table_is_dropped_with_it) {
-    struct world *world = world_open(1, 1);
+    struct shard_world *world = world_open(1, 1);
     for (uint32_t i = 1; i <= 20; i++) {
         cr_assert_eq(world_change_schema(world, SCHEMA_CREATE, 100 + i, 2 * i), STATUS_OK);
         draw_number(world, 100 + i);

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 Test(shard, a_message_of_an_older_term_is_refused) {
-    struct world *world = world_open(2, 1);
+    struct shard_world *world = world_open(2, 1);
     world_create_table(world);
     struct world_write write = {
         .shard = 1, .kind = WRITE_PUT, .id = 1, .k = 1, .mode = COMMIT_AFTER};
@@ -22,7 +22,7 @@ Test(shard, a_message_of_an_older_term_is_refused) {
     world_close(world);
 }
 
-static bool loses_a_configuration(struct world *world, const struct message *message) {
+static bool loses_a_configuration(struct shard_world *world, const struct message *message) {
     uint32_t *left = world->drops_argument;
     if (message->header.kind != MESSAGE_CONFIGURATION || *left == 0) return false;
     --*left;
@@ -31,7 +31,7 @@ static bool loses_a_configuration(struct world *world, const struct message *mes
 
 /* A node keeps registering until it has received a configuration (AGENT-5). */
 Test(shard, a_node_without_a_configuration_asks_again) {
-    struct world *world = world_open(1, 1);
+    struct shard_world *world = world_open(1, 1);
     uint32_t left = 2;
     world_create_table(world);
     world_kill(world, 0);
@@ -45,7 +45,7 @@ Test(shard, a_node_without_a_configuration_asks_again) {
 }
 
 Test(shard, requests_during_a_failover_wait_for_its_end) {
-    struct world *world = world_open(2, 1);
+    struct shard_world *world = world_open(2, 1);
     world_create_table(world);
     world_kill(world, 0);
     struct world_write write = {
@@ -59,7 +59,7 @@ Test(shard, requests_during_a_failover_wait_for_its_end) {
 }
 
 Test(shard, counters_and_sequences_never_go_back) {
-    struct world *world = world_open(2, 1);
+    struct shard_world *world = world_open(2, 1);
     uint64_t snapshot = world_snapshot(world), next = 0;
     for (int round = 0; round < 3; round++) {
         struct message *draw = world_request(world, MESSAGE_SEQUENCE, 1);
@@ -94,13 +94,13 @@ struct soak_row {
 };
 
 struct soak {
-    struct world *world;
+    struct shard_world *world;
     struct soak_row rows[SOAK_IDS];
     int32_t next_value;
     uint32_t acknowledged_count, fault_count;
 };
 
-static bool soak_drop(struct world *world, const struct message *message) {
+static bool soak_drop(struct shard_world *world, const struct message *message) {
     bool is_between_nodes =
         message->header.from_node >= WORLD_NODE_FIRST && message->header.from_node < WORLD_DAEMON &&
         message->header.to_node >= WORLD_NODE_FIRST && message->header.to_node < WORLD_DAEMON;
@@ -122,7 +122,7 @@ static void soak_look(struct soak *soak, uint32_t id) {
 }
 
 static void soak_write(struct soak *soak) {
-    struct world *world = soak->world;
+    struct shard_world *world = soak->world;
     uint32_t id = (uint32_t)random_below(&world->random, SOAK_IDS);
     struct soak_row *row = &soak->rows[id];
     soak_look(soak, id);
@@ -141,7 +141,7 @@ static void soak_write(struct soak *soak) {
 /* Reads the newest version of a row whose value is certain, and checks it. The read may go to a
  * deposed primary. */
 static void soak_read(struct soak *soak) {
-    struct world *world = soak->world;
+    struct shard_world *world = soak->world;
     uint32_t id = (uint32_t)random_below(&world->random, SOAK_IDS);
     struct soak_row *row = &soak->rows[id];
     soak_look(soak, id);
@@ -162,7 +162,7 @@ static void soak_read(struct soak *soak) {
     cr_assert_eq(k, right, "row %u is read as %d, it is %d", id, k, right);
 }
 
-static uint32_t soak_down_count(const struct world *world) {
+static uint32_t soak_down_count(const struct shard_world *world) {
     uint32_t down = 0;
     for (uint32_t i = 0; i < world->node_count; i++)
         down += world->nodes[i].store == NULL || world->nodes[i].is_paused;
@@ -170,7 +170,7 @@ static uint32_t soak_down_count(const struct world *world) {
 }
 
 static void soak_fault(struct soak *soak) {
-    struct world *world = soak->world;
+    struct shard_world *world = soak->world;
     uint32_t index = (uint32_t)random_below(&world->random, world->node_count);
     struct world_node *node = &world->nodes[index];
     soak->fault_count++;
@@ -197,7 +197,7 @@ static void soak_fault(struct soak *soak) {
 }
 
 static void soak_check(struct soak *soak) {
-    struct world *world = soak->world;
+    struct shard_world *world = soak->world;
     world->drops = NULL;
     for (uint32_t i = 0; i < world->node_count; i++) {
         if (world->nodes[i].store == NULL) world_start(world, i);
@@ -218,7 +218,7 @@ static void soak_check(struct soak *soak) {
     }
 }
 
-static void soak_replicas_agree(struct world *world) {
+static void soak_replicas_agree(struct shard_world *world) {
     world_run_for(world, 100000);
     for (uint16_t s = 1; s <= world->shard_count; s++) {
         uint64_t digest = 0;
@@ -236,7 +236,7 @@ static void soak_replicas_agree(struct world *world) {
 
 static void soak_seed(uint64_t seed, enum durability durability) {
     struct soak soak = {.world = world_open_durable(3, 2, durability)};
-    struct world *world = soak.world;
+    struct shard_world *world = soak.world;
     random_open(&world->random, seed);
     world_create_table(world);
     world->drops = soak_drop;

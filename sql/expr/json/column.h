@@ -7,7 +7,7 @@
 
 /* The action of ON EMPTY (the path matches nothing) or ON ERROR (the match does not fit the type).
  */
-enum json_response { JSON_GIVES_NULL, JSON_GIVES_ERROR, JSON_GIVES_DEFAULT };
+enum json_response { JSON_FALLBACK_NULL, JSON_FALLBACK_ERROR, JSON_FALLBACK_DEFAULT };
 
 struct json_column {
     const char *name; /* the JSON_TABLE column's name for errors, or NULL for JSON_VALUE */

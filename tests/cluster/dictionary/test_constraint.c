@@ -81,7 +81,7 @@ static void add_key(struct test_cluster_fiber *fiber) {
     enum status status = cluster_ddl(fiber->cluster, &fiber->waiter, &change);
     adding->is_asked = status == STATUS_BUSY;
     if (adding->is_asked) {
-        cr_assert_eq(key_state(fiber->test_cluster, OTHER), CONSTRAINT_UNPROVEN);
+        cr_assert_eq(key_state(fiber->test_cluster, OTHER), CONSTRAINT_UNVALIDATED);
         cr_assert_eq(child_at(fiber->test_cluster, OTHER)->indexes[wanted.index_count - 1].state,
                      INDEX_PUBLIC);
         status = cluster_ddl_copied(fiber->cluster, &fiber->waiter, &proving, adding->proof);
@@ -105,15 +105,15 @@ static void close_both(struct test_cluster *test_cluster) {
     test_cluster_close(test_cluster);
 }
 
-static struct adding unproven(uint16_t index_count) {
+static struct adding unvalidated(uint16_t index_count) {
     return (struct adding){
-        .state = CONSTRAINT_UNPROVEN, .index_count = index_count, .status = STATUS_BUSY};
+        .state = CONSTRAINT_UNVALIDATED, .index_count = index_count, .status = STATUS_BUSY};
 }
 
 Test(constraint, is_public_only_after_validation) {
     for (uint16_t index_count = 0; index_count < 2; index_count++) {
         struct test_cluster *test_cluster = open_both();
-        struct adding adding = unproven(index_count);
+        struct adding adding = unvalidated(index_count);
         uint64_t from_us = test_cluster->now_us;
         test_cluster_call(test_cluster, REQUESTER, add_key, &adding);
         cr_assert(adding.is_asked && adding.status == STATUS_OK);
@@ -126,7 +126,7 @@ Test(constraint, is_public_only_after_validation) {
 Test(constraint, is_dropped_with_its_index_if_validation_fails) {
     for (uint16_t index_count = 0; index_count < 2; index_count++) {
         struct test_cluster *test_cluster = open_both();
-        struct adding adding = unproven(index_count);
+        struct adding adding = unvalidated(index_count);
         adding.proof = STATUS_INVALID;
         test_cluster_call(test_cluster, REQUESTER, add_key, &adding);
         cr_assert_eq(adding.status, STATUS_DUPLICATE);
@@ -204,11 +204,11 @@ Test(constraint, is_validated_after_earlier_writers_and_their_overlapping_writer
     static const char *const tables[] = {"t", "p"};
     for (uint32_t i = 0; i < 4; i++) {
         struct test_cluster *test_cluster = open_both();
-        struct adding adding = unproven(0);
+        struct adding adding = unvalidated(0);
         struct writing writings[] = {{tables[i % 2], 0}, {tables[i / 2], 100}, {"t", 200}};
         struct test_cluster_fiber *first = begin(test_cluster, write_and_stay, &writings[0]);
         request(test_cluster, &adding);
-        cr_assert_eq(key_state(test_cluster, OTHER), CONSTRAINT_UNPROVEN);
+        cr_assert_eq(key_state(test_cluster, OTHER), CONSTRAINT_UNVALIDATED);
         struct test_cluster_fiber *second = begin(test_cluster, write_and_stay, &writings[1]);
         cr_assert(!adding.is_asked);
         end(test_cluster, first);
@@ -234,7 +234,7 @@ static void hold_version(struct test_cluster_fiber *fiber) {
 Test(constraint, is_removed_before_its_cancellation_is_reported) {
     for (uint32_t i = 0; i < 8; i++) {
         struct test_cluster *test_cluster = open_both();
-        struct adding adding = unproven(i % 2);
+        struct adding adding = unvalidated(i % 2);
         struct writing writing = {"p", 0};
         test_cluster->ddl_wait_s = i / 2 % 2;
         struct test_cluster_fiber *slow =
@@ -266,7 +266,7 @@ static void truncate_parent(struct test_cluster_fiber *fiber) {
 
 Test(constraint, is_seen_by_a_concurrent_truncate_of_its_parent) {
     struct test_cluster *test_cluster = open_both();
-    struct adding adding = unproven(1);
+    struct adding adding = unvalidated(1);
     struct writing writing = {"t", 0};
     enum status truncated = STATUS_BUSY;
     struct test_cluster_fiber *slow = begin(test_cluster, write_and_stay, &writing);
@@ -286,7 +286,7 @@ Test(constraint, is_seen_by_a_concurrent_truncate_of_its_parent) {
 Test(constraint, survives_a_controller_crash_at_any_message) {
     for (uint64_t messages = 1; messages < MESSAGES_MAX; messages += 3) {
         struct test_cluster *test_cluster = open_both();
-        struct adding adding = unproven(1);
+        struct adding adding = unvalidated(1);
         adding.proof = messages % 2 == 0 ? STATUS_OK : STATUS_INVALID;
         test_cluster_spawn(test_cluster, REQUESTER, add_key, &adding);
         test_cluster_run_messages(test_cluster, messages);
@@ -305,7 +305,7 @@ Test(constraint, survives_a_controller_crash_at_any_message) {
 
 Test(constraint, is_removed_when_its_requester_stops_waiting_for_the_controller) {
     struct test_cluster *test_cluster = open_both();
-    struct adding adding = unproven(1);
+    struct adding adding = unvalidated(1);
     struct writing writing = {"p", 0};
     struct test_cluster_fiber *slow = begin(test_cluster, write_and_stay, &writing);
     request(test_cluster, &adding);
@@ -323,7 +323,7 @@ Test(constraint, is_validated_or_removed_if_its_requester_dies) {
     uint32_t made_count = 0, gone_count = 0;
     for (uint64_t messages = 1; messages < MESSAGES_MAX; messages += 3) {
         struct test_cluster *test_cluster = open_both();
-        struct adding adding = unproven(1);
+        struct adding adding = unvalidated(1);
         test_cluster_spawn(test_cluster, REQUESTER, add_key, &adding);
         test_cluster_run_messages(test_cluster, messages);
         test_cluster_abandon_fibers(test_cluster);
@@ -385,7 +385,7 @@ static void add_key_unobserved(struct test_cluster_fiber *fiber) {
 Test(constraint, is_validated_after_all_shards_fence_a_dead_daemon) {
     for (uint32_t rejoins = 0; rejoins < 2; rejoins++) {
         struct test_cluster *test_cluster = open_both();
-        struct adding adding = unproven(0);
+        struct adding adding = unvalidated(0);
         enum status inserted = STATUS_BUSY;
         struct test_cluster_fiber *paused = begin(test_cluster, insert_later, &inserted);
         uint32_t incarnation = cluster_incarnation(paused->cluster);

@@ -9,7 +9,7 @@
 static struct session_world *world;
 
 static void expect_answer(const char *statement, const char *start) {
-    const char *answer = session_world_ask(world, 0, statement);
+    const char *answer = session_world_query(world, 0, statement);
     cr_assert(strncmp(answer, start, strlen(start)) == 0, "%s: %s", statement, answer);
 }
 

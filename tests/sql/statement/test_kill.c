@@ -13,7 +13,7 @@ enum { VICTIM, OTHER };
 static struct session_world *world;
 
 static void expect(uint32_t session, const char *text, const char *expected) {
-    const char *answer = session_world_ask(world, session, text);
+    const char *answer = session_world_query(world, session, text);
     cr_expect_str_eq(answer, expected, "%s gives %s, not %s", text, answer, expected);
 }
 
@@ -41,7 +41,7 @@ static void expect_nothing_locked(const char *killed, uint32_t wait_count) {
         "DO RELEASE_ALL_LOCKS()",
     };
     for (size_t i = 0; i < ARRAY_COUNT(asked); i++) {
-        const char *answer = session_world_ask(world, OTHER, asked[i]);
+        const char *answer = session_world_query(world, OTHER, asked[i]);
         cr_assert(strstr(answer, "error") == NULL, "after %s was killed at wait %u: %s gives %s",
                   killed, wait_count, asked[i], answer);
     }
@@ -52,12 +52,12 @@ static void expect_nothing_locked(const char *killed, uint32_t wait_count) {
 static void expect_no_lock_left(const char *text, const char *undo) {
     for (uint32_t wait_count = 1; wait_count <= WAITS_MAX; wait_count++) {
         sql_pool_cancel_at(session_world_pool(world), wait_count);
-        const char *answer = session_world_ask(world, VICTIM, text);
+        const char *answer = session_world_query(world, VICTIM, text);
         bool was_killed = strcmp(answer, "error 1317") == 0;
         bool has_ended = sql_pool_wait_count(session_world_pool(world)) < wait_count;
         sql_pool_cancel_at(session_world_pool(world), 0);
         if (was_killed) expect_nothing_locked(text, wait_count);
-        if (undo != NULL) session_world_ask(world, VICTIM, undo);
+        if (undo != NULL) session_world_query(world, VICTIM, undo);
         expect_nothing_locked(text, wait_count);
         if (has_ended) return;
     }
@@ -67,10 +67,10 @@ static void expect_no_lock_left(const char *text, const char *undo) {
 Test(kill, a_killed_rename_of_several_tables_is_atomic) {
     for (uint32_t wait_count = 1; wait_count <= WAITS_MAX; wait_count++) {
         sql_pool_cancel_at(session_world_pool(world), wait_count);
-        session_world_ask(world, VICTIM, "RENAME TABLE t TO x, u TO t, x TO u");
+        session_world_query(world, VICTIM, "RENAME TABLE t TO x, u TO t, x TO u");
         bool has_ended = sql_pool_wait_count(session_world_pool(world)) < wait_count;
         sql_pool_cancel_at(session_world_pool(world), 0);
-        const char *answer = session_world_ask(world, OTHER, "SELECT COUNT(*) FROM t, u");
+        const char *answer = session_world_query(world, OTHER, "SELECT COUNT(*) FROM t, u");
         cr_assert(strstr(answer, "error") == NULL, "killed at wait %u: %s", wait_count, answer);
         if (has_ended) return;
     }
@@ -107,7 +107,7 @@ Test(kill, between_two_attempts_does_not_report_the_error_of_the_first) {
     expect(OTHER, "LOCK TABLES u WRITE", "ok 0");
     for (uint32_t wait_count = 1; wait_count <= WAITS_MAX; wait_count++) {
         sql_pool_cancel_at(session_world_pool(world), wait_count);
-        const char *answer = session_world_ask(world, VICTIM, "INSERT INTO t VALUES (5, 5, '')");
+        const char *answer = session_world_query(world, VICTIM, "INSERT INTO t VALUES (5, 5, '')");
         if (strcmp(answer, "error 1205") == 0) return;
         cr_assert_str_eq(answer, "error 1317", "%s at wait %u", answer, wait_count);
     }
@@ -131,9 +131,9 @@ Test(kill, a_killed_addition_of_constraints_is_atomic) {
     for (uint32_t wait_count = 1; wait_count <= WAITS_MAX; wait_count++) {
         sql_pool_cancel_at(session_world_pool(world), wait_count);
         const char *answer =
-            session_world_ask(world, VICTIM,
-                              "ALTER TABLE u ADD CONSTRAINT f FOREIGN KEY (c) REFERENCES t (id), "
-                              "ADD CONSTRAINT k CHECK (c > 0)");
+            session_world_query(world, VICTIM,
+                                "ALTER TABLE u ADD CONSTRAINT f FOREIGN KEY (c) REFERENCES t (id), "
+                                "ADD CONSTRAINT k CHECK (c > 0)");
         bool is_made = strcmp(answer, "ok 4") == 0;
         cr_assert(is_made || strcmp(answer, "error 1317") == 0, "at %u: %s", wait_count, answer);
         bool has_ended = sql_pool_wait_count(session_world_pool(world)) < wait_count;
@@ -171,7 +171,7 @@ struct late_case {
 
 static void ask_all(uint32_t session, const char *const *texts, size_t count) {
     for (size_t i = 0; i < count && texts[i] != NULL; i++)
-        session_world_ask(world, session, texts[i]);
+        session_world_query(world, session, texts[i]);
 }
 
 static void expect_true_answers_with(const struct late_case *late, enum cancel_cause cause) {
@@ -181,13 +181,13 @@ static void expect_true_answers_with(const struct late_case *late, enum cancel_c
         ask_all(VICTIM, late->before, ARRAY_COUNT(late->before));
         sql_pool_cancel_at(pool, wait_count);
         char answer[16];
-        snprintf(answer, sizeof answer, "%s", session_world_ask(world, VICTIM, late->killed));
+        snprintf(answer, sizeof answer, "%s", session_world_query(world, VICTIM, late->killed));
         char kind = answer[0]; /* the first letter of "ok", "error" or "closed" */
         bool has_ended = sql_pool_wait_count(pool) < wait_count;
         sql_pool_cancel_at(pool, 0);
         session_world_reconnect(world, VICTIM);
-        session_world_ask(world, OTHER, "DO SLEEP(0.1)"); /* Let the messages in flight arrive. */
-        const char *done = session_world_ask(world, OTHER, late->is_done);
+        session_world_query(world, OTHER, "DO SLEEP(0.1)"); /* Let the messages in flight arrive. */
+        const char *done = session_world_query(world, OTHER, late->is_done);
         cr_assert(kind == 'c' || strcmp(done, kind == 'o' ? "1" : "0") == 0,
                   "%s, cancelled by %d at wait %u, answers '%c' and leaves %s", late->killed, cause,
                   wait_count, kind, done);

@@ -10,12 +10,12 @@ enum { HOLDER, CHANGER };
 static struct session_world *world;
 
 static void expect(uint32_t session, const char *text, const char *expected) {
-    const char *answer = session_world_ask(world, session, text);
+    const char *answer = session_world_query(world, session, text);
     cr_expect_str_eq(answer, expected, "%s gives %s, not %s", text, answer, expected);
 }
 
 static void run(uint32_t session, const char *text) {
-    const char *answer = session_world_ask(world, session, text);
+    const char *answer = session_world_query(world, session, text);
     cr_assert(strstr(answer, "error") == NULL, "%s gives %s", text, answer);
 }
 

@@ -88,8 +88,8 @@ Test(checkpoint, a_block_round_trips_and_any_changed_byte_is_detected, .init = s
     compressor_close(compressor);
 }
 
-static struct world *fresh(uint64_t seed) {
-    struct world *world = world_open(seed, 64 * KIB);
+static struct log_world *fresh(uint64_t seed) {
+    struct log_world *world = world_open(seed, 64 * KIB);
     cr_assert_eq(world_recover(world), RECOVERY_DONE);
     cr_assert(world_verify(world), "%s", world->failure);
     world_settle(world);
@@ -97,7 +97,7 @@ static struct world *fresh(uint64_t seed) {
 }
 
 Test(checkpoint, a_checkpoint_is_due_when_the_log_has_grown) {
-    struct world *world = fresh(1);
+    struct log_world *world = fresh(1);
     cr_assert_not(checkpoint_is_due(world->checkpoint));
     for (int i = 0; i < 40; i++) {
         world_append(world, 0, 2000);
@@ -114,7 +114,7 @@ Test(checkpoint, a_checkpoint_is_due_when_the_log_has_grown) {
 /* A completed block write must not produce another block, because only deadlines do (CHECKPOINT-5).
  */
 Test(checkpoint, a_completed_write_starts_no_more_work_in_the_same_turn) {
-    struct world *world = world_open(5, 1 * MIB);
+    struct log_world *world = world_open(5, 1 * MIB);
     world->block_bytes = 64;
     cr_assert_eq(world_recover(world), RECOVERY_DONE);
     cr_assert(world_verify(world), "%s", world->failure);
@@ -132,7 +132,7 @@ Test(checkpoint, a_completed_write_starts_no_more_work_in_the_same_turn) {
     world_close(world);
 }
 
-static uint64_t unsynced_bytes(const struct world *world) {
+static uint64_t unsynced_bytes(const struct log_world *world) {
     uint64_t sectors = 0;
     for (uint32_t i = 0; i < FAKE_FILES_MAX; i++) {
         const struct fake_file *file = &world->disk->files[i];
@@ -145,7 +145,7 @@ static uint64_t unsynced_bytes(const struct world *world) {
 
 /* A checkpoint is synced as it is written, so its unsynced bytes stay small (CHECKPOINT-4). */
 Test(checkpoint, unsynced_checkpoint_bytes_are_bounded) {
-    struct world *world = world_open(4, 1 * MIB);
+    struct log_world *world = world_open(4, 1 * MIB);
     world->block_bytes = 64;
     cr_assert_eq(world_recover(world), RECOVERY_DONE);
     cr_assert(world_verify(world), "%s", world->failure);
@@ -163,7 +163,7 @@ Test(checkpoint, unsynced_checkpoint_bytes_are_bounded) {
 }
 
 Test(checkpoint, two_are_kept_and_older_ones_removed) {
-    struct world *world = fresh(2);
+    struct log_world *world = fresh(2);
     for (int i = 0; i < 5; i++) world_checkpoint(world);
     world_settle(world);
     cr_assert_eq(fake_disk_count(world->disk, DISK_CHECKPOINT), 2);
@@ -173,7 +173,7 @@ Test(checkpoint, two_are_kept_and_older_ones_removed) {
 }
 
 Test(checkpoint, an_abandoned_checkpoint_leaves_no_file) {
-    struct world *world = fresh(3);
+    struct log_world *world = fresh(3);
     world_append(world, 0, 100);
     world_flush(world);
     for (int turn = 0; turn < 300 && !checkpoint_is_running(world->checkpoint); turn++)

@@ -7,14 +7,14 @@
 
 #define SEGMENT (32u * KIB)
 
-static void recover_whole(struct world *world, uint64_t seed) {
+static void recover_whole(struct log_world *world, uint64_t seed) {
     enum recovery_outcome outcome = world_recover(world);
     cr_assert_eq(outcome, RECOVERY_DONE, "seed %lu: %s", (unsigned long)seed,
                  recovery_reason(world->recovery));
     cr_assert(world_verify(world), "seed %lu: %s", (unsigned long)seed, world->failure);
 }
 
-static void run_turns(struct world *world, uint64_t seed, uint64_t turns) {
+static void run_turns(struct log_world *world, uint64_t seed, uint64_t turns) {
     while (turns-- > 0) world_turn(world);
     cr_assert_str_empty(world->failure, "seed %lu: %s", (unsigned long)seed, world->failure);
 }
@@ -27,7 +27,7 @@ static uint64_t seed_count(uint64_t usual) {
 }
 
 Test(recovery, an_empty_disk_is_an_empty_log) {
-    struct world *world = world_open(1, SEGMENT);
+    struct log_world *world = world_open(1, SEGMENT);
     recover_whole(world, 1);
     cr_assert_eq(recovery_totals(world->recovery).record_count, 0);
     cr_assert_eq(redo_appended_position(world->redo, WORLD_SHARD(0)), 0);
@@ -38,7 +38,7 @@ Test(recovery, synced_records_survive_every_crash, .timeout = 3600) {
     uint64_t crashes = 0, checkpoints = 0, cuts = 0, resets = 0, lost = 0, kept = 0, torn = 0,
              old = 0;
     for (uint64_t seed = 1; seed <= seed_count(150); seed++) {
-        struct world *world = world_open(seed, seed % 3 == 0 ? 16 * KIB : SEGMENT);
+        struct log_world *world = world_open(seed, seed % 3 == 0 ? 16 * KIB : SEGMENT);
         recover_whole(world, seed);
         for (int generation = 0; generation < 6; generation++) {
             run_turns(world, seed, random_below(&world->random, 150));
@@ -67,7 +67,7 @@ Test(recovery, synced_records_survive_every_crash, .timeout = 3600) {
 
 Test(recovery, a_crash_during_recovery_changes_nothing) {
     for (uint64_t seed = 1; seed <= 40; seed++) {
-        struct world *world = world_open(seed + 1000, SEGMENT);
+        struct log_world *world = world_open(seed + 1000, SEGMENT);
         recover_whole(world, seed);
         run_turns(world, seed, 200);
         world_crash(world);
@@ -85,7 +85,7 @@ Test(recovery, a_crash_during_recovery_changes_nothing) {
 Test(recovery, the_planted_fault_of_a_skipped_sync_is_found) {
     uint32_t found = 0;
     for (uint64_t seed = 1; seed <= 40; seed++) {
-        struct world *world = world_open(seed, SEGMENT);
+        struct log_world *world = world_open(seed, SEGMENT);
         world->skip_sync = true;
         cr_assert_eq(world_recover(world), RECOVERY_DONE);
         cr_assert(world_verify(world));
@@ -100,15 +100,15 @@ Test(recovery, the_planted_fault_of_a_skipped_sync_is_found) {
 
 /* Returns whether recovery restored every shard up to its position in `appended`. Tests that sync
  * everything before they damage the disk expect this. */
-static bool is_complete(struct world *world, const uint64_t *appended) {
+static bool is_complete(struct log_world *world, const uint64_t *appended) {
     for (uint32_t i = 0; i < WORLD_SHARDS; i++) {
         if (redo_appended_position(world->redo, WORLD_SHARD(i)) != appended[i]) return false;
     }
     return true;
 }
 
-static struct world *settled(uint64_t seed, uint64_t *appended) {
-    struct world *world = world_open(seed, SEGMENT);
+static struct log_world *settled(uint64_t seed, uint64_t *appended) {
+    struct log_world *world = world_open(seed, SEGMENT);
     recover_whole(world, seed);
     run_turns(world, seed, 60);
     for (uint32_t i = 0; i < WORLD_SHARDS; i++) world_append(world, i, 300);
@@ -122,7 +122,7 @@ Test(recovery, bit_rot_in_the_log_is_reported_or_harmless, .timeout = 3600) {
     uint32_t reported = 0, harmless = 0;
     for (uint64_t seed = 1; seed <= seed_count(200); seed++) {
         uint64_t appended[WORLD_SHARDS];
-        struct world *world = settled(seed, appended);
+        struct log_world *world = settled(seed, appended);
         world_kill(world);
         struct fake_file *file = NULL;
         for (uint32_t tries = 0; file == NULL && tries < 1000; tries++) {
@@ -152,7 +152,7 @@ Test(recovery, bit_rot_in_the_log_is_reported_or_harmless, .timeout = 3600) {
 Test(recovery, a_damaged_checkpoint_falls_back_to_the_previous_one) {
     for (uint64_t seed = 1; seed <= 30; seed++) {
         uint64_t appended[WORLD_SHARDS];
-        struct world *world = settled(seed + 5000, appended);
+        struct log_world *world = settled(seed + 5000, appended);
         world_checkpoint(world);
         for (int i = 0; i < 60; i++) { /* fill several segments that the older checkpoint needs */
             world_append(world, 0, 2000);
@@ -179,7 +179,7 @@ Test(recovery, a_damaged_checkpoint_falls_back_to_the_previous_one) {
 
 Test(recovery, recovery_trusts_nothing_without_an_intact_checkpoint) {
     uint64_t appended[WORLD_SHARDS];
-    struct world *world = settled(77, appended);
+    struct log_world *world = settled(77, appended);
     world_checkpoint(world);
     world_settle(world);
     world_kill(world);
@@ -193,7 +193,7 @@ Test(recovery, recovery_trusts_nothing_without_an_intact_checkpoint) {
 
 Test(recovery, a_truncated_log_file_in_the_middle_is_damage) {
     uint64_t appended[WORLD_SHARDS];
-    struct world *world = settled(32, appended);
+    struct log_world *world = settled(32, appended);
     world_kill(world);
     uint32_t count = fake_disk_count(world->disk, DISK_LOG);
     cr_assert_gt(count, 2);
@@ -207,7 +207,7 @@ Test(recovery, a_truncated_log_file_in_the_middle_is_damage) {
 /* A crash loses an unsynced batch but keeps the batches after it. The first batch after the restart
  * fits exactly into the gap, and recovery must still ignore the stale ones (REDO-BATCH-1). */
 Test(recovery, stale_batches_of_an_earlier_epoch_are_never_replayed) {
-    struct world *world = world_open(5, SEGMENT);
+    struct log_world *world = world_open(5, SEGMENT);
     world->disk->in_order = true;
     recover_whole(world, 5);
     world_settle(world);

@@ -7,8 +7,8 @@
 
 #define SEGMENT (64u * KIB)
 
-static struct world *fresh(uint64_t seed) {
-    struct world *world = world_open(seed, SEGMENT);
+static struct log_world *fresh(uint64_t seed) {
+    struct log_world *world = world_open(seed, SEGMENT);
     world->disk->in_order = true;
     cr_assert_eq(world_recover(world), RECOVERY_DONE);
     cr_assert(world_verify(world), "%s", world->failure);
@@ -17,7 +17,7 @@ static struct world *fresh(uint64_t seed) {
 }
 
 Test(redo, a_record_is_synced_only_when_its_write_is_done) {
-    struct world *world = fresh(1);
+    struct log_world *world = fresh(1);
     cr_assert(world_append(world, 0, 100));
     cr_assert_eq(redo_appended_position(world->redo, WORLD_SHARD(0)), 1);
     world_flush(world);
@@ -29,7 +29,7 @@ Test(redo, a_record_is_synced_only_when_its_write_is_done) {
 }
 
 Test(redo, replicated_mode_acknowledges_on_write_and_syncs_within_ten_ms) {
-    struct world *world = fresh(2);
+    struct log_world *world = fresh(2);
     redo_set_durability(world->redo, WORLD_SHARD(1), DURABILITY_REPLICATED);
     uint64_t syncs = world->disk->sync_count;
     world_append(world, 1, 100);
@@ -46,7 +46,7 @@ Test(redo, replicated_mode_acknowledges_on_write_and_syncs_within_ten_ms) {
 
 /* Batches are written beside a background sync until that sync is overdue (REDO-6). */
 Test(redo, batches_are_written_during_a_sync_until_it_is_overdue) {
-    struct world *world = fresh(2);
+    struct log_world *world = fresh(2);
     redo_set_durability(world->redo, WORLD_SHARD(1), DURABILITY_REPLICATED);
     for (uint64_t late_us = 0; late_us <= REDO_SYNC_US; late_us += REDO_SYNC_US) {
         world_append(world, 1, 100);
@@ -68,7 +68,7 @@ Test(redo, batches_are_written_during_a_sync_until_it_is_overdue) {
 /* A SCHEMA record counts as stored only once it is synced (REDO-5). Otherwise, after all replicas
  * lose power, a shard could lack a table that the dictionary names. */
 Test(redo, a_schema_change_is_durable_only_after_a_sync) {
-    struct world *world = fresh(2);
+    struct log_world *world = fresh(2);
     redo_set_durability(world->redo, WORLD_SHARD(1), DURABILITY_REPLICATED);
     world_append(world, 1, 100);
     world_flush(world);
@@ -91,7 +91,7 @@ Test(redo, a_schema_change_is_durable_only_after_a_sync) {
 }
 
 Test(redo, while_a_batch_is_written_the_next_one_fills) {
-    struct world *world = fresh(3);
+    struct log_world *world = fresh(3);
     world_append(world, 0, 100);
     world_flush(world);
     uint32_t under_way = world->disk->op_count;
@@ -106,7 +106,7 @@ Test(redo, while_a_batch_is_written_the_next_one_fills) {
 }
 
 Test(redo, a_full_buffer_says_busy_and_has_room_again) {
-    struct world *world = fresh(4);
+    struct log_world *world = fresh(4);
     world_append(world, 0, 8000);
     world_flush(world);
     int count = 0;
@@ -120,7 +120,7 @@ Test(redo, a_full_buffer_says_busy_and_has_room_again) {
 }
 
 Test(redo, a_record_of_half_a_segment_fits_and_a_larger_one_is_refused) {
-    struct world *world = fresh(5);
+    struct log_world *world = fresh(5);
     cr_assert_eq(redo_record_bytes_max(world->redo), SEGMENT / 2);
     cr_assert(world_append(world, 0, SEGMENT / 2 - 200));
     cr_assert(world_append(world, 0, 100) == false);
@@ -134,7 +134,7 @@ Test(redo, a_record_of_half_a_segment_fits_and_a_larger_one_is_refused) {
 }
 
 Test(redo, an_idle_log_stops_writing) {
-    struct world *world = fresh(6);
+    struct log_world *world = fresh(6);
     for (int i = 0; i < 20; i++) world_append(world, (uint32_t)i % WORLD_SHARDS, 100);
     world_settle(world);
     uint64_t writes = world->disk->write_count;
@@ -146,7 +146,7 @@ Test(redo, an_idle_log_stops_writing) {
 }
 
 Test(redo, a_requested_sync_covers_written_records) {
-    struct world *world = fresh(7);
+    struct log_world *world = fresh(7);
     redo_set_durability(world->redo, WORLD_SHARD(1), DURABILITY_REPLICATED);
     world_append(world, 1, 100);
     world_flush(world);
@@ -159,7 +159,7 @@ Test(redo, a_requested_sync_covers_written_records) {
 }
 
 Test(redo, checkpoints_let_segments_be_used_again) {
-    struct world *world = fresh(8);
+    struct log_world *world = fresh(8);
     for (int round = 0; round < 12; round++) {
         for (int i = 0; i < 60; i++) {
             world_append(world, 0, 2000);
@@ -180,7 +180,7 @@ Test(redo, checkpoints_let_segments_be_used_again) {
 }
 
 Test(redo, a_position_that_was_trimmed_cannot_be_read_back) {
-    struct world *world = fresh(9);
+    struct log_world *world = fresh(9);
     for (int round = 0; round < 4; round++) {
         for (int i = 0; i < 60; i++) {
             world_append(world, 0, 2000);
@@ -204,7 +204,7 @@ Test(redo, a_position_that_was_trimmed_cannot_be_read_back) {
 Test(redo, readers_find_every_record_in_order) {
     uint64_t reads = 0;
     for (uint64_t seed = 1; seed <= 30; seed++) {
-        struct world *world = world_open(seed, 32 * KIB);
+        struct log_world *world = world_open(seed, 32 * KIB);
         cr_assert_eq(world_recover(world), RECOVERY_DONE);
         cr_assert(world_verify(world), "%s", world->failure);
         for (int turn = 0; turn < 400; turn++) world_turn(world);
@@ -217,7 +217,7 @@ Test(redo, readers_find_every_record_in_order) {
 }
 
 /* Appends and applies 60 records of 2,000 bytes, and then takes a checkpoint. */
-static void round_of_records(struct world *world) {
+static void round_of_records(struct log_world *world) {
     for (int i = 0; i < 60; i++) {
         world_append(world, 0, 2000);
         world_flush(world);
@@ -229,7 +229,7 @@ static void round_of_records(struct world *world) {
     world_checkpoint(world);
 }
 
-static enum status read_piece(struct world *world, uint32_t reader, struct redo_piece *piece) {
+static enum status read_piece(struct log_world *world, uint32_t reader, struct redo_piece *piece) {
     struct event event = {.now_us = world->now_us};
     effects_open(&world->out, &world->turn_arena);
     redo_reader_next(world->redo, reader, &world->out);
@@ -243,7 +243,7 @@ static enum status read_piece(struct world *world, uint32_t reader, struct redo_
 
 /* An open reader prevents trimming until it lags by more than held_bytes (REDO-READER-3). */
 Test(redo, an_open_reader_retains_the_log_up_to_a_limit) {
-    struct world *world = fresh(10);
+    struct log_world *world = fresh(10);
     struct redo_piece piece;
     uint32_t reader;
     world_append(world, 0, 100);

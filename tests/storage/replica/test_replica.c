@@ -7,20 +7,20 @@
 
 #include <criterion/criterion.h>
 
-static enum status put_now(struct world *world, uint32_t id, int32_t k) {
+static enum status put_now(struct shard_world *world, uint32_t id, int32_t k) {
     struct world_write write = {
         .shard = 1, .kind = WRITE_PUT, .id = id, .k = k, .mode = COMMIT_AFTER};
     return world_write(world, &write);
 }
 
-static struct world *world_with_table(uint32_t nodes) {
-    struct world *world = world_open(nodes, 1);
+static struct shard_world *world_with_table(uint32_t nodes) {
+    struct shard_world *world = world_open(nodes, 1);
     cr_assert_eq(world_primary(world, 1), 0);
     world_create_table(world);
     return world;
 }
 
-static uint64_t digest(struct world *world, uint32_t node) {
+static uint64_t digest(struct shard_world *world, uint32_t node) {
     struct shard *shard = world_shard(world, node, 1);
     struct shard_table *table = schema_find(&shard->schema, WORLD_TABLE);
     cr_assert_not_null(table);
@@ -28,7 +28,7 @@ static uint64_t digest(struct world *world, uint32_t node) {
 }
 
 Test(replica, backups_apply_confirmed_records) {
-    struct world *world = world_with_table(2);
+    struct shard_world *world = world_with_table(2);
     for (uint32_t id = 1; id <= 20; id++) cr_assert_eq(put_now(world, id, 5), STATUS_OK);
     world_run_for(world, 20000);
     cr_assert_eq(world_shard(world, 1, 1)->role.state, SHARD_BACKUP);
@@ -39,7 +39,7 @@ Test(replica, backups_apply_confirmed_records) {
 }
 
 Test(replica, a_backup_takes_over_with_everything_acknowledged) {
-    struct world *world = world_with_table(2);
+    struct shard_world *world = world_with_table(2);
     for (uint32_t id = 1; id <= 20; id++) cr_assert_eq(put_now(world, id, 5), STATUS_OK);
     world_kill(world, 0);
     world_run_for(world, 2000000);
@@ -51,7 +51,7 @@ Test(replica, a_backup_takes_over_with_everything_acknowledged) {
 }
 
 Test(replica, a_killed_replica_rejoins_and_is_in_sync_again) {
-    struct world *world = world_with_table(2);
+    struct shard_world *world = world_with_table(2);
     for (uint32_t id = 1; id <= 20; id++) cr_assert_eq(put_now(world, id, 5), STATUS_OK);
     world_kill(world, 0);
     world_run_for(world, 2000000);
@@ -73,18 +73,18 @@ Test(replica, a_killed_replica_rejoins_and_is_in_sync_again) {
 }
 
 /* Makes this node send a full copy, instead of its log, to any replica that has missed records. */
-static void forget_log(struct world *world, uint32_t node) {
+static void forget_log(struct shard_world *world, uint32_t node) {
     struct shard *primary = world_shard(world, node, 1);
     log_tail_reset(&primary->log.tail, primary->log.appended);
     world->nodes[node].store->common.options.log_gap_bytes = 1;
 }
 
-static bool drops_copies(struct world *world, const struct message *message) {
+static bool drops_copies(struct shard_world *world, const struct message *message) {
     (void)world;
     return message->header.kind == MESSAGE_COPY;
 }
 
-static bool is_whole(struct world *world, uint32_t node) {
+static bool is_whole(struct shard_world *world, uint32_t node) {
     struct inspect_shard replica;
     cr_assert(inspect_shard_at(world->nodes[node].store, 0, &world->arena, &replica));
     return replica.is_whole;
@@ -92,7 +92,7 @@ static bool is_whole(struct world *world, uint32_t node) {
 
 /* The simulator's checkers rely on is_whole to skip a replica with a partial copy. */
 Test(replica, a_learner_is_incomplete_until_its_copy_ends) {
-    struct world *world = world_with_table(2);
+    struct shard_world *world = world_with_table(2);
     for (uint32_t id = 1; id <= 20; id++) cr_assert_eq(put_now(world, id, 5), STATUS_OK);
     world_kill(world, 1);
     world_run_for(world, 2000000);
@@ -109,7 +109,7 @@ Test(replica, a_learner_is_incomplete_until_its_copy_ends) {
     world_close(world);
 }
 
-static void put_rows(struct world *world, uint32_t count, int32_t k) {
+static void put_rows(struct shard_world *world, uint32_t count, int32_t k) {
     struct world_write write = {
         .shard = 1, .kind = WRITE_PUT, .id = 1, .k = k, .mode = COMMIT_AFTER};
     struct message *message = world_write_message(world, &write);
@@ -126,7 +126,7 @@ static void put_rows(struct world *world, uint32_t count, int32_t k) {
 /* Freeing all old versions in one step would stall the node. */
 Test(replica, a_learner_frees_its_old_rows_in_steps) {
     enum { ROWS = 800, VERSIONS = 15, CELLS = 5000 };
-    struct world *world = world_with_table(2);
+    struct shard_world *world = world_with_table(2);
     for (int32_t k = 1; k <= VERSIONS; k++) put_rows(world, ROWS, k);
     world_kill(world, 1);
     world_run_for(world, 2000000);
@@ -145,12 +145,12 @@ Test(replica, a_learner_frees_its_old_rows_in_steps) {
     world_close(world);
 }
 
-static bool drops_proposals(struct world *world, const struct message *message) {
+static bool drops_proposals(struct shard_world *world, const struct message *message) {
     (void)world;
     return message->header.kind == MESSAGE_PROPOSE;
 }
 
-static uint64_t required_by_primary(struct world *world) {
+static uint64_t required_by_primary(struct shard_world *world) {
     struct inspect_shard replica;
     struct store *store = world->nodes[world_primary(world, 1)].store;
     cr_assert(inspect_shard_at(store, 0, &world->arena, &replica) && replica.is_primary);
@@ -160,7 +160,7 @@ static uint64_t required_by_primary(struct world *world) {
 /* Commits must wait for a learner from the moment when the controller may add it to the in-sync set
  * (R1). */
 Test(replica, commits_wait_for_a_learner_before_it_is_in_sync) {
-    struct world *world = world_with_table(2);
+    struct shard_world *world = world_with_table(2);
     world_kill(world, 1);
     world_run_for(world, 2000000);
     cr_assert_eq(required_by_primary(world), 0);
@@ -173,7 +173,7 @@ Test(replica, commits_wait_for_a_learner_before_it_is_in_sync) {
 }
 
 Test(replica, writes_wait_for_a_silent_backup_until_it_leaves_the_in_sync_set) {
-    struct world *world = world_with_table(2);
+    struct shard_world *world = world_with_table(2);
     cr_assert_eq(put_now(world, 1, 5), STATUS_OK);
     world_pause(world, 1);
     struct world_write write = {
@@ -194,13 +194,13 @@ Test(replica, writes_wait_for_a_silent_backup_until_it_leaves_the_in_sync_set) {
     world_close(world);
 }
 
-static bool drop_peer_events(struct world *world, const struct message *message) {
+static bool drop_peer_events(struct shard_world *world, const struct message *message) {
     (void)world;
     return message->header.kind == MESSAGE_PEER;
 }
 
 Test(replica, a_backup_declared_dead_is_not_waited_for) {
-    struct world *world = world_with_table(3);
+    struct shard_world *world = world_with_table(3);
     world->drops = drop_peer_events; /* only the controller notices the death */
     world_kill(world, 1);
     struct world_write write = {
@@ -215,7 +215,7 @@ Test(replica, a_backup_declared_dead_is_not_waited_for) {
 }
 
 /* Restarts node 1 with an empty disk and trims the primary's log, so that a full copy is needed. */
-static void begin_copy(struct world *world) {
+static void begin_copy(struct shard_world *world) {
     world_kill(world, 1);
     fake_disk_close(world->nodes[1].disk);
     world->nodes[1].disk = fake_disk_open(99);
@@ -226,7 +226,7 @@ static void begin_copy(struct world *world) {
 }
 
 Test(replica, a_replica_with_an_empty_disk_gets_a_copy) {
-    struct world *world = world_with_table(2);
+    struct shard_world *world = world_with_table(2);
     for (uint32_t id = 1; id <= 300; id++) cr_assert_eq(put_now(world, id, 5), STATUS_OK);
     begin_copy(world);
     for (uint32_t id = 100; id <= 110; id++) cr_assert_eq(put_now(world, id, 8), STATUS_OK);
@@ -241,7 +241,7 @@ Test(replica, a_replica_with_an_empty_disk_gets_a_copy) {
     world_close(world);
 }
 
-static bool drops_joins(struct world *world, const struct message *message) {
+static bool drops_joins(struct shard_world *world, const struct message *message) {
     (void)world;
     return message->header.kind == MESSAGE_JOIN;
 }
@@ -249,7 +249,7 @@ static bool drops_joins(struct world *world, const struct message *message) {
 /* A partial copy already has a term history and a position, so after a restart it could be mistaken
  * for a complete replica. */
 Test(replica, half_a_copy_does_not_become_whole_by_a_checkpoint_and_a_restart) {
-    struct world *world = world_with_table(2);
+    struct shard_world *world = world_with_table(2);
     world->nodes[0].store->common.options.part_bytes = 256;
     for (uint32_t id = 1; id <= 100; id++) cr_assert_eq(put_now(world, id, 5), STATUS_OK);
     begin_copy(world);
@@ -272,14 +272,14 @@ Test(replica, half_a_copy_does_not_become_whole_by_a_checkpoint_and_a_restart) {
     world_close(world);
 }
 
-static bool of_proposals(struct world *world, const struct message *message) {
+static bool of_proposals(struct shard_world *world, const struct message *message) {
     (void)world;
     return message->header.kind == MESSAGE_PROPOSE;
 }
 
 /* If the primary died now, the controller would rely on this replica's log (REPLICA-6). */
 Test(replica, an_in_sync_replica_never_discards_its_log_for_a_copy) {
-    struct world *world = world_with_table(2);
+    struct shard_world *world = world_with_table(2);
     for (uint32_t id = 1; id <= 100; id++) cr_assert_eq(put_now(world, id, 5), STATUS_OK);
     world->drops = of_proposals; /* so that the killed replica stays in the in-sync set */
     world_kill(world, 1);
@@ -300,7 +300,7 @@ Test(replica, an_in_sync_replica_never_discards_its_log_for_a_copy) {
 
 /* With a partial log, a replica with a new disk could be chosen as primary (REPLICA-6). */
 Test(replica, a_replica_with_a_new_disk_gets_no_log_while_it_counts_as_in_sync) {
-    struct world *world = world_with_table(2);
+    struct shard_world *world = world_with_table(2);
     for (uint32_t id = 1; id <= 100; id++) cr_assert_eq(put_now(world, id, 5), STATUS_OK);
     world->drops = of_proposals;
     world_kill(world, 1);
@@ -317,12 +317,12 @@ Test(replica, a_replica_with_a_new_disk_gets_no_log_while_it_counts_as_in_sync) 
     world_close(world);
 }
 
-static enum status delete_now(struct world *world, uint32_t id) {
+static enum status delete_now(struct shard_world *world, uint32_t id) {
     struct world_write write = {.shard = 1, .kind = WRITE_DELETE, .id = id, .mode = COMMIT_AFTER};
     return world_write(world, &write);
 }
 
-static bool keep_join(struct world *world, const struct message *message) {
+static bool keep_join(struct shard_world *world, const struct message *message) {
     struct message **kept = world->drops_argument;
     if (message->header.kind == MESSAGE_JOIN && *kept == NULL)
         *kept = message_copy(&world->arena, message);
@@ -332,7 +332,7 @@ static bool keep_join(struct world *world, const struct message *message) {
 /* A duplicate JOIN must not start a second copy, whose parts would mix with those of the first. */
 Test(replica, a_join_that_comes_twice_changes_nothing_in_the_copy) {
     for (uint64_t messages = 1; messages < 30; messages++) {
-        struct world *world = world_with_table(2);
+        struct shard_world *world = world_with_table(2);
         struct message *join = NULL;
         world->nodes[0].store->common.options.part_bytes = 256;
         for (uint32_t id = 1; id <= 100; id++) cr_assert_eq(put_now(world, id, 5), STATUS_OK);
@@ -354,7 +354,7 @@ Test(replica, a_join_that_comes_twice_changes_nothing_in_the_copy) {
 }
 
 Test(replica, all_nodes_lose_power_and_nothing_acknowledged_is_lost) {
-    struct world *world = world_with_table(3);
+    struct shard_world *world = world_with_table(3);
     for (uint32_t id = 1; id <= 20; id++) cr_assert_eq(put_now(world, id, 5), STATUS_OK);
     for (uint32_t i = 0; i < 3; i++) {
         fake_disk_crash(world->nodes[i].disk);
@@ -370,13 +370,13 @@ Test(replica, all_nodes_lose_power_and_nothing_acknowledged_is_lost) {
     world_close(world);
 }
 
-static bool drop_confirms(struct world *world, const struct message *message) {
+static bool drop_confirms(struct shard_world *world, const struct message *message) {
     (void)world;
     return message->header.kind == MESSAGE_CONFIRM;
 }
 
 Test(replica, a_latest_read_is_not_answered_without_a_leader_check) {
-    struct world *world = world_with_table(2);
+    struct shard_world *world = world_with_table(2);
     cr_assert_eq(put_now(world, 1, 5), STATUS_OK);
     world_run_for(world, 50000);
     world->drops = drop_confirms;
@@ -392,7 +392,7 @@ Test(replica, a_latest_read_is_not_answered_without_a_leader_check) {
  * refused at once (LEADER-CHECK-3). */
 Test(replica, a_full_queue_of_leader_checks_refuses_the_request) {
     enum { READS = 70, POINTS = 52 }; /* each reply is about a megabyte */
-    struct world *world = world_with_table(2);
+    struct shard_world *world = world_with_table(2);
     struct world_write write = {.shard = 1,
                                 .kind = WRITE_PUT,
                                 .id = 1,
@@ -427,14 +427,14 @@ Test(replica, a_full_queue_of_leader_checks_refuses_the_request) {
     world_close(world);
 }
 
-static bool drop_half(struct world *world, const struct message *message) {
+static bool drop_half(struct shard_world *world, const struct message *message) {
     bool is_between =
         message->header.kind == MESSAGE_APPEND || message->header.kind == MESSAGE_CONFIRM;
     return is_between && random_chance(&world->random, 0.3);
 }
 
 Test(replica, lost_appends_and_confirms_are_recovered) {
-    struct world *world = world_with_table(3);
+    struct shard_world *world = world_with_table(3);
     world->drops = drop_half;
     for (uint32_t id = 1; id <= 30; id++) {
         struct world_write write = {
@@ -454,7 +454,7 @@ Test(replica, lost_appends_and_confirms_are_recovered) {
 
 /* Drops the messages that would remove a dead replica, so that its old incarnation stays required
  * until the new one is in sync. */
-static bool drop_ends(struct world *world, const struct message *message) {
+static bool drop_ends(struct shard_world *world, const struct message *message) {
     (void)world;
     return message->header.kind == MESSAGE_PEER ||
            (message->header.kind == MESSAGE_PROPOSE &&
@@ -464,7 +464,7 @@ static bool drop_ends(struct world *world, const struct message *message) {
 /* A learner that becomes required during a leader check must be asked to confirm that round too. */
 Test(replica, a_read_while_a_replica_rejoins_is_answered_whenever_it_comes) {
     for (uint64_t messages = 0; messages < 40; messages++) {
-        struct world *world = world_with_table(2);
+        struct shard_world *world = world_with_table(2);
         cr_assert_eq(put_now(world, 1, 5), STATUS_OK);
         world->drops = drop_ends;
         world_kill(world, 1);
@@ -480,7 +480,7 @@ Test(replica, a_read_while_a_replica_rejoins_is_answered_whenever_it_comes) {
     }
 }
 
-static enum status drop_table(struct world *world) {
+static enum status drop_table(struct shard_world *world) {
     struct message *message = world_request(world, MESSAGE_SCHEMA, 1);
     message->put_schema =
         (struct put_schema){.schema_change = SCHEMA_DROP, .table_id = WORLD_TABLE, .version = 2};
@@ -490,7 +490,7 @@ static enum status drop_table(struct world *world) {
 
 /* A backup that receives no further messages must still free the table's rows. */
 Test(replica, rows_of_a_dropped_table_are_freed_on_idle_backups_too) {
-    struct world *world = world_with_table(3);
+    struct shard_world *world = world_with_table(3);
     for (uint32_t id = 1; id <= 20; id++) cr_assert_eq(put_now(world, id, 5), STATUS_OK);
     cr_assert_eq(drop_table(world), STATUS_OK);
     world_run_for(world, 50000);
@@ -504,7 +504,7 @@ Test(replica, rows_of_a_dropped_table_are_freed_on_idle_backups_too) {
 
 /* An idle primary can be silent for longer than the learner's JOIN timeout. */
 Test(replica, a_copy_is_not_asked_for_again_while_its_checkpoint_is_made) {
-    struct world *world = world_with_table(2);
+    struct shard_world *world = world_with_table(2);
     struct shard learner = *world_shard(world, 1, 1);
     struct following following = {.join_sent_us = 1, .copy_stage = COPY_CHECKPOINTING};
     learner.role.state = SHARD_LEARNER;
@@ -518,7 +518,7 @@ Test(replica, a_copy_is_not_asked_for_again_while_its_checkpoint_is_made) {
 /* A second shard's copy abandons the checkpoint that the first copy waits for. The first must then
  * request another, instead of waiting until one is due. */
 Test(replica, a_copy_whose_checkpoint_was_abandoned_asks_for_another) {
-    struct world *world = world_with_table(1);
+    struct shard_world *world = world_with_table(1);
     struct shard *shard = world_shard(world, 0, 1);
     struct following *before = shard->following;
     struct following following = {.copy_stage = COPY_CHECKPOINTING};
@@ -537,7 +537,7 @@ Test(replica, a_copy_whose_checkpoint_was_abandoned_asks_for_another) {
 }
 
 Test(replica, a_replica_that_lacks_an_acknowledged_commit_is_not_proposed) {
-    struct world *world = world_with_table(2);
+    struct shard_world *world = world_with_table(2);
     const struct shard *primary = world_shard(world, 0, 1);
     cr_assert_gt(primary->log.confirmed, 0);
     struct replica_peer peer = primary->replication->peers[0];
@@ -551,13 +551,13 @@ Test(replica, a_replica_that_lacks_an_acknowledged_commit_is_not_proposed) {
 
 /* ---- catching up from the log on disk ---- */
 
-static bool counts_copies(struct world *world, const struct message *message) {
+static bool counts_copies(struct shard_world *world, const struct message *message) {
     *(uint32_t *)world->drops_argument += message->header.kind == MESSAGE_COPY;
     return false;
 }
 
 /* Makes node 1 miss 300 records that node 0 has only on disk. */
-static void fall_behind(struct world *world) {
+static void fall_behind(struct shard_world *world) {
     for (uint32_t id = 1; id <= 20; id++) cr_assert_eq(put_now(world, id, 5), STATUS_OK);
     world_kill(world, 1);
     world_run_for(world, 2000000);
@@ -568,7 +568,7 @@ static void fall_behind(struct world *world) {
 }
 
 Test(replica, a_returning_replica_gets_older_records_from_the_log_on_disk) {
-    struct world *world = world_with_table(2);
+    struct shard_world *world = world_with_table(2);
     uint32_t copies = 0;
     fall_behind(world);
     world->drops_argument = &copies;
@@ -583,7 +583,7 @@ Test(replica, a_returning_replica_gets_older_records_from_the_log_on_disk) {
 }
 
 Test(replica, a_replica_that_needs_a_damaged_part_of_the_log_gets_a_copy) {
-    struct world *world = world_with_table(2);
+    struct shard_world *world = world_with_table(2);
     uint32_t copies = 0;
     fall_behind(world);
     struct fake_file *log = fake_disk_file(world->nodes[0].disk, DISK_LOG, 1);
@@ -601,7 +601,7 @@ Test(replica, a_replica_that_needs_a_damaged_part_of_the_log_gets_a_copy) {
 
 /* Tests the write throttling of REPLICA-PACE-1. */
 Test(replica, commits_wait_a_little_for_a_learner_that_falls_behind) {
-    struct world *world = world_with_table(2);
+    struct shard_world *world = world_with_table(2);
     struct shard *primary = world_shard(world, 0, 1);
     struct replica_pace *pace = &primary->replication->pace;
     cr_assert_eq(put_now(world, 1, 5), STATUS_OK);

@@ -9,7 +9,7 @@
 enum { WAITERS = 5000, WAITER_FIRST = 100, PROMPT_US = 60000 };
 
 /* Sends a write whose lock wait timeout is longer than any test. */
-static struct message *send_put(struct world *world, struct world_write write) {
+static struct message *send_put(struct shard_world *world, struct world_write write) {
     write.kind = WRITE_PUT;
     write.statement = write.request;
     struct message *message = world_write_message(world, &write);
@@ -18,7 +18,7 @@ static struct message *send_put(struct world *world, struct world_write write) {
     return message;
 }
 
-static bool is_victim(struct world *world, const struct message *request) {
+static bool is_victim(struct shard_world *world, const struct message *request) {
     const struct message *answer = world_answer(world, request);
     return answer != NULL && answer->written.status == STATUS_DEADLOCK;
 }
@@ -26,7 +26,7 @@ static bool is_victim(struct world *world, const struct message *request) {
 /* Transaction 6 waits for 5, and later 5 closes the cycle. Row 1 is in shard 1, and row 2 is in
  * `shard`. Returns the victim. */
 static uint64_t victim_of_two(uint16_t shard, uint32_t weight_of_five, uint32_t weight_of_six) {
-    struct world *world = world_of_two(2);
+    struct shard_world *world = world_of_two(2);
     uint32_t request = shard == 1 ? 2 : 1;
     cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
     cr_assert_eq(world_put(world, shard, 6, 2, 20), STATUS_OK);
@@ -55,13 +55,13 @@ Test(deadlock, the_victim_is_the_lighter_one_or_else_the_one_that_closed_the_cyc
     }
 }
 
-static bool drops_lists_of_shard_two(struct world *world, const struct message *message) {
+static bool drops_lists_of_shard_two(struct shard_world *world, const struct message *message) {
     (void)world;
     return message->header.kind == MESSAGE_EDGES && message->edges.from_shard == 2;
 }
 
 Test(deadlock, a_wait_that_has_ended_closes_no_cycle) {
-    struct world *world = world_of_two(2);
+    struct shard_world *world = world_of_two(2);
     cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
     cr_assert_eq(world_put(world, 2, 6, 2, 20), STATUS_OK);
     struct message *five =
@@ -80,7 +80,7 @@ Test(deadlock, a_wait_that_has_ended_closes_no_cycle) {
 }
 
 Test(deadlock, a_lost_list_is_sent_again) {
-    struct world *world = world_of_two(2);
+    struct shard_world *world = world_of_two(2);
     world->drops = drops_lists_of_shard_two;
     cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
     cr_assert_eq(world_put(world, 2, 6, 2, 20), STATUS_OK);
@@ -97,8 +97,8 @@ Test(deadlock, a_lost_list_is_sent_again) {
 
 /* ---- thousands of waiters ---- */
 
-static struct world *world_with_many_slots(void) {
-    struct world *world = world_of_two(1);
+static struct shard_world *world_with_many_slots(void) {
+    struct shard_world *world = world_of_two(1);
     world->transaction_count = 0; /* selects the default limit */
     world_kill(world, 0);
     world_start(world, 0);
@@ -106,12 +106,12 @@ static struct world *world_with_many_slots(void) {
     return world;
 }
 
-static uint64_t detector_work(struct world *world) {
+static uint64_t detector_work(struct shard_world *world) {
     return world_shard(world, 0, SHARD_SYSTEM)->system->deadlock.work_count;
 }
 
 Test(deadlock, a_long_queue_costs_linear_work_and_hides_no_cycle) {
-    struct world *world = world_with_many_slots();
+    struct shard_world *world = world_with_many_slots();
     struct shard *shard = world_shard(world, 0, 2);
     cr_assert_eq(world_put(world, 2, 5, 1, 10), STATUS_OK);
     cr_assert_eq(world_put(world, 1, WAITER_FIRST + WAITERS - 1, 2, 20), STATUS_OK);
@@ -135,7 +135,7 @@ Test(deadlock, a_long_queue_costs_linear_work_and_hides_no_cycle) {
 
 Test(deadlock, a_queue_of_all_connections_leaves_room_for_other_rows) {
     enum { CONNECTIONS = 10000 }; /* the default of max_connections */
-    struct world *world = world_with_many_slots();
+    struct shard_world *world = world_with_many_slots();
     struct shard *shard = world_shard(world, 0, 2);
     cr_assert_eq(world_put(world, 2, 5, 1, 10), STATUS_OK);
     for (uint32_t i = 0; i < CONNECTIONS; i++)
@@ -150,7 +150,7 @@ Test(deadlock, a_queue_of_all_connections_leaves_room_for_other_rows) {
 /* Each transaction locks a row in one shard, and waits in the other shard for the next
  * transaction's row. */
 Test(deadlock, a_cycle_of_thousands_is_searched_in_short_steps_and_has_one_victim) {
-    struct world *world = world_with_many_slots();
+    struct shard_world *world = world_with_many_slots();
     struct shard *system = world_shard(world, 0, SHARD_SYSTEM);
     struct message *lightest = NULL;
     for (uint32_t i = 0; i < WAITERS; i++)

@@ -7,35 +7,36 @@
 #define WAITS             STATUS_TIMEOUT /* the request has no answer yet */
 #define LONG_WAIT_MS      100000
 
-static struct message *request_of(struct world *world, enum named_lock_kind kind, uint64_t owner,
-                                  const char *name, uint32_t wait_ms) {
+static struct message *request_of(struct shard_world *world, enum named_lock_kind kind,
+                                  uint64_t owner, const char *name, uint32_t wait_ms) {
     struct message *message = world_request(world, MESSAGE_NAMED_LOCK, SHARD_SYSTEM);
     message->named_lock = (struct named_lock){
         WORLD_INCARNATION, owner, (uint8_t)kind, wait_ms, slice_of_text(name), world->request_id};
     return message;
 }
 
-static enum status status_of(struct world *world, const struct message *request) {
+static enum status status_of(struct shard_world *world, const struct message *request) {
     const struct message *answer = world_answer(world, request);
     return answer == NULL ? WAITS : (enum status)answer->done.status;
 }
 
-static enum status run(struct world *world, struct message *request) {
+static enum status run(struct shard_world *world, struct message *request) {
     world_send(world, request);
     world_run_for(world, 1000);
     return status_of(world, request);
 }
 
-static enum status get(struct world *world, uint64_t owner, const char *name, uint32_t wait_ms) {
+static enum status get(struct shard_world *world, uint64_t owner, const char *name,
+                       uint32_t wait_ms) {
     return run(world, request_of(world, NAMED_LOCK_GET, owner, name, wait_ms));
 }
 
-static void release(struct world *world, uint64_t owner, const char *name) {
+static void release(struct shard_world *world, uint64_t owner, const char *name) {
     cr_assert_eq(run(world, request_of(world, NAMED_LOCK_RELEASE, owner, name, 0)), STATUS_OK);
 }
 
 /* Returns the session that holds the lock, or 0 if it is free. */
-static uint64_t holder_of(struct world *world, const char *name) {
+static uint64_t holder_of(struct shard_world *world, const char *name) {
     struct message *request = request_of(world, NAMED_LOCK_IS_USED, 0, name, 0);
     enum status status = run(world, request);
     cr_assert(status == STATUS_OK || status == STATUS_NOT_FOUND);
@@ -43,7 +44,7 @@ static uint64_t holder_of(struct world *world, const char *name) {
 }
 
 Test(named_lock, is_passed_on_in_the_order_of_arrival) {
-    struct world *world = world_open(1, 1);
+    struct shard_world *world = world_open(1, 1);
     cr_assert_eq(get(world, 1, "job", 0), STATUS_OK);
     cr_assert_eq(get(world, 1, "job", 0), STATUS_OK); /* a repeated GET is idempotent */
     cr_assert_eq(get(world, 2, "job", 0), STATUS_LOCK_TIMEOUT);
@@ -64,7 +65,7 @@ Test(named_lock, is_passed_on_in_the_order_of_arrival) {
 
 Test(named_lock, a_session_that_would_wait_for_itself_is_refused) {
     static const char *const names[] = {"a", "b", "c"};
-    struct world *world = world_open(1, 1);
+    struct shard_world *world = world_open(1, 1);
     for (uint64_t i = 0; i < 3; i++) cr_assert_eq(get(world, i + 1, names[i], 0), STATUS_OK);
     cr_assert_eq(get(world, 1, "b", LONG_WAIT_MS), WAITS);
     cr_assert_eq(get(world, 2, "c", LONG_WAIT_MS), WAITS);
@@ -76,7 +77,7 @@ Test(named_lock, a_session_that_would_wait_for_itself_is_refused) {
 }
 
 Test(named_lock, an_abandoned_request_leaves_no_lock) {
-    struct world *world = world_open(1, 1);
+    struct shard_world *world = world_open(1, 1);
     cr_assert_eq(get(world, 1, "job", 0), STATUS_OK);
     cr_assert_eq(get(world, 2, "job", LONG_WAIT_MS), WAITS);
     release(world, 2, "job");
@@ -89,7 +90,7 @@ Test(named_lock, an_abandoned_request_leaves_no_lock) {
 }
 
 Test(named_lock, survives_the_loss_of_the_primary) {
-    struct world *world = world_open(2, 1);
+    struct shard_world *world = world_open(2, 1);
     cr_assert_eq(get(world, 1, "kept", 0), STATUS_OK);
     cr_assert_eq(get(world, 1, "freed", 0), STATUS_OK);
     release(world, 1, "freed");
@@ -100,14 +101,14 @@ Test(named_lock, survives_the_loss_of_the_primary) {
     world_close(world);
 }
 
-static bool drops_appends(struct world *world, const struct message *message) {
+static bool drops_appends(struct shard_world *world, const struct message *message) {
     (void)world;
     return message->header.kind == MESSAGE_APPEND;
 }
 
 /* Every reply needs a confirmed record or a leader check (NAMED-LOCK-1). */
 Test(named_lock, a_primary_that_is_cut_off_answers_nothing) {
-    struct world *world = world_open(2, 1);
+    struct shard_world *world = world_open(2, 1);
     cr_assert_eq(get(world, 1, "old", 0), STATUS_OK);
     world->drops = drops_appends;
     cr_assert_eq(get(world, 1, "old", 0), WAITS);
@@ -116,13 +117,13 @@ Test(named_lock, a_primary_that_is_cut_off_answers_nothing) {
     world_close(world);
 }
 
-static bool drops_revisions(struct world *world, const struct message *message) {
+static bool drops_revisions(struct shard_world *world, const struct message *message) {
     (void)world;
     return message->header.kind == MESSAGE_HAS_REVISION;
 }
 
 Test(named_lock, is_freed_when_all_shards_have_fenced_its_dead_daemon) {
-    struct world *world = world_open(2, 2);
+    struct shard_world *world = world_open(2, 2);
     cr_assert_eq(get(world, 1, "job", 0), STATUS_OK);
     struct message *next = request_of(world, NAMED_LOCK_GET, 2, "job", LONG_WAIT_MS);
     next->named_lock.incarnation = OTHER_INCARNATION;

@@ -7,7 +7,7 @@
 
 #include <criterion/criterion.h>
 
-static const struct sequence_reply *draw(struct world *world, uint32_t table, uint64_t count,
+static const struct sequence_reply *draw(struct shard_world *world, uint32_t table, uint64_t count,
                                          uint64_t at_least) {
     struct message *message = world_request(world, MESSAGE_SEQUENCE, SHARD_SYSTEM);
     message->sequence = (struct sequence){table, count, at_least};
@@ -17,7 +17,7 @@ static const struct sequence_reply *draw(struct world *world, uint32_t table, ui
 }
 
 Test(system_shard, values_of_a_sequence_are_given_once) {
-    struct world *world = world_open(1, 1);
+    struct shard_world *world = world_open(1, 1);
     cr_assert_eq(draw(world, 3, 1, 0)->first, 1);
     cr_assert_eq(draw(world, 3, 10, 0)->first, 2);
     cr_assert_eq(draw(world, 3, 1, 0)->first, 12);
@@ -35,7 +35,7 @@ Test(system_shard, values_of_a_sequence_are_given_once) {
 /* A counter that was removed begins at 1 again. Table ids are never reused, so only a test can see
  * that. */
 Test(system_shard, counters_are_dropped_with_their_table) {
-    struct world *world = world_open(1, 1);
+    struct shard_world *world = world_open(1, 1);
     const uint32_t names[] = {WORLD_TABLE, WORLD_TABLE | SEQUENCE_ROW_ID_BIT, WORLD_TABLE + 100};
     world_create_table(world);
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) draw(world, names[i], 5, 0);
@@ -45,13 +45,13 @@ Test(system_shard, counters_are_dropped_with_their_table) {
     world_close(world);
 }
 
-static bool drop_confirms(struct world *world, const struct message *message) {
+static bool drop_confirms(struct shard_world *world, const struct message *message) {
     (void)world;
     return message->header.kind == MESSAGE_CONFIRM;
 }
 
 Test(system_shard, a_sequence_request_is_not_answered_without_a_leader_check) {
-    struct world *world = world_open(2, 1);
+    struct shard_world *world = world_open(2, 1);
     cr_assert_eq(draw(world, 3, 1, 0)->first, 1);
     world->drops = drop_confirms;
     struct message *request = world_request(world, MESSAGE_SEQUENCE, SHARD_SYSTEM);
@@ -64,7 +64,7 @@ Test(system_shard, a_sequence_request_is_not_answered_without_a_leader_check) {
 }
 
 Test(system_shard, few_sequence_requests_write_a_record) {
-    struct world *world = world_open(1, 1);
+    struct shard_world *world = world_open(1, 1);
     const struct shard *shard = world_shard(world, 0, SHARD_SYSTEM);
     uint64_t before = shard->log.appended;
     for (uint64_t i = 1; i <= 1000; i++) cr_assert_eq(draw(world, 3, 1, 0)->first, i);
@@ -73,7 +73,7 @@ Test(system_shard, few_sequence_requests_write_a_record) {
 }
 
 Test(system_shard, snapshots_rise_over_restarts) {
-    struct world *world = world_open(1, 2);
+    struct shard_world *world = world_open(1, 2);
     uint64_t last = 0;
     for (int round = 0; round < 3; round++) {
         for (int i = 0; i < 5; i++) {
@@ -88,7 +88,7 @@ Test(system_shard, snapshots_rise_over_restarts) {
     world_close(world);
 }
 
-static void live(struct world *world, uint64_t complete_below, uint64_t snapshot) {
+static void live(struct shard_world *world, uint64_t complete_below, uint64_t snapshot) {
     struct message *message = world_request(world, MESSAGE_LIVE, SHARD_SYSTEM);
     uint8_t *bytes = arena_alloc(&world->arena, 8);
     store_le64(bytes, snapshot);
@@ -102,7 +102,7 @@ static void live(struct world *world, uint64_t complete_below, uint64_t snapshot
 /* A report of live snapshots that reaches a node which is not the primary must be refused, not
  * dropped. An idle SQL daemon would not repeat it, and old versions would stay forever. */
 Test(system_shard, a_report_to_a_node_that_is_not_primary_is_refused) {
-    struct world *world = world_open(2, 1);
+    struct shard_world *world = world_open(2, 1);
     for (uint16_t node = 0; node < 2; node++) {
         struct message *message = world_request(world, MESSAGE_LIVE, SHARD_SYSTEM);
         message->header.to_node = WORLD_NODE_FIRST + node;
@@ -116,7 +116,7 @@ Test(system_shard, a_report_to_a_node_that_is_not_primary_is_refused) {
 }
 
 Test(system_shard, versions_are_kept_until_their_snapshot_ends) {
-    struct world *world = world_open(1, 1);
+    struct shard_world *world = world_open(1, 1);
     world_create_table(world);
     struct world_write write = {
         .shard = 1, .kind = WRITE_PUT, .id = 1, .k = 0, .mode = COMMIT_AFTER};
@@ -138,7 +138,7 @@ Test(system_shard, versions_are_kept_until_their_snapshot_ends) {
 /* A new primary's fence also advances the snapshot counter. Later commits are then above the last
  * GC horizon although no snapshot was taken, so the horizon must follow. */
 Test(system_shard, a_write_only_workload_leaves_no_old_versions) {
-    struct world *world = world_open(1, 1);
+    struct shard_world *world = world_open(1, 1);
     world_create_table(world);
     live(world, 1, 0);
     struct message *fence = world_request(world, MESSAGE_FENCE, SHARD_SYSTEM);
@@ -153,7 +153,7 @@ Test(system_shard, a_write_only_workload_leaves_no_old_versions) {
 }
 
 Test(system_shard, the_oldest_snapshot_ends_when_memory_is_short) {
-    struct world *world = world_open(1, 1);
+    struct shard_world *world = world_open(1, 1);
     world_create_table(world);
     struct world_write write = {.shard = 1, .kind = WRITE_PUT, .mode = COMMIT_AFTER};
     for (write.id = 1; write.id <= 5000; write.id++)
@@ -181,7 +181,7 @@ Test(system_shard, the_oldest_snapshot_ends_when_memory_is_short) {
 }
 
 Test(system_shard, nothing_is_collected_before_every_daemon_has_reported) {
-    struct world *world = world_open(1, 1);
+    struct shard_world *world = world_open(1, 1);
     world_create_table(world);
     struct world_write write = {
         .shard = 1, .kind = WRITE_PUT, .id = 1, .k = 0, .mode = COMMIT_AFTER};
@@ -193,12 +193,12 @@ Test(system_shard, nothing_is_collected_before_every_daemon_has_reported) {
     world_close(world);
 }
 
-static uint64_t horizon_of(struct world *world, uint32_t node) {
+static uint64_t horizon_of(struct shard_world *world, uint32_t node) {
     return world_shard(world, node, 1)->horizon.complete_below;
 }
 
 Test(system_shard, a_replica_that_becomes_in_sync_later_receives_the_horizon) {
-    struct world *world = world_open(2, 1);
+    struct shard_world *world = world_open(2, 1);
     world_kill(world, 1);
     world_run_for(world, 2000000);
     live(world, world_snapshot(world) + 1, 0);
@@ -210,13 +210,13 @@ Test(system_shard, a_replica_that_becomes_in_sync_later_receives_the_horizon) {
     world_close(world);
 }
 
-static bool drops_horizon(struct world *world, const struct message *message) {
+static bool drops_horizon(struct shard_world *world, const struct message *message) {
     return message->header.kind == MESSAGE_HORIZON &&
            message->header.to_node != world->shards[0].primary;
 }
 
 Test(system_shard, the_published_horizon_is_resent_over_a_new_connection) {
-    struct world *world = world_open(2, 1);
+    struct shard_world *world = world_open(2, 1);
     world->drops = drops_horizon;
     live(world, world_snapshot(world) + 1, 0);
     cr_assert_eq(horizon_of(world, 1), 0);
@@ -230,7 +230,7 @@ Test(system_shard, the_published_horizon_is_resent_over_a_new_connection) {
 }
 
 Test(system_shard, other_shards_get_their_commit_timestamp_floor_from_it) {
-    struct world *world = world_open(1, 2);
+    struct shard_world *world = world_open(1, 2);
     world_create_table(world);
     uint64_t snapshot = 0;
     for (int i = 0; i < 10; i++) snapshot = world_snapshot(world);
@@ -243,7 +243,7 @@ Test(system_shard, other_shards_get_their_commit_timestamp_floor_from_it) {
     world_close(world);
 }
 
-static uint64_t put_now(struct world *world, uint16_t shard, int32_t k) {
+static uint64_t put_now(struct shard_world *world, uint16_t shard, int32_t k) {
     struct world_write write = {
         .shard = shard, .kind = WRITE_PUT, .id = 1, .k = k, .mode = COMMIT_AFTER};
     const struct message *answer = world_ask(world, world_write_message(world, &write));
@@ -251,12 +251,12 @@ static uint64_t put_now(struct world *world, uint16_t shard, int32_t k) {
     return answer->written.timestamp;
 }
 
-static void counter_jump(struct world *world, uint64_t counter) {
+static void counter_jump(struct shard_world *world, uint64_t counter) {
     world_shard(world, 0, SHARD_SYSTEM)->system->clock.counter = counter;
 }
 
 Test(system_shard, rows_keep_their_history_beyond_46_bits_of_time) {
-    struct world *world = world_open(1, 2);
+    struct shard_world *world = world_open(1, 2);
     world_create_table(world);
     put_now(world, 2, 1);
     counter_jump(world, (uint64_t)1 << 55);
@@ -277,7 +277,7 @@ Test(system_shard, rows_keep_their_history_beyond_46_bits_of_time) {
 }
 
 Test(system_shard, an_exhausted_counter_is_an_error) {
-    struct world *world = world_open(1, 2);
+    struct shard_world *world = world_open(1, 2);
     world_create_table(world);
     counter_jump(world, TIMESTAMP_MAX - TIMESTAMP_MAX / 16 - 1);
     world_snapshot(world);
@@ -290,7 +290,7 @@ Test(system_shard, an_exhausted_counter_is_an_error) {
 }
 
 Test(system_shard, the_counter_rises_under_writes_alone) {
-    struct world *world = world_open(1, 2);
+    struct shard_world *world = world_open(1, 2);
     world_create_table(world);
     for (uint16_t shard = 1; shard <= 2; shard++) {
         uint64_t before = put_now(world, shard, 1);
@@ -300,7 +300,8 @@ Test(system_shard, the_counter_rises_under_writes_alone) {
     world_close(world);
 }
 
-static void tell_horizon(struct world *world, uint64_t complete_below, uint64_t live_snapshot) {
+static void tell_horizon(struct shard_world *world, uint64_t complete_below,
+                         uint64_t live_snapshot) {
     struct buffer live = buffer_of(&world->arena);
     if (live_snapshot != 0) pack_u64(&live, live_snapshot);
     struct message *message = world_request(world, MESSAGE_HORIZON, 1);
@@ -311,7 +312,7 @@ static void tell_horizon(struct world *world, uint64_t complete_below, uint64_t 
 
 /* A later report must not make the versions of an ended snapshot readable again (V1). */
 Test(system_shard, a_snapshot_that_has_ended_does_not_return) {
-    struct world *world = world_open(1, 1);
+    struct shard_world *world = world_open(1, 1);
     world_create_table(world);
     uint64_t snapshot = world_snapshot(world);
     tell_horizon(world, snapshot + 10, snapshot);

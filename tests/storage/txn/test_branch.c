@@ -6,7 +6,7 @@
 
 #define NAME SLICE_LITERAL("branch")
 
-static enum status enter(struct world *world, uint64_t txn, struct slice name) {
+static enum status enter(struct shard_world *world, uint64_t txn, struct slice name) {
     struct message *message = world_request(world, MESSAGE_BRANCH, 1);
     message->branch = (struct branch){.incarnation = WORLD_INCARNATION,
                                       .txn_number = txn,
@@ -18,7 +18,7 @@ static enum status enter(struct world *world, uint64_t txn, struct slice name) {
     return (enum status)answer->done.status;
 }
 
-static enum status prepare(struct world *world, uint16_t shard, uint64_t txn) {
+static enum status prepare(struct shard_world *world, uint16_t shard, uint64_t txn) {
     struct message *message = world_prepare_message(world, shard, txn);
     message->prepare.branch = NAME;
     const struct message *answer = world_ask(world, message);
@@ -27,8 +27,8 @@ static enum status prepare(struct world *world, uint16_t shard, uint64_t txn) {
 }
 
 /* Returns a cluster in which row 2 of shard 2 is 20, and a prepared branch changes it to 21. */
-static struct world *world_with_branch(uint32_t nodes) {
-    struct world *world = world_of_two(nodes);
+static struct shard_world *world_with_branch(uint32_t nodes) {
+    struct shard_world *world = world_of_two(nodes);
     struct world_write before = {.shard = 2,
                                  .request = 1,
                                  .statement = 1,
@@ -44,7 +44,7 @@ static struct world *world_with_branch(uint32_t nodes) {
     return world;
 }
 
-static struct done decide(struct world *world, uint64_t txn, uint8_t is_commit) {
+static struct done decide(struct shard_world *world, uint64_t txn, uint8_t is_commit) {
     struct message *message = world_request(world, MESSAGE_DECIDE, 1);
     message->decide = (struct decide){WORLD_INCARNATION, txn, is_commit};
     const struct message *answer = world_ask(world, message);
@@ -52,7 +52,7 @@ static struct done decide(struct world *world, uint64_t txn, uint8_t is_commit) 
     return answer->done;
 }
 
-static size_t list_size(struct world *world) {
+static size_t list_size(struct shard_world *world) {
     const struct message *answer = world_ask(world, world_request(world, MESSAGE_BRANCHES, 1));
     cr_assert_not_null(answer);
     cr_assert_eq(answer->branch_list.status, STATUS_OK);
@@ -60,7 +60,7 @@ static size_t list_size(struct world *world) {
 }
 
 Test(branch, is_finished_only_by_its_transaction_manager) {
-    struct world *world = world_with_branch(2);
+    struct shard_world *world = world_with_branch(2);
     world_run_for(world, 5000000);
     cr_assert_eq(list_size(world), 4 + 8 + 1 + NAME.size + 2 + 4 + 2);
     uint64_t before = world_snapshot(world);
@@ -79,7 +79,7 @@ Test(branch, is_finished_only_by_its_transaction_manager) {
 }
 
 Test(branch, is_rolled_back_everywhere) {
-    struct world *world = world_with_branch(1);
+    struct shard_world *world = world_with_branch(1);
     struct done done = decide(world, 5, 0);
     cr_assert_eq(done.status, STATUS_OK);
     cr_assert_eq(done.timestamp, 0);
@@ -90,7 +90,7 @@ Test(branch, is_rolled_back_everywhere) {
 }
 
 Test(branch, has_a_name_of_its_own) {
-    struct world *world = world_with_branch(1);
+    struct shard_world *world = world_with_branch(1);
     cr_assert_eq(enter(world, 6, NAME), STATUS_LOCK_NOWAIT);
     cr_assert_eq(enter(world, 7, SLICE_LITERAL("another")), STATUS_OK);
     cr_assert_eq(decide(world, 5, 1).status, STATUS_OK);
@@ -102,7 +102,7 @@ Test(branch, has_a_name_of_its_own) {
 /* The client was never told that the branch is prepared, so the shards abort it like any orphan
  * (BRANCH-1). */
 Test(branch, is_an_orphan_if_prepared_in_only_one_shard) {
-    struct world *world = world_of_two(1);
+    struct shard_world *world = world_of_two(1);
     cr_assert_eq(enter(world, 5, NAME), STATUS_OK);
     cr_assert_eq(world_put(world, 2, 5, 2, 21), STATUS_OK);
     cr_assert_eq(prepare(world, 1, 5), STATUS_OK);
@@ -116,14 +116,14 @@ Test(branch, is_an_orphan_if_prepared_in_only_one_shard) {
 
 /* ---- a first shard whose primary may have been replaced ---- */
 
-static bool drops_appends_of_first(struct world *world, const struct message *message) {
+static bool drops_appends_of_first(struct shard_world *world, const struct message *message) {
     (void)world;
     return message->header.kind == MESSAGE_APPEND && message->header.shard == 1;
 }
 
 /* A reader may skip a prepared branch's rows only after a leader check (BRANCH-3). */
 Test(branch, readers_do_not_skip_a_branch_on_the_reply_of_an_unconfirmed_primary) {
-    struct world *world = world_with_branch(2);
+    struct shard_world *world = world_with_branch(2);
     world_run_for(world, 1000000);
     (void)world_snapshot(world); /* skip the snapshot that an earlier promise already covers */
     struct message *read = world_read_message(world, 2, 2, world_snapshot(world));
@@ -136,7 +136,7 @@ Test(branch, readers_do_not_skip_a_branch_on_the_reply_of_an_unconfirmed_primary
 
 /* A decision exists only once its record is confirmed (BRANCH-4). */
 Test(branch, an_unconfirmed_decision_reaches_no_participant) {
-    struct world *world = world_with_branch(2);
+    struct shard_world *world = world_with_branch(2);
     world_run_for(world, 1000000);
     uint32_t primary = (uint32_t)world_primary(world, 1);
     world->drops = drops_appends_of_first;
@@ -156,7 +156,7 @@ Test(branch, an_unconfirmed_decision_reaches_no_participant) {
 
 /* A branch counts as prepared until the record of its decision is confirmed (BRANCH-4). */
 Test(branch, is_listed_until_its_decision_is_confirmed) {
-    struct world *world = world_with_branch(2);
+    struct shard_world *world = world_with_branch(2);
     world_run_for(world, 1000000);
     world->drops = drops_appends_of_first;
     struct message *commit = world_request(world, MESSAGE_DECIDE, 1);
@@ -170,7 +170,7 @@ Test(branch, is_listed_until_its_decision_is_confirmed) {
 }
 
 Test(branch, two_daemons_that_complete_it_at_once_both_get_an_answer) {
-    struct world *world = world_with_branch(2);
+    struct shard_world *world = world_with_branch(2);
     struct message *completes[2];
     for (int i = 0; i < 2; i++) {
         completes[i] = world_request(world, MESSAGE_COMPLETE, 2);

@@ -8,7 +8,7 @@
 
 #define ROWS 50 /* at 20 KB each, more than one record of this log can hold */
 
-static void write_rows(struct world *world, uint64_t txn, uint32_t first_id, int32_t k) {
+static void write_rows(struct shard_world *world, uint64_t txn, uint32_t first_id, int32_t k) {
     for (uint32_t i = 0; i < ROWS; i++) {
         struct world_write write = {.shard = 1,
                                     .txn = txn,
@@ -22,7 +22,7 @@ static void write_rows(struct world *world, uint64_t txn, uint32_t first_id, int
     }
 }
 
-static struct message *prepare_message(struct world *world, uint64_t txn) {
+static struct message *prepare_message(struct shard_world *world, uint64_t txn) {
     static const uint8_t both[4] = {1, 0, 2, 0};
     struct message *message = world_request(world, MESSAGE_PREPARE, 1);
     message->prepare = (struct prepare){.incarnation = WORLD_INCARNATION,
@@ -33,36 +33,36 @@ static struct message *prepare_message(struct world *world, uint64_t txn) {
     return message;
 }
 
-static uint64_t prepare(struct world *world, uint64_t txn) {
+static uint64_t prepare(struct shard_world *world, uint64_t txn) {
     const struct message *answer = world_ask(world, prepare_message(world, txn));
     cr_assert(answer != NULL && answer->prepared.status == STATUS_OK);
     return answer->prepared.timestamp;
 }
 
 /* Disables orphan resolution, so that only the test can complete a transaction. */
-static bool drops_inquiries(struct world *world, const struct message *message) {
+static bool drops_inquiries(struct shard_world *world, const struct message *message) {
     (void)world;
     return message->header.kind == MESSAGE_INQUIRE;
 }
 
-static void complete(struct world *world, uint64_t txn, uint64_t timestamp) {
+static void complete(struct shard_world *world, uint64_t txn, uint64_t timestamp) {
     struct message *message = world_request(world, MESSAGE_COMPLETE, 1);
     message->complete = (struct complete){WORLD_INCARNATION, txn, timestamp};
     (void)world_ask(world, message);
 }
 
-static void expect_rows(struct world *world, uint32_t first_id, int32_t k) {
+static void expect_rows(struct shard_world *world, uint32_t first_id, int32_t k) {
     for (uint32_t i = 0; i < ROWS; i++) cr_assert_eq(world_read(world, 1, first_id + i, 0), k);
 }
 
-static uint64_t digest(struct world *world, uint32_t node) {
+static uint64_t digest(struct shard_world *world, uint32_t node) {
     struct shard *shard = world_shard(world, node, 1);
     cr_assert(list_is_empty(&shard->chains->all));
     return inspect_fragment_digest(schema_find(&shard->schema, WORLD_TABLE)->fragment);
 }
 
 Test(chain, a_long_transaction_is_on_every_replica) {
-    struct world *world = world_open(2, 1);
+    struct shard_world *world = world_open(2, 1);
     world_create_table(world);
     write_rows(world, 1, 100, 5);
     cr_assert_eq(world_commit(world, 1, 1, ROWS), STATUS_OK);
@@ -75,7 +75,7 @@ Test(chain, a_long_transaction_is_on_every_replica) {
 }
 
 Test(chain, a_long_prepared_transaction_survives_restarts_and_failovers) {
-    struct world *world = world_open(2, 2);
+    struct shard_world *world = world_open(2, 2);
     world_create_table(world);
     write_rows(world, 1, 100, 5);
     write_rows(world, 2, 300, 6);
@@ -104,7 +104,7 @@ Test(chain, a_long_prepared_transaction_survives_restarts_and_failovers) {
 Test(chain, a_crash_while_it_is_logged_leaves_all_or_nothing) {
     uint32_t whole = 0, nothing = 0;
     for (uint64_t messages = 1; messages < 40; messages += 2) {
-        struct world *world = world_open(2, 1);
+        struct shard_world *world = world_open(2, 1);
         world_create_table(world);
         write_rows(world, 1, 100, 5);
         struct message *commit = world_request(world, MESSAGE_COMMIT, 1);
@@ -130,7 +130,7 @@ Test(chain, a_crash_while_it_is_logged_leaves_all_or_nothing) {
 }
 
 Test(chain, a_checkpoint_holds_logged_but_undecided_transactions) {
-    struct world *world = world_open(1, 2);
+    struct shard_world *world = world_open(1, 2);
     world_create_table(world);
     write_rows(world, 1, 100, 5);
     world->drops = drops_inquiries;

@@ -4,7 +4,7 @@
 
 #include <criterion/criterion.h>
 
-static uint64_t prepare_both(struct world *world, uint64_t txn) {
+static uint64_t prepare_both(struct shard_world *world, uint64_t txn) {
     const struct message *one = world_ask(world, world_prepare_message(world, 1, txn));
     const struct message *two = world_ask(world, world_prepare_message(world, 2, txn));
     cr_assert(one != NULL && one->prepared.status == STATUS_OK);
@@ -12,7 +12,8 @@ static uint64_t prepare_both(struct world *world, uint64_t txn) {
     return MAX(one->prepared.timestamp, two->prepared.timestamp);
 }
 
-static enum status complete(struct world *world, uint16_t shard, uint64_t txn, uint64_t timestamp) {
+static enum status complete(struct shard_world *world, uint16_t shard, uint64_t txn,
+                            uint64_t timestamp) {
     struct message *message = world_request(world, MESSAGE_COMPLETE, shard);
     message->complete = (struct complete){WORLD_INCARNATION, txn, timestamp};
     const struct message *answer = world_ask(world, message);
@@ -20,7 +21,7 @@ static enum status complete(struct world *world, uint16_t shard, uint64_t txn, u
 }
 
 Test(orphan_resolver, a_transaction_over_two_shards_commits_in_both) {
-    struct world *world = world_of_two(1);
+    struct shard_world *world = world_of_two(1);
     cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
     cr_assert_eq(world_put(world, 2, 5, 2, 20), STATUS_OK);
     uint64_t timestamp = prepare_both(world, 5);
@@ -37,7 +38,7 @@ Test(orphan_resolver, a_transaction_over_two_shards_commits_in_both) {
 }
 
 Test(orphan_resolver, readers_wait_for_a_prepared_row_and_shards_finish_it_alone) {
-    struct world *world = world_of_two(2);
+    struct shard_world *world = world_of_two(2);
     cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
     cr_assert_eq(world_put(world, 2, 5, 2, 20), STATUS_OK);
     prepare_both(world, 5);
@@ -53,7 +54,7 @@ Test(orphan_resolver, readers_wait_for_a_prepared_row_and_shards_finish_it_alone
     world_close(world);
 }
 
-static struct message *lock_row(struct world *world, uint64_t txn, uint32_t request,
+static struct message *lock_row(struct shard_world *world, uint64_t txn, uint32_t request,
                                 enum wait_policy policy) {
     struct message *read = world_read_message(world, 2, 2, 0);
     read->read.txn_number = txn;
@@ -66,7 +67,7 @@ static struct message *lock_row(struct world *world, uint64_t txn, uint32_t requ
 /* The client gets OK once all shards are prepared. From then on, the transaction's locks must not
  * make NOWAIT fail or SKIP LOCKED skip a row. */
 Test(orphan_resolver, a_prepared_row_does_not_make_nowait_fail_or_skip_locked_skip) {
-    struct world *world = world_of_two(1);
+    struct shard_world *world = world_of_two(1);
     for (uint32_t policy = WAIT_NOWAIT; policy <= WAIT_SKIP_LOCKED; policy++) {
         uint64_t txn = 10 * policy;
         int32_t k = (int32_t)txn;
@@ -88,7 +89,7 @@ Test(orphan_resolver, a_prepared_row_does_not_make_nowait_fail_or_skip_locked_sk
 }
 
 Test(orphan_resolver, a_missing_prepare_gets_an_abort_marker_after_200_ms) {
-    struct world *world = world_of_two(2);
+    struct shard_world *world = world_of_two(2);
     cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
     cr_assert_eq(world_put(world, 2, 5, 2, 20), STATUS_OK);
     const struct message *one = world_ask(world, world_prepare_message(world, 1, 5));
@@ -107,7 +108,7 @@ Test(orphan_resolver, a_missing_prepare_gets_an_abort_marker_after_200_ms) {
 
 /* 512 shards correspond to 8 hosts with 8 storage nodes of 8 shards each. */
 Test(orphan_resolver, an_orphan_of_512_shards_is_finished_like_any) {
-    struct world *world = world_of_two(1);
+    struct shard_world *world = world_of_two(1);
     uint8_t participants[2 * 512];
     for (uint16_t i = 0; i < 512; i++) store_le16(participants + 2 * i, i + 1);
     cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
@@ -121,7 +122,7 @@ Test(orphan_resolver, an_orphan_of_512_shards_is_finished_like_any) {
 }
 
 Test(orphan_resolver, a_transaction_prepared_only_in_its_second_shard_is_resolved) {
-    struct world *world = world_of_two(2);
+    struct shard_world *world = world_of_two(2);
     cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
     cr_assert_eq(world_put(world, 2, 5, 2, 20), STATUS_OK);
     cr_assert_eq(world_ask(world, world_prepare_message(world, 2, 5))->prepared.status, STATUS_OK);
@@ -133,7 +134,7 @@ Test(orphan_resolver, a_transaction_prepared_only_in_its_second_shard_is_resolve
 }
 
 Test(orphan_resolver, a_new_primary_finishes_prepared_transactions) {
-    struct world *world = world_of_two(3);
+    struct shard_world *world = world_of_two(3);
     cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
     cr_assert_eq(world_put(world, 2, 5, 2, 20), STATUS_OK);
     prepare_both(world, 5);
@@ -147,13 +148,13 @@ Test(orphan_resolver, a_new_primary_finishes_prepared_transactions) {
 }
 
 /* Drops all messages about outcomes, as if the other shard's node group were down. */
-static bool of_outcomes(struct world *world, const struct message *message) {
+static bool of_outcomes(struct shard_world *world, const struct message *message) {
     (void)world;
     return message->header.kind == MESSAGE_INQUIRE || message->header.kind == MESSAGE_INQUIRED ||
            message->header.kind == MESSAGE_COMPLETE;
 }
 
-static void fail_over_alone(struct world *world) {
+static void fail_over_alone(struct shard_world *world) {
     world->drops = of_outcomes;
     world_kill(world, (uint32_t)world_primary(world, 1));
     world_run_for(world, 3000000);
@@ -163,7 +164,7 @@ static void fail_over_alone(struct world *world) {
 /* A node group that restarts alone must serve every row that no undecided transaction has locked
  * (X6). */
 Test(orphan_resolver, a_new_primary_serves_all_rows_but_those_of_undecided_transactions) {
-    struct world *world = world_of_two(3);
+    struct shard_world *world = world_of_two(3);
     cr_assert_eq(world_put(world, 1, 4, 3, 30), STATUS_OK);
     cr_assert_eq(world_commit(world, 1, 4, 1), STATUS_OK);
     cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
@@ -191,7 +192,8 @@ Test(orphan_resolver, a_new_primary_serves_all_rows_but_those_of_undecided_trans
     world_close(world);
 }
 
-static enum status put_large(struct world *world, uint16_t shard, uint64_t txn, uint32_t count) {
+static enum status put_large(struct shard_world *world, uint16_t shard, uint64_t txn,
+                             uint32_t count) {
     enum status status = STATUS_OK;
     for (uint32_t i = 1; i <= count && status == STATUS_OK; i++) {
         struct world_write write = {.shard = shard,
@@ -207,7 +209,7 @@ static enum status put_large(struct world *world, uint16_t shard, uint64_t txn, 
     return status;
 }
 
-static void report_snapshots(struct world *world) {
+static void report_snapshots(struct shard_world *world) {
     struct message *message = world_request(world, MESSAGE_LIVE, SHARD_SYSTEM);
     message->live = (struct live){WORLD_INCARNATION, world_snapshot(world), SLICE_EMPTY,
                                   message->header.request_id};
@@ -219,7 +221,7 @@ static void report_snapshots(struct world *world) {
  * shard must wait for memory while the node's other shards serve. */
 Test(orphan_resolver, a_new_primary_without_memory_for_an_undecided_transaction_waits_for_some) {
     enum { ROWS = 100 };
-    struct world *world = world_of_two(2);
+    struct shard_world *world = world_of_two(2);
     cr_assert_eq(put_large(world, 1, 4, ROWS), STATUS_OK);
     cr_assert_eq(world_commit(world, 1, 4, ROWS), STATUS_OK);
     cr_assert_eq(put_large(world, 2, 5, ROWS), STATUS_OK);
@@ -254,7 +256,7 @@ Test(orphan_resolver, a_new_primary_without_memory_for_an_undecided_transaction_
     world_close(world);
 }
 
-static enum status write_patiently(struct world *world, uint64_t txn, uint32_t id,
+static enum status write_patiently(struct shard_world *world, uint64_t txn, uint32_t id,
                                    uint32_t lock_wait_ms) {
     struct world_write write = {
         .shard = 1, .txn = txn, .request = 1, .statement = 1, .kind = WRITE_PUT, .id = id, .k = 1};
@@ -268,7 +270,7 @@ static enum status write_patiently(struct world *world, uint64_t txn, uint32_t i
 
 /* The PREPARE record must list the locks on rows that the transaction did not change (X6). */
 Test(orphan_resolver, a_new_primary_knows_the_locks_of_rows_that_were_only_read) {
-    struct world *world = world_of_two(3);
+    struct shard_world *world = world_of_two(3);
     struct message *locked = world_read_message(world, 1, 7, 0);
     locked->read.txn_number = 5;
     locked->read.request_number = locked->read.statement_number = 1;
@@ -294,7 +296,7 @@ Test(orphan_resolver, a_new_primary_knows_the_locks_of_rows_that_were_only_read)
 
 /* The PREPARE record must also list range locks, even if the ranges contain no row (X12). */
 Test(orphan_resolver, a_new_primary_keeps_the_range_locks_of_undecided_transactions) {
-    struct world *world = world_of_two(3);
+    struct shard_world *world = world_of_two(3);
     struct message *looked = world_read_message(world, 1, 0, 0);
     struct buffer positions = buffer_of(&world->arena);
     pack_range(&positions, &(struct pack_range){.lower = world_key(world, 100),
@@ -320,7 +322,7 @@ Test(orphan_resolver, a_new_primary_keeps_the_range_locks_of_undecided_transacti
 }
 
 Test(orphan_resolver, a_read_of_a_prepared_row_obeys_the_lock_wait_timeout) {
-    struct world *world = world_of_two(2);
+    struct shard_world *world = world_of_two(2);
     cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
     cr_assert_eq(world_put(world, 2, 5, 2, 20), STATUS_OK);
     prepare_both(world, 5);
@@ -339,7 +341,7 @@ Test(orphan_resolver, a_read_of_a_prepared_row_obeys_the_lock_wait_timeout) {
     world_close(world);
 }
 
-static void close_daemon(struct world *world, uint32_t node) {
+static void close_daemon(struct shard_world *world, uint32_t node) {
     struct message message = {.header = {.kind = MESSAGE_PEER,
                                          .wire_version = WIRE_VERSION,
                                          .to_node = (uint16_t)(WORLD_NODE_FIRST + node)},
@@ -350,7 +352,7 @@ static void close_daemon(struct world *world, uint32_t node) {
 /* The outcome is in the unapplied part of the new primary's log. Deciding the transaction a second
  * time would make applying the first outcome fail. */
 Test(orphan_resolver, a_new_primary_decides_nothing_before_its_log_is_applied) {
-    struct world *world = world_of_two(3);
+    struct shard_world *world = world_of_two(3);
     cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
     cr_assert_eq(world_put(world, 2, 5, 2, 20), STATUS_OK);
     uint64_t timestamp = prepare_both(world, 5);
@@ -372,7 +374,7 @@ Test(orphan_resolver, a_new_primary_decides_nothing_before_its_log_is_applied) {
 }
 
 Test(orphan_resolver, a_crash_of_all_keeps_prepared_transactions_whole) {
-    struct world *world = world_of_two(1);
+    struct shard_world *world = world_of_two(1);
     cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
     cr_assert_eq(world_put(world, 2, 5, 2, 20), STATUS_OK);
     prepare_both(world, 5);
@@ -385,7 +387,7 @@ Test(orphan_resolver, a_crash_of_all_keeps_prepared_transactions_whole) {
 }
 
 Test(orphan_resolver, a_daemon_learns_the_outcome_of_its_commit) {
-    struct world *world = world_of_two(2);
+    struct shard_world *world = world_of_two(2);
     struct world_write write = {.shard = 1,
                                 .txn = 9,
                                 .request = 1,
@@ -412,7 +414,7 @@ Test(orphan_resolver, a_daemon_learns_the_outcome_of_its_commit) {
 }
 
 Test(orphan_resolver, low_watermarks_release_outcomes) {
-    struct world *world = world_of_two(1);
+    struct shard_world *world = world_of_two(1);
     for (uint64_t txn = 1; txn <= 10; txn++) {
         struct world_write write = {.shard = 1,
                                     .txn = txn,
@@ -439,7 +441,7 @@ Test(orphan_resolver, low_watermarks_release_outcomes) {
 }
 
 Test(orphan_resolver, a_deadlock_over_two_shards_aborts_one_transaction) {
-    struct world *world = world_of_two(2);
+    struct shard_world *world = world_of_two(2);
     cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
     cr_assert_eq(world_put(world, 2, 6, 2, 20), STATUS_OK);
     struct world_write write = {

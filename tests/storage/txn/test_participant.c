@@ -6,14 +6,14 @@
 #include "storage/inspect.h"
 #include "wire/pack.h"
 
-static struct world *world_with_table(uint32_t nodes, uint32_t shards) {
-    struct world *world = world_open(nodes, shards);
+static struct shard_world *world_with_table(uint32_t nodes, uint32_t shards) {
+    struct shard_world *world = world_open(nodes, shards);
     cr_assert_eq(world_primary(world, 1), 0);
     world_create_table(world);
     return world;
 }
 
-static enum status insert(struct world *world, uint64_t txn, uint32_t request, uint32_t id,
+static enum status insert(struct shard_world *world, uint64_t txn, uint32_t request, uint32_t id,
                           int32_t k) {
     struct world_write write = {.shard = 1,
                                 .txn = txn,
@@ -25,14 +25,14 @@ static enum status insert(struct world *world, uint64_t txn, uint32_t request, u
     return world_write(world, &write);
 }
 
-static enum status put_now(struct world *world, uint32_t id, int32_t k) {
+static enum status put_now(struct shard_world *world, uint32_t id, int32_t k) {
     struct world_write write = {
         .shard = 1, .kind = WRITE_PUT, .id = id, .k = k, .mode = COMMIT_AFTER};
     return world_write(world, &write);
 }
 
 Test(participant, an_autocommit_write_is_read_back) {
-    struct world *world = world_with_table(1, 1);
+    struct shard_world *world = world_with_table(1, 1);
     cr_assert_eq(put_now(world, 1, 10), STATUS_OK);
     cr_assert_eq(put_now(world, 1, 11), STATUS_OK);
     cr_assert_eq(world_read(world, 1, 1, 0), 11);
@@ -41,7 +41,7 @@ Test(participant, an_autocommit_write_is_read_back) {
 }
 
 Test(participant, a_write_without_a_transaction_number_is_refused) {
-    struct world *world = world_with_table(1, 1);
+    struct shard_world *world = world_with_table(1, 1);
     struct world_write write = {.shard = 1, .kind = WRITE_PUT, .id = 1, .mode = COMMIT_AFTER};
     struct message *message = world_write_message(world, &write);
     message->write.txn_number = 0;
@@ -51,7 +51,7 @@ Test(participant, a_write_without_a_transaction_number_is_refused) {
 }
 
 Test(participant, a_snapshot_does_not_see_what_is_committed_later) {
-    struct world *world = world_with_table(1, 1);
+    struct shard_world *world = world_with_table(1, 1);
     cr_assert_eq(put_now(world, 1, 10), STATUS_OK);
     uint64_t snapshot = world_snapshot(world);
     cr_assert_eq(world_read(world, 1, 1, snapshot), 10);
@@ -62,7 +62,7 @@ Test(participant, a_snapshot_does_not_see_what_is_committed_later) {
 }
 
 Test(participant, writes_are_invisible_until_commit_and_gone_after_abort) {
-    struct world *world = world_with_table(1, 1);
+    struct shard_world *world = world_with_table(1, 1);
     cr_assert_eq(insert(world, 5, 1, 1, 10), STATUS_OK);
     cr_assert_eq(world_read(world, 1, 1, 0), WORLD_ABSENT);
     cr_assert_eq(world_commit(world, 1, 5, 1), STATUS_OK);
@@ -77,7 +77,7 @@ Test(participant, writes_are_invisible_until_commit_and_gone_after_abort) {
 }
 
 Test(participant, a_commit_is_answered_again_and_a_gap_is_refused) {
-    struct world *world = world_with_table(1, 1);
+    struct shard_world *world = world_with_table(1, 1);
     cr_assert_eq(insert(world, 5, 1, 1, 10), STATUS_OK);
     cr_assert_eq(insert(world, 5, 3, 2, 10), STATUS_WRONG_ORDER);
     cr_assert_eq(insert(world, 5, 1, 2, 10), STATUS_WRONG_ORDER);
@@ -90,7 +90,7 @@ Test(participant, a_commit_is_answered_again_and_a_gap_is_refused) {
 }
 
 Test(participant, a_refused_request_leaves_nothing_and_the_transaction_goes_on) {
-    struct world *world = world_with_table(1, 1);
+    struct shard_world *world = world_with_table(1, 1);
     cr_assert_eq(put_now(world, 1, 10), STATUS_OK);
     cr_assert_eq(insert(world, 5, 1, 2, 20), STATUS_OK);
     cr_assert_eq(insert(world, 5, 2, 1, 99), STATUS_DUPLICATE);
@@ -101,7 +101,7 @@ Test(participant, a_refused_request_leaves_nothing_and_the_transaction_goes_on) 
 }
 
 Test(participant, a_statement_is_rolled_back_alone) {
-    struct world *world = world_with_table(1, 1);
+    struct shard_world *world = world_with_table(1, 1);
     cr_assert_eq(insert(world, 5, 1, 1, 10), STATUS_OK);
     cr_assert_eq(insert(world, 5, 2, 2, 20), STATUS_OK);
     cr_assert_eq(insert(world, 5, 3, 3, 30), STATUS_OK);
@@ -116,7 +116,7 @@ Test(participant, a_statement_is_rolled_back_alone) {
 }
 
 Test(participant, a_writer_waits_for_a_lock_until_the_holder_commits) {
-    struct world *world = world_with_table(1, 1);
+    struct shard_world *world = world_with_table(1, 1);
     cr_assert_eq(insert(world, 5, 1, 1, 10), STATUS_OK);
     struct world_write write = {
         .shard = 1, .kind = WRITE_PUT, .id = 1, .k = 11, .mode = COMMIT_AFTER};
@@ -131,7 +131,7 @@ Test(participant, a_writer_waits_for_a_lock_until_the_holder_commits) {
 }
 
 Test(participant, a_lock_wait_times_out) {
-    struct world *world = world_with_table(1, 1);
+    struct shard_world *world = world_with_table(1, 1);
     cr_assert_eq(insert(world, 5, 1, 1, 10), STATUS_OK);
     struct world_write write = {
         .shard = 1, .txn = 6, .request = 1, .statement = 1, .kind = WRITE_PUT, .id = 1, .k = 11};
@@ -145,7 +145,7 @@ Test(participant, a_lock_wait_times_out) {
 }
 
 Test(participant, a_deadlock_aborts_its_requester) {
-    struct world *world = world_with_table(1, 1);
+    struct shard_world *world = world_with_table(1, 1);
     cr_assert_eq(insert(world, 5, 1, 1, 10), STATUS_OK);
     cr_assert_eq(insert(world, 6, 1, 2, 20), STATUS_OK);
     struct world_write write = {
@@ -162,7 +162,7 @@ Test(participant, a_deadlock_aborts_its_requester) {
 }
 
 Test(participant, a_closed_connection_aborts_its_transactions) {
-    struct world *world = world_with_table(1, 1);
+    struct shard_world *world = world_with_table(1, 1);
     cr_assert_eq(insert(world, 5, 1, 1, 10), STATUS_OK);
     struct message peer = {
         .header = {.kind = MESSAGE_PEER, .wire_version = WIRE_VERSION, .to_node = WORLD_NODE_FIRST},
@@ -176,7 +176,7 @@ Test(participant, a_closed_connection_aborts_its_transactions) {
 }
 
 /* Returns an autocommit WRITE of `count` rows, starting at id `first`. */
-static struct message *put_many(struct world *world, uint32_t first, uint32_t count) {
+static struct message *put_many(struct shard_world *world, uint32_t first, uint32_t count) {
     struct world_write write = {
         .shard = 1, .kind = WRITE_PUT, .id = first, .k = 1, .mode = COMMIT_AFTER};
     struct message *message = world_write_message(world, &write);
@@ -194,7 +194,7 @@ static struct message *put_many(struct world *world, uint32_t first, uint32_t co
  * takes too long. */
 Test(participant, ending_a_large_transaction_shares_its_steps_with_waiters) {
     enum { ROWS = 1000, CELLS_OF_A_ROW = 5 };
-    struct world *world = world_with_table(1, 1);
+    struct shard_world *world = world_with_table(1, 1);
     struct message *message = put_many(world, 1, ROWS);
     cr_assert_eq(world_ask(world, message)->written.status, STATUS_OK);
     message = put_many(world, 1, ROWS);
@@ -218,7 +218,7 @@ Test(participant, ending_a_large_transaction_shares_its_steps_with_waiters) {
 
 /* Sends `next` while transaction 5 has a second request that is ready but has not run, because its
  * first request used up the step. Returns that second request. */
-static struct message *ask_behind_a_ready_one(struct world *world, struct message *next) {
+static struct message *request_after_a_ready_one(struct shard_world *world, struct message *next) {
     enum { ROWS = 1000 };
     cr_assert_eq(insert(world, 4, 1, 1, 10), STATUS_OK);
     struct message *first = put_many(world, 1, ROWS);
@@ -242,11 +242,11 @@ static struct message *ask_behind_a_ready_one(struct world *world, struct messag
 }
 
 Test(participant, a_request_queues_after_a_ready_request) {
-    struct world *world = world_with_table(1, 1);
+    struct shard_world *world = world_with_table(1, 1);
     struct world_write write = {
         .shard = 1, .txn = 5, .request = 3, .statement = 3, .kind = WRITE_PUT, .id = 2000, .k = 30};
     struct message *third = world_write_message(world, &write);
-    const struct message *second = ask_behind_a_ready_one(world, third);
+    const struct message *second = request_after_a_ready_one(world, third);
     cr_assert_eq(world_answer(world, second)->written.status, STATUS_OK);
     cr_assert_eq(world_answer(world, third)->written.status, STATUS_OK);
     cr_assert_eq(world_commit(world, 1, 5, 3), STATUS_OK);
@@ -255,10 +255,10 @@ Test(participant, a_request_queues_after_a_ready_request) {
 }
 
 Test(participant, a_commit_queues_after_a_ready_request) {
-    struct world *world = world_with_table(1, 1);
+    struct shard_world *world = world_with_table(1, 1);
     struct message *commit = world_request(world, MESSAGE_COMMIT, 1);
     commit->commit = (struct commit){WORLD_INCARNATION, 5, 2};
-    const struct message *second = ask_behind_a_ready_one(world, commit);
+    const struct message *second = request_after_a_ready_one(world, commit);
     cr_assert_eq(world_answer(world, second)->written.status, STATUS_OK);
     cr_assert_eq(world_answer(world, commit)->done.status, STATUS_OK);
     cr_assert_eq(world_read(world, 1, 2000, 0), 20);
@@ -266,10 +266,10 @@ Test(participant, a_commit_queues_after_a_ready_request) {
 }
 
 Test(participant, a_request_that_is_ready_ends_with_its_statement) {
-    struct world *world = world_with_table(1, 1);
+    struct shard_world *world = world_with_table(1, 1);
     struct message *undo = world_request(world, MESSAGE_ROLL_BACK, 1);
     undo->roll_back = (struct roll_back){WORLD_INCARNATION, 5, 3, 2};
-    const struct message *second = ask_behind_a_ready_one(world, undo);
+    const struct message *second = request_after_a_ready_one(world, undo);
     cr_assert_eq(world_answer(world, second)->written.status, STATUS_CANCELLED);
     cr_assert_eq(world_answer(world, undo)->done.status, STATUS_OK);
     cr_assert_eq(world_commit(world, 1, 5, 3), STATUS_OK);
@@ -279,10 +279,10 @@ Test(participant, a_request_that_is_ready_ends_with_its_statement) {
 }
 
 Test(participant, a_request_that_is_ready_ends_with_its_transaction) {
-    struct world *world = world_with_table(1, 1);
+    struct shard_world *world = world_with_table(1, 1);
     struct message *abort = world_request(world, MESSAGE_ABORT, 1);
     abort->abort = (struct abort){WORLD_INCARNATION, 5};
-    const struct message *second = ask_behind_a_ready_one(world, abort);
+    const struct message *second = request_after_a_ready_one(world, abort);
     cr_assert_eq(world_answer(world, second)->written.status, STATUS_ABORTED);
     cr_assert_eq(world_answer(world, abort)->done.status, STATUS_OK);
     cr_assert_eq(world_read(world, 1, 2000, 0), WORLD_ABSENT);
@@ -290,7 +290,7 @@ Test(participant, a_request_that_is_ready_ends_with_its_transaction) {
     world_close(world);
 }
 
-static uint64_t digest(struct world *world, uint32_t node) {
+static uint64_t digest(struct shard_world *world, uint32_t node) {
     struct shard_table *table = schema_find(&world_shard(world, node, 1)->schema, WORLD_TABLE);
     return inspect_fragment_digest(table->fragment);
 }
@@ -299,7 +299,7 @@ static uint64_t digest(struct world *world, uint32_t node) {
  * (PARTICIPANT-REPLICA-2). */
 Test(participant, commits_of_a_former_primary_are_stamped_in_steps) {
     enum { ROWS = 1000, REQUESTS = 10, CELLS_OF_A_ROW = 5 };
-    struct world *world = world_with_table(2, 1);
+    struct shard_world *world = world_with_table(2, 1);
     struct shard *shard = world_shard(world, 0, 1);
     for (uint32_t request = 1; request <= REQUESTS; request++) {
         struct message *message = put_many(world, request * ROWS, ROWS);
@@ -331,7 +331,7 @@ Test(participant, commits_of_a_former_primary_are_stamped_in_steps) {
  * reserve. */
 Test(participant, a_deleted_row_takes_little_until_its_transaction_ends) {
     enum { ROWS = 1000, BYTES_A_ROW = 90 };
-    struct world *world = world_with_table(1, 1);
+    struct shard_world *world = world_with_table(1, 1);
     cr_assert_eq(world_ask(world, put_many(world, 1, ROWS))->written.status, STATUS_OK);
     world_run_for(world, 100000);
     const struct memory *memory = &world_shard(world, 0, 1)->store->memory;
@@ -354,7 +354,7 @@ Test(participant, a_deleted_row_takes_little_until_its_transaction_ends) {
 
 Test(participant, commits_wait_while_the_log_is_full) {
     enum { TXNS = 40, ROWS = 800 }; /* four times the size of the redo buffer */
-    struct world *world = world_with_table(1, 1);
+    struct shard_world *world = world_with_table(1, 1);
     struct message *sent[TXNS];
     for (uint32_t i = 0; i < TXNS; i++) {
         sent[i] = put_many(world, 1 + i * ROWS, ROWS);
@@ -372,7 +372,7 @@ Test(participant, commits_wait_while_the_log_is_full) {
 
 Test(participant, commits_that_wait_for_the_log_end_with_the_term) {
     enum { TXNS = 40, ROWS = 800 };
-    struct world *world = world_with_table(2, 1);
+    struct shard_world *world = world_with_table(2, 1);
     struct message *sent[TXNS];
     for (uint32_t i = 0; i < TXNS; i++) {
         sent[i] = put_many(world, 1 + i * ROWS, ROWS);
@@ -399,7 +399,7 @@ Test(participant, commits_that_wait_for_the_log_end_with_the_term) {
 }
 
 Test(participant, acknowledged_commits_survive_a_power_loss) {
-    struct world *world = world_with_table(1, 1);
+    struct shard_world *world = world_with_table(1, 1);
     for (uint32_t id = 1; id <= 50; id++) cr_assert_eq(put_now(world, id, (int32_t)id), STATUS_OK);
     cr_assert_eq(insert(world, 5, 1, 100, 10), STATUS_OK); /* never committed */
     world_power_off(world, 0);
@@ -412,7 +412,7 @@ Test(participant, acknowledged_commits_survive_a_power_loss) {
     world_close(world);
 }
 
-static uint32_t count_range(struct world *world, uint64_t snapshot, uint32_t limit) {
+static uint32_t count_range(struct shard_world *world, uint64_t snapshot, uint32_t limit) {
     struct message *read = world_read_message(world, 1, 0, snapshot);
     struct buffer ranges = buffer_of(&world->arena);
     struct pack_range range = {.flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE};
@@ -437,7 +437,8 @@ static uint32_t count_range(struct world *world, uint64_t snapshot, uint32_t lim
 
 /* Writes the rows id to id + 49 as the given request of a transaction. If `txn` is 0, they are
  * committed at once. */
-static void put_fifty(struct world *world, uint64_t txn, uint32_t request, uint32_t id, int32_t k) {
+static void put_fifty(struct shard_world *world, uint64_t txn, uint32_t request, uint32_t id,
+                      int32_t k) {
     struct message *message = world_request(world, MESSAGE_WRITE, 1);
     struct buffer ops = buffer_of(&world->arena);
     for (uint32_t i = id; i < id + 50; i++) {
@@ -455,7 +456,7 @@ static void put_fifty(struct world *world, uint64_t txn, uint32_t request, uint3
     cr_assert_eq(world_ask(world, message)->written.status, STATUS_OK);
 }
 
-static struct message *roll_back(struct world *world, uint32_t request, uint32_t statement) {
+static struct message *roll_back(struct shard_world *world, uint32_t request, uint32_t statement) {
     struct message *undo = world_request(world, MESSAGE_ROLL_BACK, 1);
     undo->roll_back = (struct roll_back){WORLD_INCARNATION, 5, request, statement};
     return undo;
@@ -464,7 +465,7 @@ static struct message *roll_back(struct world *world, uint32_t request, uint32_t
 /* Other transactions run between the steps of a long undo, but the transaction's own next request
  * waits for its end. */
 Test(participant, a_long_undo_is_done_in_pieces) {
-    struct world *world = world_with_table(1, 1);
+    struct shard_world *world = world_with_table(1, 1);
     uint32_t request = 1;
     cr_assert_eq(put_now(world, 9999, 1), STATUS_OK);
     for (uint32_t id = 1; id < 9900; id += 50) put_fifty(world, 5, request++, id, 1);
@@ -490,14 +491,15 @@ Test(participant, a_long_undo_is_done_in_pieces) {
 }
 
 /* Transaction 5 sets 5,000 rows to 1 in statements 1 to 100, and to 2 in statements 101 to 200. */
-static struct world *world_with_large_transaction(void) {
-    struct world *world = world_with_table(1, 2);
+static struct shard_world *world_with_large_transaction(void) {
+    struct shard_world *world = world_with_table(1, 2);
     for (uint32_t i = 0; i < 200; i++)
         put_fifty(world, 5, i + 1, 1 + i % 100 * 50, (int32_t)(1 + i / 100));
     return world;
 }
 
-static struct message *send_own_read(struct world *world, uint32_t id, uint32_t request_count) {
+static struct message *send_own_read(struct shard_world *world, uint32_t id,
+                                     uint32_t request_count) {
     struct message *read = world_read_message(world, 1, id, 0);
     read->read.txn_number = 5;
     read->read.request_number = request_count;
@@ -505,7 +507,7 @@ static struct message *send_own_read(struct world *world, uint32_t id, uint32_t 
     return read;
 }
 
-static struct message *send_own_put(struct world *world, uint32_t id, uint32_t request) {
+static struct message *send_own_put(struct shard_world *world, uint32_t id, uint32_t request) {
     const struct world_write write = {.shard = 1,
                                       .txn = 5,
                                       .request = request,
@@ -519,7 +521,7 @@ static struct message *send_own_put(struct world *world, uint32_t id, uint32_t r
 }
 
 Test(participant, a_plain_read_waits_for_an_undo_and_for_what_is_queued_after_it) {
-    struct world *world = world_with_large_transaction();
+    struct shard_world *world = world_with_large_transaction();
     world_send(world, roll_back(world, 201, 101));
     struct message *before = send_own_read(world, 1, 201);
     send_own_put(world, 1, 202);
@@ -532,7 +534,7 @@ Test(participant, a_plain_read_waits_for_an_undo_and_for_what_is_queued_after_it
 
 /* The read waits first for the undo, and then for the outcome of transaction 6. */
 Test(participant, a_plain_read_that_waits_neither_delays_nor_sees_later_writes) {
-    struct world *world = world_with_large_transaction();
+    struct shard_world *world = world_with_large_transaction();
     for (uint16_t shard = 1; shard <= 2; shard++)
         cr_assert_eq(world_put(world, shard, 6, 9000, 6), STATUS_OK);
     cr_assert_eq(world_ask(world, world_prepare_message(world, 1, 6))->prepared.status, STATUS_OK);
@@ -557,7 +559,7 @@ Test(participant, a_plain_read_that_waits_neither_delays_nor_sees_later_writes) 
 
 /* The client considers the transaction ended, so its locks must not make NOWAIT fail. */
 Test(participant, nowait_waits_for_the_undo_of_an_aborted_transaction_however_long_it_takes) {
-    struct world *world = world_with_large_transaction();
+    struct shard_world *world = world_with_large_transaction();
     struct message *abort = world_request(world, MESSAGE_ABORT, 1);
     abort->abort = (struct abort){WORLD_INCARNATION, 5};
     const struct world_write write = {
@@ -575,7 +577,7 @@ Test(participant, nowait_waits_for_the_undo_of_an_aborted_transaction_however_lo
 }
 
 Test(participant, further_undos_extend_a_running_one_and_end_a_killed_statement) {
-    struct world *world = world_with_large_transaction();
+    struct shard_world *world = world_with_large_transaction();
     cr_assert_eq(insert(world, 6, 1, 9000, 1), STATUS_OK);
     world_send(world, roll_back(world, 201, 120));
     struct message *killed = send_own_put(world, 9000, 202); /* this would wait for transaction 6 */
@@ -589,14 +591,14 @@ Test(participant, further_undos_extend_a_running_one_and_end_a_killed_statement)
     world_close(world);
 }
 
-static void send_unlock(struct world *world, uint32_t request, uint32_t lock_round) {
+static void send_unlock(struct shard_world *world, uint32_t request, uint32_t lock_round) {
     struct message *unlock = world_request(world, MESSAGE_UNLOCK, 1);
     unlock->header.request_id = 0;
     unlock->unlock = (struct unlock){WORLD_INCARNATION, 5, request, .lock_round = lock_round};
     world_send(world, unlock);
 }
 
-static struct message *send_confirm(struct world *world, uint32_t request_count) {
+static struct message *send_confirm(struct shard_world *world, uint32_t request_count) {
     struct message *confirm = world_request(world, MESSAGE_UNLOCK, 1);
     confirm->unlock = (struct unlock){WORLD_INCARNATION, 5, .request_number = request_count};
     world_send(world, confirm);
@@ -604,7 +606,7 @@ static struct message *send_confirm(struct world *world, uint32_t request_count)
 }
 
 Test(participant, an_unlock_that_waits_for_an_undo_is_counted_by_the_next_undo) {
-    struct world *world = world_with_large_transaction();
+    struct shard_world *world = world_with_large_transaction();
     world_send(world, roll_back(world, 201, 120));
     send_unlock(world, 202, 1);
     cr_assert_eq(world_ask(world, roll_back(world, 203, 101))->done.status, STATUS_OK);
@@ -614,7 +616,7 @@ Test(participant, an_unlock_that_waits_for_an_undo_is_counted_by_the_next_undo) 
 }
 
 Test(participant, a_retraction_is_confirmed_only_after_its_last_step) {
-    struct world *world = world_with_table(1, 1);
+    struct shard_world *world = world_with_table(1, 1);
     const struct lock_table *locks = world_shard(world, 0, 1)->locks;
     for (uint32_t i = 0; i < 5; i++) {
         cr_assert_eq(world_ask(world, put_many(world, 1000 * i, 1000))->written.status, STATUS_OK);
@@ -640,7 +642,7 @@ Test(participant, a_retraction_is_confirmed_only_after_its_last_step) {
 }
 
 Test(participant, an_undo_does_not_hide_that_an_earlier_one_was_lost) {
-    struct world *world = world_with_table(1, 1);
+    struct shard_world *world = world_with_table(1, 1);
     cr_assert_eq(insert(world, 6, 1, 2, 20), STATUS_OK);
     cr_assert_eq(insert(world, 5, 1, 1, 10), STATUS_OK);
     send_own_put(world, 2, 2);
@@ -649,7 +651,7 @@ Test(participant, an_undo_does_not_hide_that_an_earlier_one_was_lost) {
 }
 
 Test(participant, a_key_longer_than_any_matches_nothing) {
-    struct world *world = world_with_table(1, 1);
+    struct shard_world *world = world_with_table(1, 1);
     cr_assert_eq(put_now(world, 1, 10), STATUS_OK);
     uint8_t *bytes = arena_alloc_zeroed(&world->arena, 70000);
     for (uint32_t i = 0; i < 4; i++) {
@@ -671,7 +673,7 @@ Test(participant, a_key_longer_than_any_matches_nothing) {
 }
 
 Test(participant, a_row_under_the_key_of_another_is_refused) {
-    struct world *world = world_with_table(1, 1);
+    struct shard_world *world = world_with_table(1, 1);
     cr_assert_eq(put_now(world, 1, 10), STATUS_OK);
     struct world_write write = {
         .shard = 1, .kind = WRITE_PUT, .id = 2, .k = 10, .mode = COMMIT_AFTER};
@@ -686,7 +688,7 @@ Test(participant, a_row_under_the_key_of_another_is_refused) {
 }
 
 Test(participant, a_long_scan_is_cut_and_resumed) {
-    struct world *world = world_with_table(1, 1);
+    struct shard_world *world = world_with_table(1, 1);
     for (uint32_t id = 1; id <= 2500; id += 50) put_fifty(world, 0, 0, id, 1);
     uint64_t snapshot = world_snapshot(world);
     cr_assert_eq(count_range(world, snapshot, 0), 2500);

@@ -7,14 +7,14 @@
 
 #include "storage/rows/range_lock.h"
 
-static struct world *world_with_table(void) {
-    struct world *world = world_open(1, 1);
+static struct shard_world *world_with_table(void) {
+    struct shard_world *world = world_open(1, 1);
     cr_assert_eq(world_primary(world, 1), 0);
     world_create_table(world);
     return world;
 }
 
-static struct slice k_key(struct world *world, int32_t k) {
+static struct slice k_key(struct shard_world *world, int32_t k) {
     const struct table_definition *definition = test_definition(&world->arena, 2, INDEX_PUBLIC);
     const struct key_layout *layout =
         key_layout_of_index(definition, TEST_INDEX_K, world->row, KEY_INDEX_PARTS, &world->arena);
@@ -25,7 +25,7 @@ static struct slice k_key(struct world *world, int32_t k) {
 }
 
 /* Returns a locking read of all rows with this k. */
-static struct message *look(struct world *world, uint64_t txn, uint32_t request, int32_t k) {
+static struct message *look(struct shard_world *world, uint64_t txn, uint32_t request, int32_t k) {
     struct message *read = world_read_message(world, 1, 0, 0);
     struct buffer positions = buffer_of(&world->arena);
     struct slice key = k_key(world, k);
@@ -40,13 +40,13 @@ static struct message *look(struct world *world, uint64_t txn, uint32_t request,
     return read;
 }
 
-static void look_at(struct world *world, uint64_t txn, uint32_t request, int32_t k) {
+static void look_at(struct shard_world *world, uint64_t txn, uint32_t request, int32_t k) {
     const struct message *rows = world_ask(world, look(world, txn, request, k));
     cr_assert_not_null(rows);
     cr_assert_eq(rows->rows.status, STATUS_OK);
 }
 
-static struct message *write_of(struct world *world, uint64_t txn, enum write_kind kind,
+static struct message *write_of(struct shard_world *world, uint64_t txn, enum write_kind kind,
                                 uint32_t id, int32_t k) {
     struct world_write write = {.shard = 1, .txn = txn, .kind = kind, .id = id, .k = k};
     if (txn == 0)
@@ -61,12 +61,12 @@ static enum status status_of(const struct message *answer) {
     return answer == NULL ? STATUS_TIMEOUT : (enum status)answer->written.status;
 }
 
-static enum status put(struct world *world, enum write_kind kind, uint32_t id, int32_t k) {
+static enum status put(struct shard_world *world, enum write_kind kind, uint32_t id, int32_t k) {
     return status_of(world_ask(world, write_of(world, 0, kind, id, k)));
 }
 
 Test(participant_range, no_phantom_appears_before_the_transaction_ends) {
-    struct world *world = world_with_table();
+    struct shard_world *world = world_with_table();
     look_at(world, 5, 1, 50);
     struct message *late = write_of(world, 0, WRITE_INSERT, 1, 50);
     cr_assert_eq(status_of(world_ask(world, late)), STATUS_TIMEOUT);
@@ -80,7 +80,7 @@ Test(participant_range, no_phantom_appears_before_the_transaction_ends) {
 }
 
 Test(participant_range, without_the_flag_only_rows_are_locked) {
-    struct world *world = world_with_table();
+    struct shard_world *world = world_with_table();
     struct message *read = look(world, 5, 1, 50);
     read->read.flags = 0;
     cr_assert_not_null(world_ask(world, read));
@@ -89,7 +89,7 @@ Test(participant_range, without_the_flag_only_rows_are_locked) {
 }
 
 Test(participant_range, one_of_two_transactions_that_scan_and_insert_is_refused) {
-    struct world *world = world_with_table();
+    struct shard_world *world = world_with_table();
     look_at(world, 5, 1, 50);
     look_at(world, 6, 1, 50);
     struct message *first = write_of(world, 5, WRITE_INSERT, 1, 50);
@@ -104,7 +104,7 @@ Test(participant_range, one_of_two_transactions_that_scan_and_insert_is_refused)
 }
 
 Test(participant_range, an_update_cannot_move_a_row_into_a_locked_range) {
-    struct world *world = world_with_table();
+    struct shard_world *world = world_with_table();
     cr_assert_eq(put(world, WRITE_INSERT, 1, 10), STATUS_OK);
     cr_assert_eq(put(world, WRITE_INSERT, 2, 50), STATUS_OK);
     look_at(world, 5, 1, 50);
@@ -122,7 +122,7 @@ Test(participant_range, an_update_cannot_move_a_row_into_a_locked_range) {
 
 /* As in UPDATE .. ORDER BY k, id LIMIT 1, the range after the last returned row stays unlocked. */
 Test(participant_range, a_limit_locks_the_range_up_to_its_last_row) {
-    struct world *world = world_with_table();
+    struct shard_world *world = world_with_table();
     cr_assert_eq(put(world, WRITE_INSERT, 10, 50), STATUS_OK);
     cr_assert_eq(put(world, WRITE_INSERT, 20, 50), STATUS_OK);
     struct message *read = look(world, 5, 1, 50);
@@ -135,7 +135,7 @@ Test(participant_range, a_limit_locks_the_range_up_to_its_last_row) {
 }
 
 Test(participant_range, a_backward_limit_locks_the_range_down_to_its_last_row) {
-    struct world *world = world_with_table();
+    struct shard_world *world = world_with_table();
     cr_assert_eq(put(world, WRITE_INSERT, 10, 50), STATUS_OK);
     cr_assert_eq(put(world, WRITE_INSERT, 20, 50), STATUS_OK);
     struct message *read = look(world, 5, 1, 50);
@@ -149,7 +149,7 @@ Test(participant_range, a_backward_limit_locks_the_range_down_to_its_last_row) {
 
 /* A waiting insert must not hold its key, because the range's owner may insert the same key. */
 Test(participant_range, the_key_of_a_row_that_waits_is_free) {
-    struct world *world = world_with_table();
+    struct shard_world *world = world_with_table();
     look_at(world, 5, 1, 50);
     struct message *late = write_of(world, 0, WRITE_INSERT, 1, 50);
     cr_assert_eq(status_of(world_ask(world, late)), STATUS_TIMEOUT);
@@ -164,7 +164,7 @@ Test(participant_range, the_key_of_a_row_that_waits_is_free) {
 /* Other transactions keep locking the range. The writer's lock wait timeout of 1 s covers all of
  * these waits together. */
 Test(participant_range, waiting_for_several_ranges_in_turn_obeys_the_timeout) {
-    struct world *world = world_with_table();
+    struct shard_world *world = world_with_table();
     look_at(world, 100, 1, 50);
     struct message *late = write_of(world, 0, WRITE_INSERT, 1, 50);
     cr_assert_eq(status_of(world_ask(world, late)), STATUS_TIMEOUT);
@@ -182,7 +182,7 @@ Test(participant_range, waiting_for_several_ranges_in_turn_obeys_the_timeout) {
 }
 
 Test(participant_range, each_position_returns_one_row_if_that_suffices) {
-    struct world *world = world_with_table();
+    struct shard_world *world = world_with_table();
     static const int32_t values[] = {50, 50, 50, 60, 70, 70};
     for (uint32_t id = 0; id < ARRAY_COUNT(values); id++)
         cr_assert_eq(put(world, WRITE_INSERT, id + 1, values[id]), STATUS_OK);
@@ -206,7 +206,7 @@ Test(participant_range, each_position_returns_one_row_if_that_suffices) {
 enum { LOOKUPS_A_REQUEST = 200 };
 
 /* Looks up ids from `first` on with shared locks, as the join of a statement that writes does. */
-static struct message *look_up(struct world *world, uint64_t txn, uint32_t request,
+static struct message *look_up(struct shard_world *world, uint64_t txn, uint32_t request,
                                uint32_t first) {
     struct message *read = world_read_message(world, 1, 0, 0);
     struct buffer points = buffer_of(&world->arena);
@@ -221,7 +221,7 @@ static struct message *look_up(struct world *world, uint64_t txn, uint32_t reque
 }
 
 /* Sends the requests with these numbers. Request n looks up the ids from 200 * n on. */
-static void look_up_all(struct world *world, uint64_t txn, uint32_t first, uint32_t last) {
+static void look_up_all(struct shard_world *world, uint64_t txn, uint32_t first, uint32_t last) {
     for (uint32_t request = first; request <= last; request++) {
         const struct message *rows =
             world_ask(world, look_up(world, txn, request, request * LOOKUPS_A_REQUEST));
@@ -232,7 +232,7 @@ static void look_up_all(struct world *world, uint64_t txn, uint32_t first, uint3
 }
 
 Test(participant_range, very_many_shared_lookups_lock_the_table_instead_of_each_key) {
-    struct world *world = world_with_table();
+    struct shard_world *world = world_with_table();
     const struct lock_table *locks = world_shard(world, 0, 1)->locks;
     cr_assert_eq(put(world, WRITE_INSERT, 15000, 1), STATUS_OK);
     cr_assert_eq(put(world, WRITE_INSERT, 15001, 1), STATUS_OK);
@@ -254,7 +254,7 @@ Test(participant_range, very_many_shared_lookups_lock_the_table_instead_of_each_
 }
 
 Test(participant_range, an_escalated_lookup_waits_for_a_row_that_is_being_written) {
-    struct world *world = world_with_table();
+    struct shard_world *world = world_with_table();
     look_at(world, 6, 1, 50);
     cr_assert_eq(status_of(world_ask(world, write_of(world, 6, WRITE_INSERT, 15000, 1))),
                  STATUS_OK);

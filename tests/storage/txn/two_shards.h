@@ -5,16 +5,16 @@
 
 #include "tests/storage/shard_world.h"
 
-static inline struct world *world_of_two(uint32_t nodes) {
-    struct world *world = world_open(nodes, 2);
+static inline struct shard_world *world_of_two(uint32_t nodes) {
+    struct shard_world *world = world_open(nodes, 2);
     CHECK(world_primary(world, 1) >= 0);
     CHECK(world_primary(world, 2) >= 0);
     world_create_table(world);
     return world;
 }
 
-MUST_USE static inline enum status world_put(struct world *world, uint16_t shard, uint64_t txn,
-                                             uint32_t id, int32_t k) {
+MUST_USE static inline enum status world_put(struct shard_world *world, uint16_t shard,
+                                             uint64_t txn, uint32_t id, int32_t k) {
     struct world_write write = {.shard = shard,
                                 .txn = txn,
                                 .request = 1,
@@ -25,7 +25,7 @@ MUST_USE static inline enum status world_put(struct world *world, uint16_t shard
     return world_write(world, &write);
 }
 
-static inline struct message *world_prepare_message(struct world *world, uint16_t shard,
+static inline struct message *world_prepare_message(struct shard_world *world, uint16_t shard,
                                                     uint64_t txn) {
     static const uint8_t both[4] = {1, 0, 2, 0};
     struct message *message = world_request(world, MESSAGE_PREPARE, shard);
