@@ -272,7 +272,9 @@ MUST_USE enum status bind_exprs(struct binder *binder, struct ast_expr *const *l
 MUST_USE enum status bind_condition(struct binder *binder, const struct ast_expr *ast,
                                     struct expr ***list, uint32_t *count);
 MUST_USE enum status bind_scalar(struct binder *binder,
-                                 const struct expr *expr); /* ER_OPERAND_COLUMNS (1241) for a row */
+                                 /* Raises ER_OPERAND_COLUMNS (1241) if the expression is a row such
+                                  * as (a, b). */
+                                 const struct expr *expr);
 MUST_USE enum status bind_literal_expr(struct binder *binder, const struct ast_expr *ast,
                                        struct expr **out);
 MUST_USE enum status bind_parameter(struct binder *binder, uint32_t ordinal, struct expr **out);
@@ -318,8 +320,9 @@ MUST_USE enum status bind_column(struct binder *binder, const struct ast_expr *a
 /* Returns an expression that reads a column of the new row of the scope's INSERT, as VALUES(c)
  * does. */
 struct expr *bind_new_row_column(struct binder *binder, struct scope *scope, uint32_t column);
-/* Works like bind_new_row_column, and also records the SELECT privilege. Reading the new row needs
- * it, because the value can reveal the column's default. */
+/* Works like bind_new_row_column, and also records that the SELECT privilege is needed on the
+ * column. Reading the new row needs that privilege, because the value can reveal the column's
+ * default. */
 struct expr *bind_read_new_row(struct binder *binder, struct scope *scope, uint32_t column);
 /* Returns the base table column that has this name in INSERT's target table or view, or -1. */
 int32_t bind_find_new_column(const struct scope *scope, struct slice name);
@@ -330,9 +333,9 @@ MUST_USE enum status bind_report_unknown_column(struct binder *binder, const str
 /* Group and window keys hold a TIMESTAMP as it is stored, in UTC. Returns a node that reads such a
  * key in the session's time zone, or `key` itself for other types. */
 struct expr *bind_in_session_zone(struct binder *binder, struct expr *key);
-/* Returns the select item that a name refers to, or -1. As in MySQL, the first item with that name
- * that is not a plain column wins. Two different columns before it make the name ambiguous, and
- * *count_out is then 2. */
+/* Returns the position of the select item that a name refers to, or -1. As in MySQL, the items with
+ * that name are searched in order, and the first that is not a plain column wins. If the search
+ * meets two different plain columns first, the name is ambiguous and *count_out is 2. */
 int32_t bind_named_item(struct binder *binder, struct scope *scope, struct slice name,
                         uint32_t *count_out);
 /* Records `slot` as an outer reference of every subquery between the current scope and the scope
@@ -376,7 +379,8 @@ MUST_USE enum status bind_named_table(struct binder *binder, const struct ast_na
 
 MUST_USE enum status bind_match(struct binder *binder, const struct ast_expr *ast,
                                 struct expr **out);
-/* Counts the MATCH calls that are whole conditions. Those do not need a relevance score. */
+/* Counts the MATCH calls that are whole conditions, as in WHERE MATCH .. AGAINST ... Those only
+ * test whether a row matches, so they need no relevance score. */
 void bind_note_match_conditions(struct binder *binder, struct expr *const *conditions,
                                 uint32_t count);
 /* Returns the implicit ORDER BY relevance of a full-text query (BIND-MATCH-2), or NULL if the block
@@ -438,8 +442,8 @@ void bind_finish_item(struct binder *binder, struct bound_item *item);
  * expression in error messages. */
 MUST_USE enum status bind_lift(struct binder *binder, struct bound_select *select,
                                struct expr **expr, const char *list, uint32_t number);
-/* Carries through the grouping the results of subqueries that run before it and that other
- * subqueries read by alias. */
+/* A subquery can read the result of a select-list subquery through its alias. If that select-list
+ * subquery runs before grouping, this function makes its result available after grouping too. */
 MUST_USE enum status bind_lift_chained(struct binder *binder, struct bound_select *select);
 /* Returns true if the subquery reads the outer slot only through aliases of the select list. */
 bool bind_reads_by_alias(const struct bound_subquery *subquery, uint32_t slot);
@@ -463,8 +467,9 @@ MUST_USE enum status bind_window_call(struct binder *binder, const struct ast_ex
                                       const struct function *function, struct expr **out);
 /* Returns whether the expression reads the result of one of the block's window functions. */
 bool bind_reads_window(const struct bound_select *select, const struct expr *expr);
-/* Gives window keys and arguments their slots (BOUND-5). It runs at the end of the block, when it
- * is known whether the block is grouped. */
+/* Assigns slots to the keys and arguments of window functions, which are computed before the
+ * windows (BOUND-5). It runs after all clauses of the query block are bound, when it is known
+ * whether the block is grouped. */
 MUST_USE enum status bind_finish_windows(struct binder *binder, struct bound_select *select);
 
 /* ---- bind/change.c, bind/modify.c ---- */
@@ -508,8 +513,9 @@ struct expr *bind_indexed(struct binder *binder, struct expr *expr);
  * names. */
 const struct bind_computed *bind_computed_of(struct binder *binder, struct bound_table *table,
                                              uint32_t column);
-/* Returns a copy of `expr` in which a parameter is replaced by the constant at the same position in
- * `own`, if their values are equal. A replacement prevents the plan from being cached. */
+/* Returns a copy of `expr` in which each parameter is replaced by the constant at the same position
+ * in `own`, a generated column's expression, if their values are equal. The two trees can then be
+ * compared. A replacement prevents the plan from being cached. */
 struct expr *bind_with_values(struct binder *binder, struct expr *expr, const struct expr *own);
 /* Binds the expression that computes a written row's list of keys for a multi-valued index
  * (sql/bind/array.c). */
@@ -527,7 +533,8 @@ MUST_USE enum status bind_target_generated(struct binder *binder, struct bound_t
  * BOUND_DERIVED or BOUND_VIEW, and the caller then names its columns. */
 MUST_USE enum status bind_view(struct binder *binder, const struct bind_view *found,
                                struct bound_table *table);
-/* Returns how many tables this entry adds to the join: more than one for a merged join view. */
+/* Returns how many tables an entry of FROM adds to the join: more than one for a merged join view.
+ */
 uint32_t bind_joined_table_count(const struct bound_table *table);
 /* Returns a merged view's FROM tree, and adds its WHERE conditions and subqueries to the current
  * block. */
@@ -556,10 +563,11 @@ struct column_place {
 /* Records `privileges` on a written column of the named table or view, and on its base column. */
 void bind_need_written(struct binder *binder, struct column_place named, struct column_place target,
                        uint32_t privileges);
-/* Returns the base table column that the expression is, ignoring COLLATE, or NULL if it is none. */
+/* Returns the base table column if the expression is just such a column, with or without COLLATE.
+ * Otherwise returns NULL. */
 const struct expr *bind_stored_column(const struct expr *expr);
-/* Returns the base table column that a merged view's column is, or NULL if the column is computed.
- */
+/* Returns the base table column behind a merged view's column, or NULL if the view computes that
+ * column. */
 const struct expr *bind_view_item(const struct bound_table *named, uint32_t column);
 /* Sets the base table that is changed through a view. Raises ER_VIEW_MULTIUPDATE (1393) if the
  * statement already changes another table through that view. */

@@ -13,9 +13,9 @@
  */
 #include "sql/bind/private.h"
 
-/* The deepest nesting of queries (STACK-2). CTEs are bound one after the other, but later passes
- * recurse through their references, so a chain of CTEs counts as nesting. MySQL counts it towards
- * its 63 levels. */
+/* The deepest nesting of queries. Later passes recurse without checking the stack, so the depth
+ * must be limited (STACK-2). They also recurse from a CTE into the CTEs that it reads, so a chain
+ * of CTEs counts as nesting, as it does in MySQL's limit of 63 levels. */
 #define QUERY_DEPTH_MAX 128
 
 /* ---- WITH ---- */
@@ -71,8 +71,9 @@ struct arms {
     const struct query_context *context;
     struct bound_query *query;
     const struct ast_orders
-        *order; /* the query's ORDER BY if this is its only arm, otherwise NULL */
-    const struct ast_locks *locks; /* the locking clauses, for the last arm; NULL for the others */
+        *order; /* the query's ORDER BY if it has no set operation, otherwise NULL */
+    /* the locking clauses if the last operand is being bound, otherwise NULL */
+    const struct ast_locks *locks;
 };
 
 static uint32_t arm_columns(const struct bound_arm *arm, uint32_t row_width) {
@@ -128,7 +129,8 @@ static enum status bind_arm_select(struct binder *binder, const struct arms *arm
     return bind_select(binder, &context, &arm->select);
 }
 
-/* A locking clause after parentheses belongs to the query inside them. */
+/* Returns `query` with the locking clauses `locks` added, because a locking clause after
+ * parentheses belongs to the query inside them. */
 static const struct ast_query *with_locks(struct binder *binder, const struct ast_query *query,
                                           const struct ast_locks *locks) {
     if (locks == NULL || locks->count == 0) return query;
@@ -238,7 +240,8 @@ static void cast_query_column(struct binder *binder, struct bound_query *query, 
     item->is_nullable = is_nullable;
 }
 
-/* Gives a result column of a set operation a new slot and the first arm's name (BIND-QUERY-1). */
+/* Gives a result column of a set operation a new slot, and the name that it has in the first
+ * operand (BIND-QUERY-1). */
 static void own_item(struct binder *binder, const struct bound_query *query, uint32_t column,
                      struct bound_item *item) {
     const struct bound_arm *first = &query->arms[0];
@@ -251,7 +254,8 @@ static void own_item(struct binder *binder, const struct bound_query *query, uin
         item->name = slice_of_text(arena_printf(binder->arena, "column_%u", (unsigned)column));
 }
 
-/* Finds the common type of a column over the first `arm_count` arms, and casts them to it. */
+/* Finds the common type of a column over the first `arm_count` operands (arms) of a set operation,
+ * and casts the column to that type in each of them. */
 static enum status unite_column(struct binder *binder, struct bound_query *query, uint32_t column,
                                 uint32_t arm_count) {
     uint32_t count = 0, most = 0;
@@ -293,8 +297,9 @@ static enum status unite(struct binder *binder, struct bound_query *query, uint3
     return STATUS_OK;
 }
 
-/* Fixes a CTE's column names and types from the arms bound so far. It runs before each further arm,
- * because that arm may refer to the CTE (BIND-QUERY-3). */
+/* Sets a CTE's column names and types from the UNION operands (arms) that are bound so far. It runs
+ * before each further operand is bound, because that operand may refer to the CTE (BIND-QUERY-3).
+ */
 static enum status open_recursion(struct binder *binder, const struct arms *arms,
                                   uint32_t arm_count) {
     if (arms->context->cte == NULL || arm_count == 0) return STATUS_OK;
@@ -319,8 +324,8 @@ static struct column_type stored_type(const struct column_type *type) {
                                 .collation = type->collation};
 }
 
-/* Converts the values of a CTE's recursive arms to the types of its first `seed_count` arms
- * (BIND-QUERY-3). */
+/* Converts the values of a CTE's recursive UNION operands (arms) to the column types of its first
+ * `seed_count` operands, which are not recursive (BIND-QUERY-3). */
 static void store_recursive_arms(struct binder *binder, const struct bound_cte *cte,
                                  uint32_t seed_count) {
     struct bound_query *query = cte->query;
@@ -333,9 +338,10 @@ static void store_recursive_arms(struct binder *binder, const struct bound_cte *
     }
 }
 
-/* Checks an arm of a recursive CTE, from the first recursive arm on. The arm has named the CTE
- * `reference_count` times. Each iteration sees only the rows of the previous one, so the refused
- * forms would give wrong results. */
+/* Checks that a UNION operand (arm) of a recursive CTE has a form that can be iterated. It is
+ * called for the first operand that names the CTE and for all later ones. `reference_count` is how
+ * often this operand names the CTE. Each iteration sees only the rows of the previous one, so forms
+ * such as aggregation would give wrong results. */
 static enum status check_recursive_arm(struct binder *binder, const struct bound_cte *cte,
                                        const struct bound_arm *arm, uint32_t reference_count) {
     const struct bound_select *select = arm->select;
@@ -513,7 +519,8 @@ enum status bind_query(struct binder *binder, const struct ast_query *ast,
     struct arms arms = {.ast = ast, .context = context, .query = query};
     struct cte_scope ctes;
     uint8_t names_a_target = binder->names_a_target;
-    /* A mergeable view needs privileges only for what is used of it (BIND-VIEW-2). */
+    /* The select list of a mergeable view records no SELECT privileges here. They are recorded
+     * later, only for the view's columns that the statement reads (BIND-VIEW-2). */
     binder->names_a_target = context->view != NULL;
     *out = query;
     const uint32_t outer_depth = binder->query_depth;

@@ -392,7 +392,8 @@ static struct expr *copy_for_inner(struct binder *binder, struct scope *found,
     struct expr **args = copy->args;
     *copy = *item;
     copy->args = args;
-    /* A subquery's result is an ordinary outer value here. */
+    /* The enclosing block runs the item's own subqueries, so for the copy their results are
+     * ordinary outer values. */
     copy->flags &= (uint8_t)~EXPR_HAS_SUBQUERY;
     if (item->kind == EXPR_SLOT) copy->subquery = NULL;
     if (item->kind == EXPR_COLUMN || item->kind == EXPR_SLOT) {

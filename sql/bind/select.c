@@ -82,7 +82,8 @@ static bool is_of_outer_block(const struct binder *binder, uint32_t slot) {
     return false;
 }
 
-/* Sets the type, slot and origin of a select item whose expression is final (BOUND-4). */
+/* Sets the type, slot and origin of a select item whose expression is final. An item that only
+ * reads a slot of its own block shares that slot, and other items get a new one (BOUND-4). */
 void bind_finish_item(struct binder *binder, struct bound_item *item) {
     const struct expr *expr = item->expr;
     bool is_slot = (expr->kind == EXPR_SLOT && expr->places != PLACES_CUT) ||
@@ -139,8 +140,9 @@ static enum status star_column(struct binder *binder, struct bound_select *selec
 }
 
 static bool is_shown(const struct bound_table *table, uint32_t column) {
-    if (table->column_names != NULL) /* The table has no definition with column options. */
-        return column < table->column_count - table->hidden_count;
+    /* Derived tables, views and JSON_TABLE have no definition that could mark a column invisible.
+     */
+    if (table->column_names != NULL) return column < table->column_count - table->hidden_count;
     const struct table_definition *definition =
         table->kind == BOUND_BASE ? table->base->definition : table->virtual_table->definition;
     return (definition->columns[column].options & (COLUMN_INVISIBLE | COLUMN_HIDDEN)) == 0;
@@ -291,7 +293,8 @@ static enum status bind_items(struct binder *binder, const struct ast_select *as
 
 /* ---- GROUP BY ---- */
 
-#define ROLLUP_KEYS_MAX 127 /* MySQL's limit. Each row is added to one more group per key. */
+/* MySQL's limit. With ROLLUP, every key adds one more group that each row is aggregated into. */
+#define ROLLUP_KEYS_MAX 127
 
 bool bind_ordinal(const struct ast_expr *ast, uint64_t *number_out) {
     bool is_number = ast->kind == AST_EXPR_LITERAL && ast->literal.kind == AST_LITERAL_INTEGER;
@@ -655,9 +658,10 @@ static int compare_result_slots(const void *a, const void *b) {
     return ((*left)->slot > (*right)->slot) - ((*left)->slot < (*right)->slot);
 }
 
-/* Moves a select-list subquery before the grouping if a subquery that runs there names its alias. A
- * subquery can name only those bound before it, so one backward pass finds them all, and slot order
- * is a valid order of execution. */
+/* Makes a subquery of the select list run before the grouping if another subquery that runs before
+ * the grouping reads it by its alias. A subquery can name only aliases that were bound before it.
+ * One backward pass therefore finds all that must move, and the order of their slots is a valid
+ * order of execution. */
 static void move_chained_subqueries(struct binder *binder, struct bound_select *select) {
     const struct scope *scope = binder->scope;
     for (uint32_t i = scope->chained_count; i > 0; i--) {

@@ -18,7 +18,8 @@ static enum status register_subquery(struct binder *binder, struct bound_subquer
     if (select == NULL) {
         if (scope->query != NULL)
             return diagnostics_unsupported(binder->diagnostics, "a subquery in VALUES ROW");
-        if (scope->insert == NULL) return STATUS_OK; /* bind_expression reports the error. */
+        /* A standalone expression allows no subquery. bind_expression reports that error. */
+        if (scope->insert == NULL) return STATUS_OK;
         *BIND_PUSH(binder->arena, &scope->insert->subqueries, &scope->insert->subquery_count) =
             subquery;
         return STATUS_OK;
@@ -140,8 +141,8 @@ static struct expr *inner_node(struct binder *binder, const struct bound_query *
     return node;
 }
 
-/* Builds one comparison for each column of an IN, ANY or ALL subquery. Its casts become the
- * subquery's operands and inner columns. */
+/* Builds one comparison for each column of an IN, ANY or ALL subquery. The two sides of each
+ * comparison, with any casts, are stored in subquery->operands and subquery->inner_columns. */
 static enum status bind_pairs(struct binder *binder, struct bound_subquery *subquery,
                               const struct expr *left) {
     uint32_t count = subquery->column_count;

@@ -201,8 +201,9 @@ static enum status bind_view_query(struct binder *binder, const struct ast_query
     return STATUS_OK;
 }
 
-/* Binds a view's query, and records the privileges on the view itself. The view's entry is made
- * first, so that a missing privilege on it is reported before one on its tables. */
+/* Binds a view's query, and records the privileges needed on the view itself. The view is entered
+ * into the list of needed privileges first, so that a missing privilege on the view is reported
+ * before one on its tables. */
 static enum status bind_within(struct binder *binder, const struct ast_query *ast,
                                struct merged_view *view, struct bound_table *table) {
     bind_need(binder, table, binder->names_a_target ? 0 : NEED_SELECT);
@@ -253,7 +254,8 @@ enum status bind_view(struct binder *binder, const struct bind_view *found,
     struct merged_view *view = arena_new(binder->arena, struct merged_view);
     struct bind_input *input = arena_new(binder->arena, struct bind_input);
     *input = *binder->input;
-    input->client_charset = CHARSET_BINARY; /* The text does not come from this client. */
+    /* The view's text comes from the dictionary, so this client's character set does not apply. */
+    input->client_charset = CHARSET_BINARY;
     input->database = found->database;
     if (found->collation != 0) input->connection_collation = found->collation;
     view->input = input;
@@ -359,7 +361,7 @@ static struct expr *copy_of(struct binder *binder, const struct expr *expr) {
 struct expr *bind_view_column(struct binder *binder, const struct bound_table *table,
                               uint32_t column) {
     struct expr *copy = copy_of(binder, table->view->select->items[column].expr);
-    /* The item was bound before the outer join was known. */
+    /* The view's select item was bound before it was known that an outer join can make it NULL. */
     if (table->is_nullable) copy->flags |= EXPR_NULLABLE;
     return copy;
 }

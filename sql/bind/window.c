@@ -495,9 +495,9 @@ static struct expr *slot_like(struct binder *binder, const struct expr *expr, ui
     return node;
 }
 
-/* Returns a node that reads the value of `expr` from a slot, and has it computed before the windows
- * (BOUND-5). Constants and plain slots are returned unchanged, and equal expressions share a slot.
- */
+/* Returns a node that reads the value of `expr` from a slot, and adds `expr` to the items that are
+ * computed before the window functions (BOUND-5). Constants and plain slots are returned unchanged,
+ * and equal expressions share a slot. */
 static struct expr *as_slot(struct binder *binder, struct bound_select *select, struct expr *expr) {
     bool is_constant = expr->kind == EXPR_CONSTANT || expr->kind == EXPR_PARAMETER;
     bool is_slot =
@@ -590,7 +590,8 @@ static enum status finish_call(struct binder *binder, struct bound_select *selec
                                const struct bound_window_call *call) {
     const struct bound_aggregate *function = &call->function;
     for (uint32_t i = 0; i < function->arg_count; i++) {
-        if (i == number_place(function->function)) continue; /* The count is evaluated once. */
+        /* The n of NTILE(n), LAG(a, n) and the like is evaluated only once, so it needs no slot. */
+        if (i == number_place(function->function)) continue;
         enum status status = STATUS_OK;
         if (select->is_grouped)
             status =

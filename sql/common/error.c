@@ -200,7 +200,8 @@ void diagnostics_join(struct diagnostics *diagnostics, const struct diagnostics 
     bool has_error = false;
     for (uint32_t i = 0; i < from->count; i++) {
         struct condition condition = from->conditions[i];
-        /* The list is bounded (ERROR-2). */
+        /* Conditions beyond the list's limit are only counted, so their messages need no copy
+         * (ERROR-2). */
         bool is_kept = diagnostics->count < diagnostics->count_max;
         if (is_kept) condition.message = arena_copy(diagnostics->arena, condition.message);
         diagnostics_add(diagnostics, &condition);

@@ -73,7 +73,8 @@ void diagnostics_raise(struct diagnostics *diagnostics, const struct condition *
 void diagnostics_join(struct diagnostics *diagnostics, const struct diagnostics *from);
 /* Sets ER_NOT_SUPPORTED_YET (1235). `what` names the missing feature in the message. */
 MUST_USE enum status diagnostics_unsupported(struct diagnostics *diagnostics, const char *what);
-/* Sets the same error for a fixed limit. The message says "more than <limit> <things>". */
+/* Sets ER_NOT_SUPPORTED_YET (1235) for a statement that exceeds a fixed limit. The message says
+ * "more than <limit> <things>". */
 MUST_USE enum status diagnostics_unsupported_count(struct diagnostics *diagnostics, uint32_t limit,
                                                    const char *things);
 

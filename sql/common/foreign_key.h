@@ -23,8 +23,9 @@ struct resolved_foreign_key {
 bool foreign_key_resolve_tables(const struct schema *schema, const struct table *child,
                                 uint32_t foreign_key, struct resolved_foreign_key *relation_out);
 enum index_want { INDEX_WANT_FIRST, INDEX_WANT_UNIQUE };
-/* Returns the number of the first public index that begins with these columns in this order, or -1.
- * With INDEX_WANT_UNIQUE, the index must be unique and have exactly these columns. */
+/* Returns the number of the first index that is ready for use (INDEX_PUBLIC) and begins with these
+ * columns in this order, or -1. With INDEX_WANT_UNIQUE, the index must be unique and have exactly
+ * these columns. */
 int32_t index_on_columns(const struct table_definition *table, const uint16_t *columns,
                          uint16_t count, enum index_want want);
 

@@ -34,8 +34,9 @@ static bool is_comment_mark(struct slice text, size_t offset) {
            has_at(text, offset, "#");
 }
 
-/* Returns the end of the keywords at `offset` that introduce a password, or 0. A comment after the
- * first keyword may hide the second, so it counts as one. */
+/* If keywords that introduce a password, such as IDENTIFIED BY, stand at `offset`, returns their
+ * end, and otherwise 0. An SQL comment after the first keyword may hide the second keyword, so the
+ * first followed by a comment also counts as a match. */
 static size_t introducer_end(struct slice text, size_t offset) {
     for (size_t i = 0; i < ARRAY_COUNT(introducers); i++) {
         if (!has_at(text, offset, introducers[i].first)) continue;

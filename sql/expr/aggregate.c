@@ -378,7 +378,8 @@ enum status aggregate_combine(const struct bound_aggregate *aggregate,
         struct arena *arena = state->arena;
         *state = *more;
         state->arena = arena;
-        state->room = 0; /* The buffer belongs to `more`. */
+        /* The copied MIN or MAX buffer belongs to `more`, so this state must not reuse it. */
+        state->room = 0;
         return status;
     }
     switch (aggregate_kind_of(aggregate)) {

@@ -65,7 +65,7 @@ enum window_kind {
     WINDOW_KIND_NTILE,
     WINDOW_KIND_LAG,
     WINDOW_KIND_LEAD,
-    WINDOW_KIND_FIRST_VALUE, /* This and the following ones use the frame. */
+    WINDOW_KIND_FIRST_VALUE, /* FIRST_VALUE and the kinds after it depend on the window frame. */
     WINDOW_KIND_LAST_VALUE,
     WINDOW_KIND_NTH_VALUE,
 };

@@ -128,8 +128,8 @@ static struct slice fit_length(const struct expr *expr, struct eval_context *con
                          (unsigned)expr->ordinal);
         struct value whole = value_of_string(text, expr->type.collation);
         expr_report_truncated(context, what, &whole);
-        /* Copying the prefix charges it to the memory budget. An operator might otherwise copy it
-         * later without a check. */
+        /* The kept prefix is copied here, so that it counts against the memory budget. An executor
+         * operator might otherwise copy it later without checking the budget. */
         return yielding_arena_copy(context->waiter, context->arena, slice_part(text, 0, kept));
     }
     if (charset != CHARSET_BINARY || text.size >= expr->ordinal) return text;
@@ -295,7 +295,9 @@ static enum status report_no_date(const struct expr *expr, struct eval_context *
     return STATUS_OK;
 }
 
-/* Returns the date or time that stands in for an invalid value in a comparison (CAST-2). */
+/* Returns the date or time that stands in for an invalid value in a comparison. A string becomes
+ * the zero date, and a number the last datetime whose digits (YYYYMMDDhhmmss) are smaller (CAST-2).
+ */
 static struct value place_among_dates(const struct expr *expr, const struct value *value) {
     int64_t digits = 0, packed = 0;
     if (expr->type.kind == COLUMN_TIME) return value_of_temporal(VALUE_TIME, 0, FSP_MAX);
@@ -388,7 +390,8 @@ static enum status cast_to_other(const struct expr *expr, struct eval_context *c
     }
     bool has_offset = value->kind == VALUE_STRING && timezone_text_has_offset(value_slice(value)) &&
                       (expr->type.kind == COLUMN_DATE || expr->type.kind == COLUMN_DATETIME);
-    /* Constant folding has no time zone, so leave this for execution. */
+    /* Converting a string with a UTC offset needs the session's time zone. Constant folding has
+     * none, so this cast is left for execution. */
     if (has_offset && context->zone == NULL) return STATUS_UNSUPPORTED;
     if (has_offset) (void)timezone_of_text(context->zone, value_slice(value), &source);
     const struct column_type type = expr_cast_target(expr);
@@ -446,7 +449,7 @@ enum status expr_eval_cast(const struct expr *expr, struct eval_context *context
                            struct value *out) {
     struct value value;
     enum status status = expr_eval(expr->args[0], context, &value);
-    /* Each nested cast copies the value. */
+    /* Each of many nested casts may copy the value, so check the memory budget at every level. */
     if (status == STATUS_OK && arena_over_budget(context->arena))
         return diagnostics_over_budget(context->diagnostics);
     if (status != STATUS_OK) return status;

@@ -115,7 +115,7 @@ struct expr *coerce_text(struct arena *arena, struct expr *arg, uint16_t collati
     bool is_same_set =
         is_text && collation_charset(arg->type.collation)->id == collation_charset(collation)->id;
     if (is_same_set) return arg;
-    /* BIT values and X'41' are bytes first. */
+    /* A BIT value or a literal such as X'41' is first converted to a binary string. */
     if (arg->type.kind == COLUMN_BIT && collation != COLLATION_BINARY) {
         arg = coerce_text(arena, arg, COLLATION_BINARY);
         if (!charset_is_recoded(collation_charset(collation)->id)) return arg;
@@ -261,8 +261,9 @@ static bool is_constant(const struct expr *arg) {
     return (arg->flags & EXPR_STATEMENT_CONSTANT) != 0;
 }
 
-/* Returns whether all arguments outside `family` are constants. Those are then cast to the temporal
- * type, and the temporal operands stay as they are (COERCE-3). */
+/* Returns whether all arguments outside the temporal `family` are constants. The constants are then
+ * cast to the temporal type, and the temporal operands need no cast, which keeps their indexes
+ * usable (COERCE-3). */
 static bool others_are_constant(struct expr *const *args, uint32_t count, enum family family) {
     for (uint32_t i = 0; i < count; i++) {
         enum family own = family_of(args[i]);
@@ -508,8 +509,8 @@ struct type_mix {
     uint32_t count; /* number of operands that are not of the NULL type */
 };
 
-/* Returns whether the common type of this type and FLOAT is FLOAT and not DOUBLE. MySQL counts
- * BIGINT but not INT, so IFNULL(f, 0) is a FLOAT. */
+/* Returns whether the common type of this type and FLOAT is FLOAT and not DOUBLE. In MySQL that
+ * holds for BIGINT but not for INT. The literal 0 is a BIGINT, so IFNULL(f, 0) is a FLOAT. */
 static bool fits_float(const struct column_type *type) {
     return type->kind == COLUMN_FLOAT || type->kind == COLUMN_YEAR ||
            (column_kind_is_integer(type->kind) && type->kind != COLUMN_INT);

@@ -45,11 +45,11 @@ struct expr *coerce_text_checked(struct arena *arena, struct expr *arg, uint16_t
  * coercibility. A conflict raises ER_CANT_AGGREGATE_2COLLATIONS (1267), or its variant for more
  * operands. */
 MUST_USE enum status coerce_texts(struct function_call *call, uint32_t from, uint32_t count);
-/* Works like coerce_texts for a function that edits its first argument. If any argument is binary,
- * the first alone decides whether the result is. */
+/* Works like coerce_texts for a function that edits its first argument. If any argument is a binary
+ * string, the first argument alone decides whether the result is binary. */
 MUST_USE enum status coerce_texts_of_first(struct function_call *call, uint32_t count);
-/* Works like coerce_texts for a comparison. That needs a definite collation, so COERCE_NONE is an
- * error too. */
+/* Works like coerce_texts for a comparison. A comparison needs one definite collation, so it is
+ * also an error if the operands' collations conflict with equal strength (COERCE_NONE). */
 MUST_USE enum status coerce_texts_to_compare(struct function_call *call, uint32_t from,
                                              uint32_t count);
 

@@ -61,8 +61,8 @@ static bool has_all_of_unicode(const struct charset *charset) {
     return is_unicode(charset) && charset->bytes_per_char_max == 4;
 }
 
-/* Returns whether `right` can be converted to the character set of `left` without loss, and `left`
- * is strong enough to require it. */
+/* Returns whether `right` can be converted to the character set of `left` without loss, and the
+ * coercibility of `left` is low enough to impose its character set. */
 static bool is_superset(const struct collation_mix *left, const struct collation_mix *right) {
     const struct charset *l = collation_charset(left->collation);
     const struct charset *r = collation_charset(right->collation);
@@ -91,7 +91,7 @@ static bool mix_sets(struct collation_mix *mix, const struct collation_mix *next
 }
 
 /* Combines two collations of one character set that have equal coercibility. Returns false if both
- * are explicit. */
+ * come from an explicit COLLATE clause, which is an illegal mix. */
 static bool mix_equals(struct collation_mix *mix, const struct collation_mix *next) {
     if (mix->coercibility == COERCE_EXPLICIT) return false;
     if (collation_find(mix->collation)->is_binary) return true;
@@ -104,8 +104,8 @@ static bool mix_equals(struct collation_mix *mix, const struct collation_mix *ne
     return true;
 }
 
-/* Combines the next operand into `mix` (COERCE-1). Returns false for an illegal mix of collations.
- */
+/* Combines the next operand's collation into `mix`. The lower coercibility wins (COERCE-1). Returns
+ * false for an illegal mix of collations. */
 static bool mix_add(struct collation_mix *mix, const struct collation_mix *next) {
     if (mix->collation == next->collation) {
         if (next->coercibility < mix->coercibility) *mix = *next;

@@ -31,7 +31,7 @@ struct match_queries; /* sql/expr/full_text.h */
 
 enum expr_kind {
     EXPR_CONSTANT, /* `value` */
-    /* context->parameters[ordinal]: a ? or a literal lifted out for the plan cache */
+    /* context->parameters[ordinal]: a ? or a literal that the plan cache made a parameter */
     EXPR_PARAMETER,
     EXPR_COLUMN, /* a table column, read from `slot` */
     EXPR_SLOT,   /* the result of an aggregate, subquery, window function or select item */
@@ -94,8 +94,8 @@ enum cast_mode {
     /* An implicit cast that warns with ER_TRUNCATED_WRONG_VALUE (1292). An invalid date becomes
      * NULL. */
     CAST_WARNING,
-    /* A cast for comparison with a date or time. An invalid value still gets a position in their
-     * order (CAST-2). */
+    /* A cast for comparison with a date or time. An invalid value is replaced by a nearby or zero
+     * date, so that it can still be compared (CAST-2). */
     CAST_COMPARED,
     /* A cast of a constant string for comparison with a date. An invalid date raises ER_WRONG_VALUE
      * (1525). */
@@ -142,8 +142,8 @@ struct expr {
     uint8_t places; /* enum expr_places */
     /* The meaning depends on the kind. It is an enum program_op for COMPARE, an enum arithmetic_op
      * for ARITHMETIC, the escape character for LIKE, and an enum cast_mode for CAST. It is 1 for a
-     * boolean CONSTANT or SLOT, and for a PARAMETER that is a lifted literal. RAND(n) and MATCH
-     * keep the number of their state or search here. */
+     * boolean CONSTANT or SLOT, and for a PARAMETER that replaces a literal of the SQL text.
+     * RAND(n) keeps the number of its generator state here, and MATCH the number of its search. */
     uint16_t operation;
     uint16_t collation; /* the collation in which comparisons, LIKE and string functions work */
     uint32_t arg_count;
@@ -224,8 +224,9 @@ struct time_zone; /* sql/expr/timezone.h */
 struct eval_context {
     struct arena *arena; /* holds temporary values; operators reset it between rows or batches */
     struct value *slots;
-    const struct value
-        *parameters; /* lifted literals and ? values, of the types for which the plan was made */
+    /* The values of the ? placeholders, and of the literals that the plan cache replaced by
+     * parameters. They have the types for which the plan was made. */
+    const struct value *parameters;
     uint32_t parameter_count;
     uint32_t mode;           /* enum eval_mode */
     uint32_t temporal_flags; /* enum temporal_flag */
@@ -241,7 +242,7 @@ struct eval_context {
     const struct time_zone *zone;
     const struct locale *locale; /* lc_time_names, or NULL for en_US */
     struct random *random;       /* the session's generator, for RAND() without a seed */
-    /* two words for each RAND(n) call, zeroed at the start of an execution */
+    /* The generator state of each RAND(n) call: two words, zeroed when an execution starts. */
     uint64_t *rand_states;
     struct diagnostics *diagnostics;
     struct in_sets *in_sets; /* cache of hashed IN lists (sql/expr/in_set.h), or NULL */
@@ -328,8 +329,8 @@ bool expr_equal(const struct expr *a, const struct expr *b);
 void expr_conjuncts(struct expr *expr, struct arena *arena, struct expr ***list, uint32_t *count);
 /* Prints the expression for EXPLAIN. */
 void expr_print(const struct expr *expr, struct buffer *out);
-/* Prints the expression for an error message, with lifted literals, folded constants and casts as
- * they were written. */
+/* Prints the expression for an error message, as the client wrote it. Literals that became
+ * parameters, folded constants and casts appear in their original form. */
 void expr_print_written(const struct expr *expr, const struct eval_context *context,
                         struct buffer *out);
 /* Sets ER_DATA_OUT_OF_RANGE (1690) for the result of the expression. */
@@ -353,12 +354,13 @@ struct expr_patterns {
  * or the pattern cannot be evaluated. */
 bool expr_pattern_is_slow(const struct expr *like, struct eval_context *eval);
 
-/* The state for compiling expressions over one table into a program. */
+/* The state for compiling expressions over one table into a program, the bytecode that a shard runs
+ * on each row. */
 struct expr_program {
     struct program_builder *builder;
-    const struct bound_table *table; /* the table whose rows the program reads */
-    /* The program's parameters, in order. They are statement constants, which the SQL daemon
-     * evaluates once per execution. */
+    const struct bound_table *table; /* the table whose rows the pushed-down program reads */
+    /* The parameters of the pushed-down program, in order. They are expressions that are the same
+     * for all rows, which the SQL daemon evaluates once per execution. */
     struct expr **parameters;
     uint32_t parameter_count, parameter_capacity;
     /* bit set of the slots that are constant for the whole execution, or NULL */
@@ -366,9 +368,10 @@ struct expr_program {
     struct arena *arena;
     struct expr_patterns *patterns; /* receives pushed LIKE tests; if NULL, any pattern is pushed */
 };
-/* Compiles an expression into the program. Statement constants become parameters. Returns
- * STATUS_UNSUPPORTED if another part cannot run on a shard, such as most function calls or a column
- * of another table. Instructions emitted before such a failure are harmless. */
+/* Compiles an expression into the program that a shard runs on each row. Subexpressions that are
+ * constant during one execution become the program's parameters. Returns STATUS_UNSUPPORTED if any
+ * other subexpression cannot run on a shard, such as most function calls or a column of another
+ * table. Instructions emitted before such a failure are harmless. */
 MUST_USE enum status expr_to_program(const struct expr *expr, struct expr_program *program,
                                      program_operand *operand_out);
 /* Compiles a filter like expr_to_program. The result is true exactly when the expression is, but

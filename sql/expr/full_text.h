@@ -19,7 +19,8 @@
 #include "sql/expr/function.h"
 #include "sql/expr/value_table.h"
 
-/* The most distinct words in one row. A shard indexes them all without yielding. */
+/* The most distinct words in one row. It is limited because a shard indexes all words of a row
+ * without yielding. */
 #define FULL_TEXT_KEYS_MAX   65536
 #define FULL_TEXT_CHARS_MAX  84  /* the most characters in a word */
 #define FULL_TEXT_PHRASE_MAX 128 /* the most words in a phrase */
@@ -59,7 +60,8 @@ enum match_mode { MATCH_NATURAL, MATCH_BOOLEAN };
 
 /* One distinct word or prefix of a search. */
 struct match_term {
-    struct slice key;  /* the word's index key, or the start of the keys that a prefix matches */
+    /* the word's index key, or for a prefix the start of the keys that it matches */
+    struct slice key;
     struct slice text; /* the word as it appears in the search string */
     uint32_t chars;
     uint8_t is_prefix; /* The term was written as word*. */
