@@ -53,9 +53,9 @@ static enum status bind_default(struct binder *binder, const struct ast_expr *as
 static enum json_response response_of(enum ast_json_on on) {
     switch (on) {
     case AST_JSON_ON_UNSET:
-    case AST_JSON_ON_NULL: return JSON_FALLBACK_NULL;
-    case AST_JSON_ON_ERROR: return JSON_FALLBACK_ERROR;
-    case AST_JSON_ON_DEFAULT: return JSON_FALLBACK_DEFAULT;
+    case AST_JSON_ON_NULL: return JSON_RESPONSE_NULL;
+    case AST_JSON_ON_ERROR: return JSON_RESPONSE_ERROR;
+    case AST_JSON_ON_DEFAULT: return JSON_RESPONSE_DEFAULT;
     }
     UNREACHABLE();
 }
@@ -65,9 +65,9 @@ static enum status bind_responses(struct binder *binder, const struct ast_json_v
     column->on_empty = response_of(on->on_empty);
     column->on_error = response_of(on->on_error);
     enum status status = STATUS_OK;
-    if (column->on_empty == JSON_FALLBACK_DEFAULT)
+    if (column->on_empty == JSON_RESPONSE_DEFAULT)
         status = bind_default(binder, on->empty_default, column, &column->if_empty);
-    if (status == STATUS_OK && column->on_error == JSON_FALLBACK_DEFAULT)
+    if (status == STATUS_OK && column->on_error == JSON_RESPONSE_DEFAULT)
         status = bind_default(binder, on->error_default, column, &column->if_error);
     return status;
 }

@@ -322,7 +322,7 @@ static bool range_bars(const struct range *range, const struct range_entry *entr
     return range->owner != entry->owner && (range->covers_rows || !entry->is_existing);
 }
 
-bool range_blocks_write(const struct lock_table *table, const struct range_entry *entry,
+bool range_blocks_entry(const struct lock_table *table, const struct range_entry *entry,
                         struct lock_name *gate_out) {
     uint32_t set = set_find(table, entry->place);
     if (set == MEMORY_NONE) return false;

@@ -48,7 +48,7 @@ bool range_is_any(const struct lock_table *table, uint32_t table_id);
 bool range_is_in(const struct lock_table *table, struct range_place place);
 /* Returns whether some range in this index also locks its rows (RANGE-LOCK-6). */
 bool range_covers_rows_in(const struct lock_table *table, struct range_place place);
-/* An index entry that a transaction wants to add or lock. range_blocks_write returns whether
+/* An index entry that a transaction wants to add or lock. range_blocks_entry returns whether
  * another transaction's range blocks it, and if so stores the gate lock to wait for in gate_out. */
 struct range_entry {
     struct range_place place;
@@ -56,7 +56,7 @@ struct range_entry {
     uint32_t owner;   /* the transaction that writes or locks the row */
     bool is_existing; /* the row exists, so only a range that locks its rows blocks it */
 };
-bool range_blocks_write(const struct lock_table *table, const struct range_entry *entry,
+bool range_blocks_entry(const struct lock_table *table, const struct range_entry *entry,
                         struct lock_name *gate_out);
 static inline bool lock_is_gate(const struct lock_name *name) { return name->table_id == 0; }
 

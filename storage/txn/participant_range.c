@@ -107,7 +107,7 @@ static bool arrival_is_blocked(const struct run *run, const struct txn_arrival *
     if (!range_is_in(run->shard->locks, entry.place)) return false;
     while (fragment_entries_next(&entries, &key)) {
         entry.key = buffer_slice(&key);
-        bool is_new = range_blocks_write(run->shard->locks, &entry, gate_out) &&
+        bool is_new = range_blocks_entry(run->shard->locks, &entry, gate_out) &&
                       !(has_old && fragment_entry_matches(fragment, ordinal, arrival->old_row,
                                                           entry.key, run->out->arena));
         if (is_new) return true;
@@ -153,7 +153,7 @@ bool txn_finds_row_covered(const struct run *run, uint32_t owner, const struct s
         if (!row_last_committed(table, key, &entries.row)) return false;
         if (!fragment_entries_next(&entries, &bytes)) continue;
         entry.key = buffer_slice(&bytes);
-        if (range_blocks_write(locks, &entry, gate_out)) return true;
+        if (range_blocks_entry(locks, &entry, gate_out)) return true;
     }
     return false;
 }

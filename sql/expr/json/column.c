@@ -61,14 +61,14 @@ enum status json_column_convert(const struct column_type *type, const struct jso
 }
 
 enum status json_column_respond(const struct json_column *column, struct value *out) {
-    *out = column->on_error == JSON_FALLBACK_DEFAULT ? column->if_error : value_null();
-    return column->on_error == JSON_FALLBACK_ERROR ? STATUS_NOT_FOUND : STATUS_OK;
+    *out = column->on_error == JSON_RESPONSE_DEFAULT ? column->if_error : value_null();
+    return column->on_error == JSON_RESPONSE_ERROR ? STATUS_NOT_FOUND : STATUS_OK;
 }
 
 static enum status give_empty(const struct json_column *column, struct eval_context *context,
                               struct value *out) {
-    *out = column->on_empty == JSON_FALLBACK_DEFAULT ? column->if_empty : value_null();
-    if (column->on_empty != JSON_FALLBACK_ERROR) return STATUS_OK;
+    *out = column->on_empty == JSON_RESPONSE_DEFAULT ? column->if_empty : value_null();
+    if (column->on_empty != JSON_RESPONSE_ERROR) return STATUS_OK;
     if (column->name == NULL)
         return diagnostics_error(context->diagnostics, ER_MISSING_JSON_VALUE, "json_value");
     return diagnostics_error(context->diagnostics, ER_MISSING_JSON_TABLE_VALUE, column->name);

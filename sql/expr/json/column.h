@@ -7,7 +7,7 @@
 
 /* The action of ON EMPTY (the path matches nothing) or ON ERROR (the match does not fit the type).
  */
-enum json_response { JSON_FALLBACK_NULL, JSON_FALLBACK_ERROR, JSON_FALLBACK_DEFAULT };
+enum json_response { JSON_RESPONSE_NULL, JSON_RESPONSE_ERROR, JSON_RESPONSE_DEFAULT };
 
 struct json_column {
     const char *name; /* the JSON_TABLE column's name for errors, or NULL for JSON_VALUE */

@@ -46,7 +46,7 @@ static bool barred_in(const struct ranges *ranges, uint32_t owner, uint32_t inde
                       struct slice key) {
     struct lock_name gate;
     struct range_entry entry = {{TABLE, index_id}, key, owner, false};
-    if (!range_blocks_write(ranges->table, &entry, &gate)) return false;
+    if (!range_blocks_entry(ranges->table, &entry, &gate)) return false;
     cr_assert(lock_is_gate(&gate));
     cr_assert_eq(lock_held(ranges->table, gate, owner), LOCK_NONE);
     uint32_t holders = 0;
@@ -89,13 +89,13 @@ Test(range_lock, a_writer_waits_for_each_overlapping_range_in_turn) {
     for (uint32_t holder = 0; holder < 2; holder++) {
         struct range_entry entry = {{TABLE, 0}, text("m"), 2, false};
         struct lock_request wait = {.owner = 2, .mode = LOCK_SHARED, .deadline_us = 100};
-        cr_assert(range_blocks_write(ranges.table, &entry, &wait.name));
+        cr_assert(range_blocks_entry(ranges.table, &entry, &wait.name));
         cr_assert_eq(lock_acquire(ranges.table, &wait), LOCK_QUEUED);
         uint32_t first = lock_held(ranges.table, wait.name, 0) == LOCK_EXCLUSIVE ? 0 : 1;
         struct range_entry other = {{TABLE, 0}, text("m"), first, false};
         if (holder == 1) {
             struct lock_request circle = {.owner = first, .mode = LOCK_SHARED};
-            cr_assert(range_blocks_write(ranges.table, &other, &circle.name));
+            cr_assert(range_blocks_entry(ranges.table, &other, &circle.name));
             cr_assert_eq(lock_acquire(ranges.table, &circle), LOCK_QUEUED);
             cr_assert_eq(lock_find_victim(ranges.table, first), first,
                          "both owners write into the other's range");
@@ -269,7 +269,7 @@ static bool covered(const struct ranges *ranges, uint32_t owner, struct slice ke
     const struct range_entry entry = {primary, key, owner, .is_existing = true};
     struct lock_name gate;
     return range_covers_rows_in(ranges->table, primary) &&
-           range_blocks_write(ranges->table, &entry, &gate);
+           range_blocks_entry(ranges->table, &entry, &gate);
 }
 
 Test(range_lock, only_a_covering_range_bars_existing_rows) {
@@ -339,7 +339,7 @@ Test(range_lock, a_retraction_keeps_final_ranges_and_lets_writers_look_again) {
     lock_text(&ranges, 0, "p", "t");
     const struct range_entry entry = {primary, text("h"), 1, false};
     struct lock_request wait = {.owner = 1, .mode = LOCK_SHARED, .deadline_us = 100};
-    cr_assert(range_blocks_write(ranges.table, &entry, &wait.name));
+    cr_assert(range_blocks_entry(ranges.table, &entry, &wait.name));
     cr_assert_eq(lock_acquire(ranges.table, &wait), LOCK_QUEUED);
     uint32_t budget = 1;
     cr_assert_not(lock_retract(ranges.table, 0, 1, &budget));
