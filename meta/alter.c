@@ -88,8 +88,9 @@ static bool state_away(const struct index_definition *now, uint8_t *state_out) {
     return true;
 }
 
-/* The next definition has the target's columns and options. Its index list has the target's indexes
- * in their next states, followed by the indexes that are still being dropped. */
+/* Computes the table definition for the next step of an online ALTER TABLE from `now` to `target`.
+ * It has the target's columns and options. Its index list has the target's indexes in their next
+ * states, followed by the indexes that are still being dropped. */
 bool alter_next(const struct table_definition *now, const struct table_definition *target,
                 struct arena *arena, struct table_definition *next_out) {
     uint32_t count_max = (uint32_t)now->index_count + target->index_count;

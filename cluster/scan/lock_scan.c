@@ -51,7 +51,8 @@ static struct scan_cursor cursor_keep(struct scan_cursor cursor, struct buffer *
     return (struct scan_cursor){cursor.position, buffer_slice(bytes)};
 }
 
-/* Returns how many of the part's points or ranges come before this position of the whole scan. */
+/* Returns how many of the keys or ranges that were sent to this part's shard come before number
+ * `position` in the whole scan's list. */
 static uint32_t part_positions_before(const struct scan_part *part, uint32_t position) {
     if (part->ordinals == NULL) return MIN(position, part->position_count);
     uint32_t low = 0, high = part->position_count;
@@ -65,7 +66,8 @@ static uint32_t part_positions_before(const struct scan_part *part, uint32_t pos
     return low;
 }
 
-/* Returns the scan cursor just after the first `count` points or ranges of the part. */
+/* Returns the scan cursor just after the first `count` keys or ranges that were sent to this part's
+ * shard. */
 static struct scan_cursor part_cursor_after(const struct scan_part *part, uint32_t count) {
     count = MIN(count, part->position_count);
     if (part->ordinals == NULL || count == 0) return (struct scan_cursor){count, SLICE_EMPTY};
@@ -91,14 +93,16 @@ void lock_scan_fill_read(const struct scan_part *part, struct read *read) {
     if (locking->round == ROUND_PROBE) read->lock_flags |= READ_PROBE;
     if (locking->round == ROUND_WAIT) read->lock_flags |= READ_ONLY_LAST;
     if (locking->round != ROUND_TENTATIVE) return;
-    /* Tentative locks are taken in parallel and out of order, so they never wait (LOCK-SCAN-1). */
+    /* All shards take these locks in parallel, and so out of index order. They must not wait,
+     * because that could deadlock with transactions that lock in order (LOCK-SCAN-1). */
     if (read->wait_policy == WAIT_TIMEOUT) read->wait_policy = WAIT_NOWAIT;
-    /* The dry run (READ_PROBE) only estimated the size of the rows, so allow extra bytes to let the
-     * round reach the point that it found. */
+    /* A non-locking dry run has found how many rows fit into a reply, but it only estimated their
+     * size. Double the limit, so that the locking read gets as far as the dry run did. */
     if (locking->is_long) read->byte_limit *= 2;
 }
 
-/* Returns whether the part has a point or range between the round's `from` and `until`. */
+/* Returns whether this part's shard has a key or range to read in the index interval that is now
+ * being locked, which runs from `from` to `until`. */
 static bool part_is_in_round(const struct scan_part *part) {
     const struct lock_scan *locking = &part->scan->locking;
     if (locking->round == ROUND_WAIT) return part == locking->blocked;
@@ -129,7 +133,8 @@ static bool part_has_stopped(const struct scan_part *part) {
     return part->rpc.answer.rows.more != ROWS_MORE_NONE && part->resume.size >= sizeof(uint32_t);
 }
 
-/* Returns the cursor just after the last entry that the part's shard visited in this round. */
+/* Returns the cursor just after the last index entry that this part's shard visited in its latest
+ * request. */
 static struct scan_cursor part_reached(const struct scan_part *part) {
     const struct scan_cursor until = part->scan->locking.until;
     if (!part_has_stopped(part))
@@ -142,8 +147,9 @@ static struct scan_cursor part_reached(const struct scan_part *part) {
                                 slice_part(part->resume, sizeof position, part->resume.size)};
 }
 
-/* Returns the cursor up to which the round's rows are complete and needed. That is the earliest
- * stop of any shard, or the last row within the row limit if it comes first. */
+/* Returns the cursor up to which the rows in the shards' latest replies are complete and needed.
+ * That is the earliest point at which any shard stopped, or the last row within the row limit if
+ * that comes first. */
 static struct scan_cursor round_frontier(struct scan *scan) {
     struct scan_cursor frontier = scan->locking.until, last_row;
     for (uint32_t i = scan->part_first; i < scan->part_end; i++) {
@@ -167,7 +173,8 @@ static bool round_went_too_far(const struct scan *scan, struct scan_cursor front
     return false;
 }
 
-/* Accepts the round, so that its rows can be returned and the next round begins at `frontier`. */
+/* Keeps the locks that the shards have just taken, so that their rows can be returned. The next
+ * round of locking requests begins at `frontier`. */
 static void round_accept(struct scan *scan, struct scan_cursor frontier) {
     struct lock_scan *locking = &scan->locking;
     for (uint32_t i = scan->part_first; i < scan->part_end; i++) {
@@ -193,7 +200,7 @@ void lock_scan_open(struct scan *scan) {
     for (uint32_t i = 0; i < scan->part_count; i++) scan->parts[i]->state = PART_DONE;
 }
 
-/* Returns how many rows the next round may lock, or 0 for no limit. */
+/* Returns how many rows the next round of requests to the shards may lock, or 0 for no limit. */
 static uint32_t scan_rows_wanted(const struct scan *scan) {
     const struct lock_scan *locking = &scan->locking;
     if (scan->spec.is_collected) return 0;
@@ -206,8 +213,8 @@ static uint32_t scan_rows_wanted(const struct scan *scan) {
     return left == 0 ? wanted : MIN(left, wanted);
 }
 
-/* Waits for the lock of the row that stopped the last round, which lies just before `from`
- * (LOCK-SCAN-3). */
+/* Waits for the lock of the row at which the scan has stopped because another transaction holds it.
+ * That row lies just before the cursor `from` (LOCK-SCAN-3). */
 static enum status scan_wait_for_row(struct scan *scan) {
     struct lock_scan *locking = &scan->locking;
     const struct scan_cursor after = locking->from;
@@ -223,8 +230,10 @@ static enum status scan_wait_for_row(struct scan *scan) {
     return status;
 }
 
-/* Repeats tentative rounds until one is accepted. The loop terminates, because each round ends
- * earlier in the index than the previous one. */
+/* Lets all shards lock an interval of the index in parallel, without waiting. If one has locked
+ * rows beyond the point where another stopped, it releases these new locks and tries again up to
+ * that point. The loop terminates, because each try ends earlier in the index than the previous
+ * one. */
 static enum status scan_lock_rows(struct scan *scan) {
     struct lock_scan *locking = &scan->locking;
     for (;;) {
@@ -251,12 +260,14 @@ enum status lock_scan_next(struct scan *scan) {
     locking->has_preview = false;
     locking->until = CURSOR_END;
     locking->row_limit = scan_rows_wanted(scan);
-    /* An optimistic statement keeps the locks of a repeated round (LOCK-ORDER-2), and a row that
-     * was locked twice would stay locked after the filter rejects it. So such a round must not be
-     * repeated. */
+    /* A statement that locks in batches without waiting ("optimistic") keeps its locks when a round
+     * of requests is repeated (LOCK-ORDER-2). A row would then be locked twice, and would stay
+     * locked after the filter rejects it. So such a scan must find its stopping point first, to
+     * avoid a repeat. */
     bool must_fit = (scan->lock_flags & READ_WITH_LOCK_HASH) != 0 && txn_is_optimistic(scan->txn);
     bool stops_early = locking->row_limit != 0 || locking->is_long || must_fit;
-    /* Probe first, so that no shard locks rows past the stopping point (LOCK-SCAN-4). */
+    /* First find the stopping point with a dry run that takes no locks, so that no shard locks rows
+     * past that point (LOCK-SCAN-4). */
     if (stops_early && round_count_parts(scan) > 1) {
         enum status status = round_run(scan, ROUND_PROBE);
         if (status != STATUS_OK) return status;

@@ -19,7 +19,7 @@
 #include "cluster/cluster_private.h"
 #include "row/format/stub.h"
 
-/* The state of one long row while it is completed. */
+/* The state of one long row while its separately stored values are fetched. */
 struct overflow {
     struct scan_part *part;
     struct txn *txn;
@@ -42,7 +42,8 @@ static void part_request(const struct overflow *overflow, struct slice points, s
         .incarnation = txn->incarnation,
         .txn_number = entry == NULL ? 0 : txn->watermark_entry.number,
         .request_number = entry == NULL ? 0 : entry->request_count,
-        /* Ignore what the transaction wrote after it requested the stub (OVERFLOW-1). */
+        /* Ignore what the transaction wrote after it read the row, so that the long values match
+         * the row's other columns (OVERFLOW-1). */
         .statement_number = part->statement_below,
         .snapshot = spec->lock_mode == LOCK_NONE ? txn->snapshot : 0,
         .table_id = scan_table_id(spec->table, part->partition),
@@ -54,7 +55,8 @@ static void part_request(const struct overflow *overflow, struct slice points, s
     txn->read_count++;
 }
 
-/* Requests a part of a long row, and retries until a primary returns it or the request fails. */
+/* Requests one piece of a long row's separately stored values, and retries until a primary returns
+ * it or the request fails. */
 static enum status part_await(const struct overflow *overflow, struct slice points,
                               struct rpc *rpc) {
     uint64_t since_us = 0;
@@ -69,7 +71,8 @@ static enum status part_await(const struct overflow *overflow, struct slice poin
     }
 }
 
-/* Fetches one part of a long row, and copies it into `hole` in the expanded row. */
+/* Fetches one piece of a long row's separately stored values. It copies the piece into `hole`,
+ * which is the space reserved for it in the row that is being assembled. */
 static enum status part_fetch(const struct overflow *overflow, const struct stub_part *wanted,
                               struct slice hole) {
     struct buffer key = buffer_of(overflow->arena), points = key;
@@ -90,8 +93,8 @@ static enum status part_fetch(const struct overflow *overflow, const struct stub
     return STATUS_OK;
 }
 
-/* Checks that the statement's memory budget allows for the whole row and for the program's output,
- * which may be as large again. */
+/* Checks that the statement's memory budget allows for the whole long row, and for the output of
+ * the scan's projection, which may be as large again. */
 static enum status overflow_check_room(const struct overflow *overflow) {
     const struct scan *scan = overflow->part->scan;
     size_t size = stub_whole_bytes(&overflow->stub, scan->own_program.program);
@@ -122,8 +125,9 @@ static enum status overflow_fetch(struct overflow *overflow) {
 
 /* ---- the program ---- */
 
-/* Runs the scan's program on the row, and produces what a shard would return for a request that
- * matched only this row. Returns END if the program produces nothing. */
+/* Runs the scan's pushed-down program (filter, projection or aggregate) on the row here in the SQL
+ * daemon. The result is what a shard would return for a request that matched only this row. Returns
+ * END if the program produces nothing. */
 static enum status overflow_run(struct overflow *overflow) {
     const struct scan *scan = overflow->part->scan;
     const struct scan_program *own_program = &scan->own_program;
@@ -152,7 +156,8 @@ enum status overflow_finish(struct scan_part *part, struct scan_row *row_io) {
     struct overflow overflow = {
         .part = part, .txn = scan->txn, .arena = &scan->row_arena, .row = row_io->bytes};
     arena_reset(overflow.arena);
-    /* The row arena is closed with each scan, so it can draw from the statement's memory budget. */
+    /* Charge long rows to the statement's memory budget. That is safe although scans are pooled,
+     * because scan_close frees the row arena before the statement ends. */
     if (scan->row_arena.used_bytes == 0) scan->row_arena.source = scan->arena->source;
     enum status status = scan_program_open(scan);
     if (status == STATUS_OK && is_stub) status = overflow_fetch(&overflow);

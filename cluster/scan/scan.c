@@ -119,7 +119,8 @@ void scans_close(struct cluster *cluster) {
     arena_close(&CONTAINER_OF(link, struct scan, link)->scan_arena);
     LIST_EACH(link, &cluster->open_scans) {
         struct scan *scan = CONTAINER_OF(link, struct scan, link);
-        /* The statement's memory meter no longer exists. */
+        /* The scan's arenas may be charged to a statement's memory meter, which no longer exists at
+         * shutdown. Return their memory directly to the daemon's allocator. */
         scan->row_arena.source = cluster->options.source;
         for (uint32_t i = 0; i < scan->part_count; i++) {
             scan->parts[i]->part_arena.source = cluster->options.source;
@@ -134,7 +135,8 @@ void scans_close(struct cluster *cluster) {
 
 static bool scan_is_locking(const struct scan *scan) { return scan->spec.lock_mode != LOCK_NONE; }
 
-/* Returns whether the scan's requests take locks, and therefore get request numbers (X2). */
+/* Returns whether the scan's requests take locks. Such requests are numbered, so that a shard can
+ * detect a lost or repeated one (X2). */
 static bool scan_is_counted(const struct scan *scan) {
     return scan_is_locking(scan) && scan->locking.round != ROUND_PROBE;
 }
@@ -167,8 +169,9 @@ enum status scan_plan_status(const struct cluster *cluster, const struct table *
 
 /* ---- requests ---- */
 
-/* Returns the lock round of the part's next request. That is the scan's own round, or else the
- * round of an optimistic statement (LOCK-ORDER-1). */
+/* Returns the number that tags the locks of the next request to this shard, so that they can be
+ * released together, or 0 for no tag. It is the scan's own number if it has one. Otherwise it is
+ * that of a statement that locks in batches without waiting (LOCK-ORDER-1). */
 static uint32_t part_lock_round(const struct scan_part *part) {
     const struct scan *scan = part->scan;
     return scan->locking.lock_round != 0 ? scan->locking.lock_round : txn_lock_round(scan->txn);
@@ -227,7 +230,8 @@ static void part_forget_rpc(struct scan_part *part) {
         rpc_forget(txn->cluster, &part->rpc);
 }
 
-/* Starts the RPC of the part's next READ, addressed to the primary or to a backup (SCAN-9). */
+/* Starts the RPC for the next READ of this part's shard. It goes to the primary, or to a backup if
+ * the read takes no locks and the primary is overloaded (SCAN-9). */
 static struct message *part_address(struct scan_part *part, const struct txn_shard *entry) {
     struct cluster *cluster = part->scan->txn->cluster;
     struct route_shard backup;
@@ -269,7 +273,8 @@ static enum status part_request(struct scan_part *part) {
     return STATUS_OK;
 }
 
-/* Sends the next request of every idle part that is currently being read (SCAN-8). */
+/* Sends the next READ to every shard that needs one, among those that the scan is currently reading
+ * (SCAN-8). */
 static enum status scan_request_idle(struct scan *scan) {
     uint32_t end = scan->part_end;
     if (!scan_is_locking(scan)) /* Prefetch the first replies of the following partitions too. */
@@ -343,8 +348,9 @@ static void scan_choose_locks(struct scan *scan) {
         scan_choose_release(scan);
     if (spec->locks_ranges && txn_locks_ranges(txn, spec->wait_policy)) {
         if (spec->is_collected || !absent_is_lockable(txn, &key)) spec->flags |= READ_LOCK_RANGES;
-        /* Even an autocommit statement needs a shared lock, because it may go on to write on the
-         * grounds that the key is missing. */
+        /* The missing unique key is locked in the index's internal table instead of with a range
+         * lock. An autocommit statement skips that, unless it reads with shared locks, because it
+         * may then go on to write on the grounds that the key is missing. */
         else
             scan->locks_absent_key = !txn_is_autocommit(txn) || spec->lock_mode == LOCK_SHARED;
     }
@@ -358,7 +364,9 @@ static void scan_choose_locks(struct scan *scan) {
                       (scan->lock_flags & previews) == previews ||
                       txn->lock_order == LOCK_ORDER_ROW_BY_ROW;
     scan->locking.lock_round = txn->attempt_round;
-    if (txn_is_in_attempt(txn)) return; /* The whole lock attempt is one round. */
+    /* The caller undoes and retries these locks as a whole, so the scan need not take them in
+     * order. */
+    if (txn_is_in_attempt(txn)) return;
     scan->locks_unique_key = spec->index != 0 && absent_is_one_key(&key) && !spec->is_collected &&
                              spec->wait_policy == WAIT_TIMEOUT &&
                              scan->part_end == scan->part_count;
@@ -374,7 +382,7 @@ static enum status scan_need_snapshot(const struct scan *scan) {
     return is_older ? STATUS_OLD_SNAPSHOT : STATUS_OK;
 }
 
-/* Opens a scan of a temporary table, which needs no parts and no requests. */
+/* Opens a scan of a temporary table. Its rows are in this process, so no request is sent. */
 static enum status scan_open_temporary(struct txn *txn, const struct scan_spec *spec,
                                        struct arena *arena, struct scan **scan_out) {
     struct scan *scan = scan_take(txn->cluster);
@@ -457,8 +465,9 @@ static void part_move_arenas(struct scan_part *part, struct chunk_source *to) {
     part->is_charged = to != part->scan->txn->cluster->options.source;
 }
 
-/* Charges a part's replies to the memory meter of its statement until the scan is closed. Parts are
- * pooled, and moving their arenas is only worthwhile for large replies. */
+/* Charges the memory for one shard's replies to the statement's memory meter, until the scan is
+ * closed. The reply arenas are pooled, and moving them to the meter is only worthwhile for large
+ * replies. */
 static void part_charge(struct scan_part *part) {
     struct meter *meter = meter_of(part->scan->arena->source);
     if (meter != NULL && meter->parent == part->scan->txn->cluster->options.source)
@@ -484,8 +493,8 @@ void scan_close(struct scan *scan) {
 
 /* ---- replies ---- */
 
-/* Turns a read of the newest versions that did not fit into one step into a snapshot read (SCAN-1).
- */
+/* Restarts a scan at a snapshot. It had tried to read the newest committed rows without one, which
+ * is consistent only if a single reply holds the whole result (SCAN-1). */
 static enum status scan_repeat_at_snapshot(struct scan *scan) {
     scan->is_newest = false;
     struct scan_part *part = scan->parts[0];
@@ -498,7 +507,8 @@ static enum status scan_repeat_at_snapshot(struct scan *scan) {
 
 static enum status part_refused(struct scan_part *part, enum status status) {
     struct scan *scan = part->scan;
-    if (part->replica_flag == READ_AT_BACKUP) { /* The primary gets the request instead (SCAN-9). */
+    /* The backup has refused the read, so send it to the primary instead (SCAN-9). */
+    if (part->replica_flag == READ_AT_BACKUP) {
         read_balancer_on_refusal(scan->txn->cluster, part->shard);
         part->state = PART_IDLE;
         return STATUS_OK;
@@ -514,7 +524,8 @@ static enum status part_refused(struct scan_part *part, enum status status) {
     return STATUS_OK;
 }
 
-/* Gives up the merge of an undecided scan if this part needs more than one reply (SCAN-5). */
+/* Stops merging the rows by key if this shard needs more than one reply, and the caller wants key
+ * order only for small results (SCAN-5). */
 static void part_decide_merge(const struct scan_part *part, uint8_t more) {
     struct scan *scan = part->scan;
     bool is_enough = scan->spec.row_limit != 0 && part->row_count >= scan->spec.row_limit;
@@ -522,7 +533,8 @@ static void part_decide_merge(const struct scan_part *part, uint8_t more) {
     if (scan->merge == MERGE_UNDECIDED && is_long) scan->merge = MERGE_NOT;
 }
 
-/* Sends the part's next request while its current rows are still being returned (SCAN-11). */
+/* Sends the next request to this part's shard while the rows of its current reply are still being
+ * returned (SCAN-11). */
 static enum status part_prefetch(struct scan_part *part) {
     const struct scan *scan = part->scan;
     if (!part->has_more || !scan->spec.reads_ahead || scan_is_locking(scan)) return STATUS_OK;
@@ -536,8 +548,9 @@ static enum status part_prefetch(struct scan_part *part) {
     return status;
 }
 
-/* Handles a request that met a lock and was not allowed to wait. The request is sent again if it
- * was only held back because the statement was optimistic, and the statement no longer is. */
+/* Handles a request that met a lock and was not allowed to wait. The scan fails if it uses NOWAIT,
+ * or if its statement locks in batches without waiting and must now restart. If the statement has
+ * left that mode since, the request is sent again and may wait. */
 static enum status part_meet_lock(struct scan_part *part) {
     struct scan *scan = part->scan;
     enum status status =
@@ -547,8 +560,8 @@ static enum status part_meet_lock(struct scan_part *part) {
     return STATUS_OK;
 }
 
-/* Processes a part's finished RPC. The part either gets its rows or becomes idle for a retry,
- * unless the scan fails. */
+/* Processes the finished READ to one shard. On success it stores the rows in the part. After a
+ * refusal it marks the request for a retry, or fails the scan. */
 static enum status part_absorb(struct scan_part *part) {
     struct scan *scan = part->scan;
     CHECK(part->state == PART_REQUESTED && part->rpc.state != RPC_SENT);
@@ -566,7 +579,8 @@ static enum status part_absorb(struct scan_part *part) {
     }
     bool is_blocked = rows->more == ROWS_MORE_LOCKED && scan->locking.round == ROUND_NONE;
     if (is_blocked && !scan->locks_unique_key) return part_meet_lock(part);
-    /* scan_lock_unique_key releases its other locks and then waits in this part (SCAN-12). */
+    /* The row with the unique key is locked. Remember the shard, so that scan_lock_unique_key can
+     * release its other locks and then wait there (SCAN-12). */
     if (is_blocked) scan->locking.blocked = part;
     if (rows->rows.size > ARENA_CHUNK_BYTES) part_charge(part);
     part->rows = reader_of(rows->rows);
@@ -606,8 +620,8 @@ static enum status scan_lock_absent_key(struct scan *scan) {
     return STATUS_OK;
 }
 
-/* Processes the replies that have arrived. Sets *is_pending_out if some part still needs a reply.
- */
+/* Processes the replies that have arrived. Sets *is_pending_out if the scan still needs a reply
+ * from some shard. */
 static enum status scan_absorb(struct scan *scan, bool *is_pending_out) {
     *is_pending_out = false;
     for (uint32_t i = scan->part_first; i < scan->part_end; i++) {
@@ -622,7 +636,8 @@ static enum status scan_absorb(struct scan *scan, bool *is_pending_out) {
     return STATUS_OK;
 }
 
-/* Suspends the fiber until a reply arrives, unless one is ready or a part needs a new request. */
+/* Suspends the fiber until a reply arrives, unless one is ready or some shard needs a new request.
+ */
 static enum status scan_await(struct scan *scan) {
     for (uint32_t i = scan->part_first; i < scan->part_end; i++) {
         const struct scan_part *part = scan->parts[i];
@@ -687,8 +702,9 @@ static enum status scan_give_batch(struct scan *scan, struct scan_batch *batch_o
 
 /* ---- one unique key (SCAN-12) ---- */
 
-/* Reads the unique key with a lock. If `waited` is NULL, it asks all parts and does not wait for
- * locks. Otherwise it asks only that part and waits. Returns NOT_FOUND if no row came back. */
+/* Reads and locks the row with the scan's unique key. If `waited` is NULL, it asks all shards and
+ * does not wait for locks. Otherwise it asks only the shard of that part, and waits. Returns
+ * NOT_FOUND if no row came back. */
 static enum status unique_key_read(struct scan *scan, const struct scan_part *waited) {
     scan->spec.wait_policy = waited == NULL ? WAIT_NOWAIT : WAIT_TIMEOUT;
     scan->locking.lock_round = scan->txn->attempt_round;
@@ -704,8 +720,9 @@ static enum status unique_key_read(struct scan *scan, const struct scan_part *wa
     return status == STATUS_OK ? STATUS_NOT_FOUND : status;
 }
 
-/* Tries to lock the row with the unique key, and waits for nothing but the key's entry in the index
- * table. Returns NOT_FOUND with locking.blocked set if another transaction has locked the row. */
+/* Tries to lock the row with the scan's unique key without waiting for it. It waits only for the
+ * key's entry in the internal table that enforces uniqueness. Returns NOT_FOUND with
+ * locking.blocked set if another transaction has locked the row. */
 static enum status unique_key_try(struct scan *scan) {
     enum status status = unique_key_read(scan, NULL);
     if (status != STATUS_NOT_FOUND || scan->locking.blocked != NULL || !scan->locks_absent_key)
@@ -732,9 +749,9 @@ static enum status scan_lock_unique_key(struct scan *scan) {
         waited = scan->locking.blocked;
         txn_restart_attempt(txn);
         status = unique_key_read(scan, waited);
-        /* The row was deleted, or the filter has rejected it. The lock of a deleted row must be
-         * released. But it is kept after a second wait in the same part, because scans that all
-         * reject the row would otherwise pass its lock around forever. */
+        /* The row that the scan waited for was deleted, or the filter has rejected it. Release its
+         * lock and try again. After a second wait in the same shard the lock is kept, because scans
+         * that all reject the row would otherwise pass its lock around forever. */
         if (status == STATUS_NOT_FOUND && !is_same_part) txn_restart_attempt(txn);
         if (status == STATUS_NOT_FOUND) status = unique_key_try(scan);
         bool is_late = txn->options.lock_wait_ms != 0 && txn->cluster->now_us > until_us;

@@ -9,9 +9,11 @@
 #include "cluster/txn/txn.h"
 
 enum scan_part_state {
-    PART_IDLE,      /* The part needs a READ, which the scan's next call sends. */
+    PART_IDLE,      /* A READ request to this shard is due, and the scan's next call sends it. */
     PART_REQUESTED, /* A READ is in flight. */
-    PART_FULL, /* The part has rows to return. Its next READ may already be in flight (SCAN-11). */
+    /* The shard's reply has rows that the scan has yet to return. With prefetching, the next READ
+     * may already be in flight (SCAN-11). */
+    PART_FULL,
     PART_DONE,
 };
 
@@ -20,7 +22,7 @@ struct scan_part {
     struct list_link link; /* In cluster->free_parts while the part is unused. */
     struct scan *scan;
     struct rpc rpc;
-    /* Holds the latest reply. It keeps a chunk of memory when the part is reused. */
+    /* Holds the shard's latest reply. It keeps a chunk of memory when this struct is reused. */
     struct arena part_arena;
     /* Holds the reply whose rows are being returned while the next is prefetched (SCAN-11). */
     struct arena given_arena;
@@ -33,13 +35,15 @@ struct scan_part {
     bool is_prefetching;
     bool requests_keys; /* The last request had READ_WITH_KEYS. */
     bool has_keys;      /* Each of the current rows is preceded by its index key. */
-    /* Some of the current rows must still be completed by overflow.c (SCAN-10). */
+    /* The current reply may have long rows whose values overflow.c must still fetch, or rows that
+     * it must still filter. They are returned one at a time (SCAN-10). */
     bool is_unfinished;
     /* READ_AT_BACKUP if the last request went to a backup, and otherwise 0. */
     uint8_t replica_flag;
     struct slice positions;
     uint32_t position_count;
-    /* For each of the part's positions, its index in the spec. NULL if the indexes are the same. */
+    /* For each key or range that was sent to this shard, its index in scan_spec.positions. NULL if
+     * the shard got the whole list. */
     const uint32_t *ordinals;
     struct slice resume; /* The cursor at which the next request continues. It is in part_arena. */
     struct reader rows;  /* In the state PART_FULL, the rows that have not been returned yet. */
@@ -53,16 +57,20 @@ struct scan_part {
     /* The abbreviated row_key: its first bytes as a number, which decides most comparisons. */
     uint64_t row_key_head;
     uint64_t since_us; /* When the retries of the current request began, or 0. */
-    /* The packed lock hashes of the rows that scan_reject has collected for UNLOCK. */
+    /* The hashes that identify the locks of rows that the caller's filter has rejected. scan_reject
+     * collects them, and an UNLOCK message then releases these locks. */
     struct buffer rejected;
 };
 
-/* The method by which the rows of the parts are combined into one stream. */
+/* The method by which the rows from the scan's shards are combined into one stream. */
 enum scan_merge {
-    MERGE_NOT,        /* The parts take turns, each returning one whole reply. */
-    MERGE_BY_ORDINAL, /* Rows are merged by the position of their primary key in the spec. */
-    MERGE_BY_KEY,     /* Rows are merged by their index keys (READ_WITH_KEYS). */
-    /* Rows are merged by key, unless some part needs more than one reply (SCAN-5). */
+    MERGE_NOT, /* Rows are not merged. The shards take turns, each returning one whole reply. */
+    /* For lookups by primary key: rows are returned in the order of the keys in
+     * scan_spec.positions. */
+    MERGE_BY_ORDINAL,
+    MERGE_BY_KEY, /* Rows are merged by their index keys (READ_WITH_KEYS). */
+    /* Rows are merged by key if each shard's rows fit into one reply. Otherwise the scan switches
+     * to MERGE_NOT (SCAN-5). */
     MERGE_UNDECIDED,
 };
 
@@ -74,33 +82,41 @@ struct scan_cursor {
 };
 
 enum lock_round_kind {
-    ROUND_NONE,      /* The scan uses no rounds, and each part waits for its own locks. */
-    ROUND_PROBE,     /* The parts lock nothing and report how far they could go. */
-    ROUND_TENTATIVE, /* The parts lock up to `until`, but stop at a locked row. */
-    ROUND_WAIT,      /* One part waits for the lock of the row just before `until`. */
+    ROUND_NONE, /* The scan sends plain requests, in which each shard waits for its own locks. */
+    /* A dry run, in which the shards lock nothing and only report how far they could go. */
+    ROUND_PROBE,
+    /* The shards lock rows up to the cursor `until`, but stop at a locked row instead of waiting.
+     */
+    ROUND_TENTATIVE,
+    ROUND_WAIT, /* One shard waits for the lock of the row just before the cursor `until`. */
 };
 
-/* The rounds of a scan that takes its locks in index order (lock_scan.c). */
+/* The state of a scan that takes its locks in index order. It works in rounds, in each of which all
+ * shards lock the same interval of the index in parallel (lock_scan.c). */
 struct lock_scan {
-    enum lock_round_kind round; /* The kind of the current or last round. */
+    /* The kind of the current or last round of requests to the shards. */
+    enum lock_round_kind round;
     /* Identifies the locks that one round took without waiting, so that they can be released again
      * (X15). */
     uint32_t lock_round;
-    uint32_t row_limit; /* The most rows that the round may lock. 0 means no limit. */
-    uint32_t demand;    /* The number of rows that the caller has requested with scan_set_demand. */
+    /* The most rows that the current round of requests may lock. 0 means no limit. */
+    uint32_t row_limit;
+    uint32_t demand; /* The number of rows that the caller has requested with scan_set_demand. */
     uint32_t batch_count;
     struct scan_cursor from, until;
     struct buffer from_entry, until_entry; /* The storage for the entries of `from` and `until`. */
-    struct scan_part *blocked;             /* The part that has stopped at a locked row, or NULL. */
-    /* The blocked part's last row is the last committed version of the locked row. */
+    /* The part whose shard has stopped at a row that another transaction has locked, or NULL. */
+    struct scan_part *blocked;
+    /* The shard that stopped at a locked row has returned that row's last committed version as its
+     * last row. If the caller's filter rejects it, the scan need not wait for the lock. */
     bool has_preview;
-    bool is_long; /* The last round ended because a reply was full. */
+    bool is_long; /* The last round of locking requests ended because a shard's reply was full. */
 };
 
-/* The scan's program, decoded so that the SQL daemon can run it itself. That is needed for long
- * rows and for temporary tables. */
+/* The scan's pushed-down program (filter, projection or aggregate), decoded so that the SQL daemon
+ * can run it itself. That is needed for long rows and for temporary tables. */
 struct scan_program {
-    /* NULL if the scan has no program, or before scan_program_open. */
+    /* NULL if the scan pushes nothing down to the shards, or before scan_program_open. */
     const struct program *program;
     struct value *values; /* The program's parameters. */
     uint32_t value_count;
@@ -124,9 +140,12 @@ struct scan {
     struct scan_part **parts;
     struct scan_part *parts_inline[4];
     uint32_t part_count;
-    /* The range of parts whose rows are currently being returned (SCAN-8). */
+    /* The range of `parts` whose rows are currently being returned. There is one part for each
+     * shard of each partition, and a scan with many parts reads only some at a time (SCAN-8). */
     uint32_t part_first, part_end;
-    uint32_t turn; /* With MERGE_NOT, the part whose reply is returned next. */
+    /* If the shards' replies are not merged (MERGE_NOT), the index in `parts` of the one whose
+     * reply is returned next. */
+    uint32_t turn;
     uint32_t rows_given;
     /* The size of the last batch, which the caller has processed by its next call. */
     uint32_t rows_in_use;
@@ -135,27 +154,32 @@ struct scan {
     enum status failed;    /* The error that has ended the scan, or OK. */
     struct scan_row *rows; /* The rows of the current batch. */
     uint32_t row_capacity;
-    /* The merge heap, which holds indexes into `parts`. The part with the next row is on top. */
+    /* The merge heap, which holds indexes into `parts`. The shard with the next row in scan order
+     * is on top. */
     uint32_t *heap;
     uint32_t heap_count;
     struct scan_program own_program;
-    /* The SQL daemon runs the program itself, because its parameters are too long (OVERFLOW-3). */
+    /* The SQL daemon runs the filter and projection itself instead of pushing them down to the
+     * shards, because their parameters are too long for a message (OVERFLOW-3). */
     bool keeps_program;
-    /* If the batch is a single row that overflow.c may have to complete, its part. Otherwise NULL.
-     */
+    /* If the batch is a single row whose long values overflow.c may have to fetch, this is the
+     * part, and so the shard, from which it came. Otherwise it is NULL. */
     struct scan_part *unfinished;
     struct arena scan_arena; /* It keeps a chunk of memory when the scan is reused. */
-    struct arena row_arena;  /* Holds the long row that was completed last. */
+    /* Holds the last long row whose separately stored values were fetched. */
+    struct arena row_arena;
 };
 
-/* An unordered scan has requests in flight for at most this many parts (SCAN-8). */
+/* An unordered scan has at most this many requests in flight, each for one shard of one partition
+ * (SCAN-8). */
 #define SCAN_PARTS_AT_ONCE 256
 
 /* Returns whether the scan returns one partition after the other (SCAN-5). */
 static inline bool scan_goes_by_partition(const struct scan *scan) {
     return scan->merge == MERGE_BY_KEY && scan->spec.order != SCAN_INDEX_ORDER;
 }
-/* Moves a part to its next state after all rows of its reply have been returned. */
+/* Updates the state of the scan's stream from one shard, after all rows of its reply have been
+ * returned. */
 static inline void scan_part_drained(struct scan_part *part) {
     part->state = part->is_prefetching ? PART_REQUESTED : part->has_more ? PART_IDLE : PART_DONE;
     part->is_prefetching = false;
@@ -163,15 +187,17 @@ static inline void scan_part_drained(struct scan_part *part) {
 
 /* ---- scan.c ---- */
 
-/* Sends requests for the idle parts from part_first to part_end, and suspends the fiber until all
- * have been answered. */
+/* Sends a READ to each shard in parts[part_first] to parts[part_end - 1] that needs one, and
+ * suspends the fiber until all have answered. */
 MUST_USE enum status scan_await_parts(struct scan *scan);
 
 /* ---- scan_merge.c ---- */
 
-/* Moves part_first and part_end past the parts that are done. Returns false if all are. */
+/* Moves part_first and part_end on to the next group of shards and partitions to read, after the
+ * current group is done. Returns false if none is left. */
 bool scan_merge_advance(struct scan *scan);
-/* Sets part_end to the end of the parts that are merged with the one at part_first. */
+/* Sets part_end to the end of the group of parts that begins at part_first. A part is one shard of
+ * one partition, and the parts of a group are read at the same time. */
 void scan_merge_begin_group(struct scan *scan);
 /* Returns whether all replies that the next batch needs have arrived. */
 bool scan_merge_is_ready(struct scan *scan);
@@ -185,14 +211,15 @@ bool scan_merge_find_row(struct scan *scan, uint32_t row_count, struct scan_curs
 /* ---- lock_scan.c ---- */
 
 void lock_scan_open(struct scan *scan);
-/* Sets the fields of a READ that depend on the current lock round. */
+/* Sets the fields of a READ that a scan needs to lock in index order, such as the interval to lock,
+ * the row limit, and whether the shard may wait. */
 void lock_scan_fill_read(const struct scan_part *part, struct read *read);
 /* Locks the next rows, after all earlier rows have been returned. Returns OK if the parts have new
  * replies, which may be empty. Otherwise it returns END or the error that has failed the scan. */
 MUST_USE enum status lock_scan_next(struct scan *scan);
 
-/* Decodes the scan's program and its parameters into the statement's arena, unless that has been
- * done already. */
+/* Decodes the scan's pushed-down program (filter, projection or aggregate) and its parameters into
+ * the statement's arena, unless that has been done already. */
 MUST_USE enum status scan_program_open(struct scan *scan);
 
 /* Returns the id by which requests name an index. The primary key has the id 0. */
@@ -226,9 +253,9 @@ struct split_spec {
     /* The partitions that remain after pruning, or NULL for all. */
     const struct partition_set *partitions;
 };
-/* Divides the positions among shards and partitions, and returns *count_out splits. Shards and
- * partitions without a position are left out. The result is in `arena`, but a single split may be
- * returned in *one, which saves an allocation. */
+/* Divides a scan's keys or ranges among shards and partitions, and returns *count_out splits.
+ * Shards and partitions that get none are left out. The result is in `arena`, but a single split
+ * may be returned in *one, which saves an allocation. */
 const struct scan_split *scan_split(struct cluster *cluster, const struct split_spec *spec,
                                     struct arena *arena, struct scan_split *one,
                                     uint32_t *count_out);

@@ -84,8 +84,9 @@ static inline bool part_next_row(const struct scan *scan, uint32_t place,
     return true;
 }
 
-/* Fills the batch with the whole reply of the part whose turn it is, or with one row of it if the
- * reply has stubs (SCAN-10). Returns the number of rows. */
+/* Fills the batch of an unordered scan with the whole reply of the shard whose turn it is. It takes
+ * only one row if the reply has long rows whose values must still be fetched (SCAN-10). Returns the
+ * number of rows. */
 static uint32_t scan_give_turn(struct scan *scan) {
     const uint32_t place = scan->turn;
     struct scan_part *part = scan->parts[place];
@@ -104,14 +105,15 @@ static uint32_t scan_give_turn(struct scan *scan) {
 
 /* ---- the heap ---- */
 
-/* Decodes the part's next row into part->head. Returns false if its reply has no further row. */
+/* Decodes the next row of one shard's reply into part->head. Returns false if the reply has no
+ * further row. */
 static bool part_load_head(const struct scan *scan, uint32_t place) {
     struct scan_part *part = scan->parts[place];
     if (!part->has_head) part->has_head = part_next_row(scan, place, &part->head);
     return part->has_head;
 }
 
-/* Compares the next rows of two parts. */
+/* Compares the next rows from two shards, in the order of the scan. */
 static inline int part_order(const struct scan *scan, const struct scan_part *a,
                              const struct scan_part *b) {
     if (a->partition != b->partition && scan_goes_by_partition(scan))
@@ -125,13 +127,14 @@ static inline int part_order(const struct scan *scan, const struct scan_part *a,
                          : slice_compare(a->row_key, b->row_key);
 }
 
-/* Returns whether part `a` has the next row before part `b`. Ties go to the lower part. */
+/* Returns whether the next row of scan->parts[a] comes before that of scan->parts[b]. Ties go to
+ * the lower index. */
 static inline bool heap_is_before(const struct scan *scan, uint32_t a, uint32_t b) {
     int order = part_order(scan, scan->parts[a], scan->parts[b]);
     return order != 0 ? order < 0 : a < b;
 }
 
-/* Moves the part at `at` down until the heap is in order again. */
+/* Moves the element at index `at` of the merge heap down until the heap is in order again. */
 static void heap_sink(struct scan *scan, uint32_t at) {
     uint32_t *heap = scan->heap, part = heap[at];
     for (uint32_t child; (child = 2 * at + 1) < scan->heap_count; at = child) {
@@ -143,7 +146,7 @@ static void heap_sink(struct scan *scan, uint32_t at) {
     heap[at] = part;
 }
 
-/* Builds the heap from the current parts that have a next row. */
+/* Builds the merge heap from the shards whose current reply has a next row. */
 static void heap_build(struct scan *scan) {
     if (scan->heap == NULL) scan->heap = arena_array(&scan->scan_arena, uint32_t, scan->part_count);
     scan->heap_count = 0;
@@ -153,7 +156,8 @@ static void heap_build(struct scan *scan) {
     for (uint32_t i = scan->heap_count / 2; i > 0; i--) heap_sink(scan, i - 1);
 }
 
-/* Replaces the heap's top row by the next row of the same part. Returns false if it has none. */
+/* Replaces the merge heap's top row by the next row from the same shard's reply. Returns false if
+ * that reply has none. */
 static bool heap_advance(struct scan *scan) {
     scan->parts[scan->heap[0]]->has_head = false;
     bool has_next = part_load_head(scan, scan->heap[0]);
@@ -164,8 +168,9 @@ static bool heap_advance(struct scan *scan) {
 
 /* ---- merging ---- */
 
-/* Returns an upper bound for the number of rows in the current replies. Returns 0 if an unfinished
- * part has used up its reply, because the next row may be in its next reply (SCAN-2). */
+/* Returns an upper bound for the number of rows in the current replies. Returns 0 if a shard's
+ * reply is used up although the shard has more rows, because the next row in order may be in its
+ * next reply (SCAN-2). */
 static uint32_t scan_count_rows(struct scan *scan) {
     uint32_t count = 0;
     bool is_dry = false;
@@ -198,7 +203,8 @@ static uint32_t scan_give_merged(struct scan *scan) {
         }
         if (heap_advance(scan)) continue;
         scan_part_drained(first);
-        /* The next row may be in this part's next reply (SCAN-2). */
+        /* End the batch if this shard has more rows to send, because the next row in order may be
+         * in its next reply (SCAN-2). */
         if (first->state != PART_DONE) break;
     }
     return count;

@@ -35,7 +35,7 @@ static const struct scan_split *split_everywhere(const struct route_map *map,
     return splits;
 }
 
-/* The number and the encoded size of the points that go to one shard. */
+/* The number and the encoded size of the lookup keys that go to one shard. */
 struct split_count {
     uint32_t points;
     size_t bytes;
@@ -118,15 +118,15 @@ static const struct scan_split *split_shards(struct cluster *cluster, const stru
 
 /* ---- partitions ---- */
 
-/* The points of a scan that belong to one partition. */
+/* The lookup keys of a scan that belong to one partition. */
 struct partition_points {
     struct buffer positions;
-    uint32_t *ordinals; /* For each point, its index in the spec. */
+    uint32_t *ordinals; /* For each of these keys, its index in the whole scan's list of keys. */
     uint32_t count;
 };
 
-/* Groups the points by partition, and returns one group for each partition. Returns NULL if the
- * positions do not determine their partitions. */
+/* Groups the scan's lookup keys by partition, and returns one group for each partition. Returns
+ * NULL if the scan's keys or ranges do not determine their partitions. */
 static struct partition_points *points_by_partition(const struct split_spec *spec,
                                                     struct arena *arena) {
     const struct partition_rule *rule = spec->table->partitions;
@@ -159,7 +159,8 @@ static struct partition_points *points_by_partition(const struct split_spec *spe
     return points;
 }
 
-/* Translates a split's indexes into the partition's points to indexes into the spec's points. */
+/* Returns, for each lookup key that goes to one shard, its index in the whole scan's list of keys.
+ * split->ordinals only has its index among the keys of one partition. */
 static const uint32_t *ordinals_in_spec(const struct partition_points *points,
                                         const struct scan_split *split, struct arena *arena) {
     if (split->ordinals == NULL) return points->ordinals;

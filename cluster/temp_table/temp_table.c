@@ -55,7 +55,7 @@ static struct slice name_of(struct arena *arena, struct slice database, struct s
 }
 
 /* Copies a definition for a temporary table. The copy gets a table id, and its indexes get ids and
- * are public at once. */
+ * are usable at once, without a backfill. */
 static struct table_definition *definition_copy(struct cluster *cluster, struct arena *arena,
                                                 const struct table_definition *from) {
     struct buffer bytes = buffer_of(arena);
@@ -94,8 +94,9 @@ static void table_open_indexes(struct temp_table *table) {
 }
 
 /* Charges the table's growth to the session, and returns FULL if it exceeds a limit. The table's
- * arena never shrinks, and a refused batch leaves free allocations in it. So growth is also
- * measured in live bytes, because a refused batch would otherwise succeed when it is repeated. */
+ * arena never shrinks, so a retry of a refused batch would fit into the space that the first try
+ * left free. To refuse the retry too, the limits are also checked whenever the bytes in use reach a
+ * new high. */
 static enum status count_bytes(struct temp_table *table) {
     struct temp_tables *temp_tables = table->temp_tables;
     uint64_t bytes = table->heap.arena.used_bytes + table->table_arena.used_bytes;

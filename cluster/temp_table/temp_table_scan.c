@@ -165,7 +165,8 @@ static enum status batch_range(struct temp_batch *batch, bool *is_end_out) {
     return status;
 }
 
-/* Makes the program's partial aggregates or sorted rows the rows of the batch. */
+/* Fills the batch with the partial aggregates or the sorted rows that the scan's pushed-down
+ * program has collected. */
 static enum status batch_collected(struct temp_batch *batch) {
     struct arena *arena = &batch->scan->scan_arena;
     uint32_t capacity = 0;

@@ -1,4 +1,4 @@
-/* absent.c: locks the index table entry of a unique key for which a search found no row. */
+/* absent.c: locks a unique key for which a search found no row, so that it cannot be inserted. */
 #include "cluster/txn/absent.h"
 
 #include "cluster/dictionary/schema.h"
@@ -10,7 +10,8 @@ bool absent_is_lockable(const struct txn *txn, const struct absent_key *key) {
            txn_locks_ranges(txn, key->wait_policy);
 }
 
-/* Converts the searched key to the key of its index table entry, packed as a list of one point. */
+/* Converts the searched unique key to the key format of the internal table that enforces the index.
+ * The result is packed as a scan's list of one lookup key. */
 static struct slice entry_point(const struct absent_key *key, struct arena *arena) {
     struct buffer entry = buffer_of(arena), points = buffer_of(arena);
     struct reader reader = reader_of(key->positions);

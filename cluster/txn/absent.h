@@ -26,8 +26,8 @@ struct absent_key {
  * complete key of a unique index in an unpartitioned table, and the transaction must prevent
  * phantoms. In other cases the shards lock ranges instead. */
 bool absent_is_lockable(const struct txn *txn, const struct absent_key *key);
-/* Takes a shared lock on the key's entry in the index table, and reports whether the entry exists.
- */
+/* Takes a shared lock on the key's entry in the internal table that enforces the unique index, and
+ * reports whether the entry exists. */
 MUST_USE enum status absent_lock(struct txn *txn, const struct absent_key *key, struct arena *arena,
                                  bool *is_there_out);
 
@@ -37,7 +37,8 @@ static inline bool txn_locks_ranges(const struct txn *txn, enum wait_policy wait
     return txn->options.isolation >= ISOLATION_REPEATABLE_READ && wait_policy != WAIT_SKIP_LOCKED;
 }
 /* Returns whether the search is for one complete primary or unique key. At most one row matches, so
- * there is no lock order between rows to keep (but see SCAN-12). */
+ * there is no lock order between rows to keep. The order between that row and its unique index
+ * entry is a separate matter (SCAN-12). */
 static inline bool absent_is_one_key(const struct absent_key *key) {
     return key->position_kind == POSITION_POINTS && key->position_count == 1 &&
            key->table->definition->indexes[key->index].kind <= INDEX_UNIQUE;

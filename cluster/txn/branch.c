@@ -19,7 +19,8 @@
 #define TABLES_WAIT_MS  1000
 #define AT_ONCE_WAIT_MS 1000
 
-/* Returns the index in the configuration of the first shard for a branch with this name. */
+/* Returns the shard that records the outcome of the XA branch with this name, as an index into the
+ * configuration's shards. */
 static uint32_t place_of_name(const struct cluster *cluster, struct slice name) {
     return (uint32_t)(hash_bytes(name) % cluster->route.configuration->shard_count);
 }
@@ -203,9 +204,9 @@ static enum status decided_status(const struct rpc *rpc, enum branch_decision de
     return is_committed ? STATUS_NOT_FOUND : STATUS_OK;
 }
 
-/* Makes sure that the branch commits above every snapshot that was taken before XA COMMIT (T4).
- * Taking a snapshot now raises the daemon's largest seen timestamp above all of them, and DECIDE
- * carries that timestamp in its header. */
+/* Makes sure that the XA branch gets a commit timestamp above every snapshot that was taken before
+ * XA COMMIT (T4). Taking a snapshot now raises the daemon's largest seen timestamp above all of
+ * them, and the DECIDE message carries that timestamp as a lower bound. */
 static enum status branch_raise_floor(struct cluster *cluster, struct waiter *waiter) {
     const struct txn_options options = {.isolation = ISOLATION_REPEATABLE_READ};
     struct txn *txn = txn_open(cluster, waiter, &options);
@@ -215,7 +216,8 @@ static enum status branch_raise_floor(struct cluster *cluster, struct waiter *wa
     return status;
 }
 
-/* Repeats DECIDE until the first shard answers it. Once an earlier DECIDE may have been executed,
+/* Sends DECIDE, which commits or rolls back an XA branch, to the shard that records the branch's
+ * outcome, and repeats it until it is answered. Once an earlier DECIDE may have been executed,
  * NOT_FOUND becomes UNKNOWN_OUTCOME, because the shard may have ended the branch and then forgotten
  * it. */
 static enum status decide_in_first(struct cluster *cluster, struct rpc *rpc, uint16_t shard,
@@ -238,16 +240,17 @@ static enum status decide_in_first(struct cluster *cluster, struct rpc *rpc, uin
     }
 }
 
-/* Returns whether a participant needs no further COMPLETE. WRONG_ORDER means that it is already
- * releasing the locks, or was never prepared. */
+/* Returns whether a shard needs no further COMPLETE message with the XA branch's outcome. The reply
+ * WRONG_ORDER means that it is already releasing the locks, or was never prepared. */
 static bool complete_is_acknowledged(const struct rpc *rpc) {
     if (rpc->state != RPC_ANSWERED) return false;
     return rpc_status(rpc) == STATUS_OK || rpc_status(rpc) == STATUS_WRONG_ORDER;
 }
 
-/* Sends the outcome to the other participants and waits for them, so that the client finds the rows
- * unlocked even if the first shard cannot reach them. A participant that this daemon cannot reach
- * either keeps asking the first shard. */
+/* Sends an XA branch's outcome to all its shards except the one that recorded it, and waits for
+ * them. The client then finds the rows unlocked, even if the recording shard cannot reach the
+ * others. A shard that this daemon cannot reach keeps asking the recording shard for the outcome.
+ */
 static void complete_in_others(struct cluster *cluster, struct waiter *waiter,
                                const struct prepared_branch *branch, uint64_t timestamp) {
     uint64_t until_us = cluster->now_us + BRANCH_COMPLETE_TIMEOUT_US;

@@ -15,7 +15,8 @@
 #include "cluster/temp_table/temp_table.h"
 #include "cluster/txn/absent.h"
 
-/* The most requests in flight. A table with many partitions has more parts than this. */
+/* The most requests in flight. One request is needed for each shard of each partition, which can be
+ * more than this. */
 #define PARTS_AT_ONCE 256u
 
 struct change_part {
@@ -47,8 +48,9 @@ static bool is_column_of(const struct index_definition *index, uint16_t column) 
     return false;
 }
 
-/* Returns UNSUPPORTED if the change would affect a unique index. The index table entries of a row
- * may be in other shards, so only txn_write can maintain them. */
+/* Returns UNSUPPORTED if a pushed-down UPDATE or DELETE would affect a unique index. A row's
+ * entries in the internal tables that enforce uniqueness may be in other shards, so only txn_write
+ * can maintain them. */
 static enum status change_check(const struct change_spec *spec, struct arena *arena) {
     const struct schema_table *entry = schema_table_of(spec->table);
     if (!entry->has_unique) return STATUS_OK;
@@ -122,8 +124,8 @@ static void change_count_rows(struct table_change *change, struct change_result 
     change->txn->rows_written += rows.changed;
 }
 
-/* Handles a refused or lost CHANGE. Returns OK if the part is to be sent again, END if the
- * transaction has committed after all, or the statement's error. */
+/* Handles a CHANGE request that a shard refused or that was lost. Returns OK if it is to be sent
+ * again, END if the transaction has committed after all, or the statement's error. */
 static enum status part_refused(struct table_change *change, struct change_part *part,
                                 enum status status) {
     struct txn *txn = change->txn;
@@ -133,7 +135,8 @@ static enum status part_refused(struct table_change *change, struct change_part 
         change_count_rows(change, rows);
         if (status == STATUS_OK) return STATUS_END;
         if (status != STATUS_ABORTED) return change_fail(change, part, status);
-        /* The transaction has aborted, so retry it from the start under a new number (X8). */
+        /* The autocommit transaction has aborted, so retry it from the start under a new
+         * transaction number (X8). */
         txn->watermark_entry.number = 0;
         part->resume = SLICE_EMPTY;
         change->result = (struct change_result){0};
@@ -167,7 +170,8 @@ static enum status part_absorb(struct table_change *change, struct change_part *
     return STATUS_OK;
 }
 
-/* Finds the first unfinished part, and returns how many parts from there the next round covers. */
+/* Finds the first part that has rows left to change, where a part is one shard of one partition.
+ * Returns how many parts from there on are sent their requests together. */
 static uint32_t change_count(const struct table_change *change, uint32_t *first_out) {
     uint32_t first = 0;
     while (first < change->part_count && change->parts[first].is_done) first++;
@@ -175,7 +179,8 @@ static uint32_t change_count(const struct table_change *change, uint32_t *first_
     return MIN(change->part_count - first, PARTS_AT_ONCE);
 }
 
-/* Sends one request for each unfinished part in the range, and processes the replies. */
+/* Sends one CHANGE request for each of the `count` parts from `first` that has rows left to change,
+ * and processes the replies. A part is one shard of one partition. */
 static enum status change_round(struct table_change *change, uint32_t first, uint32_t count) {
     enum status status = STATUS_OK;
     for (uint32_t i = first; i < first + count && status == STATUS_OK; i++)
@@ -277,8 +282,9 @@ enum status txn_change(struct txn *txn, const struct change_spec *spec, struct a
     change.is_commit = spec->extent == WRITE_WHOLE_STATEMENT && txn_is_autocommit(txn) &&
                        change.part_count == 1 && txn->shard_count == 0;
     change.lock_flags = change_lock_flags(&change);
-    /* A change by a unique key must not wait for a lock. The caller then falls back to a locking
-     * read, which waits without risking a deadlock (SCAN-12). */
+    /* An UPDATE or DELETE by a unique key must not wait for a lock in the shards, because it could
+     * deadlock with a writer that moves the key. If it meets a lock, the caller falls back to a
+     * locking read, which waits safely (SCAN-12). */
     if (spec->index != 0 && absent_is_one_key(&key) && !change.is_commit) {
         txn_begin_attempt(txn);
         change.lock_round = txn->attempt_round;

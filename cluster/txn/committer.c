@@ -45,8 +45,9 @@ static const struct machine_state states[] = {
 
 /* ---- creating and freeing ---- */
 
-/* Creates a committer that takes over the transaction's number and shards. The first shard that was
- * written to becomes the first shard of the commit, which stores the list of participants. */
+/* Creates the coordinator for a commit or rollback, which takes over the transaction's number and
+ * its list of shards. The first shard in that list that has writes becomes first_shard, whose
+ * prepare record lists all participants. */
 static struct committer *committer_open(struct txn *txn, enum committer_state first,
                                         struct committer_result *result) {
     struct cluster *cluster = txn->cluster;
@@ -145,7 +146,8 @@ bool committers_have_left_commit(const struct cluster *cluster, const struct wai
 
 /* ---- requests ---- */
 
-/* Packs the numbers of all participants in ascending order, for the first shard's PREPARE (X3). */
+/* Packs the numbers of all participating shards in ascending order. One shard stores this list in
+ * its prepare record, so that the outcome can be found without this daemon (X3). */
 static struct slice committer_participants(const struct committer *committer) {
     struct buffer packed = buffer_of(committer->cluster->out->arena);
     uint32_t last = 0;
@@ -180,8 +182,9 @@ static void shard_send_prepare(struct committer_shard *shard) {
 
 static void shard_send_end(struct committer_shard *shard, uint64_t timestamp) {
     struct committer *committer = shard->committer;
-    /* A PREPARE may have been lost, so we cannot know whether the shard needs COMPLETE or
-     * ABORT. It refuses the wrong one, so we switch after each refusal. */
+    /* During an abort, a prepared shard needs COMPLETE with timestamp 0, and an unprepared one
+     * needs ABORT. A PREPARE may have been lost, so the shard's state is unknown. It refuses the
+     * wrong message, so switch after each refusal. */
     bool assume_prepared = shard->was_prepare_sent;
     if (shard->refusal_count % 2 == 1) assume_prepared = !assume_prepared;
     if (timestamp != 0 || assume_prepared) {
@@ -267,8 +270,8 @@ static void committer_move(struct committer *committer, enum committer_state to)
     committer_send_all(committer);
 }
 
-/* Handles first requests that were lost at once because a primary was unreachable. No reply event
- * reports such a loss. */
+/* Handles a COMMIT or PREPARE that could not be sent at all, because the shard's primary was
+ * unreachable. No later event reports such a loss. */
 static void committer_check_lost(struct committer *committer) {
     bool is_commit = committer->machine.state == COMMITTER_COMMITTING;
     if (!is_commit && committer->machine.state != COMMITTER_PREPARING) return;
@@ -339,8 +342,8 @@ static void on_commit_answer(struct committer *committer, struct committer_shard
     if (!shard_said_ok(shard)) {
         committer_note_reason(committer, shard);
         if (committer->has_written) committer_move(committer, COMMITTER_RESOLVING);
-        /* The transaction wrote nothing, so it may simply abort when its locks are in doubt (X6).
-         */
+        /* The shard has not confirmed that it kept the transaction's locks. The transaction wrote
+         * nothing, so it is safe to report an abort without asking for the outcome (X6). */
         else
             committer_aborted(committer);
         return;

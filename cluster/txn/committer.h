@@ -31,7 +31,9 @@
 /* What the waiting fiber knows of the outcome. The state only moves down this list. */
 enum result_state {
     RESULT_AWAITED,
-    RESULT_IN_DOUBT, /* A reply was lost or was a refusal, at doubt_since_us. */
+    /* A shard's reply was lost or was a refusal, so the outcome has been unknown since
+     * doubt_since_us. */
+    RESULT_IN_DOUBT,
     RESULT_CERTAIN,
     RESULT_LOST, /* The daemon was declared dead, so it will never learn the outcome. */
 };
@@ -70,12 +72,14 @@ struct committer {
     /* The XID of an XA branch, in committer_arena. It is empty for other transactions. */
     struct slice branch;
     struct slice branch_owner; /* The account that prepared the XA branch, in committer_arena. */
-    /* In the state held, the time of the next query for the outcome, and the current backoff. */
+    /* While a prepared XA branch waits for its decision (COMMITTER_HELD), the time of the next
+     * query for its outcome, and the current backoff. */
     uint64_t retry_at_us, rpc_retry_delay_us;
     struct committer_shard *shards;
     uint32_t shard_count;
     struct committer_result *result; /* NULL if no fiber waits for the outcome (COMMITTER-1). */
-    /* Identifies the fiber that has stopped waiting. It is never dereferenced. */
+    /* The waiter of a fiber that stopped waiting before the outcome was known, or NULL.
+     * committers_have_left_commit compares this pointer, but it is never dereferenced. */
     const struct waiter *left_by;
     struct waiter *abort_waiter; /* The fiber in committer_await_abort, or NULL. */
     struct arena committer_arena;
@@ -106,8 +110,8 @@ void committers_on_decided(struct cluster *cluster, uint32_t incarnation, uint64
 /* Handles the reply to a committer's RPC, or its loss. */
 void committer_on_answer(struct rpc *rpc);
 void committers_on_deadline(struct cluster *cluster);
-/* Drops all committers, because the daemon was declared dead. The shards resolve their transactions
- * (X4). */
+/* Drops the state of all commits and rollbacks in progress, because the controller has declared
+ * this daemon dead. The shards determine the outcomes among themselves (X4). */
 void committers_forget(struct cluster *cluster);
 
 #endif

@@ -26,10 +26,11 @@
 #include "cluster/cluster_private.h"
 #include "cluster/txn/txn.h"
 
-/* After this many locked rows and nested statements, a statement returns to waiting in batches,
- * because each costs several round trips when it runs row by row. The limit for an optimistic
- * statement is higher, because many of the rows that it has counted have not passed its later
- * stages yet. */
+/* After this many locked rows and nested statements, a statement stops imitating InnoDB's lock
+ * order and simply locks in batches and waits. That bounds the cost of running row by row, which
+ * takes several round trips for each row. The limit is higher while the statement still locks in
+ * batches without waiting (OPTIMISTIC), because it then also counts rows that it has only read
+ * ahead. */
 #define ROW_BY_ROW_STEPS_MAX 500
 #define OPTIMISTIC_STEPS_MAX 4000
 
@@ -62,7 +63,8 @@ void txn_count_lock_steps(struct txn *txn, uint32_t count) {
     if (!txn_is_optimistic(txn) && !txn_is_row_by_row(txn)) return;
     uint32_t count_max = txn_is_optimistic(txn) ? OPTIMISTIC_STEPS_MAX : ROW_BY_ROW_STEPS_MAX;
     txn->lock_order_steps += MIN(count, count_max);
-    /* A large statement goes back to batches, to bound its round trips (LOCK-ORDER-4). */
+    /* A large statement gives up InnoDB's lock order and locks in batches, to bound its round trips
+     * (LOCK-ORDER-4). */
     if (txn->lock_order_steps >= count_max) txn->lock_order = LOCK_ORDER_BATCHED;
 }
 

@@ -9,8 +9,9 @@
 #include "base/map.h"
 #include "cluster/cluster_private.h"
 
-#define ANSWER_TIMEOUT_MS 250    /* The process list must work even while a storage daemon hangs. */
-#define WAITS_MAX         262144 /* The limit is for all shards together. An entry has 11 bytes. */
+#define ANSWER_TIMEOUT_MS 250 /* The process list must work even while a storage daemon hangs. */
+/* The most lock waits that are fetched from all shards together. An entry has 11 bytes. */
+#define WAITS_MAX 262144
 
 enum status cluster_lock_waits(struct cluster *cluster, struct waiter *waiter, struct arena *arena,
                                struct slice *list_out) {
@@ -91,7 +92,8 @@ enum lock_wait lock_waiters_find(const struct lock_waiters *waiters, const struc
     const struct fiber_requests *requests = requests_of(waiters, waiter);
     if (requests == NULL || requests->waiting_count < requests->unanswered_count)
         return LOCK_WAIT_NONE;
-    /* The fiber is still processing earlier replies. */
+    /* A fiber that is not suspended on a cluster request is still processing earlier replies, so it
+     * does not count as waiting for a lock. */
     if (waiter->reason != WAIT_CLUSTER) return LOCK_WAIT_NONE;
     return requests->awaits_release ? LOCK_WAIT_RELEASE : LOCK_WAIT_HOLDER;
 }

@@ -26,7 +26,8 @@ struct watermark_tracker {
     struct list open; /* The unfinished transactions (LOW-WATERMARK-1). */
     uint64_t next_number;
     uint64_t open_count;
-    /* The time of the next report, or UINT64_MAX if there is nothing new to report. */
+    /* When the shards must next be told which transactions have finished, or UINT64_MAX if there is
+     * nothing new to report. */
     uint64_t report_at_us;
 };
 
@@ -37,10 +38,12 @@ uint64_t low_watermark_add(struct cluster *cluster, struct watermark_entry *link
 /* Hands a number and its place in the list over to another entry, as from a transaction to its
  * committer. */
 void low_watermark_move(struct watermark_entry *from, struct watermark_entry *to);
-/* Marks a transaction as finished, and schedules a report. */
+/* Marks a transaction as finished, and schedules a report that lets the shards forget its outcome.
+ */
 void low_watermark_remove(struct cluster *cluster, struct watermark_entry *link);
 void low_watermark_on_deadline(struct cluster *cluster);
-/* Schedules a report, because a shard with a new primary or connection may have missed the last. */
+/* Schedules a report of the finished transactions, because a shard with a new primary or connection
+ * may have missed the last one. */
 void low_watermark_on_configuration(struct cluster *cluster);
 
 #endif

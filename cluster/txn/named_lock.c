@@ -26,7 +26,8 @@ struct name_request {
     struct list_link owner_link; /* In the owner's list, until the session ends. */
     struct name_request *next_hash;
     struct named_lock_owner *owner; /* NULL after the session has ended. */
-    /* Identifies the session's unresolved commits. It is never dereferenced. */
+    /* The waiter of the session that released the lock. It is used to find a commit of that session
+     * whose outcome is still unknown, which delays the release. It is never dereferenced. */
     const struct waiter *left_by;
     uint64_t owner_id;
     /* The number of GET_LOCK calls that are not yet released. 0 if the session is not the holder.
@@ -150,7 +151,8 @@ static enum status request_run(struct cluster *cluster, struct rpc *rpc, struct 
     request_send(cluster, rpc, request);
     enum status status = rpc_wait_until(cluster, rpc, until_us);
     if (status == STATUS_OK) status = rpc_status(rpc);
-    /* A reply to an earlier incarnation of this daemon grants nothing. */
+    /* If this daemon was declared dead during the wait, the reply grants no lock, so the request
+     * must be repeated. */
     if (status != STATUS_CANCELLED && incarnation != cluster->incarnation) status = STATUS_BUSY;
     if (status == STATUS_ABORTED) name_requests_lose(cluster);
     bool is_to_repeat =
@@ -308,15 +310,17 @@ enum status cluster_named_lock_get(struct cluster *cluster, struct named_lock_ow
         if (name_request_keep(cluster, owner, name) == NULL) return STATUS_FULL;
         request.wait_ms = wait_ms_left(cluster, wait_ms, since_us);
         status = request_run(cluster, &rpc, request, until_us);
-        /* It is NULL if the daemon was declared dead during the wait. */
+        /* The lookup returns NULL if the daemon was declared dead during the wait, because that
+         * drops all its lock requests. */
         lock = name_request_find(cluster, owner->id, name);
     }
     if (status == STATUS_OK)
         lock->count++;
     else if (lock->count > 0)
         return status;
+    /* No reply arrived, but the system shard may have granted the lock, so release it. */
     else if (status == STATUS_CANCELLED || status == STATUS_UNAVAILABLE)
-        release_begin(cluster, lock); /* The system shard may have granted the lock. */
+        release_begin(cluster, lock);
     else
         name_request_free(cluster, lock);
     return status;

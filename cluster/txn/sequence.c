@@ -44,15 +44,19 @@ struct counter {
     uint32_t auto_id_cache;
     /* The values from next to end - 1 are cached. The system shard's counter is at least `end`. */
     uint64_t next, end;
-    /* The size of the next range if this is the only daemon. It doubles up to RANGE_MAX. */
+    /* The number of values to fetch and cache next time if this is the only SQL daemon. It doubles
+     * up to RANGE_MAX. */
     uint64_t range_size;
     struct list waiting, requested;
     struct rpc rpc;
-    /* The values of the request in flight that no allocation needs may be cached. */
+    /* The request in flight may fetch more values than the waiting statements need, and the rest
+     * may be cached. */
     bool is_range_requested;
-    struct message *request; /* The unsent request. It is valid only during request_turn. */
+    /* The SEQUENCE message while it is unsent, so that more statements can join it. It is valid
+     * only during the event loop iteration request_turn. */
+    struct message *request;
     uint64_t request_turn;
-    /* The total number of values that the allocations of the request in flight need. */
+    /* The total number of values that the statements in the `requested` list need. */
     uint64_t requested_count;
 };
 
@@ -68,8 +72,8 @@ struct allocation {
     struct list_link link;
     struct waiter *waiter;
     enum allocation_state state;
-    /* Only a suspended fiber is woken, because waking a running one would cut its next wait short.
-     */
+    /* The statement's fiber is suspended and must be woken when the allocation ends. A running
+     * fiber is not woken, because that would cut its next wait short. */
     bool is_suspended;
     uint64_t count, at_least;
     uint64_t first;      /* The first value, once the allocation is granted. */
@@ -163,7 +167,8 @@ static void allocation_end(struct allocation *allocation, enum allocation_state 
     if (allocation->is_suspended) waiter_wake(allocation->waiter);
 }
 
-/* Hands the allocations back to their fibers, which queue them again after a delay. */
+/* Hands statements' unfulfilled demands for values back to their fibers, which queue them again
+ * after a delay. */
 static void allocations_return(struct list *allocations) {
     LIST_EACH(link, allocations)
     allocation_end(CONTAINER_OF(link, struct allocation, link), ALLOCATION_IDLE);
@@ -204,8 +209,9 @@ static void counter_on_reply(struct counter *counter, const struct sequence_repl
         sequence_reply->first + MIN(sequence_reply->count, SEQUENCE_LAST - sequence_reply->first);
     allocations_grant(counter, &counter->requested);
     if (counter->end == SEQUENCE_LAST) allocations_refuse(&counter->requested, STATUS_OUT_OF_RANGE);
-    /* An explicit value may have skipped cached values that a later allocation needed, so queue the
-     * allocations that are left again. */
+    /* One statement's explicit AUTO_INCREMENT value may have skipped values that another statement
+     * in the same request needed. Queue the demands that are still unfulfilled for the next
+     * request. */
     list_append(&counter->waiting, &counter->requested);
     if (!counter->is_range_requested) {
         counter_drop_range(counter);
@@ -259,8 +265,8 @@ void sequences_on_announcement(struct cluster *cluster, struct slice text) {
     sequences_on_configuration(cluster);
 }
 
-/* Tells the other SQL daemons to discard their cached values, once in each incarnation
- * (SEQUENCE-5). */
+/* Tells the other SQL daemons to discard their cached AUTO_INCREMENT values, so that values rise
+ * across daemons. It does so once after each registration of this daemon (SEQUENCE-5). */
 static enum status announce(struct cluster *cluster, struct waiter *waiter) {
     if (cluster->sequences.has_announced || !is_live_member(cluster)) return STATUS_OK;
     uint32_t incarnation = cluster->incarnation;

@@ -8,31 +8,39 @@
 #include "base/map.h"
 #include "cluster/rpc/rpc.h"
 
-/* The topic of the PEER_QUERY by which a daemon announces that it starts to allocate values
- * (SEQUENCE-5). The payload is the revision of the sender's configuration, as a little-endian u64.
- */
+/* The topic of the PEER_QUERY by which a SQL daemon tells the others that it starts to allocate
+ * AUTO_INCREMENT values, so that they stop caching values (SEQUENCE-5). The payload is the revision
+ * of the sender's configuration, as a little-endian u64. */
 #define SEQUENCE_TOPIC UINT8_MAX
 
 struct sequences {
-    struct map counters;   /* Maps a counter's name (SEQUENCE-3) to its struct counter. */
+    /* Maps a table id to its struct counter. The key has SEQUENCE_ROW_ID_BIT set for a counter of
+     * hidden row ids (SEQUENCE-3). */
+    struct map counters;
     uint64_t sweep_cursor; /* The search for counters of dropped tables continues here. */
-    uint64_t turn;         /* Counts the turns of the event loop. */
-    /* The highest configuration revision that another daemon has announced. An older configuration
-     * cannot prove that this daemon is the only one. */
+    uint64_t turn;         /* Counts the iterations of the event loop. */
+    /* The highest configuration revision at which another SQL daemon has announced itself. This
+     * daemon's configuration may not list that daemon if it is older, so it then cannot prove that
+     * this daemon is the only one. */
     uint64_t shared_revision;
-    bool is_only_daemon; /* No other SQL daemon runs (SEQUENCE-5). */
-    bool has_announced;  /* This incarnation has told the other daemons that it allocates values. */
+    /* No other SQL daemon runs, so this one may cache ranges of values without disturbing their
+     * order (SEQUENCE-5). */
+    bool is_only_daemon;
+    /* Since it last registered, this daemon has told the other SQL daemons that it allocates
+     * values. */
+    bool has_announced;
 };
 
-/* Begins a new turn of the event loop. The requests of the previous turn have been sent, so no
- * statement can join them any more (SEQUENCE-1). */
+/* Begins a new iteration of the event loop. The SEQUENCE requests of the previous one have been
+ * sent, so no statement can add its demand to them any more (SEQUENCE-1). */
 static inline void sequences_on_turn(struct sequences *sequences) { sequences->turn++; }
 /* Handles the reply to a SEQUENCE request, or its loss. */
 void sequences_on_answer(struct cluster *cluster, struct rpc *rpc);
 void sequences_on_configuration(struct cluster *cluster);
 /* Discards the cached values, because another SQL daemon is about to allocate its first ones. */
 void sequences_on_announcement(struct cluster *cluster, struct slice text);
-/* Drops all cached ranges and requests, because the daemon begins a new incarnation. */
+/* Drops all cached AUTO_INCREMENT values and pending requests, because the daemon was declared dead
+ * and registers again. */
 void sequences_forget(struct cluster *cluster);
 
 #endif

@@ -29,7 +29,8 @@ void snapshots_open(struct snapshots *snapshots) {
 /* Queues the transactions of a failed request again, and schedules a retry. */
 static void snapshot_retry(struct cluster *cluster) {
     struct snapshots *snapshots = &cluster->snapshots;
-    /* This keeps the older requests in front. */
+    /* Append the waiting transactions to those of the failed request, and then move them all back.
+     * That keeps the older ones at the front of the queue. */
     list_append(&snapshots->requested, &snapshots->waiting);
     if (list_is_empty(&snapshots->requested)) return;
     LIST_EACH(link, &snapshots->requested)
@@ -154,8 +155,8 @@ static void snapshot_report(struct cluster *cluster) {
         if (count++ == 0) first = last;
         pack_u64(&packed, last);
     }
-    /* The reply may bring another snapshot, so the report is complete only below it (SNAPSHOT-4).
-     */
+    /* The reply to a SNAPSHOT request in flight may bring a snapshot that this report lacks. The
+     * report then covers only the snapshots up to the last one received (SNAPSHOT-4). */
     bool is_in_flight = snapshots->rpc.state == RPC_SENT;
     bool is_new = snapshots->report.state == RPC_LOST || system->term != snapshots->reported_term ||
                   (!is_in_flight && snapshots->reported_id != snapshots->rpc.id) ||
@@ -185,7 +186,8 @@ void snapshot_on_configuration(struct cluster *cluster) {
     if (cluster->snapshots.rpc.state != RPC_SENT) snapshot_send(cluster);
 }
 
-/* Schedules another report unless the last one was acknowledged (SNAPSHOT-3). */
+/* Schedules another report of the live snapshots unless the system shard has acknowledged the last
+ * one (SNAPSHOT-3). */
 void snapshot_on_reported(struct cluster *cluster) {
     struct snapshots *snapshots = &cluster->snapshots;
     struct rpc *report = &snapshots->report;

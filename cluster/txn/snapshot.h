@@ -38,21 +38,25 @@ struct pending_snapshot {
 struct snapshots {
     struct list waiting, requested;
     struct rpc rpc;
-    /* The SNAPSHOT message of this turn, which transactions may still join, or NULL (SNAPSHOT-1).
-     */
+    /* The SNAPSHOT request that is queued but not yet sent, or NULL. Transactions may join it until
+     * this iteration of the event loop ends (SNAPSHOT-1). */
     struct message *unsent;
     struct list live; /* The transactions that have a snapshot, in ascending order of snapshots. */
     uint64_t retry_at_us; /* After a failed request, no new one is sent before this time. */
     uint64_t last_given;
-    uint64_t sequence;      /* The sequence number of the last SNAPSHOT or LIVE message. */
-    uint32_t reported_term; /* The term of the system shard at the last report. */
+    uint64_t sequence; /* The sequence number of the last SNAPSHOT or LIVE message. */
+    /* The term of the system shard when this daemon last reported its live snapshots. */
+    uint32_t reported_term;
     uint64_t reported_below, reported_count, reported_first;
-    /* The id of the last SNAPSHOT request if it had ended before the last report, and otherwise 0
+    /* The RPC id of the last SNAPSHOT request at the time of the last report of live snapshots. It
+     * is 0 if that request was still in flight then, so that another report must follow
      * (SNAPSHOT-4). */
     uint64_t reported_id;
-    /* The time of the next report, or UINT64_MAX if there is nothing new to report. */
+    /* The time of the next report of live snapshots, or UINT64_MAX if there is nothing new to
+     * report. */
     uint64_t report_at_us;
-    struct rpc report; /* The RPC of the last LIVE message. */
+    /* The RPC of the last LIVE message, which reports the snapshots that are in use. */
+    struct rpc report;
 };
 
 void snapshots_open(struct snapshots *snapshots);
@@ -63,7 +67,8 @@ void snapshot_cancel(struct pending_snapshot *pending_snapshot);
 void snapshot_on_answer(struct cluster *cluster);
 /* Releases the transaction's snapshot, if it has one. */
 void snapshot_drop(struct cluster *cluster, struct txn *txn);
-/* Begins a new turn of the event loop, after which the last request can no longer be joined. */
+/* Begins a new iteration of the event loop. The last SNAPSHOT request has been sent by now, so no
+ * more transactions can join it. */
 void snapshot_on_turn(struct cluster *cluster);
 void snapshot_on_configuration(struct cluster *cluster);
 /* Handles the reply to a LIVE report, or its loss. */

@@ -98,8 +98,9 @@ static void txn_shard_remove(struct txn *txn, struct txn_shard *entry) {
     *entry = txn->shards[--txn->shard_count];
 }
 
-/* Waits until the daemon has an incarnation, which is part of every transaction id. A transaction
- * that has already sent requests does not wait, because it must abort anyway. */
+/* Waits until the daemon is registered with the controller, because its registration number
+ * (incarnation) is part of every transaction id. A transaction that has already sent requests does
+ * not wait, because it must abort anyway. */
 static enum status txn_await_incarnation(struct txn *txn) {
     struct cluster *cluster = txn->cluster;
     uint64_t deadline_us = txn->waiter->now_us + INCARNATION_WAIT_US;
@@ -118,14 +119,17 @@ enum status txn_shard_touch(struct txn *txn, uint16_t shard, struct txn_shard **
     const struct route_shard *route = route_shard_find(&cluster->route, shard);
     if (route == NULL) return STATUS_UNAVAILABLE;
     if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
-    /* After a conflict, every locking request fails until the restart (LOCK-ORDER-3). */
+    /* A statement that has met a lock while it locked in batches must restart. Until then every
+     * locking request fails, so that no caller can hide the conflict (LOCK-ORDER-3). */
     if (txn->lock_order == LOCK_ORDER_CONFLICTED) return STATUS_LOCK_TIMEOUT;
     struct txn_shard *entry = txn_shard_find(txn, shard);
-    /* The controller does not wait for a dead daemon before it changes a table. So a transaction's
-     * plans are valid only in the incarnation in which it began (V5). */
+    /* The controller changes tables without waiting for a daemon that it has declared dead. So a
+     * transaction's query plans are valid only under the daemon's registration (incarnation) in
+     * which it began (V5). */
     if (txn->shard_count == 0 && (txn->incarnation == 0 || cluster->options.keeps_old_plans))
         txn->incarnation = cluster->incarnation;
-    /* A failover has lost the transaction's locks (X1). */
+    /* A new term means that the shard has had a failover, which loses the transaction's locks there
+     * (X1). */
     bool is_lost = entry != NULL && entry->term != route->term;
     bool is_too_long = entry != NULL && entry->request_count >= TXN_NUMBER_END;
     if (is_lost || is_too_long || txn->incarnation != cluster->incarnation) {
@@ -135,7 +139,8 @@ enum status txn_shard_touch(struct txn *txn, uint16_t shard, struct txn_shard **
     if (entry == NULL) entry = txn_shard_add(txn, shard, route->term);
     if (txn->watermark_entry.number == 0) low_watermark_add(cluster, &txn->watermark_entry);
     entry->request_count++;
-    /* The shard executes this request after any earlier UNLOCK. */
+    /* The shard executes requests in order, so an earlier UNLOCK takes effect before this request
+     * and needs no confirmation. */
     entry->has_unconfirmed_unlock = false;
     *out = entry;
     return STATUS_OK;
@@ -210,7 +215,8 @@ struct txn_outer txn_enter_statement(struct txn *txn) {
     return outer;
 }
 
-/* Setting has_batch gives the outer statement's next batch a number above all writes of the nested
+/* Returns from a nested statement to the outer one. Setting has_batch gives the outer statement's
+ * next batch of writes a new statement number, which is above those of all writes of the nested
  * statement. */
 void txn_leave_statement(struct txn *txn, const struct txn_outer *outer) {
     txn->statement_first = outer->statement_first;
@@ -243,9 +249,10 @@ uint32_t txn_next_batch(struct txn *txn) {
     return is_first ? txn->statement_first : txn_next_number(txn);
 }
 
-/* Counts a request that gets no reply, and returns its message. Returns NULL if the shard's primary
- * is gone, or if the transaction has run out of request numbers and was rolled back. The shard
- * detects a lost request by the count in the next request, COMMIT or PREPARE (X2). */
+/* Numbers a request that gets no reply, such as UNLOCK, and returns its message. Returns NULL if
+ * the shard's primary is gone, or if the transaction has run out of request numbers and was rolled
+ * back. The shard detects a lost request by the number in the next request, COMMIT or PREPARE (X2).
+ */
 static struct message *txn_tell_shard(struct txn *txn, struct txn_shard *entry,
                                       enum message_kind kind) {
     if (entry->request_count >= TXN_NUMBER_END) {
@@ -272,7 +279,8 @@ static void txn_send_unlock(struct txn *txn, struct txn_shard *entry, struct unl
 
 void txn_retract_locks(struct txn *txn, uint32_t lock_round) {
     if (txn->phase != TXN_PHASE_OPEN || lock_round == 0) return;
-    /* Only a restart releases the locks of an optimistic statement (LOCK-ORDER-2). */
+    /* A statement that locks in batches without waiting tags all its locks with one number. They
+     * are released only when the whole statement restarts (LOCK-ORDER-2). */
     if (lock_round == txn->optimistic_round) return;
     for (uint32_t i = 0; i < txn->shard_count; i++)
         if (txn->shards[i].lock_round == lock_round)
@@ -372,7 +380,9 @@ bool txn_is_untouched(const struct txn *txn) { return txn->snapshot == 0 && !txn
 enum status txn_restart(struct txn *txn, uint32_t savepoint) {
     if (txn->phase == TXN_PHASE_OPEN && txn->shard_count > 0) {
         committer_abort(txn);
-        txn->watermark_entry.number = 0; /* The shards refuse the old number from now on. */
+        /* The shards refuse an aborted transaction's number, so the next request must get a new
+         * one. */
+        txn->watermark_entry.number = 0;
     }
     snapshot_drop(txn->cluster, txn);
     return txn_rollback_to(txn, savepoint); /* This undoes the writes to temporary tables. */
@@ -430,7 +440,8 @@ static enum status txn_repeat_counted(struct txn *txn, uint16_t shard, uint64_t 
         txn_abandon(txn);
         return STATUS_ABORTED;
     }
-    /* The lost request may still arrive, so abort the old number and retry under a new one (X8). */
+    /* The lost request may still arrive, so abort the transaction under its old number, and retry
+     * under a new transaction number (X8). */
     if (txn->shard_count == 1) {
         committer_abort(txn);
         txn->watermark_entry.number = 0;
@@ -545,8 +556,8 @@ enum txn_finish { FINISH_COMMIT, FINISH_PREPARE };
 static enum status txn_finish(struct txn *txn, enum txn_finish how, uint64_t *session_floor_out) {
     enum status status = STATUS_OK;
     bool is_outdated = txn->incarnation != 0 && txn->incarnation != txn->cluster->incarnation;
-    /* The daemon was declared dead since the transaction began, so its plans may be outdated (V5).
-     */
+    /* If the daemon was declared dead since the transaction began, its statements may have used an
+     * outdated schema, so it must abort (V5). */
     if (is_outdated && txn->shard_count + txn->read_count > 0) txn_abandon(txn);
     if (txn->phase == TXN_PHASE_GONE) status = STATUS_ABORTED;
     if (txn->phase == TXN_PHASE_UNKNOWN) status = STATUS_UNKNOWN_OUTCOME;

@@ -30,7 +30,8 @@ enum txn_phase {
 /* The way in which the current statement orders its locks. lock_order.c has the state diagram. */
 enum lock_order {
     LOCK_ORDER_BATCHED, /* The statement locks in batches, and waits when it meets a lock. */
-    /* The statement has kept InnoDB's lock order so far, and may become optimistic. */
+    /* The statement has kept InnoDB's lock order so far. It may switch to locking in batches
+     * without waiting (LOCK_ORDER_OPTIMISTIC). */
     LOCK_ORDER_RESTARTABLE,
     LOCK_ORDER_ROW_BY_ROW, /* The statement has restarted, and locks one row at a time. */
     LOCK_ORDER_OPTIMISTIC, /* The statement locks in batches, and does not wait. */
@@ -42,8 +43,8 @@ struct txn_shard {
     uint32_t term;
     uint32_t request_count;
     uint32_t write_statement; /* The internal statement number of the last write to this shard. */
-    /* The lock round of the last locking request to this shard, or 0 if it was not tentative (X15).
-     */
+    /* The number that tags the locks of the last locking request to this shard, so that they can be
+     * released together after a conflict. It is 0 if that request was allowed to wait (X15). */
     uint32_t lock_round;
     /* The last request to this shard was an UNLOCK, so the shard may still hold those locks. */
     bool has_unconfirmed_unlock;
@@ -61,7 +62,9 @@ struct txn {
     struct waiter *waiter;
     struct txn_options options;
     enum txn_phase phase;
-    uint32_t incarnation; /* The incarnation of the daemon in which the transaction began. */
+    /* The daemon's registration number when the transaction began. It changes if the daemon is
+     * declared dead, and the transaction must then abort. */
+    uint32_t incarnation;
     struct watermark_entry watermark_entry; /* Holds the transaction's number (TXN-2). */
     uint64_t snapshot, fence;
     /* The newest dictionary version at the time when the snapshot was requested. */
@@ -70,22 +73,29 @@ struct txn {
     struct pending_snapshot pending_snapshot;
     /* The last internal statement number used, and the first of the current statement (TXN-3). */
     uint32_t statement, statement_first;
-    /* The statement has used statement_first for a batch, so the next batch needs a new number. */
+    /* A batch of writes has already used the number statement_first, so the next batch needs a new
+     * internal statement number. */
     bool has_batch;
-    /* The lock round of the current lock attempt, or 0 outside an attempt. */
+    /* The number that tags the locks taken since txn_begin_attempt, so that txn_undo_attempt can
+     * release them together. It is 0 outside such an attempt. */
     uint32_t attempt_round;
-    uint32_t attempt_savepoint; /* The savepoint to which undoing the lock attempt returns. */
+    /* The savepoint at txn_begin_attempt, to which txn_undo_attempt rolls back. */
+    uint32_t attempt_savepoint;
     bool reads_lock; /* Reads without a locking clause take shared locks (txn_set_reads). */
     /* The last number that was used for a round of tentative locks. Such locks are requested in
      * parallel without waiting, and are released again if one of them meets a conflict (X15). */
     uint32_t lock_round_last;
     bool has_unlocked; /* Some shard may have has_unconfirmed_unlock set. */
     enum lock_order lock_order;
-    /* The lock round of the optimistic statement, or 0 if there was none (LOCK-ORDER-1). */
+    /* The number that tags all locks of a statement that locks in batches without waiting, so that
+     * a restart can release them together. It is 0 if there was no such statement (LOCK-ORDER-1).
+     */
     uint32_t optimistic_round;
-    /* Counts the statement's locked rows and nested statements (LOCK-ORDER-4). */
+    /* Counts the statement's locked rows and nested statements. Above a limit, the statement gives
+     * up InnoDB's lock order to save round trips (LOCK-ORDER-4). */
     uint32_t lock_order_steps;
-    /* The participants (TXN-1). It points to shards_inline until that is too small. */
+    /* The shards to which the transaction has sent locking or writing requests (TXN-1). It points
+     * to shards_inline until that is too small. */
     struct txn_shard *shards;
     uint32_t shard_count, shard_capacity;
     struct txn_shard shards_inline[4];
@@ -126,7 +136,9 @@ MUST_USE enum status txn_need_snapshot(struct txn *txn);
 struct txn_refusal {
     const struct rpc *rpc;
     enum status status; /* The status of the reply, or UNAVAILABLE if the request was lost. */
-    bool is_counted;    /* The request locks or writes, so it has a request number (X2). */
+    /* The request locks or writes. Such requests are numbered, so that the shard can detect a lost
+     * one (X2). */
+    bool is_counted;
 };
 /* Decides what happens after a request was refused or lost. Returns OK, after a short wait, if the
  * caller should send it again. Any other status is the statement's error, and the transaction has
@@ -136,12 +148,14 @@ MUST_USE enum status txn_on_refusal(struct txn *txn, const struct txn_refusal *r
                                     uint64_t *since_us);
 /* Rolls the transaction back in all its shards, without waiting and without freeing it. */
 void txn_abandon(struct txn *txn);
-/* Finds out whether a write with COMMIT_AFTER has committed, after its reply was lost or was a
- * refusal (X7). Returns OK with the row counts of the lost reply, ABORTED, or UNKNOWN_OUTCOME. */
+/* Finds out whether a write request that also carried the commit (COMMIT_AFTER) has committed,
+ * after its reply was lost or was a refusal (X7). Returns OK with the row counts of the lost reply,
+ * ABORTED, or UNKNOWN_OUTCOME. */
 MUST_USE enum status txn_resolve_autocommit(struct txn *txn, uint16_t shard,
                                             struct change_result *rows_out);
-/* Tries to abort a write with COMMIT_AFTER whose statement was killed. Returns CANCELLED if it has
- * aborted, OK if it had already committed, or UNKNOWN_OUTCOME. */
+/* Tries to abort a write request that also carried the commit (COMMIT_AFTER), after its statement
+ * was killed. Returns CANCELLED if it has aborted, OK if it had already committed, or
+ * UNKNOWN_OUTCOME. */
 MUST_USE enum status txn_cancel_autocommit(struct txn *txn, uint16_t shard,
                                            struct change_result *rows_out);
 /* Records that a request of a killed statement may still wait for a lock in this shard. */
@@ -149,7 +163,8 @@ void txn_note_waiting(struct txn *txn, uint16_t shard);
 /* Abandons the RPC of a locking or writing request. If it is still in flight, the next undo cancels
  * it in the shard. */
 void txn_forget_rpc(struct txn *txn, struct rpc *rpc);
-/* Finishes the transaction after its write with COMMIT_AFTER has succeeded. */
+/* Finishes an autocommit transaction after its write request, which also carried the commit, has
+ * succeeded. */
 void txn_committed_with_write(struct txn *txn);
 /* Returns OLD_SCHEMA if ALTER TABLE is copying the table. Its rows may then be read, but neither
  * locked nor written, and the statement must wait for the new table. */
@@ -165,26 +180,29 @@ static inline uint32_t txn_coming_batch(const struct txn *txn) {
 }
 /* Undoes all writes from this internal statement number on. It does not wait for the shards. */
 void txn_undo_from(struct txn *txn, uint32_t statement);
-/* Returns the lock round for an ordinary request. It is 0, which means that the request may wait,
- * unless the statement is optimistic (LOCK-ORDER-1). */
+/* Returns the number that tags the locks of an ordinary request. It is normally 0, which means no
+ * tag and lets the request wait. While the statement locks in batches without waiting, it is the
+ * one number that tags all its locks (LOCK-ORDER-1). */
 static inline uint32_t txn_lock_round(const struct txn *txn) {
     return txn->lock_order >= LOCK_ORDER_OPTIMISTIC ? txn->optimistic_round : 0;
 }
-/* Returns the number for a new round of tentative lock requests (X15). An optimistic statement
- * keeps its single round. */
+/* Returns a new number to tag a set of locks that are requested in parallel without waiting, and
+ * are released together after a conflict (X15). A statement that takes all its locks in that way
+ * keeps its single number. */
 static inline uint32_t txn_next_lock_round(struct txn *txn) {
     if (txn_lock_round(txn) != 0) return txn->optimistic_round;
     if (++txn->lock_round_last == 0) txn->lock_round_last = 1;
     return txn->lock_round_last;
 }
-/* Releases the tentative locks of a round in all shards, without waiting. The caller must have
- * undone the round's writes. */
+/* Releases all locks that are tagged with the number `lock_round`, in all shards and without
+ * waiting. The caller must have undone the writes that were made under these locks. */
 void txn_retract_locks(struct txn *txn, uint32_t lock_round);
-/* Checks whether the statement may wait for a lock that a tentative request has met. Returns
- * LOCK_TIMEOUT if the statement is optimistic and must restart instead. */
+/* Checks whether the statement may wait for a lock that one of its non-waiting requests has met.
+ * Returns LOCK_TIMEOUT if the statement was locking in batches, and must instead restart to lock
+ * row by row. */
 MUST_USE enum status txn_admit_wait(struct txn *txn);
-/* Counts rows that locking scans have returned, and nested statements, towards the limits of
- * LOCK-ORDER-4. */
+/* Counts rows that locking scans have returned, and nested statements. Above a limit, the statement
+ * gives up InnoDB's lock order and locks in batches, to bound its round trips (LOCK-ORDER-4). */
 void txn_count_lock_steps(struct txn *txn, uint32_t count);
 /* Releases the locks of rows that were read and rejected (packed u64 hashes), without waiting. */
 void txn_unlock_rows(struct txn *txn, uint16_t shard, uint32_t table_id, struct slice key_hashes);

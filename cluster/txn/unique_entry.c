@@ -15,7 +15,7 @@ bool table_has_entries(const struct table *table, uint32_t index) {
            !table_is_temporary(table);
 }
 
-/* The keys to look up in the index table of one partition. */
+/* The unique keys to look up in one partition's internal table for that unique index. */
 struct entry_points {
     struct buffer positions;
     uint32_t *rows; /* For each key, the index of its row in the spec. */
@@ -92,7 +92,8 @@ enum status txn_lock_entries(struct txn *txn, const struct entry_spec *spec, str
     struct entry_points points = {.rows = arena_array(arena, uint32_t, spec->count)};
     for (uint32_t first = 0; first < spec->count; first++) {
         int32_t partition = partitions[first];
-        /* The row belongs to no partition, or was read with an earlier row. */
+        /* Skip a row that belongs to no partition, or whose key was already looked up together with
+         * an earlier row of the same partition. */
         if (partition == PARTITION_NONE) continue;
         points.positions = buffer_of(arena);
         points.count = 0;

@@ -42,8 +42,9 @@
 #define GROUP_OPS_MAX   1000
 /* An upper bound for the encoded kind and the two sizes of an operation. */
 #define OP_HEAD_BYTES 16
-/* The piece after a lock wait has this many writes, and later pieces double in size. So a batch
- * with many locked rows is not resent as a whole after every wait. */
+/* A batch that has met a lock is sent in pieces. The first piece after the lock wait has this many
+ * writes, and later pieces double in size. So a batch with many locked rows is not resent as a
+ * whole after every wait. */
 #define PIECE_WRITES_FIRST 16
 
 /* The row write and the index from which an operation came, for error reports. */
@@ -51,16 +52,18 @@ struct write_origin {
     uint32_t write, index;
 };
 
-/* The stored table to which operations go. It is the base table for index 0, and otherwise the
- * index table of that unique index. */
+/* The stored table to which write operations go. It is the base table if `index` is 0, and
+ * otherwise the internal table that enforces that unique index. */
 struct write_target {
     uint32_t table_id;
     uint32_t index;
 };
-/* All targets of an unpartitioned table, or of one partition. */
+/* The stored tables that the writes to an unpartitioned table, or to one partition, can go to. They
+ * are the base table and an internal table for each unique index. */
 struct write_targets {
     struct write_target *targets; /* Parallel to the table's indexes. */
-    /* For each target and shard, the group that takes further operations, or NULL. */
+    /* For each stored table and shard, the WRITE request that is being filled with operations, or
+     * NULL. */
     struct write_group **open;
 };
 
@@ -73,7 +76,8 @@ struct write_group {
     enum status status;
 };
 
-/* A long row whose stub is in the batch, and whose parts must still be sent (WRITE-6). */
+/* A row that is too long for one log record. The batch holds only its stub, which is the row
+ * without its long values. Those values must still be sent, in parts (WRITE-6). */
 struct long_row {
     const struct write_target *target;
     uint16_t shard;
@@ -88,27 +92,38 @@ struct write_batch {
     const struct schema_table *entry;
     struct arena *arena;
     const struct route_map *map;
-    /* The targets of each partition, or NULL until a row for it occurs. */
+    /* For each partition, the stored tables that its writes go to, or NULL until the batch has a
+     * row for it. */
     struct write_targets **partitions;
-    const struct write_targets *at; /* The targets for the current row. */
+    /* The element of `partitions` for the row that is being added. */
+    const struct write_targets *at;
     struct write_group **groups;
     uint32_t group_count, group_capacity;
     struct long_row *long_rows;
     uint32_t long_count, long_capacity;
-    uint32_t write_first, write_end; /* The range of writes in the current piece (WRITE-7). */
+    /* The range of writes that is being sent. It is the whole batch, unless a lock conflict has
+     * split that into pieces (WRITE-7). */
+    uint32_t write_first, write_end;
     uint32_t write_at;
-    /* The lock round of the current piece, or 0 if its groups wait for locks. */
+    /* The number that tags the locks of the writes that are being sent, so that they can be
+     * released together after a conflict. It is 0 if the requests wait for locks. */
     uint32_t lock_round;
-    uint32_t locked_at;       /* The earliest write that has met a lock, or UINT32_MAX. */
-    size_t group_bytes;       /* The estimated size of a group, for which its buffer is reserved. */
-    uint32_t statement;       /* The statement number of the current piece (WRITE-1). */
-    uint32_t statement_first; /* The statement number of the batch's first piece. */
-    /* The write at locked_at must check its unique keys before it waits (WRITE-8). */
+    uint32_t locked_at; /* The earliest write that has met a lock, or UINT32_MAX. */
+    /* The estimated size of one WRITE request's operations, for which its buffer is reserved. */
+    size_t group_bytes;
+    /* The internal statement number of the writes that are being sent, by which they can be undone
+     * (WRITE-1). */
+    uint32_t statement;
+    /* The first internal statement number that the batch used. Undoing from it undoes the whole
+     * batch. */
+    uint32_t statement_first;
+    /* The write at locked_at has met a range lock. It must check its unique keys before it waits,
+     * because InnoDB reports a duplicate key first (WRITE-8). */
     bool checks_entries;
     bool is_commit;        /* The request also commits the transaction (WRITE-3). */
     bool is_first_request; /* The transaction has sent no locking or writing request before. */
-    /* Some row is too long even as a stub, because its lists of multi-valued keys must stay inline.
-     */
+    /* Some row is too long even after its long values are moved out, because the key lists of its
+     * multi-valued indexes must stay in the row. */
     bool is_too_large;
 };
 
@@ -129,8 +144,8 @@ static struct write_group *group_add(struct write_batch *batch, const struct wri
     return group;
 }
 
-/* An operation before it is assigned to a group. `partition` is the partition key, which selects
- * the shard. */
+/* An insert, update or delete, before it is added to the request for its shard. `partition` is the
+ * partition key, which selects the shard. */
 struct batch_op {
     enum write_kind kind;
     struct slice key, row, partition;
@@ -143,8 +158,9 @@ static void group_put(struct write_group *group, const struct pack_op *op, uint3
     group->op_count++;
 }
 
-/* Returns the stub to send for a long row, and queues the row's parts. The stub's random id mixes
- * in the registration nonce, because two incarnations of a daemon may have the same seed. */
+/* Returns the stub to send for a long row, which is the row without its long values, and queues
+ * those values to be sent later. The stub's random id mixes in the registration nonce, because a
+ * restarted daemon may have the same random seed. */
 static struct slice batch_add_long(struct write_batch *batch, const struct write_group *group,
                                    const struct batch_op *op) {
     struct cluster *cluster = batch->txn->cluster;
@@ -193,8 +209,8 @@ static struct batch_op base_op(const struct write_batch *batch, enum write_kind 
     return (struct batch_op){kind, key, row, partition};
 }
 
-/* Builds the operation for the row's entry in an index table, except for its kind. Returns false if
- * the row has no entry, because its unique key contains a NULL. */
+/* Builds the operation for the row's entry in the internal table of a unique index, except for its
+ * kind. Returns false if the row has no entry, because its unique key contains a NULL. */
 static bool entry_op(const struct write_batch *batch, uint32_t index, struct slice row,
                      struct batch_op *op_out) {
     const struct table *table = batch->spec->table;
@@ -204,13 +220,16 @@ static bool entry_op(const struct write_batch *batch, uint32_t index, struct sli
     stub_project(table->layout, row, index_table->base_columns, index_table->layout, &entry);
     op_out->row = buffer_slice(&entry);
     op_out->key = key_bytes(index_table->key, op_out->row, batch->arena);
-    op_out->partition = op_out->key; /* An index table is sharded by its whole key. */
+    /* The internal table of a unique index is sharded by its whole key. */
+    op_out->partition = op_out->key;
     return true;
 }
 
 static void entry_delete(struct write_batch *batch, uint32_t index, struct batch_op *op) {
     if (batch->spec->table->definition->indexes[index].state != INDEX_PUBLIC) {
-        op->kind = WRITE_PUT; /* The entry may not have been backfilled yet (WRITE-4). */
+        /* The index is being built or dropped, so the entry may be missing. Put it first, so that
+         * the delete succeeds either way (WRITE-4). */
+        op->kind = WRITE_PUT;
         batch_add(batch, index, op);
     }
     op->kind = WRITE_DELETE;
@@ -218,8 +237,8 @@ static void entry_delete(struct write_batch *batch, uint32_t index, struct batch
 }
 
 /* Adds the operations that keep one unique index in step with a row write. They depend on the
- * index's schema state, as in F1: a delete-only index gets no new entries, and an index that is not
- * public may lack old ones (V3). */
+ * index's state in an online schema change, as in Google's F1. A delete-only index gets no new
+ * entries, and an index that is not yet readable may lack the entries of old rows (V3). */
 static void batch_add_entry(struct write_batch *batch, uint32_t index,
                             const struct row_write *write) {
     uint8_t state = batch->spec->table->definition->indexes[index].state;
@@ -245,14 +264,16 @@ static void batch_add_key(struct write_batch *batch, uint32_t index, enum write_
     struct buffer entry = buffer_of(batch->arena);
     struct batch_op op = {.kind = kind};
     enum status status = row_encode(index_table->layout, &value, &entry, &op.row);
-    CHECK(status == STATUS_OK); /* The key always fits, because KEY-LIST-1 bounds its size. */
+    /* The key always fits, because the keys of a multi-valued index have a bounded size
+     * (KEY-LIST-1). */
+    CHECK(status == STATUS_OK);
     op.key = op.partition = key_bytes(index_table->key, op.row, batch->arena);
     batch_add(batch, index, &op);
 }
 
 /* Maintains a unique multi-valued index. It deletes the keys that only the old row has, and inserts
- * those that only the new row has. Such an index is always public, because it is created together
- * with its table. */
+ * those that only the new row has. Such an index is never half built, because it is created
+ * together with its table. */
 static void batch_add_keys(struct write_batch *batch, uint32_t index,
                            const struct row_write *write) {
     const struct index_definition *definition = &batch->spec->table->definition->indexes[index];
@@ -273,7 +294,8 @@ static void batch_add_keys(struct write_batch *batch, uint32_t index,
     }
 }
 
-/* Adds the operations for a row and its unique keys to the current partition's groups. */
+/* Adds the operations for a row and its unique keys to the WRITE requests for the current
+ * partition. */
 static void batch_add_row(struct write_batch *batch, const struct row_write *write) {
     struct batch_op op;
     switch (write->kind) {
@@ -417,8 +439,8 @@ static void batch_forget(struct write_batch *batch) {
         txn_forget_rpc(batch->txn, &batch->groups[i]->rpc);
 }
 
-/* Waits for the group's reply and sets group->status. Returns CANCELLED if the fiber is cancelled,
- * and otherwise OK. */
+/* Waits for the reply to one WRITE request and sets group->status. Returns CANCELLED if the fiber
+ * is cancelled, and otherwise OK. */
 static enum status group_await(struct write_batch *batch, struct write_group *group) {
     group->status = rpc_wait(batch->txn->cluster, &group->rpc);
     if (group->status == STATUS_CANCELLED) {
@@ -440,13 +462,14 @@ static enum status batch_send_at_once(struct write_batch *batch) {
     return status;
 }
 
-/* Returns whether the current piece only checks the unique keys of a blocked write (WRITE-8). */
+/* Returns whether the next requests only check a blocked write's unique keys for duplicates, before
+ * that write waits for a range lock (WRITE-8). */
 static bool batch_is_check(const struct write_batch *batch) {
     return batch->checks_entries && batch->write_first == batch->locked_at;
 }
 
-/* Sends the groups one at a time, so that each may wait for its locks. It stops at the first
- * refusal, and the unsent groups keep the status OK. */
+/* Sends the batch's WRITE requests one at a time, so that each may wait for its locks. It stops at
+ * the first refusal, and the unsent requests keep the status OK. */
 static enum status batch_send_in_order(struct write_batch *batch) {
     for (uint32_t i = 0; i < batch->group_count; i++) {
         if (batch_is_check(batch) && batch->groups[i]->target->index == 0) continue;
@@ -468,9 +491,9 @@ static struct write_origin group_origin(const struct write_group *group) {
     return origin;
 }
 
-/* Returns whether the refusal of `group` takes precedence over that of `other` (WRITE-2). A lock
- * conflict comes first, because the blocked group has not tried its earlier operations, one of
- * which may fail too. */
+/* Returns whether the error of the WRITE request `group` takes precedence over that of `other`. The
+ * error of the earlier row wins (WRITE-2). But a lock conflict comes before all others, because the
+ * blocked request has not tried its earlier rows, one of which may fail too. */
 static bool group_precedes(const struct write_group *group, const struct write_group *other) {
     bool is_locked = group->status == STATUS_LOCK_NOWAIT;
     if (is_locked != (other->status == STATUS_LOCK_NOWAIT)) return is_locked;
@@ -478,8 +501,9 @@ static bool group_precedes(const struct write_group *group, const struct write_g
     return own.write < others.write || (own.write == others.write && own.index < others.index);
 }
 
-/* Returns the refused group that determines the batch's result, or NULL if all succeeded. A refusal
- * that affects the whole transaction comes first, and then the order of WRITE-2. */
+/* Returns the refused WRITE request that determines the batch's result, or NULL if all succeeded. A
+ * refusal that affects the whole transaction comes first, then a lock conflict, and then the error
+ * of the earliest row (WRITE-2). */
 static struct write_group *batch_refused(const struct write_batch *batch) {
     struct write_group *worst = NULL;
     for (uint32_t i = 0; i < batch->group_count; i++) {
@@ -500,12 +524,14 @@ static enum status batch_fail(struct write_batch *batch, const struct write_grou
     if (status == STATUS_LOCK_NOWAIT) error.met_range = group->rpc.answer.written.met_range;
     if (status == STATUS_DUPLICATE) error.row = spec->writes[origin.write].row;
     txn_set_error(batch->txn, &error);
-    /* Undo all pieces of this batch, but not the earlier batches (WRITE-1). */
+    /* Undo everything that this batch has written, but not the statement's earlier batches
+     * (WRITE-1). */
     txn_undo_from(batch->txn, batch->statement_first);
     return status;
 }
 
-/* Undoes the current piece so that it can be sent again. Always returns END. */
+/* Undoes the writes that were just sent, so that they can be sent again. Always returns END, which
+ * tells batch_write to try again. */
 static enum status batch_take_back(struct write_batch *batch) {
     txn_undo_from(batch->txn, batch->statement);
     if (!txn_is_in_attempt(batch->txn)) txn_retract_locks(batch->txn, batch->lock_round);
@@ -513,8 +539,8 @@ static enum status batch_take_back(struct write_batch *batch) {
     return STATUS_END;
 }
 
-/* Undoes a piece that has met a lock, and shortens it. The next try ends before the blocked write,
- * or is that write alone (WRITE-7). */
+/* Undoes the writes that were just sent, because one of them has met a lock, and shortens the range
+ * to send. The next try ends before the blocked write, or is that write alone (WRITE-7). */
 static enum status batch_meet_lock(struct write_batch *batch, const struct write_group *group) {
     enum status status = txn_admit_wait(batch->txn);
     if (status != STATUS_OK) return batch_fail(batch, group, status);
@@ -533,7 +559,9 @@ static enum status batch_resolve(struct write_batch *batch, const struct write_g
     struct change_result rows;
     enum status status = txn_resolve_autocommit(txn, group->shard, &rows);
     if (status != STATUS_ABORTED) return status;
-    if (!batch->is_first_request) { /* The locks under which the rows were read are lost. */
+    /* The abort has released the locks under which the statement read these rows, so the writes
+     * cannot simply be sent again. */
+    if (!batch->is_first_request) {
         txn_abandon(txn);
         return STATUS_ABORTED;
     }
@@ -543,7 +571,8 @@ static enum status batch_resolve(struct write_batch *batch, const struct write_g
 
 /* ---- the parts of long rows (WRITE-6) ---- */
 
-/* Sends one part of a long row and waits for the reply. Its group replaces the batch's groups. */
+/* Sends one part of a long row's separately stored values, and waits for the reply. Its WRITE
+ * request replaces the batch's list of requests. */
 static enum status part_send(struct write_batch *batch, const struct long_row *row,
                              const struct stub_part *part) {
     struct buffer key = buffer_of(batch->arena), bytes = key;
@@ -557,8 +586,8 @@ static enum status part_send(struct write_batch *batch, const struct long_row *r
     return batch_send_at_once(batch);
 }
 
-/* Sends the parts of all long rows. It stops at the first refusal, and leaves the refused group as
- * the batch's only group. */
+/* Sends the separately stored values of all long rows, one part at a time. It stops at the first
+ * refusal, and leaves the refused WRITE request as the batch's only request. */
 static enum status batch_send_parts(struct write_batch *batch) {
     for (uint32_t i = 0; i < batch->long_count; i++) {
         struct stub_part part = {0};
@@ -579,14 +608,17 @@ static bool is_only_shard(const struct txn *txn, uint16_t shard) {
     return txn->shard_count == 0 || (txn->shard_count == 1 && txn->shards[0].shard == shard);
 }
 
-/* Returns the lock round for the current piece, or 0 if the piece may wait for locks (WRITE-7). */
+/* Returns the number that tags the locks of the writes to be sent, or 0 if they may wait for locks.
+ * Requests that go out in parallel must not wait, and the tag lets their locks be released together
+ * after a conflict (WRITE-7). */
 static uint32_t batch_lock_round(const struct write_batch *batch) {
     if (txn_is_in_attempt(batch->txn)) return batch->txn->attempt_round;
     bool is_tentative = batch->group_count > 1 && batch->write_first != batch->locked_at;
     return is_tentative ? txn_next_lock_round(batch->txn) : txn_lock_round(batch->txn);
 }
 
-/* Builds and sends the current piece once. Returns END if the caller must try again. */
+/* Builds and sends the requests for the writes from write_first to write_end, once. Returns END if
+ * the caller must try again. */
 static enum status batch_try(struct write_batch *batch, uint64_t *since_us) {
     struct txn *txn = batch->txn;
     enum status status = batch_build(batch);
@@ -607,7 +639,8 @@ static enum status batch_try(struct write_batch *batch, uint64_t *since_us) {
     if (status != STATUS_OK) {
         bool is_killed_commit = status == STATUS_CANCELLED && batch->is_commit;
         batch_forget(batch);
-        /* A long row must not remain without the parts that hold its values. */
+        /* Undo the writes, because a long row must not remain without its separately stored values.
+         */
         if (batch->long_count > 0) txn_undo_from(txn, batch->statement);
         struct change_result rows;
         if (is_killed_commit) return txn_cancel_autocommit(txn, batch->groups[0]->shard, &rows);
@@ -627,7 +660,7 @@ static enum status batch_try(struct write_batch *batch, uint64_t *since_us) {
     struct txn_refusal refusal = {&group->rpc, group->status, true};
     status = txn_on_refusal(txn, &refusal, since_us);
     if (status != STATUS_OK) return batch_fail(batch, group, status);
-    /* Undo the groups that other shards accepted, because the retry would find them as duplicates
+    /* Undo the writes that other shards accepted, because the retry would find them as duplicates
      * (WRITE-1). */
     return batch_take_back(batch);
 }
