@@ -175,9 +175,9 @@ static bool items_append_part(struct shard_items *scan, struct items_open *open,
     struct item item = {.kind = ITEM_PART};
     if (chain != NULL) {
         item.part.record = chain->parts[open->part_next++];
-        /* The transaction has ended since the scan began. Emit a void PART record, which cancels its
-     * parts that were already emitted (SHARD-ITEMS-2). */
     } else {
+        /* The transaction has ended since the scan began. Emit a void PART record, which cancels
+         * its parts that were already emitted (SHARD-ITEMS-2). */
         struct buffer bytes = buffer_of(items->arena);
         struct record record = {.kind = RECORD_PART,
                                 .shard = scan->shard->id,

@@ -33,7 +33,7 @@
 #include "storage/log/redo_private.h"
 
 #define KEPT_MAX            2    /* complete checkpoints kept on disk */
-#define OBSOLETE_MAX        2048 /* files that the next checkpoint removes */
+#define OBSOLETE_MAX        2048 /* the most obsolete files that are remembered for removal */
 #define RETAINED_LOG_FACTOR 2    /* log to retain, in multiples of the checkpoint's size */
 
 enum checkpoint_state { IDLE, SCANNING, SETTLING, FINISHING, PUBLISHING, ABANDONING };
@@ -76,8 +76,8 @@ struct checkpoint {
     uint64_t unsynced_bytes; /* bytes written since the last sync */
     uint32_t block_index;
     uint64_t next_us; /* earliest time for the next block */
-    /* For each slot of the redo log, the position that must be synced before TAIL is written
-     * (CHECKPOINT-2). */
+    /* For each shard, indexed like redo->slots, the log position that must be synced before the
+     * checkpoint's last item (TAIL) is written (CHECKPOINT-2). */
     uint64_t settle_positions[REDO_SLOTS_MAX];
     uint64_t last_begin_lsn, last_bytes;
     uint64_t published_count;
@@ -169,15 +169,17 @@ static bool is_settled(const struct checkpoint *checkpoint) {
     const struct redo *redo = checkpoint->options.redo;
     CHECK(checkpoint->machine.state == SETTLING);
     if (redo->writer.state == REDO_SETTLING || redo->writer.state == REDO_OPENING) return false;
-    /* A FLOOR item may name the LSN at which the log ended when the checkpoint began. If a power
-     * failure lost the log before that LSN, new records would reuse the space, and a replay would
-     * skip them as too old. */
+    /* Wait until the log is synced up to where it ended when the checkpoint began, because the
+     * checkpoint may tell recovery to begin a shard's replay there (FLOOR item). If a power failure
+     * lost the log before that LSN, new records would reuse the space, and a replay would skip them
+     * as too old. */
     if (redo->synced_lsn < checkpoint->last_begin_lsn) return false;
     for (uint32_t i = 0; i < redo->slot_count; i++) {
         const struct redo_slot *slot = &redo->slots[i];
         if (slot->synced < checkpoint->settle_positions[i]) return false;
         bool is_note_open = slot->floor_lsn > 0 && slot->floor_lsn >= redo->synced_lsn;
-        if (is_note_open) return false; /* the RESET that FLOOR names is not durable yet */
+        /* The checkpoint refers to the shard's last RESET record, which is not durable yet. */
+        if (is_note_open) return false;
     }
     return true;
 }
@@ -392,7 +394,7 @@ void checkpoint_abandon(struct checkpoint *checkpoint, struct effects *out) {
         abandon(checkpoint, out);
         return;
     case IDLE:
-    case PUBLISHING: /* the file is complete; replay will find the later change */
+    case PUBLISHING: /* too late to cancel; log replay covers what changed since the scan */
     case ABANDONING: return;
     }
     UNREACHABLE();
@@ -420,8 +422,9 @@ void checkpoint_step(struct checkpoint *checkpoint, const struct event *event,
         disk_tag_owner(event->disk_done.tag) == DISK_TAG_CHECKPOINT) {
         on_done(checkpoint, &event->disk_done, out);
     }
-    /* Only a deadline makes a block, so that completed writes do not delay requests (CHECKPOINT-5).
-     */
+    /* A block is produced only on a deadline event, never when a disk write completes. Several
+     * writes can complete at once, and producing a block for each would delay waiting requests
+     * (CHECKPOINT-5). */
     if (event->kind == EVENT_DEADLINE && checkpoint->machine.state == SCANNING &&
         free_slot(checkpoint) != NULL && checkpoint->next_us <= event->now_us) {
         scan(checkpoint, event->now_us, out);

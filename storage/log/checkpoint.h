@@ -25,11 +25,13 @@ struct json_builder;
 #define ITEM_HEAD_FIELDS(F) F(u8, format) F(u32, reserved) F(u64, number) F(u64, start_lsn)
 #define ITEM_HEAD_RESERVED  0x10000u /* the value of `reserved` in format 1 */
 #define ITEM_TAIL_FIELDS(F) F(u64, end_lsn) F(u32, block_count)
-/* FLOOR tells recovery where the log replay of one shard begins: at the first batch at or after
- * `lsn`. reset_number identifies the shard's last RESET record before the checkpoint began, and
- * reset_follows is the `follows` field of the batch that holds it. Both are 0 if there is none.
- * Recovery skips the shard's records in that batch up to the RESET. term and position are set only
- * for shard 0, which has no SHARD item, and describe its last record. */
+/* A FLOOR item tells recovery where the log replay of one shard begins: at the first batch at or
+ * after `lsn`. A RESET record voids all earlier records of its shard, because a full copy replaced
+ * them. reset_number identifies the shard's last RESET before the checkpoint began. reset_follows
+ * identifies the batch that holds it, by the LSN at which the preceding batch ended. Both are 0 if
+ * there is no RESET. Recovery skips the shard's records in that batch up to the RESET. term and
+ * position are set only for shard 0 (the store's own records), which has no SHARD item, and
+ * describe its last record. */
 #define ITEM_FLOOR_FIELDS(F)                                                                       \
     F(u16, shard)                                                                                  \
     F(u64, lsn) F(u64, reset_number) F(u64, reset_follows) F(u32, term) F(u64, position)
@@ -52,8 +54,9 @@ struct json_builder;
 /* PART holds a PART record of a long transaction that is still undecided. The parts of a prepared
  * transaction precede its PREPARED item. */
 #define ITEM_PART_FIELDS(F) F(bytes, record)
-/* OUTCOME holds a transaction's outcome that another participant may still ask for (X5). Timestamp
- * 0 means an abort or an abort marker. position belongs to the record that logged the outcome. */
+/* An OUTCOME item holds a transaction's outcome that another shard may still ask for (X5).
+ * Timestamp 0 means that the transaction aborted. position is the log position of the record that
+ * logged the outcome. */
 #define ITEM_OUTCOME_FIELDS(F)                                                                     \
     F(u32, incarnation)                                                                            \
     F(u64, txn_number) F(u64, timestamp) F(u64, position) F(u32, matched) F(u32, changed)
@@ -65,8 +68,9 @@ struct json_builder;
 #define ITEM_COUNTER_FIELDS(F)    F(u64, reserved_below) F(u64, fence_count)
 #define ITEM_SEQUENCE_FIELDS(F)   F(u32, table_id) F(u64, next_value)
 #define ITEM_NAMED_LOCK_FIELDS(F) F(u32, incarnation) F(u64, owner) F(bytes, name)
-/* REVISION has the fields of the REVISION log record. It belongs to shard 0, so it stands outside
- * every pair of SHARD and SHARD_END. */
+/* A REVISION item records the revision of the cluster configuration that the node serves, like the
+ * REVISION log record. It belongs to the store and not to a shard, so it stands outside every pair
+ * of SHARD and SHARD_END items. */
 #define ITEM_REVISION_FIELDS(F) F(u64, revision) F(bytes, configuration)
 
 /* Lists each item kind as (number, NAME, member of struct item, FIELDS). The numbers are stored on
@@ -129,10 +133,11 @@ MUST_USE enum status item_next(struct slice *items, struct item *item_out);
 
 #define CHECKPOINT_BLOCK_BYTES (64 * KIB) /* item bytes per block, before compression */
 #define CHECKPOINT_BLOCKS_MAX  16         /* block writes in flight */
-#define CHECKPOINT_SYNC_BLOCKS 16         /* blocks' worth of bytes between two syncs */
-#define CHECKPOINT_PAUSE_US    1000       /* delay between blocks, unless the log grows fast */
+/* The file is synced each time that this many blocks' worth of bytes were written. */
+#define CHECKPOINT_SYNC_BLOCKS 16
+#define CHECKPOINT_PAUSE_US    1000 /* delay between blocks, unless the log grows fast */
 #define CHECKPOINT_LOG_BYTES_MIN                                                                   \
-    (64 * MIB) /* log growth before the next checkpoint; at most one segment */
+    (64 * MIB) /* the least log growth between two checkpoints, capped at a segment's size */
 
 /* Supplies the items of a checkpoint. The caller of checkpoint_begin starts the scan that `next`
  * continues. */

@@ -123,7 +123,9 @@ void log_tail_trim(struct log_tail *tail, uint64_t position, size_t bytes_kept) 
         if (chunk->first + chunk->count > position + 1) return;
         if (tail->bytes - chunk->used < bytes_kept) return;
         if (chunk == tail->newest && bytes_kept == 0 && chunk->used < chunk->size / 2) {
-            return; /* keep it, or a quiet shard would allocate a chunk per record */
+            /* Keep the newest chunk, or a quiet shard would allocate a new chunk for each record.
+             */
+            return;
         }
         tail->oldest = chunk->newer;
         if (tail->newest == chunk) tail->newest = NULL;

@@ -44,7 +44,7 @@ void log_tail_open(struct log_tail *tail, struct chunk_source *source, size_t ch
 void log_tail_reset(struct log_tail *tail, uint64_t last);
 /* Copies a record into the tail. Its position must be tail->last + 1. */
 void log_tail_append(struct log_tail *tail, struct slice record);
-/* Discards the records above `position`. */
+/* Truncates the in-memory log, discarding the records above `position`. */
 void log_tail_cut(struct log_tail *tail, uint64_t position);
 /* Frees old chunks that hold only records at or below `position`, as long as at least `bytes_kept`
  * bytes remain. */

@@ -67,8 +67,9 @@
 #define RECORD_LOW_WATERMARK_FIELDS(F)                                                             \
     F(u32, incarnation) F(u64, low_watermark) F(bytes, exceptions)
 #define RECORD_ENDED_FIELDS(F) F(u32, incarnation) F(u8, is_forgotten)
-/* TERM is the first record of a new primary. It names the primary, and holds the snapshot counter
- * and the fence (the count of failovers) that it fetched from the system shard (T9). */
+/* TERM is the first record of a new primary, and names that primary by node and incarnation. The
+ * primary writes 0 in `counter` and `fence`, because it fetches the snapshot counter and the fence
+ * (the count of failovers) from the system shard only after this record is confirmed (T9). */
 #define RECORD_TERM_FIELDS(F) F(u16, node) F(u32, incarnation) F(u64, counter) F(u64, fence)
 /* COUNTER lets the system shard hand out snapshots below reserved_below (T1). fence_count is the
  * count of failovers that snapshots carry (T9). */
@@ -96,8 +97,9 @@ enum part_state {
     PART_LAST, /* the next record is the transaction's COMMIT or PREPARE */
     PART_VOID, /* the transaction ended without COMMIT or PREPARE */
 };
-/* RESET records are numbered within one redo log, so that a checkpoint can name the last one that
- * it includes. */
+/* A RESET record voids all earlier records and rows of its shard, because a full copy from the
+ * primary replaces them. RESET records are numbered within one redo log, so that a checkpoint can
+ * name the last one that it includes. */
 #define RECORD_RESET_FIELDS(F) F(u64, number)
 
 /* The local records (RECORD-1) refer to the position in their header:

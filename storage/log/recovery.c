@@ -104,7 +104,7 @@ void recovery_refuse(struct recovery *recovery, enum status status) {
         recovery->reason =
             "a stored row is larger than this release supports. Run the release that wrote it.";
         break;
-    default: UNREACHABLE(); /* See recovery_lacks_room. */
+    default: UNREACHABLE(); /* callers pass only a status that recovery_lacks_room accepts */
     }
     machine_move(&recovery->machine, RECOVERY_REFUSING);
 }
@@ -140,9 +140,9 @@ static void on_listed(struct recovery *recovery, const struct disk_done *done,
     CHECK(recovery->machine.state != RECOVERY_LISTING);
 }
 
-/* Resolves the case that `file` and another log file both begin the same segment. The file of the
- * later epoch wins, because the other one is part of a torn tail that an earlier recovery
- * discarded. */
+/* Resolves the case that `file` and another log file both claim to hold the same segment. The file
+ * of the later epoch (run of the store) wins. The other one is left over from an incomplete write
+ * at the log's end, which an earlier recovery discarded. */
 static void drop_duplicate_segment(struct recovery *recovery, struct found_file *file) {
     for (uint32_t i = 0; i < recovery->file_count; i++) {
         struct found_file *other = &recovery->files[i];
@@ -186,7 +186,8 @@ static uint64_t log_file_number_max(const struct recovery *recovery) {
     return number;
 }
 
-/* Sets the end LSN of each segment from the `follows` field of the next segment's first batch. */
+/* Sets the end LSN of each segment. It comes from the next segment's first batch, whose `follows`
+ * field is the LSN at which the preceding batch ended. */
 static void set_segment_ends(struct recovery *recovery) {
     struct redo_map *map = &recovery->options.redo->map;
     for (uint32_t i = 0; i < recovery->file_count; i++) {
@@ -242,8 +243,9 @@ static void finish(struct recovery *recovery, struct effects *out) {
     CHECK(redo->epoch > recovery->epoch);
 }
 
-/* Tells the sink that the log is confirmed up to the newest position in the checkpoint's items.
- * This is true because a checkpoint holds only confirmed changes. */
+/* Tells the shards, through a made-up CONFIRMED record, that they may apply their logs up to the
+ * newest position in the checkpoint. That is safe, because a checkpoint holds only changes that all
+ * in-sync replicas had stored. */
 static enum status confirm_items(struct recovery *recovery) {
     const struct recovery_sink *sink = &recovery->options.sink;
     struct redo *redo = recovery->options.redo;

@@ -70,8 +70,10 @@ enum recovery_outcome recovery_step(struct recovery *recovery, const struct even
 const char *recovery_reason(const struct recovery *recovery);
 
 struct recovery_totals {
-    uint64_t item_count, record_count; /* passed to the sink */
-    uint64_t read_bytes, cut_bytes;    /* cut_bytes is an upper bound on the torn tail */
+    uint64_t item_count, record_count; /* checkpoint items and log records given to the shards */
+    /* The bytes that were read, and an upper bound on the bytes that were discarded as an
+     * incomplete write at the end of the log. */
+    uint64_t read_bytes, cut_bytes;
     uint32_t checkpoints_damaged;
 };
 struct recovery_totals recovery_totals(const struct recovery *recovery);

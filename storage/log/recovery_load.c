@@ -143,7 +143,8 @@ static enum status take_item(struct recovery *recovery, const struct item *item)
     return sink->apply_item(sink->context, shard, item);
 }
 
-/* Decompresses a verified block and passes its items to the sink (RECOVERY-LOAD-2). */
+/* Decompresses a verified checkpoint block and passes its items to the shards, through the
+ * callbacks of the recovery sink (RECOVERY-LOAD-2). */
 static enum status take_block(struct recovery *recovery, const struct block *block,
                               struct slice bytes) {
     struct slice items;

@@ -57,7 +57,9 @@ struct recovery {
     bool is_first;      /* no batch has been replayed yet */
     bool is_at_end;     /* the last read reached the end of its file */
     uint32_t epoch, epoch_max;
-    uint32_t search_file; /* index of the file that is being searched */
+    /* The index of the file that is being searched for evidence that the log once extended further.
+     */
+    uint32_t search_file;
     const char *reason;
     struct recovery_totals totals;
 };
@@ -66,9 +68,11 @@ struct recovery {
 void recovery_read(struct recovery *recovery, struct effects *out);
 /* Ends recovery as damaged. The reason is `text` plus the file and offset in recovery->place. */
 void recovery_damaged(struct recovery *recovery, const char *text);
-/* Ends a recovery that found no damage but lacks room. `status` is the answer of the sink. */
+/* Ends a recovery that found no damage, but whose data exceeds a limit of this store, such as its
+ * memory. `status` is the error with which a shard rejected the data. */
 void recovery_refuse(struct recovery *recovery, enum status status);
-/* Returns whether a status from the sink means that a limit was exceeded, as opposed to damage. */
+/* Returns whether a status from applying an item or record means that a limit was exceeded, as
+ * opposed to damage. */
 static inline bool recovery_lacks_room(enum status status) {
     return status == STATUS_FULL || status == STATUS_BUSY || status == STATUS_TOO_LARGE;
 }
@@ -85,8 +89,8 @@ void recovery_on_searched(struct recovery *recovery, const struct disk_done *don
                           struct effects *out);
 /* Finishes recovery after the whole log has been read, and opens the log for writing. */
 void recovery_log_done(struct recovery *recovery, struct effects *out);
-/* Makes the sink discard a partly loaded, damaged checkpoint, and starts again without that file.
- */
+/* Makes the shards discard what they loaded from a damaged checkpoint, and starts loading again
+ * without that file. */
 void recovery_restart(struct recovery *recovery, struct effects *out);
 
 #endif

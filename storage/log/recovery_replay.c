@@ -48,7 +48,9 @@ static void search_read(struct recovery *recovery, struct effects *out) {
         recovery->search_file++;
     }
     if (recovery->search_file == recovery->file_count) {
-        recovery_log_done(recovery, out); /* nothing proves damage (RECOVERY-REPLAY-3) */
+        /* No file shows that the log was ever durable past its present end, so any bytes there are
+         * only an incomplete write (RECOVERY-REPLAY-3). */
+        recovery_log_done(recovery, out);
         return;
     }
     uint32_t segment_bytes = recovery->options.redo->map.segment_bytes;
@@ -158,7 +160,8 @@ void recovery_replay(struct recovery *recovery, struct effects *out) {
         replay_read(recovery, out);
         return;
     }
-    /* the very first batch may never have become durable */
+    /* No file holds the segment in which the replay starts. Without a checkpoint that is not
+     * damage, because the log's very first batch may never have become durable. */
     bool is_begin = recovery->head.number == 0;
     bool at_border = recovery->lsn % segment_bytes == 0;
     if (!is_begin && at_border) recovery->last_file = find_segment(recovery, number - 1);
@@ -259,8 +262,8 @@ static bool replay_read_less(struct recovery *recovery, struct effects *out) {
 void recovery_on_batch(struct recovery *recovery, const struct disk_done *done,
                        struct effects *out) {
     CHECK(recovery->place.file_index < recovery->file_count);
-    /* A large read can fail because of a sector that lies past the log's end (RECOVERY-REPLAY-4).
-     */
+    /* A large read can fail because of an unreadable sector that lies past the log's end and does
+     * not matter. Retry with a smaller read (RECOVERY-REPLAY-4). */
     if (done->status == STATUS_CORRUPT && replay_read_less(recovery, out)) return;
     if (done->status != STATUS_OK) {
         replay_gap(recovery, out);

@@ -39,7 +39,9 @@
 #define FILL_BYTES       ((size_t)64 * KIB) /* initial size of a buffer */
 #define NOTE_BYTES_MAX   (RECORD_HEADER_BYTES + 8)
 #define FILL_SPARE_BYTES (REDO_SLOTS_MAX * NOTE_BYTES_MAX + BATCH_SECTOR_BYTES)
-#define SYNC_LEAD_US     2000 /* a background sync begins this early (REDO-6) */
+/* A background sync begins this long before the oldest unsynced record reaches the age limit
+ * REDO_SYNC_US (REDO-6). */
+#define SYNC_LEAD_US 2000
 
 static_assert(BATCH_HEADER_BYTES < FILL_BYTES, "an empty buffer has its header");
 
@@ -108,7 +110,8 @@ static void fill_add_note(struct redo_fill *fill, const struct record *note) {
     fill->size += size;
 }
 
-/* Adds a CONFIRMED record for each shard that has applied records since its last CONFIRMED. */
+/* Adds a CONFIRMED record to the batch for each shard that has applied more of its log since its
+ * last such record. It tells recovery up to which position the shard's records may be applied. */
 static void fill_add_confirmed(struct redo *redo, struct redo_fill *fill) {
     for (uint32_t i = 0; i < redo->slot_count; i++) {
         struct redo_slot *slot = &redo->slots[i];
@@ -123,8 +126,9 @@ static void fill_add_confirmed(struct redo *redo, struct redo_fill *fill) {
     }
 }
 
-/* Removes from the buffer the shard's records above `position`, including CUT records that refer to
- * such positions (REDO-4). */
+/* Removes from the buffer the shard's records above `position`, because the shard's log is being
+ * truncated there. That includes earlier truncation (CUT) records that refer to such positions
+ * (REDO-4). */
 static void fill_drop(struct redo_fill *fill, uint16_t shard, uint64_t position) {
     size_t from = BATCH_HEADER_BYTES, to = BATCH_HEADER_BYTES;
     while (from < fill->size) {
@@ -247,13 +251,15 @@ enum status redo_append(struct redo *redo, struct slice record) {
     memcpy(to, record.data, record.size);
     fill->size += record.size;
     fill->record_count++;
-    /* No commit waits for a PART, so it is synced with a later record or within REDO_SYNC_US. */
+    /* No commit waits for a PART record, which holds early changes of a long transaction. It is
+     * therefore synced with a later record, or within REDO_SYNC_US. */
     bool is_waited_for = slot->durability == DURABILITY_SYNC && kind != RECORD_PART;
     if (is_waited_for || kind == RECORD_COUNTER || kind == RECORD_SCHEMA) fill->must_sync = true;
     if (kind == RECORD_SCHEMA) slot_must_sync(slot, position);
     slot->appended = position;
     slot->term = term;
-    /* shard 0 is not replicated and needs no confirmation */
+    /* Shard 0 holds the store's own records. They are not replicated, so they count as applied at
+     * once. */
     if (slot->shard == 0) slot->applied = position;
     return STATUS_OK;
 }
@@ -297,8 +303,9 @@ static void slot_add_cut(struct redo *redo, struct redo_slot *slot, uint64_t pos
     redo_reader_on_cut(redo, index, position);
 }
 
-/* Returns the `follows` LSN that the batch in the active buffer will get. Right after recovery, the
- * opening batch still has to be written before it. */
+/* Returns the LSN at which the batch before the buffered one will end, which becomes the buffered
+ * batch's `follows` field. Right after recovery, that preceding batch is the one-sector batch with
+ * the OPENED record, which is not written yet. */
 static uint64_t fill_follows(const struct redo *redo) {
     const struct redo_segment *segment = redo_map_last(&redo->map);
     if (redo->writer.state != REDO_SETTLING) return redo->append_lsn;
@@ -309,8 +316,9 @@ static uint64_t fill_follows(const struct redo *redo) {
     return (fits ? redo->append_lsn : end) + BATCH_SECTOR_BYTES;
 }
 
-/* Appends a CUT or RESET record, after removing the buffered records that it voids. Returns BUSY if
- * the batch would no longer fit in a segment. */
+/* Appends a CUT record (a truncation of one shard's log) or a RESET record (which voids the shard's
+ * whole log), after removing the buffered records that it voids. Returns BUSY if the batch would no
+ * longer fit in a segment. */
 static enum status redo_add_void(struct redo *redo, const struct record *note) {
     CHECK(note->kind == RECORD_CUT || note->kind == RECORD_RESET);
     struct redo_fill *fill = &redo->fills[redo->filling];
@@ -472,7 +480,9 @@ static void redo_write(struct redo *redo, struct effects *out) {
     size_t most = fill->size + REDO_SLOTS_MAX * NOTE_BYTES_MAX;
     uint64_t lsn;
     if (redo_place_batch(redo, batch_align(most), &lsn, out) == NULL) return;
-    redo_index_batch(redo, lsn); /* the slots still have their positions from before this batch */
+    /* Index the batch first, while each shard's `writing` position still excludes the batch's
+     * records. */
+    redo_index_batch(redo, lsn);
     fill_add_confirmed(redo, fill);
     for (uint32_t i = 0; i < redo->slot_count; i++)
         redo->slots[i].writing = redo->slots[i].appended;
@@ -534,7 +544,7 @@ static void redo_on_background_synced(struct redo *redo) {
     redo->synced_lsn = MAX(redo->synced_lsn, redo->syncing_lsn);
     for (uint32_t i = 0; i < redo->slot_count; i++) {
         struct redo_slot *slot = &redo->slots[i];
-        /* the position when the sync began (REDO-2) */
+        /* The sync covers only the records that were written when it began (REDO-2). */
         slot->synced = MAX(slot->synced, slot->syncing);
         CHECK(slot->synced <= slot->written);
     }
@@ -542,8 +552,9 @@ static void redo_on_background_synced(struct redo *redo) {
     redo->unsynced_us = redo->syncing_us;
 }
 
-/* Writes and syncs the first batch of this epoch (REDO-3). It uses the inactive buffer, because the
- * active one may already hold records. */
+/* Writes and syncs the first batch of this run of the store (epoch), so that a later recovery can
+ * tell this run's batches from the leftovers of earlier runs (REDO-3). It uses the inactive buffer,
+ * because the active one may already hold records. */
 static void redo_write_opening(struct redo *redo, struct effects *out) {
     uint64_t lsn;
     struct redo_fill *fill = &redo->fills[1 - redo->filling];
@@ -653,7 +664,8 @@ uint64_t redo_kept_position(const struct redo *redo, uint16_t shard) {
     if (slot == NULL) return 0;
     CHECK(slot->synced <= slot->written && slot->written <= slot->appended);
     if (slot->durability == DURABILITY_SYNC) return slot->synced;
-    /* no SCHEMA record is waiting for a sync (REDO-5) */
+    /* In the `replicated` mode, a written record counts as stored. The exception is an unsynced
+     * SCHEMA record, before which the result must stop (REDO-5). */
     if (slot->synced >= slot->strict_last) return slot->written;
     return MAX(slot->synced, MIN(slot->written, slot->strict_first - 1));
 }

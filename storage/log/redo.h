@@ -42,11 +42,13 @@ static inline uint64_t disk_tag(enum disk_tag_owner owner, uint64_t number) {
 #define REDO_SEGMENT_BYTES_MIN (16 * KIB)
 #define REDO_BUFFER_BYTES      (4 * MIB) /* redo_append returns BUSY at this buffer size */
 #define REDO_SYNC_US           10000 /* longest time for which a written record stays unsynced */
-#define REDO_QUIET_US          10000 /* idle time until the log records its own progress */
-#define REDO_SHARDS_MAX        (SHARDS_MAX + 1) /* includes shard 0, the store itself */
-#define REDO_READERS_MAX       (SHARDS_MAX * (REPLICAS_MAX - 1))
-#define REDO_HELD_BYTES        (4 * GIB) /* most log that is retained for a lagging reader */
-#define REDO_READ_BYTES        MIB       /* usual size of a reader's disk read */
+/* After this much idle time, the log writes one more batch to record how far it is synced and
+ * applied. */
+#define REDO_QUIET_US    10000
+#define REDO_SHARDS_MAX  (SHARDS_MAX + 1) /* includes shard 0, the store itself */
+#define REDO_READERS_MAX (SHARDS_MAX * (REPLICAS_MAX - 1))
+#define REDO_HELD_BYTES  (4 * GIB) /* most log that is retained for a lagging reader */
+#define REDO_READ_BYTES  MIB       /* usual size of a reader's disk read */
 
 struct redo;
 
@@ -169,7 +171,7 @@ struct redo_piece {
      *     NOT_FOUND  the shard's log was truncated or reset, or the reader lagged too far
      */
     enum status status;
-    uint64_t first_position; /* 0 if this piece holds no record of the shard; read on */
+    uint64_t first_position; /* position of the first record; 0 if none was found, so read on */
     uint32_t record_count;
     struct slice records; /* encoded records, in the effects arena of the event that read them */
 };

@@ -114,7 +114,8 @@ uint64_t redo_map_find(const struct redo_map *map, uint32_t slot, uint64_t posit
     CHECK(slot < REDO_SLOTS_MAX);
     if (map->index_count == 0) return UINT64_MAX;
     uint32_t at = map->index_count - 1;
-    /* Search backward, so that entries after a truncation win (REDO-MAP-1). */
+    /* Search backward, because a truncation makes a shard reuse log positions, and the later entry
+     * for a position is the valid one (REDO-MAP-1). */
     while (at > 0 && map->index_entries[at].next_position[slot] > position) at--;
     return map->index_entries[at].lsn;
 }

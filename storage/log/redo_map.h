@@ -13,7 +13,8 @@
 #include "base/limits.h"
 #include "base/status.h"
 
-#define REDO_SLOTS_MAX                 (SHARDS_MAX + 1) /* the store's shards, plus shard 0 */
+/* one for each shard, and one for the store's own records */
+#define REDO_SLOTS_MAX                 (SHARDS_MAX + 1)
 #define REDO_SEGMENTS_MAX              1024
 #define REDO_INDEX_ENTRIES_MAX         512
 #define REDO_CUTS_MAX                  64
@@ -80,9 +81,9 @@ bool redo_map_keep_file(struct redo_map *map, const struct redo_segment *dropped
 /* Adds an index entry for the batch at `lsn`, and returns it so that the caller can fill in
  * next_position. Returns NULL if the previous entry is too close. */
 struct redo_index_entry *redo_map_add_index_entry(struct redo_map *map, uint64_t lsn);
-/* Returns the LSN at which to start reading to find the slot's record at `position`. That is the
- * LSN of the last index entry at or before the position, or else of the first entry. Returns
- * UINT64_MAX if the index is empty. */
+/* Returns the LSN at which to start reading to find the record at `position` of the shard with
+ * index `slot`. That is the LSN of the last index entry at or before the position, or else of the
+ * first entry. Returns UINT64_MAX if the index is empty. */
 uint64_t redo_map_find(const struct redo_map *map, uint32_t slot, uint64_t position);
 /* Discards the index entries and truncations that lie before the first segment. */
 void redo_map_forget_below(struct redo_map *map);
@@ -92,7 +93,8 @@ void redo_map_forget_below(struct redo_map *map);
  * *forgotten_out. Otherwise forgotten_out->lsn is 0. */
 void redo_map_add_cut(struct redo_map *map, const struct redo_cut *cut,
                       struct redo_cut *forgotten_out);
-/* Returns whether a later truncation voided the slot's record at `lsn`, which has `position`. */
+/* Returns whether a later truncation of a shard's log has voided the record at `lsn`. `slot` is the
+ * shard's index in redo.slots, and `position` is the record's position in that shard's log. */
 bool redo_map_is_void(const struct redo_map *map, uint32_t slot, uint64_t lsn, uint64_t position);
 
 #endif

@@ -18,7 +18,7 @@ static_assert(REDO_SHARDS_MAX == REDO_SLOTS_MAX, "a slot for each shard");
 enum redo_writer_state {
     REDO_RECOVERING, /* recovery is reading; nothing is written */
     REDO_SETTLING,   /* syncing the segment in which recovery found the end */
-    REDO_OPENING,    /* writing and syncing the first batch of this epoch */
+    REDO_OPENING,    /* writing and syncing the first batch since the store started */
     REDO_IDLE,
     REDO_WRITING,
     REDO_WRITE_SYNCING,
@@ -32,18 +32,27 @@ struct redo_slot {
     uint8_t durability; /* enum durability */
     uint32_t term;      /* term of the record at `appended` */
     uint64_t appended, writing, written, syncing, synced;
-    /* The range of SCHEMA records that count as stored only once synced (REDO-5). */
+    /* The positions of the first and last SCHEMA record that may be unsynced. Such a record counts
+     * as stored only once it is synced, in every durability mode (REDO-5). */
     uint64_t strict_first, strict_last;
     uint64_t applied, noted; /* `noted` is the position in the last CONFIRMED record */
     uint64_t readable_from;  /* first position that the log still holds */
-    uint64_t readable_lsn;   /* truncations below this LSN were forgotten, so reads start above */
-    uint64_t floor_lsn;      /* `follows` of the batch with the last RESET, or 0 */
-    uint64_t floor_number;   /* number of that RESET record */
-    uint64_t base; /* in recovery: the position of the checkpoint's SHARD item or of a RESET */
+    /* Readers of this shard may not start below this LSN, because the map has forgotten a
+     * truncation there and could not skip the void records. */
+    uint64_t readable_lsn;
+    /* Identifies the batch with the shard's last RESET record, which voided its earlier log, by the
+     * LSN at which the preceding batch ended. It is 0 if there is no RESET. */
+    uint64_t floor_lsn;
+    uint64_t floor_number; /* the sequence number of the shard's last RESET record */
+    /* During recovery, the log position of the shard's checkpoint or of a later RESET record. Only
+     * records above it are applied. */
+    uint64_t base;
     uint32_t base_term;
     uint64_t reach;      /* the rows (or the loaded checkpoint) may hold changes up to here */
     uint64_t replay_lsn; /* in recovery: the shard's records in earlier batches are skipped */
-    bool is_floor_ahead; /* in recovery: the RESET that the checkpoint names is still to come */
+    /* Whether recovery has yet to reach the RESET record that the checkpoint already includes. The
+     * shard's records up to that RESET are skipped. */
+    bool is_floor_ahead;
 };
 
 /* The buffer of a batch that is filling or being written. It holds space for the header, followed
@@ -51,7 +60,8 @@ struct redo_slot {
 struct redo_fill {
     uint8_t *bytes;
     size_t capacity, size; /* `size` includes the header space */
-    uint32_t record_count; /* includes CUT and RESET, but not CONFIRMED */
+    /* counts truncation (CUT) and RESET records, but not CONFIRMED records */
+    uint32_t record_count;
     bool must_sync;
 };
 
@@ -127,12 +137,13 @@ void redo_reader_on_read(struct redo *redo, uint32_t reader_index, const struct 
 /* Returns the lowest LSN that a reader needs, or UINT64_MAX if there is no reader. Marks the
  * readers that lag by more than held_bytes as lost. */
 uint64_t redo_readers_hold(struct redo *redo);
-/* Handles a truncation of the slot to `position`. Readers that may have returned records above it
- * are marked as lost. */
+/* Handles a truncation of one shard's log to `position`. `slot` is the shard's index in redo.slots.
+ * Readers that may have returned records above the position are marked as lost, so that they fail.
+ */
 void redo_reader_on_cut(struct redo *redo, uint32_t slot, uint64_t position);
 
-/* Issues the first disk operations after recovery. It syncs the last segment and then writes the
- * opening batch. */
+/* Issues the first disk operations after recovery. It syncs the last segment, and then writes the
+ * first batch of this run of the store. */
 void redo_settle(struct redo *redo, struct effects *out);
 
 /* ---- called by recovery, before the log is started ---- */
@@ -145,12 +156,13 @@ struct redo_place {
 };
 /* Updates the shard's position, term and truncations for a replayed record. Returns OK if the
  * record must be applied, END if it must be skipped because the checkpoint includes it, or CORRUPT
- * for a gap or too many shards. A CUT below the checkpoint's position is rewritten to that
- * position. */
+ * for a gap or too many shards. A truncation (CUT record) below the checkpoint's position is
+ * rewritten to that position. */
 MUST_USE enum status redo_recovered_record(struct redo *redo, const struct redo_place *place,
                                            struct record *record);
-/* A checkpoint holds only confirmed changes, but the replayed log may lack the CONFIRMED record for
- * the newest ones. Builds that record for the shard in `slot`. Returns false if none is needed. */
+/* Builds a CONFIRMED record that lets the shard with index `slot` apply its log up to the newest
+ * change in the checkpoint. Those changes are known to be confirmed by all replicas, but the
+ * replayed log may lack the record that says so. Returns false if none is needed. */
 bool redo_recovered_confirmed(struct redo *redo, uint32_t slot, struct record *note_out);
 /* Registers a shard from a checkpoint's SHARD item. All of its records up to `position` are
  * applied. */

@@ -48,7 +48,8 @@ uint64_t redo_reader_distance(const struct redo *redo, uint32_t reader_index) {
     return reader->is_lost ? UINT64_MAX : redo->append_lsn - reader->lsn;
 }
 
-/* Keeps one extra segment before each reader (REDO-READER-3). */
+/* The result is one segment before the slowest reader, because a replica may ask again for records
+ * that it was just sent (REDO-READER-3). */
 uint64_t redo_readers_hold(struct redo *redo) {
     uint64_t lsn = UINT64_MAX;
     for (uint32_t i = 0; i < REDO_READERS_MAX; i++) {

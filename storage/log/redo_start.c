@@ -85,8 +85,9 @@ static void slot_void(struct redo *redo, struct redo_slot *slot, uint64_t lsn, u
     other->readable_lsn = MAX(other->readable_lsn, forgotten.lsn);
 }
 
-/* Replays a CUT record. A cut below the checkpoint's position is rewritten to that position,
- * because the shard was given no records at or below it (REDO-START-1). */
+/* Replays a CUT record, which truncates a shard's log. A truncation below the checkpoint's position
+ * is rewritten to that position, because recovery has passed the shard no records at or below it
+ * (REDO-START-1). */
 static enum status slot_on_cut(struct redo *redo, struct redo_slot *slot, uint64_t lsn,
                                struct record *note) {
     CHECK(note->kind == RECORD_CUT);
@@ -116,7 +117,9 @@ static enum status slot_on_reset(struct redo *redo, struct redo_slot *slot,
     slot->readable_from = note->position + 1;
     slot->is_floor_ahead = false;
     CHECK(slot->applied <= slot->appended);
-    if (is_floor) return STATUS_END; /* the checkpoint holds the copy (REDO-START-2) */
+    /* Do not apply this RESET, because the checkpoint already holds the full copy of the shard that
+     * followed it (REDO-START-2). */
+    if (is_floor) return STATUS_END;
     slot->base = note->position;
     slot->base_term = note->term;
     slot->reach = 0;
@@ -126,7 +129,7 @@ static enum status slot_on_reset(struct redo *redo, struct redo_slot *slot,
 static enum status slot_on_record(struct redo_slot *slot, const struct record *record) {
     CHECK(!record_is_local(record));
     CHECK(record->position > 0);
-    if (slot->readable_from == 0) { /* the shard's first record may be old (REDO-START-1) */
+    if (slot->readable_from == 0) { /* the first replayed record may predate the checkpoint */
         if (record->position > slot->appended + 1) return STATUS_CORRUPT;
         slot->readable_from = record->position;
     } else if (record->position != slot->appended + 1 || record->term < slot->term) {
@@ -152,7 +155,8 @@ enum status redo_recovered_record(struct redo *redo, const struct redo_place *pl
     struct redo_slot *slot;
     enum status status = slot_add(redo, record->shard, &slot);
     if (status != STATUS_OK) return status;
-    /* This shard's replay begins at a later batch (REDO-START-2). */
+    /* Skip the record, because the checkpoint says that this shard's replay begins at a later batch
+     * (REDO-START-2). */
     if (place->batch_lsn < slot->replay_lsn) return STATUS_END;
     if (slot->is_floor_ahead && place->follows == slot->floor_lsn) {
         bool is_floor = record->kind == RECORD_RESET && record->reset.number == slot->floor_number;
@@ -206,7 +210,8 @@ void redo_start(struct redo *redo, uint64_t lsn, uint32_t epoch, struct effects 
         slot->applied = MAX(slot->applied, slot->reach);
         if (slot->readable_from == 0) slot->readable_from = slot->appended + 1;
         slot->writing = slot->written = slot->appended;
-        /* replayed records may be unsynced (REDO-START-3) */
+        /* Nothing counts as synced yet, because after a process crash the replayed records may
+         * exist only in the page cache (REDO-START-3). */
         slot->syncing = slot->synced = slot->noted = 0;
     }
     redo_settle(redo, out);

@@ -91,7 +91,8 @@ static uint64_t backup_held(const struct shard *shard) {
 static void backup_confirm(struct shard *shard, uint64_t held, struct effects *out) {
     struct following *following = shard->following;
     struct confirm *confirm = backup_answer(shard, STATUS_OK, out);
-    /* An incomplete copy must not count as a replica (BACKUP-4). */
+    /* While a full copy of the shard is incomplete, confirm position 0, so that the primary does
+     * not count this node as a replica (BACKUP-4). */
     confirm->position = backup_is_complete(shard) ? held : 0;
     confirm->held_position = held;
     following->confirm_sent = MAX(following->confirm_sent, held);
@@ -135,7 +136,8 @@ static bool backup_take_records(struct shard *shard, const struct append *append
             return false;
         if (position <= shard->log.appended) {
             if (shard_log_term(shard, position) == record.term) continue; /* a duplicate */
-            /* never truncate these (BACKUP-2) */
+            /* A confirmed record is on all in-sync replicas and must never be truncated (BACKUP-2).
+             */
             if (position <= shard->log.confirmed) return false;
             backup_cut(shard, position - 1);
         }
@@ -162,8 +164,8 @@ static void backup_follow(struct shard *shard, const struct message *message) {
     following->confirm_sent = 0;
 }
 
-/* Once the log is applied up to the newest copied row, the rows are consistent and a checkpoint can
- * save them. */
+/* The rows of a full copy are read while commits continue. They are consistent once the log is
+ * applied up to the newest copied row, and a checkpoint can then save them. */
 void backup_on_applied(struct shard *shard) {
     struct following *following = shard->following;
     if (following->copy_stage != COPY_REPLAYING || shard->log.applied < shard->log.reach) return;
@@ -244,7 +246,8 @@ void backup_on_joined(struct shard *shard, const struct message *message) {
     following->joined_us = message->header.request_id;
     backup_follow(shard, message);
     following->heard_us = shard->store->now_us;
-    /* A copy needs an empty replica (BACKUP-6). */
+    /* The primary offers a full copy of the shard, which only an empty replica can receive. Discard
+     * the data first and then join again (BACKUP-6). */
     if (joined->copy && following->copy_stage != COPY_EMPTY) {
         backup_give_up(shard);
         return;
@@ -280,7 +283,8 @@ bool backup_wants_part(struct shard *shard, const struct message *message, struc
     struct following *following = shard->following;
     if (shard->role.state != SHARD_LEARNER || following->copy_stage != COPY_RECEIVING) return false;
     if (message->header.term != shard->term) return false;
-    /* Ignore the parts of an earlier copy (BACKUP-5). */
+    /* Ignore the parts of an earlier copy of the shard, which carry the request id of an earlier
+     * JOIN (BACKUP-5). */
     if (message->header.request_id != following->joined_us) return false;
     following->heard_us = shard->store->now_us;
     if (copy->part_number == following->copy_part + 1) return true;
@@ -316,21 +320,23 @@ void backup_on_checkpoint(struct shard *shard, struct effects *out) {
     struct following *following = shard->following;
     if (following->copy_stage != COPY_CHECKPOINTING) return;
     if (store_checkpoint_count(shard->store) < following->copy_checkpoint) {
-        /* the awaited checkpoint was abandoned for another shard's copy */
+        /* The copy is not durable yet, so request another checkpoint. The awaited one may have been
+         * abandoned because another shard began to receive a copy. */
         store_want_checkpoint(shard->store);
         return;
     }
     following->copy_stage = COPY_COMPLETE; /* the copy is now durable (BACKUP-4) */
     following->heard_us = shard->store->now_us;
-    /* confirm everything again, because only now may the primary count it */
+    /* Confirm the whole log again. While the copy was incomplete, this replica confirmed only
+     * position 0, so the primary has counted nothing yet. */
     following->confirm_sent = 0;
     following->is_confirm_owed = true;
     if (!shard_leads(shard)) backup_on_kept(shard, out);
 }
 
-/* Returns when a learner sends its next JOIN. It sends none while the checkpoint of its copy is
- * being written, even if an idle primary is silent. Otherwise each new copy would restart that
- * checkpoint, and none would finish. */
+/* Returns when a learner sends its next JOIN, the request to catch up. It sends none while it
+ * writes the checkpoint that saves a received copy of the shard, even if an idle primary is silent.
+ * Otherwise each JOIN would start a new copy and restart that checkpoint, and none would finish. */
 static uint64_t backup_join_at(const struct shard *shard) {
     const struct following *following = shard->following;
     if (shard->role.state != SHARD_LEARNER) return UINT64_MAX;

@@ -29,24 +29,28 @@
 #include "wire/step.h"
 
 #define BACKUP_JOIN_US 300000 /* a learner repeats JOIN after this much silence */
-/* above this backlog, only applied records are confirmed (BACKUP-3) */
+/* A backup with more log than this in memory acknowledges only the records that it has applied,
+ * which slows the primary down (BACKUP-3). */
 #define BACKUP_TAIL_BYTES_MAX ((size_t)32 << 20)
 
 /* A backup's or learner's replication state towards its current primary. */
 struct following {
     uint16_t node; /* the primary's node, or 0 if no primary has contacted this replica */
     uint32_t incarnation, term;
-    uint64_t confirm_sent; /* the last held_position that was sent to the primary */
+    uint64_t confirm_sent; /* the highest log position that was reported to the primary as stored */
     uint64_t heard_us;
     uint64_t matched; /* the log is known to match this primary's log up to here */
-    uint64_t round;   /* the last leader check round that the primary has announced (T10) */
+    /* The number of the primary's latest leader check. This replica echoes it in its replies, to
+     * confirm that it knows no newer primary (T10). */
+    uint64_t round;
     bool is_confirm_owed;
     /* when JOIN was last sent, which is also its request id; 0 means that one is due */
     uint64_t join_sent_us;
     uint64_t joined_us; /* the request id of the last JOIN that was answered (BACKUP-5) */
     enum copy_stage copy_stage;
-    uint64_t copy_part; /* the number of the last copy part that was applied */
-    /* in COPY_CHECKPOINTING, the count of published checkpoints that completes the copy */
+    uint64_t copy_part; /* the number of the last applied part of a full copy of the shard */
+    /* A received copy of the shard becomes durable with a checkpoint. In COPY_CHECKPOINTING, this
+     * is the value that the store's count of published checkpoints must reach. */
     uint64_t copy_checkpoint;
 };
 
@@ -55,20 +59,22 @@ struct following *backup_open(struct shard *shard);
 void backup_forget(struct shard *shard);
 /* Resets the replication state when this replica becomes the primary. */
 void backup_take_over(struct shard *shard);
-/* Returns whether the replica's data is complete, which it is not at any stage of a copy
- * (BACKUP-4). */
+/* Returns whether the replica's data is complete. It is incomplete during every stage of receiving
+ * a full copy of the shard from the primary (BACKUP-4). */
 bool backup_is_complete(const struct shard *shard);
 enum copy_stage backup_copy_stage(const struct shard *shard);
 /* Returns whether log records may be applied. They may not while the rows are being discarded or
  * copied. */
 bool backup_follows_log(const struct shard *shard);
-/* Starts to discard the replica's data. The replica requests a copy when it is empty (BACKUP-6). */
+/* Starts to discard the replica's data. When it is empty, the replica requests a full copy of the
+ * shard from the primary (BACKUP-6). */
 void backup_give_up(struct shard *shard);
 void backup_on_emptied(struct shard *shard);
-/* Makes a learner send a new JOIN at once. */
+/* Makes a learner send a new JOIN at once, which is its request to the primary to catch up. */
 void backup_rejoin(struct shard *shard);
-/* Repeats an unanswered JOIN at once. The primary ignores some JOINs while the node's earlier
- * incarnation is in sync (REPLICA-6). */
+/* Repeats an unanswered JOIN (a learner's request to catch up) at once. The primary may have
+ * ignored it because this node's previous process was still in the in-sync set, which has now
+ * changed (REPLICA-6). */
 void backup_join_again(struct shard *shard);
 
 /* Returns whether an APPEND or JOINED message carries a later term that this replica must adopt.
@@ -81,11 +87,13 @@ void backup_on_joined(struct shard *shard, const struct message *message);
 bool backup_wants_part(struct shard *shard, const struct message *message, struct effects *out);
 void backup_on_part(struct shard *shard, const struct message *message, enum status status,
                     struct effects *out);
-/* Advances a copy to COPY_CHECKPOINTING if enough of the log has been applied. */
+/* While a full copy of the shard is being received, moves on to checkpointing it once the log is
+ * applied up to the newest copied row. */
 void backup_on_applied(struct shard *shard);
 /* Sends a CONFIRM to the primary if the local disk has stored more of the log. */
 void backup_on_kept(struct shard *shard, struct effects *out);
-/* Completes a copy if the checkpoint that it waits for has been published (BACKUP-4). */
+/* Marks a received copy of the shard as complete if the checkpoint that makes it durable has been
+ * published (BACKUP-4). */
 void backup_on_checkpoint(struct shard *shard, struct effects *out);
 /* Sends JOIN, which asks the primary for the log records that this learner lacks. */
 void backup_join(struct shard *shard, struct effects *out);

@@ -39,7 +39,8 @@ struct replica_copy {
     struct arena *arena;      /* freed when the copy ends; NULL if there is no copy */
     struct shard_items *scan; /* the scan over the shard, or NULL before the first part */
     uint64_t position;        /* the learner gets the log after this position once the copy ends */
-    /* number of the last part read; `part` is unsent while this exceeds part_sent */
+    /* The number of the last part of the copy that was read from the shard. `part` is unsent while
+     * this exceeds part_sent. */
     uint64_t part_read;
     uint64_t part_sent, part_kept;
     struct slice part; /* valid only during the step that read it */

@@ -88,7 +88,8 @@ void gap_take(struct shard *shard, struct replica_peer *peer, struct effects *ou
     store_want_turn_end(shard->store); /* to read the next piece */
     if (piece.record_count == 0) return;
     gap->next = piece.first_position + piece.record_count;
-    /* false if the peer was rewound during the read */
+    /* This is false if the primary went back to an earlier position for this peer while the disk
+     * read was in flight. The records are then not sent. */
     bool is_next = piece.first_position == peer->sent + 1;
     if (is_next && !peer->is_closed) gap_send(shard, peer, piece.records, out);
 }

@@ -33,7 +33,9 @@ static void replica_add_in_sync(struct shard *shard) {
         struct replica_peer *peer =
             replica_add(shard, replica->node, replica->incarnation, REPLICA_IN_SYNC);
         CHECK(peer != NULL);
-        peer->sent = shard->log.appended; /* optimistic; the peer reports a mismatch (BACKUP-1) */
+        /* Assume that the peer has our whole log. If it does not, it rejects the next APPEND and
+         * says where to resume (BACKUP-1). */
+        peer->sent = shard->log.appended;
         /* every in-sync replica has all confirmed records (R1) */
         peer->base = shard->log.confirmed;
     }
@@ -69,8 +71,9 @@ void replica_on_configuration(struct shard *shard, struct effects *out) {
         case REPLICA_IN_SYNC:
             if (!is_in_sync) machine_move(&peer->machine, REPLICA_GONE);
             break;
-        /* An earlier proposal to add the peer may still be in flight. The controller refuses it,
-         * because it names an older version (REPLICA-4). */
+        /* A peer that is being removed can be forgotten once the configuration omits it. An earlier
+         * proposal to add it may still be in flight, but the controller refuses that, because it
+         * names an older configuration version (REPLICA-4). */
         case REPLICA_LEAVING:
             if (!is_in_sync) machine_move(&peer->machine, REPLICA_GONE);
             break;
@@ -83,7 +86,8 @@ void replica_on_configuration(struct shard *shard, struct effects *out) {
     shard_set_durability(shard);
     replication->sync_position = 0;
     for (uint32_t i = 0; i < replication->peer_count; i++) {
-        /* Propose again, based on the new configuration version (REPLICA-4). */
+        /* Repeat any pending proposal to add or remove this peer, because the controller refuses
+         * proposals that name an older configuration version (REPLICA-4). */
         replication->peers[i].proposed_us = 0;
         replica_propose(shard, &replication->peers[i], out);
     }
@@ -119,11 +123,13 @@ static bool replica_is_ready_alone(struct shard *shard, const struct replica_pee
     }
     if (shard->log.synced >= replication->sync_position)
         replica_send_proposal(shard, leaving, PROPOSAL_SYNC, out);
-    return false; /* a later configuration will show the new durability */
+    /* Not yet. The removal may be proposed once a new configuration shows sync durability. */
+    return false;
 }
 
-/* A required peer may be proposed only when it has every acknowledged commit, because any in-sync
- * replica can become the primary (REPLICA-5). */
+/* A peer may be proposed to the controller for the in-sync set only when commits already wait for
+ * it and it has every acknowledged commit, because any in-sync replica can become the primary
+ * (REPLICA-5). A removal may always be proposed. */
 bool replica_may_propose(const struct shard *shard, const struct replica_peer *peer) {
     if (peer->machine.state == REPLICA_LEAVING) return true;
     return peer->machine.state == REPLICA_REQUIRED && peer->confirmed >= shard->log.confirmed;
@@ -150,10 +156,12 @@ static bool replica_is_near(const struct shard *shard, const struct replica_peer
 void replica_promote(struct shard *shard, struct replica_peer *peer, struct effects *out) {
     CHECK(peer->confirmed <= shard->log.appended);
     if (peer->machine.state != REPLICA_CATCHING || !shard_is_primary(shard)) return;
-    if (peer->confirmed < peer->base) return; /* the peer's copy is not durable yet */
+    /* The peer has received a full copy of the shard, but has not made it durable yet. */
+    if (peer->confirmed < peer->base) return;
     if (!replica_is_near(shard, peer)) return;
     if (configuration_lists(shard, peer)) return;
-    /* commits wait for the peer before it is proposed (REPLICA-1) */
+    /* Commits must begin to wait for the peer before the controller is asked to add it to the
+     * in-sync set (REPLICA-1). */
     machine_move(&peer->machine, REPLICA_REQUIRED);
     peer->proposed_us = 0;
     /* A leader check in progress now needs this peer's confirmation too (REPLICA-3). */
@@ -196,7 +204,8 @@ void replica_on_nodes(struct shard *shard, const struct cluster_configuration *c
 /* ---- joining ---- */
 
 static void replica_copy_begin(struct shard *shard, struct replica_peer *peer) {
-    /* The reader retains the log that must follow the copy (REPLICA-GAP-2). */
+    /* The open log reader keeps the log on disk from being trimmed. The learner needs that log
+     * after the copy, for the commits made meanwhile (REPLICA-GAP-2). */
     CHECK(peer->machine.state == REPLICA_COPYING && peer->gap.is_open);
     struct chunk_source *source = shard->store->options.source;
     replica_copy_end(peer);
@@ -234,7 +243,8 @@ static bool join_finds_log(struct shard *shard, struct replica_peer *peer, uint6
 /* Restarts the peer's replication after `position`, and forgets its earlier confirmations. */
 static void replica_begin_at(struct replica_peer *peer, uint64_t position) {
     peer->sent = peer->base = peer->window = position;
-    /* the peer must confirm again, and cannot until its copy is durable */
+    /* The peer must confirm its log again. If it receives a full copy of the shard, it cannot do so
+     * until that copy is durable. */
     peer->confirmed = peer->held = 0;
     peer->distance = peer->distance_max = peer->told = 0;
     peer->asked_us = 0;
@@ -253,7 +263,7 @@ void replica_on_join(struct shard *shard, const struct message *message, struct 
     struct replica_peer *peer = replica_find(shard, node, incarnation);
     if (peer != NULL && peer->machine.state != REPLICA_COPYING &&
         peer->machine.state != REPLICA_CATCHING)
-        return; /* the peer is required, so it already receives APPENDs */
+        return; /* commits already wait for this peer, so it already receives the log */
     if (peer == NULL) peer = replica_add(shard, node, incarnation, REPLICA_CATCHING);
     if (peer == NULL) return;
     /* A duplicate JOIN must not start a second copy, whose parts would mix with the first. */
@@ -264,7 +274,10 @@ void replica_on_join(struct shard *shard, const struct message *message, struct 
     bool is_in_sync = configuration_replica_find(&shard->configured, node) != NULL;
     bool is_too_early = is_in_sync && (needs_copy || common < shard->log.confirmed);
     if (is_too_early || (needs_copy && !gap_open(shard, peer, shard->log.applied))) {
-        replica_lose(shard, peer); /* the learner will repeat its JOIN (REPLICA-6, REPLICA-GAP-2) */
+        /* Ignore this JOIN, which the learner will repeat. Either the node's previous process is
+         * still in the in-sync set (REPLICA-6), or the log that must follow a copy cannot be
+         * retained (REPLICA-GAP-2). */
+        replica_lose(shard, peer);
         return;
     }
     replica_begin_at(peer, needs_copy ? shard->log.applied : common);
@@ -316,7 +329,8 @@ void replica_copy_give(struct replica_copy *copy, struct slice part, enum status
 void replica_copy_send(struct shard *shard, struct replica_peer *peer, struct effects *out) {
     struct replica_copy *copy = &peer->copy;
     CHECK(peer->machine.state == REPLICA_COPYING && copy->arena != NULL);
-    /* the log after the copy is no longer retained (REPLICA-GAP-2) */
+    /* Abandon the copy if the log written since it began is no longer retained, because the learner
+     * could not catch up afterwards (REPLICA-GAP-2). */
     if (gap_distance(shard, peer) == UINT64_MAX) {
         replica_lose(shard, peer);
         return;

@@ -18,12 +18,14 @@
 #include "storage/state/message.h"
 
 #define LEADER_CHECK_HELD_MAX 65536
-/* no further reply is held above this size */
+/* When the replies that wait for a leader check reach this total size, further requests are refused
+ * with BUSY. */
 #define LEADER_CHECK_HELD_BYTES_MAX ((size_t)64 * MIB)
 
 struct leader_check_held {
     struct list_link link;
-    uint64_t round; /* the round that it waits for, or 0 until that round begins */
+    /* The number of the leader check that it waits for, or 0 until that check begins. */
+    uint64_t round;
     struct arena held_arena;
     struct message *answer;
     size_t bytes;
@@ -32,10 +34,13 @@ struct leader_check_held {
 struct leader_check {
     struct chunk_source *source;
     struct pool pool;
-    struct list held;    /* replies in ascending order of round, with round 0 last */
+    /* The replies that wait for a leader check, in ascending order of check number. Those whose
+     * check has not begun (round 0) come last. */
+    struct list held;
     size_t held_bytes;   /* the size of the replies in `held`, which is limited (LEADER-CHECK-3) */
     struct list waiters; /* struct leader_check_waiter, in the same order as `held` */
-    /* the last round that began; round_fence is the fence that was known then */
+    /* The number of the last leader check that began. round_fence is the fence (the cluster's count
+     * of failovers) that this primary knew at that moment. */
     uint64_t round_begun;
     uint64_t round_fence;
     bool is_wanted;
@@ -82,7 +87,7 @@ static void leader_check_refuse(struct shard *shard, const struct message_header
     shard_refuse_kind(shard, &request, (enum message_kind)answer->kind, status, out);
 }
 
-/* Queues a deep copy of the reply for the next round. */
+/* Queues a deep copy of the reply until the next leader check has succeeded. */
 static void leader_check_hold(struct shard *shard, const struct message *answer,
                               struct effects *out) {
     CHECK(shard_leads(shard));
@@ -107,7 +112,8 @@ void leader_check_answer(struct shard *shard, const struct message *answer,
     CHECK(answer->header.to_node != 0);
     bool caller_checks_leader =
         answer->header.caller_checks_leader && replica_requires_in_sync_only(shard);
-    /* A requester that checks the in-sync backups itself needs no round here (LEADER-CHECK-4). */
+    /* Hold the reply for a leader check, unless the requester itself asks the in-sync backups
+     * whether this replica is still the primary (LEADER-CHECK-4). */
     if (leader_check == ANSWER_AFTER_CHECK && !leader_check_is_trivial(shard) &&
         !caller_checks_leader) {
         leader_check_hold(shard, answer, out);
@@ -165,7 +171,8 @@ void leader_check_on_round_begun(struct shard *shard, uint64_t round) {
     CHECK(round > leader_check->round_begun);
     leader_check->is_wanted = false;
     leader_check->round_begun = round;
-    /* This fence counts as checked when the round ends (LEADER-CHECK-2). */
+    /* Remember the fence, the cluster's count of failovers. Once this leader check succeeds, reads
+     * whose snapshot carries at most this fence need no check of their own (LEADER-CHECK-2). */
     leader_check->round_fence = shard->times.fence_known;
     for (struct list_link *link = list_last(&leader_check->held); link != NULL;) {
         struct leader_check_held *held = CONTAINER_OF(link, struct leader_check_held, link);
@@ -202,7 +209,8 @@ void leader_check_send_confirmed(struct shard *shard, struct effects *out) {
         times_raise_fence_checked(&shard->times, leader_check->round_fence);
     LIST_EACH(link, &leader_check->held) {
         struct leader_check_held *held = CONTAINER_OF(link, struct leader_check_held, link);
-        /* A reply needs a round that began after its request arrived (LEADER-CHECK-1). */
+        /* A reply may be sent only after a successful leader check (round) that began after its
+         * request arrived (LEADER-CHECK-1). */
         if (held->round == 0 || held->round > round) break;
         leader_check_send(leader_check, held, out);
     }

@@ -17,12 +17,14 @@ struct leader_check;
 /* The commit of a transaction that wrote nothing, while it waits for a leader check (X6). */
 struct leader_check_waiter {
     struct list_link link;
-    uint64_t round; /* the round that it waits for, or 0 until that round begins */
+    /* The number of the leader check that it waits for, or 0 until that check begins. */
+    uint64_t round;
 };
 
 struct leader_check *leader_check_open(struct shard *shard);
 void leader_check_close(struct leader_check *leader_check);
-/* Returns whether no round is needed, because the primary is the only required replica. */
+/* Returns whether a leader check succeeds without any message, because the primary is the only
+ * replica that commits wait for. */
 bool leader_check_is_trivial(struct shard *shard);
 /* Whether leader_check_answer sends a reply at once, or after the next successful leader check
  * (T10). */
@@ -39,18 +41,22 @@ void leader_check_publish_term(struct shard *shard, struct effects *out);
 /* Marks a request to a shard's primary as already leader-checked, if this node is that shard's only
  * backup. No other replica could have become the primary. */
 void leader_check_confirm_own(const struct store_common *store, struct message *request);
-/* Queues the waiter for the next round. leader_check_next_confirmed returns it afterwards. */
+/* Queues a commit until the next leader check has shown that this replica is still the primary.
+ * leader_check_next_confirmed returns it afterwards. */
 void leader_check_wait(struct shard *shard, struct leader_check_waiter *waiter);
-/* Returns whether a reply or a commit waits for a round that has not begun. */
+/* Returns whether a reply or a commit waits for a leader check that has not begun yet. */
 bool leader_check_wants_round(const struct shard *shard);
-/* Assigns the new round to everything that was waiting for one. The fence that is known now counts
- * as checked when the round ends (T9). */
+/* Records that leader check number `round` has begun, and assigns it to all replies and commits
+ * that were waiting for one. When it succeeds, it also vouches for the fence (the cluster's count
+ * of failovers) that is known now (T9). */
 void leader_check_on_round_begun(struct shard *shard, uint64_t round);
-/* Sends the held replies whose round all required replicas have confirmed. */
+/* Sends the replies that were held back for a leader check, if all required replicas have confirmed
+ * that check. */
 void leader_check_send_confirmed(struct shard *shard, struct effects *out);
-/* Removes and returns the next waiter whose round is confirmed, or returns NULL. */
+/* Removes and returns the next waiting commit whose leader check has succeeded, or returns NULL. */
 struct leader_check_waiter *leader_check_next_confirmed(struct shard *shard);
-/* Refuses all held replies with WRONG_PRIMARY. */
+/* Replaces all replies that were held back for a leader check by WRONG_PRIMARY refusals, because
+ * this primary is stepping down. */
 void leader_check_step_down(struct shard *shard, struct effects *out);
 
 #endif

@@ -19,8 +19,9 @@
 #include "storage/log/redo.h"
 #include "storage/replica/private.h"
 
-#define PACE_LOOK_US      250000
-#define PACE_LOOKS        120 /* measurements in half a minute */
+#define PACE_LOOK_US 250000
+/* A learner should be able to catch up within this many measurements, which take half a minute. */
+#define PACE_LOOKS        120
 #define PACE_US_A_MIB_MIN 10000
 #define PACE_US_A_MIB_MAX 1000000
 #define PACE_US_MAX       100000

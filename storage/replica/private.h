@@ -22,19 +22,24 @@ struct append *replica_begin_append(struct shard *shard, struct replica_peer *pe
                                     struct effects *out);
 /* Gives up on a peer that needs records which the primary no longer has (REPLICA-2). */
 void replica_lose(struct shard *shard, struct replica_peer *peer);
-/* Returns whether the peer is REPLICA_IN_SYNC or REPLICA_REQUIRED, so that only the controller can
- * remove it. */
+/* Returns whether the peer is in sync, or is about to be added to the in-sync set
+ * (REPLICA_REQUIRED). The primary may stop waiting for such a peer only through a removal by the
+ * controller. */
 bool replica_may_leave(const struct replica_peer *peer);
-/* Makes a learner required if it has caught up, and proposes it for the in-sync set (R1). */
+/* If a learner has caught up, makes commits wait for it and asks the controller to add it to the
+ * in-sync set (R1). */
 void replica_promote(struct shard *shard, struct replica_peer *peer, struct effects *out);
-/* Returns whether the peer's state calls for a proposal to the controller. */
+/* Returns whether the primary should ask the controller to add this peer to the in-sync set or to
+ * remove it. */
 bool replica_may_propose(const struct shard *shard, const struct replica_peer *peer);
-/* Proposes adding or removing the peer, at most once in REPLICA_PROPOSE_US. */
+/* Asks the controller to add the peer to the in-sync set or to remove it, at most once in
+ * REPLICA_PROPOSE_US. */
 void replica_propose(struct shard *shard, struct replica_peer *peer, struct effects *out);
 /* Proposes the removal of a silent or dead peer. Commits keep waiting for the peer until the
  * controller has removed it (R1). */
 void replica_leave(struct shard *shard, struct replica_peer *peer, struct effects *out);
-/* Sends the part of the copy that was read in this turn, if there is one. */
+/* Sends a learner the part of its full copy of the shard that was read in this turn of the event
+ * loop, if there is one. */
 void replica_copy_send(struct shard *shard, struct replica_peer *peer, struct effects *out);
 void replica_copy_end(struct replica_peer *peer);
 
@@ -54,11 +59,14 @@ void gap_take(struct shard *shard, struct replica_peer *peer, struct effects *ou
 
 /* ---- pace.c: write throttling ---- */
 
-/* Measures the progress of the learners and adjusts the delay, if a measurement is due. */
+/* Measures how fast the learners are catching up, if a measurement is due, and adjusts the delay by
+ * which commits are throttled. */
 void pace_look(struct shard *shard);
-/* Charges an appended record to the next delay. */
+/* Counts an appended log record towards the next throttling delay, which is proportional to the
+ * bytes logged. */
 void pace_on_append(struct shard *shard, size_t record_bytes);
-/* Returns whether the confirmed position may advance now. If not, it may at pace_deadline. */
+/* Returns whether write throttling lets the primary confirm the waiting commits now. If not, it may
+ * do so at pace_deadline. */
 bool pace_admits(struct shard *shard);
 uint64_t pace_deadline(const struct shard *shard);
 void pace_release(struct shard *shard);

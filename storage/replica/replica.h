@@ -39,11 +39,13 @@
 #define REPLICA_APPEND_BYTES   ((size_t)1 << 20)  /* approximate size limit of one APPEND */
 #define REPLICA_FLIGHT_RECORDS 32768 /* limit of unconfirmed records sent to a required peer */
 /* an idle primary announces a new confirmed position after this delay */
-#define REPLICA_TELL_US    5000
-#define REPLICA_RESEND_US  100000 /* unanswered records are sent again after this time */
-#define REPLICA_LEAVE_US   500000 /* after this much silence, the peer's removal is proposed */
-#define REPLICA_PROPOSE_US 200000 /* interval at which a proposal is repeated */
-/* a learner that lacks at most this many records becomes required */
+#define REPLICA_TELL_US   5000
+#define REPLICA_RESEND_US 100000 /* unanswered records are sent again after this time */
+#define REPLICA_LEAVE_US  500000 /* after this much silence, the peer's removal is proposed */
+/* The interval at which a request to the controller to change the in-sync set is repeated. */
+#define REPLICA_PROPOSE_US 200000
+/* When a learner lacks at most this many records, commits begin to wait for it, and it is proposed
+ * for the in-sync set. */
 #define REPLICA_LAG_MAX 64
 
 enum replica_state {
@@ -64,7 +66,8 @@ struct replica_gap {
 
 /* The state of write throttling, which lets a slow learner catch up (pace.c). */
 struct replica_pace {
-    /* the next measurement, and the earliest time of the next confirmation */
+    /* When the learners' progress is next measured, and the earliest time at which the next commits
+     * may be confirmed. */
     uint64_t look_us, open_us;
     uint64_t us_a_mib; /* the delay for each MiB of log; 0 means no throttling */
     uint64_t bytes;    /* bytes logged since commits were last released */
@@ -81,18 +84,23 @@ struct replica_peer {
     uint64_t sent;      /* the last position sent; the peer reports it if the logs differ there */
     uint64_t window;    /* a learner gets no more records until it has all up to this position */
     uint64_t confirmed; /* the last position that the peer has stored and confirmed */
-    /* the last position that the peer holds, even if its copy is incomplete (BACKUP-4) */
+    /* The last log position that the peer has reported as stored. Unlike `confirmed`, it also
+     * advances while the peer's full copy of the shard is not durable yet (BACKUP-4). */
     uint64_t held;
     /* The peer's lag in records at the last measurement, and its largest lag (pace.c). */
     uint64_t distance, distance_max;
     uint64_t base; /* the position at which the peer joined, or that of its copy */
     uint64_t told; /* the last confirmed position that was announced to the peer */
-    uint64_t round_sent, round_confirmed; /* rounds of the leader check (REPLICA-3) */
-    uint64_t asked_us;                    /* since when a reply is outstanding, or 0 if none is */
+    /* The numbers of the last leader check that was sent to the peer, and of the last one that it
+     * confirmed (REPLICA-3). */
+    uint64_t round_sent, round_confirmed;
+    uint64_t asked_us; /* since when a reply is outstanding, or 0 if none is */
     uint64_t resent_us;
-    uint64_t proposed_us; /* when the last proposal was made in this state, or 0 */
-    bool is_matched;      /* whether the peer has confirmed in this term that its log matches */
-    bool is_closed;       /* whether the connection is closed or the peer's process is dead */
+    /* When the primary last asked the controller to add or remove this peer, or 0 if it has not
+     * since the peer's state changed. */
+    uint64_t proposed_us;
+    bool is_matched; /* whether the peer has confirmed in this term that its log matches */
+    bool is_closed;  /* whether the connection is closed or the peer's process is dead */
     struct replica_gap gap;
     struct replica_copy copy; /* used only in REPLICA_COPYING */
 };
@@ -101,12 +109,13 @@ struct replication {
     struct replica_peer peers[REPLICA_PEERS_MAX];
     uint32_t peer_count;
     uint64_t round;         /* the last leader check round that has begun */
-    uint64_t round_checked; /* the last round that all required replicas have confirmed */
+    uint64_t round_checked; /* the last leader check that all required replicas have confirmed */
     struct replica_pace pace;
     uint64_t gap_count, hold_count; /* statistics: disk reads for peers, and throttling delays */
     uint64_t tell_us;               /* when to announce the confirmed position to the peers, or 0 */
     uint64_t awaited; /* readers on a backup wait to hear that this position is confirmed (T11) */
-    /* The position that must be synced before the last backup is removed (R7), or 0. */
+    /* Before its last backup is removed, a primary must sync its log up to this position, because
+     * it will then hold the only copy (R7). It is 0 if no such removal is pending. */
     uint64_t sync_position;
 };
 
@@ -136,9 +145,9 @@ void replica_on_peer(struct shard *shard, const struct peer *peer, struct effect
  * disk or a peer has progressed, or the required set has shrunk. shard_settle then acts on the
  * result. */
 void replica_advance(struct shard *shard);
-/* Returns the next copy after `copy` whose learner can accept a part, or NULL. Pass NULL to get the
- * first. The caller reads the part and passes it to replica_copy_give, and replica_turn_end sends
- * it. */
+/* Iterates over the full copies of the shard that are being sent to learners. Returns the next one
+ * after `copy` whose learner can accept another part, or NULL. Pass NULL to get the first. The
+ * caller reads the part and passes it to replica_copy_give, and replica_turn_end sends it. */
 struct replica_copy *replica_copy_next(struct shard *shard, const struct replica_copy *copy);
 size_t replica_copy_part_bytes(const struct shard *shard);
 void replica_copy_give(struct replica_copy *copy, struct slice part, enum status status);
@@ -146,12 +155,14 @@ void replica_copy_give(struct replica_copy *copy, struct slice part, enum status
 void replica_turn_end(struct shard *shard, struct effects *out);
 void replica_on_deadline(struct shard *shard, struct effects *out);
 uint64_t replica_deadline(const struct shard *shard);
-/* Returns the other nodes of the required set, with bit n % 64 set for node n. */
+/* Returns the other nodes that commits must wait for (the required set), with bit n % 64 set for
+ * node n. */
 uint64_t replica_required(const struct shard *shard);
 /* Returns whether no other replica is required, so that commits and leader checks need no message.
  */
 bool replica_is_alone(const struct shard *shard);
-/* Returns whether every required peer is in the current configuration's in-sync set. */
+/* Returns whether every peer that commits wait for is in the current configuration's in-sync set.
+ */
 bool replica_requires_in_sync_only(const struct shard *shard);
 /* Makes the primary announce without delay when the records appended so far are confirmed. */
 void replica_announce_soon(struct shard *shard);
