@@ -50,7 +50,9 @@ int32_t bound_find_column(const struct bound_table *table, struct slice name) {
         return table_find_column(table->virtual_table->definition, name);
     }
     const uint32_t count = table->column_count - table->hidden_count;
-    if (table->name_index != NULL) { /* The hash index is complete, so it needs no arena. */
+    /* The hash index already covers all names, so the search need not allocate and gets no arena.
+     */
+    if (table->name_index != NULL) {
         const struct hashed_list list = {
             .items = table->column_names, .item_bytes = sizeof name, .count = count};
         return (int32_t)hash_index_find_name(table->name_index, list, name);
@@ -63,7 +65,8 @@ int32_t bound_find_column(const struct bound_table *table, struct slice name) {
 
 bool bind_table_is(const struct bound_table *table, struct slice schema, struct slice name) {
     bool (*equal)(struct slice, struct slice) = slice_equal;
-    if (table->kind == BOUND_VIRTUAL) equal = slice_equal_nocase; /* as in information_schema */
+    /* Names of virtual tables, such as those of information_schema, ignore case. */
+    if (table->kind == BOUND_VIRTUAL) equal = slice_equal_nocase;
     if (schema.size > 0 && !equal(table->schema, schema)) return false;
     return equal(table->alias, name);
 }

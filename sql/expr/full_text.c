@@ -124,8 +124,8 @@ struct word_reader full_text_reader(const struct full_text_filter *filter, struc
 
 /* ---- FULL_TEXT_KEYS ---- */
 
-/* Adds the indexed words of a text to the hash table `words`. Each entry's note is a uint64_t that
- * counts its occurrences. */
+/* Adds the indexed words of a text to the hash table `words`. Each entry carries a uint64_t
+ * (value_table_note) that counts the word's occurrences. */
 static enum status count_words(struct eval_context *context, const struct full_text_filter *filter,
                                struct slice text, struct value_table *words) {
     struct word_reader reader = full_text_reader(filter, text);

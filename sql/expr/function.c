@@ -39,8 +39,8 @@ enum status function_text(struct eval_context *context, const struct value *arg,
     if (arg->kind == VALUE_STRING || arg->kind == VALUE_JSON) {
         *out = arg->kind == VALUE_JSON ? json_tags_split(value_slice(arg)).text : value_slice(arg);
         waiter_count(context->waiter, out->size);
-        if (arena_over_budget(context->arena)) /* The caller is about to copy the string. */
-            return diagnostics_over_budget(context->diagnostics);
+        /* The caller is about to copy the string, so check the memory budget first. */
+        if (arena_over_budget(context->arena)) return diagnostics_over_budget(context->diagnostics);
     } else {
         *out = value_text(arg, arena_alloc(context->arena, VALUE_TEXT_BYTES_MAX));
     }

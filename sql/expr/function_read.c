@@ -58,7 +58,8 @@ const char *function_name_lower(const struct expr *expr, struct arena *arena) {
 
 bool function_fits_packet(const struct expr *expr, struct eval_context *context, uint64_t bytes) {
     uint64_t bytes_max = MIN(context->packet_bytes_max, (uint64_t)UINT32_MAX);
-    /* If not, the statement ends with ER_OUT_OF_SORTMEMORY (1038). */
+    /* If the arena has no room for the result, the statement ends with ER_OUT_OF_SORTMEMORY (1038).
+     */
     if (bytes <= bytes_max) return arena_has_room(context->arena, bytes);
     diagnostics_warn(context->diagnostics, CONDITION_WARNING, ER_WARN_ALLOWED_PACKET_OVERFLOWED,
                      function_name_lower(expr, context->arena), (long)bytes_max);

@@ -19,19 +19,19 @@
 
 struct function_arg {
     struct value value; /* the evaluated argument */
-    struct slice text;  /* set for the shape letter t */
-    int64_t i;          /* set for the shape letter i */
-    double d;           /* set for the shape letter d */
+    struct slice text;  /* set if function_read's shape has t (string) for this argument */
+    int64_t i;          /* set if the shape has i (integer) for this argument */
+    double d;           /* set if the shape has d (double) for this argument */
 };
 struct function_input {
     struct function_arg args[FUNCTION_READ_MAX];
     bool is_null; /* An argument is NULL, so the result is NULL. */
 };
 
-/* Evaluates and converts the arguments. `shape` has one letter for each: t for a string, i for an
- * integer, d for a double, and v for no conversion. The last letter repeats for further arguments.
- * With FUNCTION_TAKES_NULL, NULL arguments are not converted. Sets *out to NULL (FUNCTION-READ-1).
- */
+/* Evaluates and converts a function's arguments. `shape` has one letter for each: t for a string, i
+ * for an integer, d for a double, and v for no conversion. The last letter repeats for further
+ * arguments. With FUNCTION_TAKES_NULL, NULL arguments are not converted. Sets *out to SQL NULL, so
+ * that the function can return early (FUNCTION-READ-1). */
 MUST_USE enum status function_read(const struct expr *expr, struct eval_context *context,
                                    const char *shape, struct function_input *input,
                                    struct value *out);
@@ -41,8 +41,9 @@ MUST_USE enum status function_read_text(const struct expr *arg, struct eval_cont
 /* Evaluates one argument as an integer, and sets *is_null_out if it is NULL. */
 MUST_USE enum status function_read_int(const struct expr *arg, struct eval_context *context,
                                        int64_t *out, bool *is_null_out);
-/* Returns whether a result of this size may be built. If not, the function must return NULL. The
- * warning or the exhausted budget has then been recorded (FUNCTION-READ-2). */
+/* Returns whether a result of this size fits into max_allowed_packet and the statement's memory
+ * budget. If not, the calling function must return NULL. The warning or the exhausted budget has
+ * then been recorded (FUNCTION-READ-2). */
 bool function_fits_packet(const struct expr *expr, struct eval_context *context, uint64_t bytes);
 
 /* Returns the next chunk of a long string from *at, in whole characters, and advances *at. The
@@ -54,7 +55,8 @@ struct slice function_piece(struct eval_context *context, uint8_t charset, struc
 size_t function_length(struct eval_context *context, uint8_t charset, struct slice text);
 size_t function_offset(struct eval_context *context, uint8_t charset, struct slice text,
                        uint64_t chars);
-/* Adds `more` to *count_io, and yields the fiber each time that count reaches its limit. */
+/* Adds `more` to the count of processed characters in *count_io. When the count reaches
+ * CHARS_PER_YIELD, resets it and yields the fiber. */
 static inline void function_count(struct eval_context *context, size_t *count_io, size_t more) {
     *count_io += more;
     if (*count_io < CHARS_PER_YIELD) return;

@@ -366,7 +366,8 @@ void match_sort_terms(struct match_query *query) {
 void match_weigh(struct match_query *query, uint64_t all_rows) {
     for (uint32_t i = 0; i < query->term_count; i++) {
         struct match_term *term = &query->terms[i];
-        /* A matching row must have a relevance above 0. */
+        /* A term that occurs in every row would get the weight log10(1) = 0. It gets a tiny weight
+         * instead, because a matching row must have a relevance above 0. */
         bool is_everywhere = term->rows >= all_rows;
         term->weight =
             is_everywhere ? log10(1.0001) : log10((double)all_rows / (double)MAX(term->rows, 1u));
@@ -407,15 +408,17 @@ static void cover_phrase(struct cover *cover, const struct match_phrase *phrase)
 
 static void cover_node(struct cover *cover, const struct match_node *node);
 
-/* Chooses the lookup terms of a list. If it has required (+) children, the rarest one is enough.
- * Otherwise every child that can make a row match is needed. */
+/* Chooses the terms to look up in the index for a list node of a boolean search. If the list has
+ * required (+) children, the terms of the rarest one are enough. Otherwise the terms of every child
+ * that can make a row match are needed. */
 static void cover_list(struct cover *cover, const struct match_node *list) {
     const struct cover before = *cover;
     struct cover best = before;
     bool has_plus = false;
     for (const struct match_node *node = list->first; node != NULL; node = node->next) {
         if (node->sign != SIGN_PLUS) continue;
-        cover->count = best.count; /* Append this candidate after the best one so far. */
+        /* Append this child's terms after those of the rarest child so far. */
+        cover->count = best.count;
         cover->rows = before.rows;
         cover_node(cover, node);
         if (has_plus && cover->rows >= best.rows) continue;

@@ -196,8 +196,8 @@ static void list_result_add(struct list_result *verdict, struct match_node *node
     verdict->rank = clamped(verdict->rank + clamped(rank));
 }
 
-/* Sets is_found in the node and its descendants. *rank_out is the relevance adjustment from the
- * signs. */
+/* Matches the current row against a node of the search tree, and sets is_found in the node and its
+ * descendants. *rank_out is the change in relevance that the operators >, < and ~ cause. */
 static enum status match_node(const struct match_state *state, struct match_node *node,
                               float *rank_out) {
     struct list_result verdict = {.has_all = true};

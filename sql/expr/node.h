@@ -15,10 +15,11 @@ expr_eval_function expr_eval_constant, expr_eval_parameter, expr_eval_slot, expr
  * kind. That function is NULL for ROW, DEFAULT, CALL and ROUTINE, and the caller sets it for the
  * last two. Call expr_inherit after filling in the arguments. */
 struct expr *expr_new(struct arena *arena, enum expr_kind kind, uint32_t arg_count);
-/* Derives flags from the arguments. The node is a statement constant if all arguments are. It is
- * nullable, non-deterministic and so on if any argument is. */
+/* Derives the node's flags from its arguments. The node is constant during one execution if all
+ * arguments are. It is nullable, non-deterministic and so on if any argument is. */
 void expr_inherit(struct expr *expr);
-/* Sets the node's size and depth from its arguments, and first measures those that are new. */
+/* Sets the node's size and depth from those of its arguments. Arguments that have not been measured
+ * yet are measured first. */
 void expr_measure(struct expr *expr);
 /* Returns a shallow copy with its own argument array, so that arguments can be replaced. */
 struct expr *expr_copy(struct arena *arena, const struct expr *expr);

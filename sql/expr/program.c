@@ -18,8 +18,8 @@
 /* The longest IN list that is pushed down. A longer one would enlarge every request, so the SQL
  * daemon hashes it (in_set.c). */
 #define LIST_PUSHED_MAX 256
-/* The longest string type that a pushed function may scan, because a shard cannot yield within a
- * row. */
+/* The longest string type that a pushed-down function may scan. It is limited because a shard
+ * cannot yield within a row. */
 #define TEXT_BYTES_SHORT 65536
 /* A new parameter is compared with only this many earlier ones to find a duplicate, because a
  * condition may have thousands. */
@@ -28,8 +28,8 @@
 static enum status emit(const struct expr *expr, struct expr_program *program,
                         program_operand *operand_out);
 
-/* Returns whether the expression has one value for the whole execution, so that it can be a
- * parameter of the program. */
+/* Returns whether the expression has one value for the whole execution, so that it can be sent to
+ * the shards as a parameter of the pushed-down program. */
 static bool is_parameter(const struct expr *expr, const struct expr_program *program) {
     bool is_filled = expr->kind == EXPR_SLOT && program->filled != NULL &&
                      (program->filled[expr->slot / 64] >> expr->slot % 64 & 1) != 0;
@@ -59,7 +59,9 @@ static uint32_t parameters_of_list(const struct expr *expr, struct expr_program 
     for (uint32_t i = 1; i < expr->arg_count; i++) {
         struct expr *own = arena_new(program->arena, struct expr);
         *own = *expr->args[i];
-        own->flags |= EXPR_NOT_DETERMINISTIC; /* This keeps parameter_of from sharing it. */
+        /* The flag keeps parameter_of from reusing an equal parameter, so the items stay
+         * consecutive. */
+        own->flags |= EXPR_NOT_DETERMINISTIC;
         parameter_of(own, program);
     }
     return first;
@@ -440,8 +442,9 @@ enum status expr_to_condition(const struct expr *expr, struct expr_program *prog
     if (!is_branched(expr, program)) return emit(expr, program, operand_out);
     struct jumps refused = {.op = PROGRAM_JUMP_UNLESS_TRUE};
     enum status status = emit_jumps(expr, program, &refused);
-    /* An unwritten register is NULL. So this IS NULL gives true if it runs, and its own result
-     * register stays NULL if a failed condition jumps over it. */
+    /* The filter's result is `x IS NULL` for a register x that is never written and so holds NULL.
+     * If no condition has failed, this instruction runs and gives true. A failed condition jumps
+     * over it, so the result register stays NULL and the row is rejected. */
     *operand_out = program_emit_unary(builder, PROGRAM_IS_NULL, program_new_register(builder));
     jumps_land(&refused, builder);
     return status;

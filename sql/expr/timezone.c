@@ -280,8 +280,8 @@ static int64_t change_between(const struct time_zone *zone, int64_t low, int64_t
     return low;
 }
 
-/* The offsets one day before and one day after the local time are the only candidates (TIMEZONE-3).
- */
+/* Converts a local time to UTC. It tries only the zone's offsets of one day before and one day
+ * after that time, which are the two sides of any nearby clock change (TIMEZONE-3). */
 int64_t time_zone_to_utc(const struct time_zone *zone, int64_t local_us) {
     int64_t local_s = floor_seconds(local_us);
     int64_t before = time_zone_offset(zone, local_s - 86400);

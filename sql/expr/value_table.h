@@ -47,9 +47,9 @@ static inline void value_table_clear(struct value_table *table) {
 /* Returns a hash that is equal for keys that compare equal, such as 1 and 1.0, or 'a' and 'A' in a
  * case-insensitive collation. */
 uint64_t value_table_hash(const struct value_table *table, const struct value *keys);
-/* These return the newest row with these keys, and the next older one after `row`, or ROW_NONE. The
- * second needs the search keys and not the row's own, because different integers can equal the same
- * DOUBLE. */
+/* value_table_find returns the newest row with these keys, and value_table_find_older the next
+ * older one after `row`. Both return ROW_NONE if there is none. The second needs the search keys
+ * and not the row's own keys, because different integers can equal the same DOUBLE. */
 uint32_t value_table_find(const struct value_table *table, uint64_t hash, const struct value *keys);
 uint32_t value_table_find_older(const struct value_table *table, uint32_t row,
                                 const struct value *keys);
@@ -59,8 +59,8 @@ void value_table_reverse(struct value_table *table);
 /* Copies `count` values, starting with the keys, into a new row. Returns the row's number. */
 uint32_t value_table_add(struct value_table *table, uint64_t hash, const struct value *values,
                          uint32_t count);
-/* Adds a row without copying it. The values must outlive the table, and the table must have no
- * notes. */
+/* Adds a row without copying it. The values must outlive the table, and the table must have been
+ * opened with note_bytes = 0, because no caller data can precede such a row. */
 uint32_t value_table_add_placed(struct value_table *table, uint64_t hash, struct value *values);
 static inline void *value_table_note(const struct value_table *table, uint32_t row) {
     return (uint8_t *)table->rows[row] - table->note_bytes;

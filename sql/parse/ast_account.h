@@ -83,8 +83,8 @@ struct ast_rename_user {
 /* One privilege or one role in the list of a GRANT or REVOKE statement. */
 struct ast_privilege {
     struct slice name; /* The privilege in upper case with single spaces, such as "CREATE VIEW". */
-    /* The same words in their original case, because a single word may turn out to be a role name.
-     */
+    /* The words of `name` in their original case, because a single word may turn out to be a role
+     * name. */
     struct slice written;
     struct ast_account role;
     bool is_role;

@@ -36,12 +36,12 @@ struct parser {
     struct lexer lexer;
     struct lift lift;
     const uint8_t *end; /* The end of the last token that the parser has shifted. */
-    /* The lifted-literal ordinals of the last shifted token and of the lookahead token, or
-     * AST_NOT_LIFTED. */
+    /* For the last shifted token and for the lookahead token: the position among the literals that
+     * the plan cache replaces by parameters, or AST_NOT_LIFTED for any other token. */
     uint32_t ordinal, ordinal_ahead;
     uint32_t parameter_count, literal_count;
-    /* The flag that all user variable nodes share (ast_expr.variable.are_set). NULL until the first
-     * one is parsed. */
+    /* Points to the flag "this statement assigns user variables", which all user variable nodes
+     * share (ast_expr.variable.are_set). NULL until the first variable is parsed. */
     bool *sets_variables;
     bool is_done, is_failed;
     /* A synthetic first token that makes the grammar parse an expression, a type or a SET item. 0
@@ -52,17 +52,18 @@ struct parser {
     struct waiter *waiter;
     struct packed_walk packed_walk;
     struct ast_packed_runs packed;
-    /* The number of rows in the packed runs that the grammar has accepted. */
+    /* The number of VALUES rows that the grammar has accepted in packed form, that is as runs of
+     * literals without syntax nodes. */
     uint32_t packed_row_count;
     struct parse_result *result;
     struct ast_statement *statement;
     struct ast_expr *expr;
     struct ast_type *type;
     struct ast_setting *setting;
-    /* The next fields are used while parsing a part of a stored program (ast_build_routine.c).
-     * Otherwise `routine` is NULL. */
+    /* The next fields are used while parsing one statement or expression (a part) of a stored
+     * program (ast_build_routine.c). Otherwise `routine` is NULL. */
     struct steps_parser *routine;
-    const uint8_t *stop;        /* The end of the part. If it is NULL, the part ends at a ';'. */
+    const uint8_t *stop; /* Where this statement or expression ends, or NULL if it ends at a ';'. */
     const uint8_t *content_end; /* The end of the last token other than ';'. */
     struct text_edits edits;
     struct ast_fragment fragment;
@@ -295,8 +296,8 @@ struct ast_body *build_body_query(struct parser *p, struct ast_query *query);
 struct ast_body *build_body_set(struct parser *p, struct ast_body *left, int op, int is_all,
                                 struct ast_body *right);
 struct ast_rows *build_rows(struct parser *p, struct ast_rows *list, const struct ast_exprs *row);
-/* Records the position of the latest run of packed rows, which follows all rows of `list` and all
- * earlier runs. */
+/* Records the position within VALUES of the latest run of packed rows (rows of literals that have
+ * no syntax nodes). The run follows all rows of `list` and all earlier runs. */
 struct ast_rows *build_packed_rows(struct parser *p, struct ast_rows *list);
 int build_select_option(struct parser *p, int options, int option);
 struct ast_select_item *build_select_item(struct parser *p, struct ast_expr *expr,

@@ -38,10 +38,12 @@ MUST_USE enum status spatial_decode(struct spatial_call *call, const struct valu
 /* Sets the SRID of the value. Raises ER_DATA_OUT_OF_RANGE (1690) or ER_SRS_NOT_FOUND (3548). */
 MUST_USE enum status spatial_set_srid(struct spatial_call *call, int64_t srid,
                                       struct spatial_value *value);
-/* Fills in the paths of a geometry that was just built. Refuses one that is not well formed. */
+/* Lists the points, lines and rings of a geometry that was just built in value->paths. Raises an
+ * error if the geometry is not well formed. */
 MUST_USE enum status spatial_finish(struct spatial_call *call, struct spatial_value *value);
 
-/* MySQL has one pair of errors for a geometry that a function builds and one for an argument. */
+/* Selects the errors for a longitude or latitude that is out of range. MySQL has one pair of errors
+ * for a geometry that a function builds, and another for an argument. */
 enum spatial_origin { SPATIAL_BUILT, SPATIAL_ARGUMENT };
 /* Checks the longitudes and latitudes of a geographic value. */
 MUST_USE enum status spatial_check_range(struct spatial_call *call,
@@ -74,8 +76,9 @@ void spatial_set_type(struct function_call *call, enum geometry_type type);
 /* Raises ER_WRONG_ARGUMENTS (1210) if an arithmetic or ordering operation has a spatial argument.
  */
 MUST_USE enum status spatial_refuse_args(const struct function_call *call);
-/* For functions that share their code: returns the index of the first of `names` that occurs in the
- * name of the called function. The resolver keeps it in the node's `operation`. */
+/* Tells apart functions that share their code: returns the index of the first of `names` that
+ * occurs in the name of the called function. The function's resolve callback stores that index in
+ * the node's `operation`. */
 uint16_t spatial_variant(const struct function_call *call, const char *const *names, size_t count);
 /* The resolve callback of a function that returns a GEOMETRY. */
 MUST_USE enum status spatial_resolve(struct function_call *call);

@@ -93,7 +93,8 @@ static struct vector section_ray(const struct srs *srs, const struct section *se
     return add_scaled(vector_of(srs, point), section->origin, -1);
 }
 
-/* Returns where a ray from the origin, projected into the plane, meets the chord. */
+/* Projects a ray from the section's origin into the edge's plane, and returns where it meets the
+ * chord between the edge's ends: 0 at the start and 1 at the end. */
 static double section_position(const struct section *section, struct vector ray) {
     double part = dot(cross(section->from, add_scaled(ray, section->from, -1)), section->normal);
     double whole = dot(cross(ray, section->chord), section->normal);
@@ -101,7 +102,8 @@ static double section_position(const struct section *section, struct vector ray)
     return part > 0 ? HUGE_VAL : -HUGE_VAL; /* the ray points away from the chord */
 }
 
-/* Follows the ray from the origin through a point of the chord to the surface. */
+/* Returns the point of the edge at `position` (0 at the start, 1 at the end). It follows the ray
+ * from the section's origin through that point of the straight chord, out to the ellipsoid. */
 static struct coordinate section_point_at(const struct srs *srs, const struct section *section,
                                           double position) {
     struct vector ray = add_scaled(section->from, section->chord, position);
@@ -121,7 +123,8 @@ static double andoyer_distance(const struct srs *srs, const struct edge *edge) {
     double arc = acos(cosine), difference = sin(from) - sin(to), sum = sin(from) + sin(to);
     double near = 1 - cosine <= DBL_EPSILON ? 0 : (arc + 3 * sin(arc)) / (1 - cosine);
     double far = 1 + cosine <= DBL_EPSILON ? 0 : (arc - 3 * sin(arc)) / (1 + cosine);
-    /* Computed from the axes, the flattening has the rounding error that it has in MySQL. */
+    /* The flattening is recomputed from the two axes, so that it has the same rounding error as in
+     * MySQL. */
     double major = srs->semi_major_m, flattening = (major - major * (1 - srs->flattening)) / major;
     double correction = flattening / 4 * (near * (difference * difference) + far * (sum * sum));
     return major * (arc - correction);
@@ -174,7 +177,8 @@ double edge_offset(const struct srs *srs, const struct edge *edge, struct coordi
         return fabs(offset) > SECTION_TOLERANCE * sqrt(dot(section.normal, section.normal)) ? offset
                                                                                             : 0;
     }
-    /* The bound is that of the first stage of Shewchuk's adaptive orientation test (1997). */
+    /* A cross product within its rounding error counts as 0, so the point is on the line. The error
+     * bound is that of the first stage of Shewchuk's adaptive orientation test (1997). */
     double left = (edge->to.x - edge->from.x) * (point.y - edge->from.y);
     double right = (edge->to.y - edge->from.y) * (point.x - edge->from.x);
     return fabs(left - right) < 2 * DBL_EPSILON * (fabs(left) + fabs(right)) ? 0 : left - right;
@@ -224,7 +228,8 @@ bool edge_crosses(const struct srs *srs, const struct edge *edge, const struct e
     if (!have_opposite_signs(from, to)) return false;
     double other_from = edge_offset(srs, edge, other->from);
     *position_out = from / (from - to);
-    /* The second test excludes edges that meet each other's lines at opposite ends of Earth. */
+    /* On an ellipsoid, the lines of two edges meet twice. The second test excludes edges that reach
+     * each other's lines at opposite sides of Earth, and so do not cross. */
     return have_opposite_signs(other_from, edge_offset(srs, edge, other->to)) &&
            have_opposite_signs(from, other_from);
 }

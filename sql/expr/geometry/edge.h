@@ -26,7 +26,8 @@ static inline struct box box_of_point(struct coordinate point) {
 struct box box_empty(void);
 void box_extend(struct box *box, const struct box *other);
 bool box_intersects(const struct box *a, const struct box *b);
-/* Moves a geographic box east or west by whole turns until it is nearest to `other`. */
+/* Shifts a geographic box east or west by multiples of 360 degrees until it is nearest to `other`.
+ */
 void box_move_near(struct box *box, const struct box *other);
 
 /* Returns the distance between the ends, in metres on an ellipsoid. */
@@ -38,17 +39,20 @@ struct box edge_box(const struct srs *srs, const struct edge *edge);
 /* Returns a number that is proportional to the point's distance from the edge's line: positive on
  * the left, negative on the right, and 0 within the rounding error. */
 double edge_offset(const struct srs *srs, const struct edge *edge, struct coordinate point);
-/* Returns the position of the point of the edge's line that is nearest to `point`. */
+/* Returns the position along the edge (0 at its start, 1 at its end) of the point on the edge's
+ * line that is nearest to `point`. */
 double edge_position(const struct srs *srs, const struct edge *edge, struct coordinate point);
 struct coordinate edge_point_at(const struct srs *srs, const struct edge *edge, double position);
-/* These two also accept an edge whose ends are equal. */
+/* These return whether the point lies on the edge, and its distance from the edge. Both also accept
+ * an edge whose two ends are equal. */
 bool edge_has_point(const struct srs *srs, const struct edge *edge, struct coordinate point);
 double edge_distance(const struct srs *srs, const struct edge *edge, struct coordinate point);
 /* Returns whether the edges cross at a point that is not an end of either, and where on `edge`. */
 bool edge_crosses(const struct srs *srs, const struct edge *edge, const struct edge *other,
                   double *position_out);
-/* Returns 1 if the edge passes north of the point going west, -1 going east, and otherwise 0. An
- * edge includes its western end and excludes its eastern one, so that a vertex counts once. */
+/* Returns the edge's contribution to the winding number of a ring around the point: 1 if the edge
+ * passes north of the point going west, -1 if it does so going east, and otherwise 0. An edge
+ * includes its western end and excludes its eastern one, so that a vertex counts once. */
 int edge_winding(const struct srs *srs, const struct edge *edge, struct coordinate point);
 
 #endif

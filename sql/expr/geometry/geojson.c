@@ -28,8 +28,8 @@ struct geojson_writer {
     struct geojson_format format;
 };
 
-/* Returns an empty array or object with room for `capacity` items. If memory has run out, it has no
- * room, and geometry_step stops the caller. */
+/* Returns an empty array or object with room for `capacity` items. If memory has run out, its item
+ * array is NULL, but geometry_step then returns false before the caller adds an item. */
 static struct json list_of(struct geojson_writer *writer, enum json_kind kind, uint32_t capacity) {
     /* json_insert expects room up to the next power of two. */
     size_t room = 1;
@@ -145,7 +145,8 @@ static const struct json *find_member(const struct json *object, const char *nam
     return NULL;
 }
 
-/* Finds a required member. One that should be an object may be null. */
+/* Finds a required member of a GeoJSON object, and checks that it has the JSON type `kind`. Where
+ * an object is expected, JSON null is accepted too. */
 static enum status read_member(const struct geojson_reader *reader, const struct json *object,
                                const char *name, enum json_kind kind, const struct json **out) {
     *out = find_member(object, name);

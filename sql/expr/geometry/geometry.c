@@ -6,8 +6,8 @@
 #include "base/grow.h"
 #include "base/wait.h"
 
-/* One step is charged to the fiber's time slice like this many bytes of string work (WAIT-7),
- * because it may call trigonometric functions or format two numbers. */
+/* Processing one point or edge (a step) is charged to the fiber's time slice like this many bytes
+ * of string work (WAIT-7), because it may call trigonometric functions or format two numbers. */
 #define STEP_BYTES      64
 #define STEPS_PER_YIELD (WAIT_TURN_BYTES / STEP_BYTES)
 
@@ -37,7 +37,8 @@ const char *geometry_type_name(uint8_t type) {
 bool geometry_step(struct geometry_work *work) {
     if (work->status != STATUS_OK) return false;
     if (arena_over_budget(work->arena)) work->status = STATUS_FULL;
-    /* waiter_count adds up many small operations, but only a wait notices KILL or a time limit. */
+    /* waiter_count yields once enough work has added up, but it does not notice KILL or a time
+     * limit. Only waiter_wait does, so call that every STEPS_PER_YIELD steps. */
     if (++work->steps % STEPS_PER_YIELD != 0 || work->waiter == NULL)
         waiter_count(work->waiter, STEP_BYTES);
     else if (waiter_wait(work->waiter, WAIT_YIELD) != WAIT_WOKEN)

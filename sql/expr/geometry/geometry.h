@@ -57,11 +57,13 @@ struct geometry_work {
     uint64_t steps; /* about one for each point or edge processed */
 };
 
-/* Counts one step and yields now and then. Returns false when the operation has to end. */
+/* Counts one step of work, about one point or edge, and yields the fiber now and then. Returns
+ * false if the operation must end, because it was killed or ran out of memory. */
 bool geometry_step(struct geometry_work *work);
 /* Returns a zeroed array, or NULL when the budget has no room for it. */
 void *geometry_allocate(struct geometry_work *work, size_t count, size_t item_bytes);
-/* Raises the error for a `status` that is not OK. */
+/* Raises the MySQL error for an operation that was killed or ran out of memory, as work->status
+ * says. */
 MUST_USE enum status geometry_work_error(const struct geometry_work *work,
                                          struct diagnostics *diagnostics);
 
@@ -93,13 +95,14 @@ void geometry_swap_axes(struct geometry_work *work, const struct geometry_paths 
 
 /* ---- formats; a reader returns false for malformed input, or if work->status is not OK ---- */
 
-/* Reads the internal format. As in MySQL, only its structure is checked: rings may be open and
- * coordinates need not be finite. */
+/* Reads MySQL's internal geometry format: an SRID and then well-known binary. As in MySQL, only its
+ * structure is checked: rings may be open and coordinates need not be finite. */
 MUST_USE bool geometry_decode(struct geometry_work *work, struct slice bytes, struct geometry *out,
                               uint32_t *srid_out);
 struct slice geometry_encode(struct geometry_work *work, const struct geometry *geometry,
                              uint32_t srid);
-/* These two check the syntax; geometry_is_well_formed checks the rest. WKB may be big endian. */
+/* These two parse well-known binary (WKB) and well-known text (WKT), and check only the syntax.
+ * geometry_is_well_formed checks the rest. WKB may be big endian. */
 MUST_USE bool geometry_read_wkb(struct geometry_work *work, struct slice bytes,
                                 struct geometry *out);
 MUST_USE bool geometry_read_wkt(struct geometry_work *work, struct slice text,

@@ -8,8 +8,9 @@
 
 #include <math.h>
 
-/* A geodesic is not a great circle of the authalic sphere. Cutting a long edge into pieces divides
- * the resulting error by the square of their number. */
+/* Areas on an ellipsoid are computed on the sphere of equal area (the authalic sphere), where an
+ * edge is not exactly a great circle. A long edge is therefore cut into this many pieces, which
+ * divides the resulting error by the square of their number. */
 #define AREA_PIECES       16
 #define AREA_LONG_DEGREES 0.01
 
@@ -80,7 +81,7 @@ double measure_area(struct geometry_work *work, const struct srs *srs,
 
 /* ---- length ---- */
 
-/* The sums have extended precision, as in MySQL. */
+/* Sums the lengths of all edges. The sum has extended precision, as in MySQL. */
 double measure_length(struct geometry_work *work, const struct srs *srs,
                       const struct geometry_paths *paths) {
     long double sum = 0;

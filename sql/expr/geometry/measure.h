@@ -21,9 +21,11 @@ double measure_area(struct geometry_work *work, const struct srs *srs,
                     const struct geometry_paths *paths);
 double measure_length(struct geometry_work *work, const struct srs *srs,
                       const struct geometry_paths *paths);
-/* Returns the centroid, in a plane, of the paths of the highest dimension. There must be one. */
+/* Returns the centroid of a geometry in a plane. Only the parts of the highest dimension count:
+ * polygons, else lines, else points. The geometry must not be empty. */
 struct coordinate measure_centroid(struct geometry_work *work, const struct geometry_paths *paths);
-/* Returns the range of the coordinates, without regard to the surface. */
+/* Returns the least and greatest coordinates of the vertices, as if the geometry were in a plane.
+ */
 struct box measure_extent(struct geometry_work *work, const struct geometry_paths *paths);
 /* Returns the minimum bounding rectangle. Its longitudes may go beyond 180 or -180. */
 struct box measure_box(struct geometry_work *work, const struct srs *srs,

@@ -19,7 +19,8 @@
 
 #include "base/grow.h"
 
-/* Two cuts of an edge that are closer than this are one point, computed in two ways. */
+/* An edge is cut into pieces where other edges meet it. Two cut positions that are closer than this
+ * are the same point, computed in two ways. */
 #define PIECE_LENGTH_MIN 1e-12
 #define SAMPLE_STRIDE    64
 
@@ -67,7 +68,8 @@ static int compare_positions(const void *a, const void *b) {
     return (first > second) - (first < second);
 }
 
-/* Cuts an edge of `own` wherever the cover by either shape may change. */
+/* Collects the positions at which an edge of `own` must be cut, so that each piece lies wholly
+ * inside, outside or on the boundary of both shapes. */
 static void cuts_make(struct cuts *cuts, const struct edge *edge, const struct shape *own,
                       const struct shape *other) {
     cuts->count = 0;
@@ -78,7 +80,8 @@ static void cuts_make(struct cuts *cuts, const struct edge *edge, const struct s
     qsort(cuts->positions, cuts->count, sizeof *cuts->positions, compare_positions);
 }
 
-/* Returns false if the piece that ends at cut `end` has no length. */
+/* Sets *position_out to the middle of the piece of an edge between the cuts `end` - 1 and `end`.
+ * Returns false if that piece has no length. */
 static bool cuts_middle(const struct cuts *cuts, uint32_t end, double *position_out) {
     *position_out = (cuts->positions[end - 1] + cuts->positions[end]) / 2;
     return cuts->positions[end] - cuts->positions[end - 1] > PIECE_LENGTH_MIN;
@@ -112,8 +115,8 @@ static struct cover cover_of(const struct shape *shape, const struct edge *edge,
         else
             winding += edge_winding(srs, &element->edge, middle);
     }
-    /* Without the edges along the piece, the winding number is that of its northern side, or of its
-     * eastern side if the piece runs north or south. */
+    /* The edges that run along this piece were left out of the winding number. It is therefore that
+     * of the area just north of the piece, or just east of it if the piece runs north or south. */
     double width = edge_width(srs, edge);
     bool is_of_left = width > 0 || (width == 0 && edge->to.y < edge->from.y);
     int left = is_of_left ? winding : winding + left_minus_right;
@@ -169,7 +172,8 @@ static enum location locate(const struct shape *shape, struct coordinate point, 
 
 /* ---- the relation ---- */
 
-/* The walk over one geometry, `own`. In its relation, meets_exterior[0] is about that geometry. */
+/* The state of a walk over the vertices and edges of the geometry `own`, which locates them
+ * relative to `other`. relation.sticks_out[0] says that some of `own` lies outside `other`. */
 struct walk {
     const struct shape *own, *other;
     struct cuts cuts;
@@ -235,7 +239,8 @@ static void visit_crossings(struct walk *walk, const struct element *own) {
 
 static struct spatial_relation walk_shape(const struct shape *own, const struct shape *other) {
     struct walk walk = {.own = own, .other = other, .relation = {.shared_dimension = -1}};
-    /* The opposite walk, over the points, finds the rest. */
+    /* A line or polygon always sticks out of a set of points. The rest of the relation is found by
+     * the second walk, which goes over those points. */
     if (own->dimension > 0 && other->dimension == 0) {
         walk.relation.meets_exterior[0] = true;
         return walk.relation;
@@ -312,7 +317,8 @@ static double nearest_to_vertices(const struct shape *own, const struct shape *o
     return best;
 }
 
-/* Edges that do not cross are nearest at an end of one of them. */
+/* Returns the distance between two geometries. Two edges that do not cross are nearest at an end of
+ * one of them, so it is enough to measure from the vertices. */
 double relate_distance(const struct shape *a, const struct shape *b) {
     if (relate_intersects(a, b)) return 0;
     double best = HUGE_VAL;
@@ -322,7 +328,8 @@ double relate_distance(const struct shape *a, const struct shape *b) {
 
 /* ---- boxes ---- */
 
-/* The interior of an interval excludes its ends, unless it is a single point. */
+/* Returns whether the interiors of two intervals intersect. The interior of an interval excludes
+ * its ends, unless the interval is a single point. */
 static bool interiors_meet(double a_low, double a_high, double b_low, double b_high) {
     if (a_low == a_high && b_low == b_high) return a_low == b_low;
     return a_low < b_high && b_low < a_high;

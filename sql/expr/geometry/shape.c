@@ -16,7 +16,8 @@
 /* One degree of a meridian or of the equator is at least this long on Earth. */
 #define DEGREE_METRES_MIN 110000.0
 
-/* The meridians -180 and 180 are the same line, and vertices are compared by their coordinates. */
+/* Maps the longitude -180 to 180. Both are the same meridian, and equal vertices must have equal
+ * coordinates to be recognized. */
 static struct coordinate canonical(const struct shape *shape, struct coordinate point) {
     if (srs_is_geographic(shape->srs) && point.x == -180) point.x = 180;
     return point;

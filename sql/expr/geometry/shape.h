@@ -6,7 +6,7 @@
 
 enum element_kind {
     ELEMENT_POINT,    /* an isolated point; both ends of the edge are that point */
-    ELEMENT_LINE_END, /* the first or last point of a line, in the same form */
+    ELEMENT_LINE_END, /* the first or last point of a line; both ends of the edge are that point */
     ELEMENT_LINE,     /* an edge of a line */
     ELEMENT_RING,     /* an edge of a polygon, directed so that the polygon is on its left */
 };

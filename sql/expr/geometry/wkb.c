@@ -38,7 +38,8 @@ static double read_double(struct wkb_reader *reader) {
     return number;
 }
 
-/* The count is compared with the remaining bytes before it decides how much memory is taken. */
+/* Reads `count` points. The count comes from untrusted input, so it is checked against the
+ * remaining bytes before memory is allocated for it. */
 static bool read_points(struct wkb_reader *reader, uint32_t count, struct geometry *out) {
     if (count > reader_left(&reader->bytes) / WKB_POINT_BYTES) return false;
     out->count = count;

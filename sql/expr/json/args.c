@@ -78,7 +78,8 @@ static struct slice opaque_text(const struct expr *arg, struct eval_context *con
                                 const struct value *value) {
     enum mysql_type type =
         arg->kind == EXPR_COLUMN ? column_type_mysql(&arg->type) : MYSQL_TYPE_VAR_STRING;
-    /* the type number of a table column */
+    /* MySQL shows the type number that a table column has, which differs from the protocol's number
+     * for VARCHAR and the BLOB types. */
     if (type == MYSQL_TYPE_VAR_STRING) type = MYSQL_TYPE_VARCHAR;
     if (type == MYSQL_TYPE_BLOB && arg->type.kind != COLUMN_BLOB)
         type = arg->type.kind == COLUMN_TINYBLOB     ? MYSQL_TYPE_TINY_BLOB
@@ -114,7 +115,8 @@ enum status json_part_of(const struct expr *expr, struct eval_context *context, 
         return STATUS_OK;
     }
     *out = json_of_value(value, context->arena);
-    /* A TIMESTAMP column is evaluated to a DATETIME in the session's time zone. */
+    /* A TIMESTAMP column evaluates to a DATETIME in the session's time zone, but its JSON type must
+     * remain TIMESTAMP. */
     if (expr->args[arg]->type.kind == COLUMN_TIMESTAMP && out->kind == JSON_DATETIME)
         out->kind = JSON_TIMESTAMP;
     return STATUS_OK;
@@ -133,7 +135,7 @@ enum status json_read_part(const struct expr *expr, struct eval_context *context
                            struct json *out) {
     struct value value;
     enum status status = expr_eval(expr->args[arg], context, &value);
-    /* Each nested call copies the value. */
+    /* Each of many nested calls may copy the value, so check the memory budget at every level. */
     if (status == STATUS_OK && arena_over_budget(context->arena))
         return diagnostics_over_budget(context->diagnostics);
     return status == STATUS_OK ? json_part_of(expr, context, arg, &value, out) : status;

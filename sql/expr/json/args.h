@@ -41,8 +41,8 @@ void json_resolve_key(struct function_call *call, uint32_t arg);
 MUST_USE enum status json_result_text(const struct json *json, struct eval_context *context,
                                       enum json_layout layout, struct slice *out);
 MUST_USE enum status json_report_too_large(struct eval_context *context);
-/* Appends the type tags to a normalized text, and returns the JSON value. Fails if it exceeds
- * max_allowed_packet. */
+/* Builds a JSON value from its normalized text and its type tags, which mark values such as dates
+ * and decimals. Fails if the value exceeds max_allowed_packet. */
 MUST_USE enum status json_set_sealed_result(struct buffer *text, struct slice tags,
                                             struct eval_context *context, struct value *out);
 MUST_USE enum status json_set_result(const struct json *json, struct eval_context *context,

@@ -21,8 +21,9 @@
  * keys. The node's json_column holds the element type and the index's name. */
 extern const struct function json_array_cast;
 
-/* Converts an element to the index's type. Returns false if that fails, in which case no row can
- * contain the element (JSON-ARRAY-KEY-2). */
+/* Converts a JSON array element to the element type of a multi-valued index. Returns false if that
+ * fails. No row can then contain the element, because writing such a row would have failed
+ * (JSON-ARRAY-KEY-2). */
 bool json_array_element(const struct column_type *type, const struct json *element,
                         struct arena *arena, struct value *out);
 

@@ -109,7 +109,7 @@ enum status json_column_read(const struct json_column *column, struct json *docu
         place->items = arena_array(context->arena, struct json, places.count);
         for (uint32_t i = 0; i < places.count; i++) place->items[i] = *places.items[i];
     }
-    /* JSON_TABLE gives SQL NULL even in a JSON column. */
+    /* In JSON_TABLE, a JSON null becomes SQL NULL, even in a column of type JSON. */
     if (place->kind == JSON_NULL && column->name != NULL) {
         *out = value_null();
         return STATUS_OK;

@@ -17,8 +17,9 @@ struct json_column {
     struct value if_empty, if_error; /* the DEFAULT values, converted to `type` */
 };
 
-/* Follows the column's path and converts the match, applying ON EMPTY and ON ERROR. `mark` must be
- * new for each search in the same document (see struct json_places). */
+/* Follows the column's path and converts the match, applying ON EMPTY and ON ERROR. The search
+ * stamps matched values with `mark` to avoid duplicates, so each search in the same document needs
+ * a new number (see struct json_places). */
 MUST_USE enum status json_column_read(const struct json_column *column, struct json *document,
                                       uint32_t mark, struct eval_context *context,
                                       struct value *out);

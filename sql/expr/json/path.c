@@ -141,7 +141,8 @@ enum status json_path_parse(struct slice text, struct arena *arena, struct json_
 #define YIELD_ITEMS 1024
 
 bool json_walk_step(struct json_walk *walk) {
-    /* One item may take much memory, such as a path with long keys in JSON_SEARCH. */
+    /* Check the memory budget at every item, because a single one may take much memory, as a path
+     * with long keys does in JSON_SEARCH. */
     bool is_due = ++walk->since_yield >= YIELD_ITEMS || arena_over_budget(walk->context->arena);
     if (walk->status == STATUS_OK && is_due) {
         walk->since_yield = 0;

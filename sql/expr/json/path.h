@@ -65,8 +65,8 @@ struct json_places {
  * STATUS_UNSUPPORTED if the path has more than JSON_DEPTH_LEGS_MAX ** legs. */
 MUST_USE enum status json_path_parse(struct slice text, struct arena *arena, struct json_path *out,
                                      size_t *bad_at_out);
-/* Adds the values under `place` that match the legs from position `from` on, in document order. The
- * caller must check places->walk.status afterwards. */
+/* Adds to `places` the values under `place` that match the path's legs (its steps) from position
+ * `from` on, in document order. The caller must check places->walk.status afterwards. */
 void json_path_find(const struct json_path *path, uint32_t from, struct json *place,
                     struct json_places *places);
 struct json *json_member(const struct json *object, struct slice name); /* NULL if there is none */

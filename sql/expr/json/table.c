@@ -68,7 +68,9 @@ static enum status column_value(struct json_table_cursor *cursor,
     UNREACHABLE();
 }
 
-/* Computes the level's columns for its current match, in the level's own arena (JSON-TABLE-2). */
+/* Computes the columns of one COLUMNS clause (a level) for the current match of its path. The
+ * values go into the level's own arena, so they stay valid until the level advances (JSON-TABLE-2).
+ */
 static enum status level_values(struct json_table_cursor *cursor, struct json_level_cursor *level,
                                 struct eval_context *context) {
     struct arena *temporaries = context->arena;
@@ -106,8 +108,8 @@ static enum status place_begin(struct json_table_cursor *cursor, struct json_lev
     return level_values(cursor, self, context);
 }
 
-/* Produces the next row of the nested levels for the current match. Returns STATUS_END if they have
- * no more. */
+/* Produces the next row of the NESTED PATH clauses under the current match of this level's path.
+ * Returns STATUS_END if they have no more rows. */
 static enum status nested_next(struct json_table_cursor *cursor, struct json_level_cursor *self,
                                struct eval_context *context) {
     const struct json_table_level *level = self->level;

@@ -61,7 +61,8 @@ struct json_table_cursor {
  * resets as it advances. */
 void json_table_open(struct json_table_cursor *cursor, const struct json_table *table,
                      struct arena *arena);
-/* Starts the cursor on a document. Reading writes search marks into the document's nodes. */
+/* Starts the cursor on a document. The document is not const, because path searches stamp the nodes
+ * that they match. */
 void json_table_start(struct json_table_cursor *cursor, struct json *document,
                       struct eval_context *context);
 /* Puts the next row into cursor->row, where it is valid until the next call. Returns STATUS_END
