@@ -34,7 +34,8 @@ struct apply_stage {
     struct applied *items;
     struct temporary_scope temporaries; /* the subqueries' temporary values (APPLY-1) */
     struct gatherer *gatherer;          /* batches the subqueries' lookups, or NULL */
-    bool has_begun;                     /* the subqueries that run before the input have run */
+    /* the subqueries that are evaluated once, before the first input row, have been evaluated */
+    bool has_begun;
 };
 
 /* ---- one run ---- */
@@ -157,7 +158,8 @@ static bool is_current(const struct applied *applied, const struct bound_subquer
     return true;
 }
 
-/* Switches to an empty arena for the subquery's temporary values (APPLY-1). */
+/* Switches to an empty arena for the subquery's temporary values, so that they can be freed row by
+ * row while those of the outer row stay (APPLY-1). */
 static void subquery_begin(struct apply_stage *self, struct execution *execution) {
     exec_scope_clear(execution, &self->temporaries);
     exec_scope_enter(execution, &self->temporaries);
@@ -262,7 +264,9 @@ static void apply_rewind(struct stage *stage, struct execution *execution) {
         bool reads_outer = stage->node->apply.items[i].subquery->outer_slot_count > 0;
         if (reads_outer) self->items[i].is_known = false;
     }
-    self->has_begun = false; /* the results must be written to their slots again (APPLY-2) */
+    /* The subqueries' results must be written to their slots again, because an operator above may
+     * have overwritten them (APPLY-2). */
+    self->has_begun = false;
     if (self->gatherer != NULL) gatherer_rewind(self->gatherer);
     stage->input->rewind(stage->input, execution);
 }

@@ -34,13 +34,18 @@ struct block_join {
     struct arena *write_arena, *read_arena, *block_arena;
     struct spill *spill; /* inner rows */
     struct spill_reader reader;
-    struct slot_image left; /* the outer input's slots (BLOCK-JOIN-4) */
-    /* The block of outer rows. Each row holds the keys and then the slots. Its note, the extra
-     * bytes that a value_table keeps per row, says whether it has matched. */
+    /* The outer input's latest row. The join overwrites these values while it returns matches, and
+     * restores them before it reads the next outer row (BLOCK-JOIN-4). */
+    struct slot_image left;
+    /* The block of outer rows, as a hash table. Each row holds the join keys and then the outer
+     * input's values. Its note, the extra bytes that a value_table keeps per row, says whether it
+     * has matched. */
     struct value_table outer;
-    uint32_t key_count;        /* 0 for a nested loop join */
-    struct value *values;      /* scratch space for the current row */
-    uint32_t match, unmatched; /* the next rows of the block in BLOCK_MATCHES and BLOCK_UNMATCHED */
+    uint32_t key_count;   /* 0 for a nested loop join */
+    struct value *values; /* scratch space for the current row */
+    /* the next row of the block to look at in the states BLOCK_MATCHES and BLOCK_UNMATCHED,
+     * respectively */
+    uint32_t match, unmatched;
     bool is_outer_over;
 };
 
@@ -188,7 +193,9 @@ static enum status match_next(struct block_join *join, struct execution *executi
         if (plan->kind != JOIN_ANTI) return STATUS_OK;
     }
     join->step = BLOCK_INNER;
-    exec_free_temporaries(execution); /* safe between matches (BLOCK-JOIN-3) */
+    /* This is safe, because the values of both sides live in the join's own arenas (BLOCK-JOIN-3).
+     */
+    exec_free_temporaries(execution);
     enum status status = exec_yield(execution);
     return status == STATUS_OK ? STATUS_END : status;
 }

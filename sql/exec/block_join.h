@@ -7,8 +7,8 @@
 struct block_join;
 MUST_USE enum status block_join_open(struct execution *execution, const struct plan_node *node,
                                      struct block_join **out);
-/* Writes the inner row in the slots to the spill file. A hash join does not pass rows whose keys
- * cannot match. */
+/* Appends the current row of the join's inner side to the spill file. A hash join does not call
+ * this for a row whose NULL key cannot match. */
 MUST_USE enum status block_join_keep(struct block_join *join, struct execution *execution);
 /* Finishes the spill file after the last inner row. */
 MUST_USE enum status block_join_begin(struct block_join *join, struct execution *execution);

@@ -29,15 +29,19 @@ struct derived_cursor {
 
 struct derived_stage {
     struct stage stage;
-    struct stage *root, *step; /* the operators of the query, and of a recursive CTE's step */
+    /* the root operators of the table's query and, for a recursive CTE, of its recursive part */
+    struct stage *root, *step;
     struct arena *arena, *file_arena;
     struct spill *spill;   /* the rows that exceed memory, or NULL (EXEC-DERIVED-2) */
     struct row_store rows; /* the rows in memory, with the query's columns in order */
     struct value_table seen;
     struct value *items;
-    uint32_t *places;              /* 0, 1, 2, .., so that `rows` copies all of `items` */
-    uint64_t round_from, round_to; /* the rows of the previous iteration, for CTE_WORK */
-    uint64_t rows_max, first;      /* a recursive CTE's LIMIT plus OFFSET, and its OFFSET */
+    /* the identity mapping 0, 1, 2, .., which makes row_store_add copy every element of `items` */
+    uint32_t *places;
+    /* the range of `rows` that a recursive CTE's previous iteration added, which the next one reads
+     */
+    uint64_t round_from, round_to;
+    uint64_t rows_max, first; /* a recursive CTE's LIMIT plus OFFSET, and its OFFSET */
     struct derived_cursor cursor;
     bool is_made;
 };
@@ -212,15 +216,17 @@ struct cte_reuse_stage {
     bool is_started;
 };
 
-/* The CTE's first reference may be in a part of the plan that has not run yet, so this opens and
- * materializes it if necessary. */
+/* Returns the next row for a second or later reference to a CTE. The first reference computes the
+ * rows, but it may be in a part of the plan that has not run yet. So this opens and materializes it
+ * if necessary. */
 static enum status cte_reuse_next(struct stage *stage, struct execution *execution) {
     struct cte_reuse_stage *self = (struct cte_reuse_stage *)stage;
     struct stage **owner = &execution->stages[stage->node->owner->number], *opened;
     enum status status = STATUS_OK;
     if (*owner == NULL) status = stage_open(execution, stage->node->owner, &opened);
-    /* Use the stage that computes the CTE directly, because a one-time filter above it must not
-     * hide the rows from this reader. */
+    /* Use the operator that computes the CTE, not `opened`. That may be a wrapper with a one-time
+     * filter, which applies only to the CTE's first reference and must not hide rows from this one.
+     */
     struct derived_stage *rows = (struct derived_stage *)*owner;
     if (status == STATUS_OK && !rows->is_made) status = derived_make(rows, execution);
     if (status != STATUS_OK) return status;
@@ -283,7 +289,8 @@ struct stage *exec_cte_work_open(struct execution *execution, const struct plan_
 struct virtual_stage {
     struct stage stage;
     struct row_store rows; /* the columns that the statement reads */
-    struct value *row;     /* the current row of a streaming table */
+    /* the current row, for a virtual table that is read once and whose rows are not stored */
+    struct value *row;
     uint64_t at;
     bool is_made;
 };
@@ -300,7 +307,8 @@ static enum status virtual_emit(void *to, const struct value *values) {
     for (uint32_t i = 0; i < table->column_count; i++) {
         if (table->columns[i] != NULL) execution->slots[table->columns[i]->slot] = values[i];
     }
-    /* Copy without yielding, because the values may point into another session's memory. */
+    /* Copy without yielding, because the values may point into the memory of another session, which
+     * could free it meanwhile. */
     row_store_add(&target->stage->rows, execution->slots, NULL);
     return exec_yield(execution);
 }

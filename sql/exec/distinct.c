@@ -19,7 +19,7 @@ struct distinct_stage {
     struct value_table seen;
     struct partitions parts;
     struct sorter *sorter; /* restores the input order (EXEC-DISTINCT-1); NULL until needed */
-    struct value *row;     /* the current row, starting with its number */
+    struct value *row;     /* the current row: its number in the input, and then its values */
     uint32_t slot_count;   /* the number of values after the row's number */
     uint16_t *collations;
     uint64_t taken_count;
@@ -89,7 +89,8 @@ static enum status next_new(struct distinct_stage *self, struct execution *execu
     }
 }
 
-/* Sorts the current row and all remaining new rows back into input order (EXEC-DISTINCT-1). */
+/* Sorts the current row and all remaining distinct rows back into input order. They come from spill
+ * files, which are split by hash and so have lost that order (EXEC-DISTINCT-1). */
 static enum status sort_rest(struct distinct_stage *self, struct execution *execution) {
     static const struct sort_key by_number = {0};
     const struct sorter_spec spec = {&by_number, 1, 1 + self->slot_count, UINT64_MAX, SORTER_ALL};

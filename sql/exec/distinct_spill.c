@@ -67,7 +67,7 @@ enum status distinct_spill_add(struct distinct_spill *distinct_spill, struct exe
                                uint32_t group, uint32_t aggregate) {
     const struct bound_aggregate *bound = &distinct_spill->plan->aggregates[aggregate];
     struct aggregate_state *state = state_of(distinct_spill, group, aggregate);
-    /* nothing is spilled yet */
+    /* Nothing has been spilled and memory is left, so the aggregate remembers the value itself. */
     if (partitions_has_room(&distinct_spill->parts, execution, state->arena))
         return aggregate_add(bound, state, execution->eval);
     struct value *values = distinct_spill->values;

@@ -6,8 +6,9 @@
 
 struct distinct_spill;
 
-/* Returns NULL if the plan has no such aggregate. The notes of `groups` hold the aggregates'
- * states. That table and the result must live as long as the execution. */
+/* Prepares to spill the values of COUNT, SUM and AVG with DISTINCT. Returns NULL if the plan has no
+ * such aggregate. `groups` is the hash table of GROUP BY, which stores the aggregates' states with
+ * each group. That table and the result must live as long as the execution. */
 struct distinct_spill *distinct_spill_open(struct execution *execution,
                                            const struct plan_group *plan,
                                            const struct value_table *groups);

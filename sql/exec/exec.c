@@ -15,7 +15,8 @@
 #include "sql/function/function.h"
 
 #define TURN_OPERATORS_MAX (1u << 18) /* most expression nodes evaluated between two yields */
-#define HELD_BYTES_MAX     (1u << 20) /* of rows held back while the statement may restart */
+/* most bytes of result rows that are withheld from the client while the statement may restart */
+#define HELD_BYTES_MAX (1u << 20)
 
 /* ---- operators ---- */
 
@@ -49,7 +50,7 @@ static enum status operator_open(struct execution *execution, const struct plan_
     execution->stages[node->number] = stage;
     enum status status = STATUS_OK;
     if (node->input != NULL) status = stage_open(execution, node->input, &stage->input);
-    /* A lookup join reads its inner scan itself, so that scan has no stage. */
+    /* A lookup join reads its inner scan itself, so no operator is opened for that scan. */
     bool opens_inner = node->inner != NULL && node->kind != PLAN_LOOKUP;
     if (status == STATUS_OK && opens_inner) {
         status = stage_open(execution, node->inner, &stage->inner);
@@ -111,8 +112,8 @@ static enum status report_over_budget(struct execution *execution) {
     return diagnostics_over_budget(execution->eval->diagnostics);
 }
 
-/* A scan returns STATUS_FULL for a row that exceeds the memory budget, so that status needs a check
- * of the budget. */
+/* Reports a failed status as an error. STATUS_FULL can mean that a store is full, or that a scanned
+ * row exceeded the statement's memory budget, so the budget is checked to tell them apart. */
 enum status exec_report_failure(struct execution *execution, enum status status) {
     bool is_budget =
         status == STATUS_FULL && execution->context != NULL && is_over_budget(execution);
@@ -122,8 +123,9 @@ enum status exec_report_failure(struct execution *execution, enum status status)
     return diagnostics_status(execution->eval->diagnostics, status);
 }
 
-/* Returns the starting value of since_yield. A plan with large expressions starts above 0, so that
- * it yields after fewer rows while exec_yield still compares with a constant. */
+/* Returns the value to which the row counter since_yield is reset after a yield. It is above 0 for
+ * a plan with large expressions, so that such a plan yields after fewer rows although exec_yield
+ * compares with a constant. */
 static uint32_t turn_start(const struct plan *plan) {
     uint64_t operator_count = plan->bound->operator_count;
     if (operator_count <= TURN_OPERATORS_MAX / EXEC_YIELD_ROWS) return 0;
@@ -135,8 +137,8 @@ enum status exec_yield_slow(struct execution *execution) {
     execution->since_yield = turn_start(execution->context->plan);
     if (is_over_budget(execution)) return report_over_budget(execution);
     if (waiter->cancel != CANCEL_NOT) return exec_report_failure(execution, STATUS_CANCELLED);
-    /* The waiter's clock advances only when the fiber is resumed, so this yields by row count and
-     * not by time. */
+    /* Yield without asking whether the time slice is over. The waiter's clock advances only when
+     * the fiber is resumed, so the caller counts rows instead. */
     if (waiter_wait(waiter, WAIT_YIELD) == WAIT_CANCELLED) {
         return exec_report_failure(execution, STATUS_CANCELLED);
     }
@@ -148,7 +150,8 @@ enum status exec_conditions(struct execution *execution, struct expr **condition
     struct arena *arena = execution->eval->arena;
     *passes_out = true;
     if (count == 0 && !arena_over_budget(arena)) return STATUS_OK;
-    /* only the truth value outlives a condition */
+    /* The conditions' temporary values are freed afterwards, because only the truth value is
+     * needed. */
     const struct arena_mark mark = arena_mark(arena);
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < count && *passes_out && status == STATUS_OK; i++) {
@@ -169,7 +172,8 @@ enum status exec_count(struct execution *execution, const struct expr *expr, uin
     struct value value;
     enum status status = expr_eval(expr, execution->eval, &value);
     if (status != STATUS_OK) return status;
-    /* Only a parameter can be NULL, negative or of another type. */
+    /* A LIMIT or OFFSET can be NULL, negative or not an integer only if it is a parameter of a
+     * prepared statement. */
     struct diagnostics *diagnostics = execution->eval->diagnostics;
     if (value_is_null(&value)) value = value_of_int(0);
     if (value.kind == VALUE_INT && value.i < 0)
@@ -228,8 +232,9 @@ void exec_free_temporaries_slow(struct execution *execution) {
 void exec_scope_clear(struct execution *execution, struct temporary_scope *aside) {
     if (aside->arena == NULL) aside->arena = exec_arena_open(execution);
     arena_reset(aside->arena);
-    /* A join that was stopped early still counts as a holder until it is rewound, so the floor must
-     * be valid for the empty arena. */
+    /* A join that was stopped early keeps its exec_hold on this arena until it is rewound. So
+     * holds.floor, the position down to which temporary values are freed, is still in use and must
+     * be valid for the emptied arena. */
     aside->holds.floor = arena_mark(aside->arena);
 }
 
@@ -292,7 +297,8 @@ static enum status send_row(struct execution *execution, const struct plan_query
     }
     struct result_sink *sink = execution->context->sink;
     enum status status = sink->row(sink, values, query->item_count);
-    /* a sink that stores rows is full */
+    /* A sink that keeps the rows in memory, instead of sending them to the client, has run out of
+     * memory. */
     if (status == STATUS_FULL) return report_over_budget(execution);
     return status == STATUS_OK ? STATUS_OK : exec_report_failure(execution, status);
 }
@@ -326,8 +332,9 @@ static void send_columns(struct execution *execution, struct exec_result *result
     result->has_rows = 1;
 }
 
-/* Collects rows, starting with the one in the slots, for as long as the statement may still restart
- * (X16). Returns STATUS_END after the last row, and STATUS_OK if more may follow. */
+/* Buffers result rows, starting with the current one, for as long as the statement may still be
+ * restarted because a batched lock request meets another lock (X16). Returns STATUS_END after the
+ * last row, and STATUS_OK if more may follow. */
 static enum status hold_rows(struct execution *execution, struct stage *root,
                              struct row_store *held) {
     const struct exec_context *context = execution->context;
@@ -344,8 +351,9 @@ static enum status hold_rows(struct execution *execution, struct stage *root,
     }
 }
 
-/* Sends the rows of a statement that may still restart. They are held back until a restart is ruled
- * out. The first row is in the slots. */
+/* Sends the rows of a locking read that may still be undone and restarted after a lock conflict.
+ * The rows are buffered until a restart is ruled out, because the client must not see them twice.
+ * The first row has already been read. */
 static enum status send_held(struct execution *execution, struct stage *root,
                              struct exec_result *result) {
     const struct plan_query *query = execution->context->plan->query;

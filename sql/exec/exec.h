@@ -34,8 +34,9 @@ struct exec_counts {
     uint64_t rows_inserted, rows_updated, rows_deleted;
 };
 
-/* The AUTO_INCREMENT values that a statement has drawn while it could restart (X16). The restart
- * uses them again, so that a lock wait leaves no gap in the ids. Further ranges are not kept. */
+/* The AUTO_INCREMENT values that a statement has reserved. A statement that locks rows in batches
+ * is undone and restarted if it meets another transaction's lock (X16). The restart uses the same
+ * values, so that it leaves no gap in the ids. Only the first eight ranges are kept. */
 struct id_memo {
     struct id_range {
         uint64_t table_id, next, end;
@@ -53,17 +54,24 @@ struct exec_context {
     struct waiter *waiter;
     /* Runs the triggers for one row. NULL if no changed table has triggers. */
     enum status (*fire)(void *session, const struct trigger_row *row);
-    struct arena *arena; /* the execution's memory, which is freed after the reply */
+    struct arena *arena; /* the execution's memory, which is freed after the reply to the client */
     struct result_sink *sink;
-    struct eval_context *eval; /* the executor sets its slots, and the session sets the rest */
-    uint32_t capabilities;     /* the client's capability flags, for FOUND_ROWS */
-    uint16_t result_status;    /* the session's status flags for the end of the result set */
-    uint8_t is_autocommit;     /* a statement of one request may commit in that request */
-    uint8_t may_restart;      /* the sink must see no row while the statement is optimistic (X16) */
-    uint8_t statement_extent; /* the statement is the whole transaction */
-    uint64_t row_limit;       /* the variable sql_select_limit */
-    uint64_t cte_rounds_max;  /* the variable cte_max_recursion_depth */
-    uint64_t safe_updates;    /* the variable sql_safe_updates */
+    /* the context of expressions; the executor sets eval->slots, and the session sets the other
+     * fields */
+    struct eval_context *eval;
+    /* the client's capability flags, of which CLIENT_FOUND_ROWS changes the count of affected rows
+     */
+    uint32_t capabilities;
+    uint16_t result_status; /* the session's status flags for the end of the result set */
+    /* the statement runs under autocommit, so a single write request may also carry the commit */
+    uint8_t is_autocommit;
+    /* The statement may be undone and restarted if it meets a lock while it locks rows in batches
+     * (X16). No row may reach `sink` while that is still possible. */
+    uint8_t may_restart;
+    uint8_t statement_extent;    /* the statement is the whole transaction */
+    uint64_t row_limit;          /* the variable sql_select_limit */
+    uint64_t cte_rounds_max;     /* the variable cte_max_recursion_depth */
+    uint64_t safe_updates;       /* the variable sql_safe_updates */
     uint8_t checks_foreign_keys; /* the variable foreign_key_checks */
     /* Returns whether the account has any privilege on the table. Error messages reveal details of
      * other tables only if it has. */
@@ -74,8 +82,9 @@ struct exec_context {
     struct id_memo *id_memo; /* NULL if the statement cannot restart and has not restarted */
     struct spill_files *spill_files; /* if NULL, a statement that exceeds its memory fails */
     uint64_t keep_bytes;             /* the memory that one operator may use before it spills */
-    struct exec_arena *arenas;       /* the arenas that the execution opened, for exec_abandon */
-    uint64_t held_bytes;             /* the size of all its arenas at the last budget check */
+    struct exec_arena *arenas; /* the arenas that the execution opened, which exec_abandon frees */
+    /* the bytes in all arenas of the execution at the last check of the memory budget */
+    uint64_t held_bytes;
     struct spill *spills;
     struct exec_counts *counts; /* the server's counters, or NULL */
     struct measure *measures;   /* one per node for EXPLAIN ANALYZE (measure.h); otherwise NULL */

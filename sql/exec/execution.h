@@ -10,9 +10,9 @@
 /* The state of one operator in one execution. */
 struct stage;
 
-/* Protects the temporary values of rows that stay in the slots while other rows pass, such as the
- * outer row of a join. While `count` is not 0, exec_free_temporaries frees the arena only down to
- * `floor`. */
+/* Protects the temporary values of a row that stays current while other rows pass, such as the
+ * outer row of a join. `count` is the number of operators that protect a row. While it is not 0,
+ * exec_free_temporaries frees only what was allocated after the arena position `floor`. */
 struct holds {
     uint32_t count;
     struct arena_mark floor; /* the arena's position at the most recent exec_hold */
@@ -30,7 +30,7 @@ struct execution {
      * (exec/gather.c). NULL if the plan has no such scan. */
     const struct scan_batch **gathered;
     struct holds *holds; /* protects the values in eval->arena that rows still use */
-    /* protects the values in the execution's first arena that rows still use */
+    /* what `holds` points to, except while a subquery or lateral table uses its own arena */
     struct holds own_holds;
     uintptr_t stack_floor;
     uint32_t since_yield; /* rows since the last yield */
@@ -44,11 +44,13 @@ struct execution {
 /* Returns STATUS_OK with the next row in the slots, STATUS_END after the last row, or an error. */
 typedef enum status stage_next(struct stage *stage, struct execution *execution);
 
-/* The locked row that a stage's current row was made of. A filter that rejects the row passes this
- * to scan_reject, so that READ COMMITTED releases the lock. Only stages that turn each row of one
- * scan into at most one row have a source, since the lock must stay if any such row is accepted. */
+/* The locked table row from which an operator's current row was made. A filter that rejects the row
+ * passes this to scan_reject, so that READ COMMITTED releases the lock. Only operators that turn
+ * each row of one scan into at most one row keep a scan_source. After a join, the lock would have
+ * to stay if any of the joined rows is accepted. */
 struct scan_source {
-    struct scan *scan; /* NULL if the row was not locked for this stage alone */
+    /* the scan that locked the row; NULL if rejecting the row must not release its lock */
+    struct scan *scan;
     struct scan_row row;
 };
 
@@ -61,7 +63,8 @@ struct stage {
     /* NULL if there is nothing to close */
     void (*close)(struct stage *stage, struct execution *execution);
     struct stage *input, *inner;
-    const struct scan_source *source; /* NULL if rejecting its row releases no lock */
+    /* the locked table row behind the current row; NULL if rejecting the row releases no lock */
+    const struct scan_source *source;
     /* Rows that the consumer still needs (exec_demand). It is 0 if the consumer takes all rows or
      * no row is locked. */
     uint32_t demand;
@@ -92,7 +95,8 @@ static inline bool exec_locks_rows(const struct execution *execution) {
 static inline bool exec_releases_rejected(const struct execution *execution) {
     return exec_locks_rows(execution) && txn_releases_rejected(execution->context->txn);
 }
-/* Makes `stage` keep its `source` up to date, if it can have one. */
+/* Makes the operator record in stage->source which locked table row its current row came from, so
+ * that a filter above can release the lock. Does nothing for an operator that cannot tell. */
 void exec_track_source(struct stage *stage);
 void exec_scan_track_source(struct stage *stage);
 void exec_apply_track_source(struct stage *stage);
@@ -105,7 +109,8 @@ struct stage *exec_virtual_open(struct execution *execution, const struct plan_n
 struct stage *exec_derived_open(struct execution *execution, const struct plan_node *node);
 struct stage *exec_cte_reuse_open(struct execution *execution, const struct plan_node *node);
 struct stage *exec_cte_work_open(struct execution *execution, const struct plan_node *node);
-/* Wraps the stage of a node that has a one-time filter (plan_node.gate). */
+/* Wraps the operator of a node that has a one-time filter (plan_node.gate): conditions that are
+ * evaluated once, before the first row. If one is not true, the node returns no rows. */
 struct stage *exec_gate_open(struct execution *execution, struct stage *behind);
 struct stage *exec_values_open(struct execution *execution, const struct plan_node *node);
 struct stage *exec_lookup_open(struct execution *execution, const struct plan_node *node);
@@ -137,15 +142,17 @@ MUST_USE enum status exec_report_failure(struct execution *execution, enum statu
 /* Reports ER_DATA_OUT_OF_RANGE (1690), naming the arithmetic that was pushed to the shards, if any.
  */
 void exec_report_pushed_overflow(struct execution *execution);
-/* Returns whether an expression has raised an error that strict mode defers (sql/expr/cast.c).
- * Callers check this before they write rows. */
+/* Returns whether an expression has raised an error without failing. In strict mode a bad
+ * conversion only records its error and evaluation goes on (sql/expr/cast.c), so callers check this
+ * before they write rows. */
 static inline bool exec_has_deferred_error(const struct execution *execution) {
     return execution->eval->diagnostics->error.number != 0;
 }
 /* Sets *passes_out to whether all conditions are true for the row in the slots. */
 MUST_USE enum status exec_conditions(struct execution *execution, struct expr **conditions,
                                      uint32_t count, bool *passes_out);
-/* Runs the subqueries of an APPLY node that has no input, for the row in the slots. */
+/* Runs the subqueries of an APPLY node, the operator that evaluates subqueries, for the current
+ * row. This is for an APPLY without an input, such as that of a join condition or an assignment. */
 MUST_USE enum status exec_apply(struct execution *execution, const struct plan_node *node);
 /* Evaluates a join's conditions for the pair of rows in the slots. For a hash join, the caller has
  * already found the keys equal. */
@@ -168,7 +175,9 @@ struct scan_run {
     bool reads_ahead;     /* the scan may prefetch rows (exec_may_read_ahead) */
     bool locks_on_demand; /* lock only as many rows as the consumer needs (exec_demand) */
     bool rejects_rows;    /* a later condition may reject its rows, and calls scan_reject */
-    bool takes_previews;  /* the caller handles scan_batch.ends_with_preview */
+    /* The caller handles a batch whose last row is a preview: the committed version of a row that
+     * another transaction has locked (scan_batch.ends_with_preview). */
+    bool takes_previews;
 };
 /* Finds the partitions that a scan or change must read: those that pruning leaves (`plan`, which
  * may be NULL) among those that the statement names. Sets *out to NULL if the table is not
@@ -199,16 +208,16 @@ MUST_USE enum status exec_index_seek(struct execution *execution, const struct i
 void exec_load_row(struct execution *execution, const struct plan_scan *plan, struct slice row);
 
 void exec_free_temporaries_slow(struct execution *execution);
-/* Frees the temporary values of the current row. The consumer of an operator's rows calls it after
- * each row. The values of a row under exec_hold stay. */
+/* Frees the values that expressions allocated for the current row. The consumer of an operator's
+ * rows calls it after each row. Values that an operator has protected with exec_hold stay. */
 static inline void exec_free_temporaries(struct execution *execution) {
     struct arena *arena = execution->eval->arena;
     bool is_unused =
         arena->at == execution->forgotten_at && arena->used_bytes == execution->forgotten_bytes;
     if (!is_unused && arena != execution->arena) exec_free_temporaries_slow(execution);
 }
-/* Protects the temporary values of the row in the slots until exec_release_hold. *held_io belongs
- * to the caller, and is NULL while the caller holds no row. */
+/* Protects the current row's temporary values from exec_free_temporaries until exec_release_hold.
+ * *held_io belongs to the caller, and is NULL while the caller protects no row. */
 static inline void exec_hold(struct execution *execution, struct holds **held_io) {
     if (*held_io != NULL) return;
     *held_io = execution->holds;
@@ -234,16 +243,19 @@ void exec_scope_leave(struct execution *execution, const struct temporary_scope 
 /* Opens an arena that is freed with the execution. An operator uses it for stored rows, and may
  * reset it earlier. */
 struct arena *exec_arena_open(struct execution *execution);
-/* Sets all slots of the node to NULL, for an outer row without a match. */
+/* Sets all values that the node produces to NULL. An outer join does this to its inner side for a
+ * row without a match. */
 void exec_null_slots(struct execution *execution, const struct plan_node *node);
 
-/* Runs a subquery for the outer values in the slots, and stores its result in its own slots. */
+/* Runs a subquery for the current outer row, and stores the result in execution->slots, starting at
+ * subquery->slot. */
 MUST_USE enum status exec_subquery(struct execution *execution,
                                    const struct bound_subquery *subquery, struct stage *root);
 
 /* ---- stored rows ---- */
 
-/* An array of rows in memory. Each row is a copy of the same list of slots. */
+/* An array of rows in memory. Each row is a copy of the same elements (`slots`) of the array
+ * through which operators pass their values. */
 struct row_store {
     struct arena *arena;
     const uint32_t *slots;
@@ -257,9 +269,10 @@ void row_store_open(struct row_store *store, struct arena *arena, const uint32_t
 void row_store_add(struct row_store *store, const struct value *slots, struct waiter *waiter);
 void row_store_load(const struct row_store *store, uint64_t row, struct value *slots);
 
-/* A saved copy of the slots of an operator's input. An operator that loads stored rows into these
- * slots must restore them before it steps the input again. The input may be a join, which loads
- * only its inner half for the next row. */
+/* A saved copy of the current row of an operator's input. Rows are passed in slots, an array of
+ * values that all operators share. An operator that overwrites the input's slots with stored rows
+ * must restore them before it asks the input for another row. The input may be a join, which then
+ * loads only the values of its inner side. */
 struct slot_image {
     const uint32_t *slots;
     uint32_t slot_count;

@@ -29,7 +29,7 @@ struct gatherer {
     uint32_t at; /* next row of the batch */
     uint32_t scan_count;
     struct gathered *scans;
-    struct scan_source source; /* the source of the current outer row */
+    struct scan_source source; /* the locked table row from which the current outer row came */
     bool has_batch;
 };
 

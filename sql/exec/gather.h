@@ -5,15 +5,16 @@
 #include "sql/exec/execution.h"
 
 struct gatherer;
-/* Opens the prefetcher of an APPLY node. Returns NULL if none of its subqueries has a scan that can
- * be batched. */
+/* Opens the prefetcher of an APPLY node, the operator that runs subqueries for each row of its
+ * input. Returns NULL if none of the subqueries has a scan that can be batched. */
 struct gatherer *gatherer_open(struct execution *execution, const struct plan_node *node);
 /* Loads the input's next row into the slots, and publishes the rows that the subqueries will read
  * for it in execution->gathered. Returns STATUS_END after the last row. */
 MUST_USE enum status gatherer_next(struct gatherer *gatherer, struct execution *execution,
                                    struct stage *input);
-/* Returns the address at which gatherer_next stores the scan_source of each row. The input must
- * track its source. */
+/* Returns the address at which gatherer_next records which locked table row each outer row came
+ * from, so that a filter can release the lock. The caller must have called exec_track_source on the
+ * input. */
 const struct scan_source *gatherer_track_source(struct gatherer *gatherer);
 void gatherer_rewind(struct gatherer *gatherer);
 

@@ -23,8 +23,9 @@ struct group_stage {
     struct partitions parts;
     /* spills the values of DISTINCT aggregates; NULL if there are none */
     struct distinct_spill *distinct_spill;
-    /* The hash table of groups. For a rollup, the last key is the level, which is the number of
-     * keys that are not rolled up. Each row's note holds the group's aggregate states. */
+    /* The hash table of groups. WITH ROLLUP adds a last key, the number of GROUP BY keys that are
+     * not rolled up. The extra bytes of each row (value_table_note) hold the group's aggregate
+     * states. */
     struct value_table groups;
     uint32_t *order; /* the sorted order of a rollup's groups; otherwise NULL */
     uint32_t at;
@@ -165,7 +166,8 @@ static enum status group_read(struct group_stage *self, struct execution *execut
         if (status != STATUS_OK) return status;
     }
     if (status != STATUS_END) return status;
-    if (self->groups.count == 0 && plan->key_count == 0) { /* no rows, one group */
+    /* Without GROUP BY, an empty input still gives one row of aggregates. */
+    if (self->groups.count == 0 && plan->key_count == 0) {
         uint32_t group = group_find(self, execution, 0);
         CHECK(group != ROW_NONE);
     }

@@ -24,7 +24,9 @@
 
 bool partitions_has_room(const struct partitions *parts, const struct execution *execution,
                          const struct arena *arena) {
-    if (parts->added_count > 0) return false; /* once spilling, keep spilling (HASH-SPILL-3) */
+    /* Once a row has been spilled, all new keys are. Otherwise a key could be both in memory and in
+     * a file (HASH-SPILL-3). */
+    if (parts->added_count > 0) return false;
     return parts->level == PARTITION_LEVEL_MAX || !exec_is_full(execution, arena);
 }
 
@@ -72,8 +74,8 @@ enum status partitions_read_slots(struct partitions *parts, struct execution *ex
     return status;
 }
 
-/* Pushes a finished file on the stack of waiting files, so that the deepest one is read next
- * (HASH-SPILL-2). */
+/* Pushes a finished file on the stack of files that wait to be read. So the files that were split
+ * most often are read first, which bounds the number of open files (HASH-SPILL-2). */
 static void part_wait(struct partitions *parts, struct execution *execution, struct spill *spill) {
     struct partition *part = parts->free;
     if (part != NULL)

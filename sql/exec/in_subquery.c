@@ -15,7 +15,8 @@
  */
 #include "sql/exec/in_subquery.h"
 
-/* A hash index of all the subquery's rows on one column, built on first use (IN-SUBQUERY-2). */
+/* A hash index of all the subquery's rows on one column, built on first use. When IN finds no equal
+ * row, it uses this to find the rows that differ only where one side is NULL (IN-SUBQUERY-2). */
 struct column_index {
     struct value_table rows; /* each entry points at that column of a row in the set's tables */
     bool has_null, is_made;
@@ -24,8 +25,8 @@ struct column_index {
 struct member_set {
     const struct bound_subquery *subquery;
     struct arena *arena;
-    /* The rows without and with a NULL. Each row holds the values to compare, and then the original
-     * slots. */
+    /* The subquery's distinct rows without a NULL, and those with one. Each row holds the values
+     * converted for comparison, and then the values as the subquery returned them. */
     struct value_table whole, with_null;
     struct column_index *indexes; /* one for each column */
     uint32_t *slots;
@@ -85,7 +86,8 @@ static struct member_set *set_open(struct execution *execution,
 
 /* The least or the greatest value so far, for ANY and ALL (IN-SUBQUERY-3). */
 struct end {
-    struct value values[2]; /* laid out like a row of the tables; NULL before the first value */
+    /* the value converted for comparison, then the original; NULL before the first row */
+    struct value values[2];
     struct arena *arena;
 };
 struct ends {
@@ -147,7 +149,8 @@ enum status member_set_make(struct execution *execution, const struct bound_subq
                             struct stage *root, struct member_set **out) {
     struct member_set *set = *out = set_open(execution, subquery);
     if (subquery->kind == SUBQUERY_IN) return set_read(set, execution, root, NULL);
-    CHECK(subquery->column_count == 1); /* the binder ensures this (IN-SUBQUERY-3) */
+    /* The binder allows only one column for ANY and ALL (IN-SUBQUERY-3). */
+    CHECK(subquery->column_count == 1);
     struct ends ends = {.least.arena = exec_arena_open(execution),
                         .greatest.arena = exec_arena_open(execution)};
     enum status status = set_read(set, execution, root, &ends);
@@ -161,7 +164,9 @@ enum status member_set_make(struct execution *execution, const struct bound_subq
 
 /* Returns whether the result so far is final, so that no further row can change it. */
 static bool is_decided(const struct member_set *set, int truth) {
-    if (set->subquery->kind == SUBQUERY_IN) return truth != 0; /* true and unknown are both final */
+    /* An equal row is looked for first, so an unknown comparison after that makes IN NULL for good.
+     */
+    if (set->subquery->kind == SUBQUERY_IN) return truth != 0;
     return truth == (set->subquery->kind == SUBQUERY_ANY);
 }
 
@@ -187,8 +192,9 @@ static enum status compare_each(const struct member_set *set, struct execution *
     return status;
 }
 
-/* Compares the operands with each row that a hash table finds for them (IN-SUBQUERY-1). The table's
- * keys are the columns from `first` on. */
+/* Compares the left operands of IN with each row that the hash table finds for them. A hit is only
+ * a candidate, so the real comparison decides (IN-SUBQUERY-1). The table's keys are the columns
+ * from `first` on. */
 static enum status compare_found(const struct member_set *set, struct execution *execution,
                                  const struct value_table *table, uint32_t first, int *truth_io) {
     const struct value *keys = set->values + first;
@@ -227,8 +233,9 @@ static enum status index_make(struct member_set *set, struct execution *executio
     return status;
 }
 
-/* Looks for a row whose comparison is unknown, when no row is equal (IN-SUBQUERY-2). `whole` is the
- * table of rows without NULL if an operand is NULL, and otherwise NULL. */
+/* After IN has found no equal row, looks for a row whose comparison is unknown because of a NULL
+ * (IN-SUBQUERY-2). If a left operand is NULL, the rows without NULL are candidates too, and `whole`
+ * is their table. Otherwise `whole` is a null pointer. */
 static enum status compare_unknown(struct member_set *set, struct execution *execution,
                                    const struct value_table *whole, int *truth_io) {
     for (uint32_t i = 0; i < set->subquery->column_count; i++) {

@@ -22,12 +22,14 @@
 
 struct kept_join_stage {
     struct stage stage;
-    struct arena *arena;      /* holds the inner rows */
-    struct value_table rows;  /* the inner rows, each with its keys and then its slots */
-    uint32_t key_count;       /* 0 for a nested loop join */
-    struct block_join *block; /* set once the inner rows have been spilled (EXEC-JOIN-3) */
-    struct value *values;     /* scratch space for the current row */
-    uint32_t match;           /* the next inner row to test */
+    struct arena *arena;     /* holds the inner rows */
+    struct value_table rows; /* the inner rows, each with its join keys and then its values */
+    uint32_t key_count;      /* 0 for a nested loop join */
+    /* NULL until the inner rows exceed memory; then the block nested loop join that replaces this
+     * one (EXEC-JOIN-3) */
+    struct block_join *block;
+    struct value *values; /* scratch space for the current row */
+    uint32_t match;       /* the next inner row to test */
     /* Keeps the current outer row's temporary values from being freed. NULL if there is no such
      * row. */
     struct holds *outer;
@@ -129,7 +131,8 @@ static void bloom_filters_leave(const struct kept_join_stage *self, struct execu
             execution->slots[join->bloom_filter_slots[i]] = bloom_filter_make(self, i);
 }
 
-/* Reads and stores the whole inner side, and then publishes the Bloom filters (EXEC-JOIN-1). */
+/* Reads and stores the whole inner side. It then builds the Bloom filters of the join keys, which
+ * the scans of the outer side send to the shards (EXEC-JOIN-1). */
 static enum status read_inner(struct kept_join_stage *self, struct execution *execution) {
     enum status status;
     while ((status = stage_step(self->stage.inner, execution)) == STATUS_OK) {
@@ -223,7 +226,9 @@ static void kept_join_rewind(struct stage *stage, struct execution *execution) {
     struct kept_join_stage *self = (struct kept_join_stage *)stage;
     exec_release_hold(&self->outer);
     stage->input->rewind(stage->input, execution);
-    if (plan_is_automatic_index(stage->node) && self->is_read) { /* keep the inner rows */
+    /* An automatic index, the hash table that a correlated subquery builds of its table, serves all
+     * runs of the subquery. So the inner rows are kept. */
+    if (plan_is_automatic_index(stage->node) && self->is_read) {
         if (self->block != NULL) block_join_rewind(self->block);
         return;
     }

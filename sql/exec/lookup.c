@@ -19,10 +19,13 @@
 #include "row/text/collation.h"
 #include "sql/exec/lookup_batch.h"
 
-#define ORDERED_OUTERS_MAX 1024 /* outer rows that keep their order in any case (LOOKUP-4) */
+/* The matches of this many outer rows are returned in outer order, if they fit into memory, even
+ * where the plan does not require it (LOOKUP-4). */
+#define ORDERED_OUTERS_MAX 1024
 /* most bytes of inner rows that are stored to be reordered */
-#define ORDERED_BYTES_MAX    (256u << 10)
-#define KEPT_ORDER_BYTES_MAX (4u << 20) /* the same limit for a join that must keep the order */
+#define ORDERED_BYTES_MAX (256u << 10)
+/* replaces ORDERED_BYTES_MAX for a join that must keep the order of its outer rows */
+#define KEPT_ORDER_BYTES_MAX (4u << 20)
 
 /* The state of joining a batch in the order of its outer rows (LOOKUP-4). */
 struct ordered {
@@ -30,9 +33,11 @@ struct ordered {
     uint32_t outer;          /* the current outer row */
     struct scan_batch inner; /* the inner rows of the current outer row */
     uint32_t at;             /* the next row of `inner` */
-    struct scan *whole_scan; /* the finished scan, kept to release locks (LOOKUP-6), or NULL */
-    bool *is_joined;         /* for each of found.rows, whether it has matched (LOOKUP-6) */
-    bool is_one_by_one;      /* each outer row gets a scan of its own */
+    /* The finished scan. Under READ COMMITTED it stays open, so that the locks of inner rows
+     * without a match can be released (LOOKUP-6). Otherwise NULL. */
+    struct scan *whole_scan;
+    bool *is_joined;    /* for each of found.rows, whether it has matched (LOOKUP-6) */
+    bool is_one_by_one; /* each outer row gets a scan of its own */
 };
 
 /* A batch of outer rows, and the scan that fetches their inner rows. */
@@ -160,8 +165,9 @@ static enum status request_batch(struct lookup_stage *self, struct execution *ex
     return status;
 }
 
-/* Returns whether the next batch may be prefetched (LOOKUP-5). It is not after a batch that was cut
- * short by its size in bytes, because that would double the memory. */
+/* Returns whether the next batch of outer rows may be requested before the current one is joined
+ * (LOOKUP-5). It may not if the current batch was cut short by its size in bytes, because a second
+ * such batch would double the memory. */
 static bool may_prefetch(const struct lookup_stage *self, const struct execution *execution) {
     const struct plan_node *node = self->stage.node;
     return self->batch.outer_batch.rows.count == self->batch.outer_batch.size_max &&
@@ -201,8 +207,9 @@ static enum status start_batch(struct lookup_stage *self, struct execution *exec
     self->has_batch = true;
     self->inner = (struct scan_batch){0};
     self->inner_at = self->pair_at = self->pair_end = self->unmatched_at = 0;
-    /* The matches of a single outer row need no reordering. When the transaction locks row by row,
-     * they must also not be locked ahead of time (X16). */
+    /* The matches of a single outer row need no reordering. If the statement was restarted to lock
+     * rows one at a time (X16), they must not be read in advance either, because that would lock
+     * them too early. */
     bool is_batched =
         access_is_batched(self->stage.node->inner->scan->path) &&
         (batch->outer_batch.rows.count > 1 || !txn_is_row_by_row(execution->context->txn));

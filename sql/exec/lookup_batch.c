@@ -16,7 +16,8 @@
 #include "base/yielding_copy.h"
 
 #define RADIX_SORTED_MIN 64
-/* The first this many batches of a locking read lock only as many rows as the consumer asks for. */
+/* In a locking read that may stop early, this many batches take only as many rows as the consumer
+ * still needs. Later batches grow, to save round trips. */
 #define EXACT_BATCHES         64
 #define OUTER_BATCH_BYTES_MAX (16u << 20) /* most bytes of outer rows in one batch */
 
@@ -168,8 +169,8 @@ static enum status collect_lookup_keys(struct lookup_keys *lookup_keys,
     return STATUS_OK;
 }
 
-/* Builds the list of distinct keys. firsts[ordinal] leads from a key back to the outer rows that
- * need it. */
+/* Builds the list of distinct keys from the sorted requests. firsts[i] is the first request with
+ * key i, and so leads from a key back to the outer rows that need it. */
 static void unique_positions(struct lookup_keys *lookup_keys, struct arena *arena) {
     struct access_list *list = &lookup_keys->positions;
     list->items = arena_array(arena, struct access_position, lookup_keys->request_count + 1);
@@ -216,14 +217,17 @@ static enum status take_rows(struct waiter *waiter, struct scan *scan, struct ar
     return status;
 }
 
-/* Sorts the rows by ordinal with a counting sort. Rows of one ordinal keep their order. */
+/* Sorts the rows by their ordinal, the number of the key that found them, with a counting sort.
+ * Rows of one key keep their order. */
 static void sort_by_ordinal(struct lookup_result *lookup_result, struct arena *arena,
                             uint32_t ordinal_count) {
     const struct scan_batch *taken = &lookup_result->taken;
     lookup_result->rows = arena_array(arena, struct scan_row, taken->count + 1);
     lookup_result->firsts =
         arena_alloc_zeroed(arena, (ordinal_count + 2) * sizeof *lookup_result->firsts);
-    /* Placing the rows advances places[i] to the end of ordinal i, which is firsts[i + 1]. */
+    /* places[i] starts at the first row of key i, and placing the rows advances it to the end of
+     * that key. Since `places` is firsts + 1, that leaves the start of key i + 1 in firsts[i + 1].
+     */
     uint32_t *places = lookup_result->firsts + 1;
     for (uint32_t i = 0; i < taken->count; i++) places[taken->rows[i].ordinal + 1]++;
     for (uint32_t i = 0; i < ordinal_count; i++) places[i + 1] += places[i];

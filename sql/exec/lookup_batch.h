@@ -20,12 +20,17 @@ struct outer_batch {
     struct arena *arena; /* holds the batch and the rows that are found for it */
     struct waiter *waiter;
     struct row_store rows;
-    struct slot_image left; /* the input's slots after its last row (LOOKUP-BATCH-1) */
-    uint32_t size;          /* the number of rows in the next batch */
+    /* The input's latest row. It is restored before the next batch is read, because the input may
+     * be a join that reloads only some values (LOOKUP-BATCH-1). */
+    struct slot_image left;
+    uint32_t size; /* the number of rows in the next batch */
     uint32_t size_max;
-    uint32_t demanded_count;     /* batches that exec_demand has limited so far */
-    size_t found_bytes_max;      /* most bytes that lookup_result_take copies for one batch */
-    struct scan_source *sources; /* the source of each row, if keeps_sources is set */
+    /* how many batches so far were limited to the rows that the consumer still needed (exec_demand)
+     */
+    uint32_t demanded_count;
+    size_t found_bytes_max; /* most bytes that lookup_result_take copies for one batch */
+    /* if keeps_sources is set, the locked table row from which each outer row came */
+    struct scan_source *sources;
     bool keeps_sources;
     bool is_input_done;
 };
@@ -48,8 +53,9 @@ struct lookup_key {
 struct lookup_keys {
     struct lookup_key *requests;
     uint32_t request_count;
-    uint32_t *firsts; /* for each ordinal, its first entry in `requests`, plus an end marker */
-    struct access_list positions; /* the distinct keys in order, indexed by ordinal */
+    uint32_t *firsts; /* for each distinct key, its first entry in `requests`, plus an end marker */
+    /* the distinct keys, sorted; a key's index here is called its ordinal */
+    struct access_list positions;
 };
 MUST_USE enum status lookup_keys_find(struct lookup_keys *lookup_keys,
                                       const struct outer_batch *outer_batch,
@@ -59,11 +65,12 @@ MUST_USE enum status lookup_keys_find(struct lookup_keys *lookup_keys,
 
 struct lookup_result {
     struct scan_batch taken; /* the rows in the order in which they arrived */
-    bool is_whole;           /* the scan has ended; otherwise it has more rows after `taken` */
+    bool is_whole;           /* the scan has ended, so `taken` has all its rows */
     /* The remaining fields are set only if is_whole is true. */
-    struct scan_row *rows; /* the rows sorted by ordinal */
-    uint32_t *firsts;      /* for each ordinal, its first entry in `rows`, plus an end marker */
-    uint32_t *ordinals;    /* the ordinal of each outer row; ROW_NONE if it has no key */
+    /* the rows, sorted by the number of the key that found them (its ordinal) */
+    struct scan_row *rows;
+    uint32_t *firsts;   /* for each distinct key, its first entry in `rows`, plus an end marker */
+    uint32_t *ordinals; /* for each outer row, the number of its key; ROW_NONE if it has no key */
 };
 /* Copies the scan's rows until it ends or they exceed outer_batch->found_bytes_max. If it ends,
  * also groups them by outer row. */

@@ -16,13 +16,18 @@
 #include "row/format/key.h"
 #include "sql/exec/execution.h"
 
-#define ROUND_SEEKS_FIRST 8 /* the first round is short if a LIMIT may stop the scan */
+/* The scan finds key prefixes in rounds, one seek for each prefix, and then reads their rows. The
+ * first round has only this many seeks if a LIMIT may stop the scan. */
+#define ROUND_SEEKS_FIRST 8
 #define ROUND_SEEKS_MAX   128
-/* A round of seeks ends once it has collected this many key ranges. */
+/* The scan stops seeking for more key prefixes, and reads their rows, once it has collected this
+ * many key ranges. */
 #define ROUND_RANGES_MAX 1024
 #define SEEK_RANGES_MAX  16
 
-/* The state names the rows that the open scan returns. */
+/* The phase of a loose index scan. In the phases LOOSE_FIRST_ROWS, LOOSE_LAST_ROWS and LOOSE_REST,
+ * the open scan returns the first row of each range, the last row of each range, or all remaining
+ * rows of the index. */
 enum loose_state {
     LOOSE_NEW,
     LOOSE_SEEKING,
@@ -36,9 +41,10 @@ struct loose_stage {
     struct stage stage;
     enum loose_state state;
     struct arena *run_arena, *round_arena;
-    struct access_list rest;   /* the ranges of the path that lie after the last prefix found */
-    struct buffer rest_lower;  /* holds the lower bound of the first range in `rest` */
-    struct access_list ranges; /* the ranges of this round's prefixes */
+    struct access_list rest;  /* the ranges of the path that lie after the last prefix found */
+    struct buffer rest_lower; /* holds the lower bound of the first range in `rest` */
+    /* the key ranges of the prefixes that the latest round of seeks has found */
+    struct access_list ranges;
     uint32_t range_capacity;
     uint64_t seek_count;
     struct scan *scan; /* NULL if no scan is open */
@@ -77,8 +83,8 @@ static enum status rest_skip(struct loose_stage *self, const struct access_inter
     return STATUS_OK;
 }
 
-/* Appends the ranges of a path to this round's. They are not merged with adjacent ones, because the
- * scan returns one row per range. */
+/* Appends the key ranges of `path` to self->ranges. They are not merged with adjacent ones, because
+ * the scan returns only one row per range. */
 static enum status ranges_append(struct loose_stage *self, struct execution *execution,
                                  const struct access_path *path) {
     struct access_list list, *ranges = &self->ranges;

@@ -13,8 +13,10 @@
 #include "row/text/collation.h"
 #include "sql/expr/full_text.h"
 
-#define COUNTS_AT_ONCE     16
-#define EXPANSION_ROWS_MAX 20 /* ft_query_expansion_limit */
+#define COUNTS_AT_ONCE 16
+/* WITH QUERY EXPANSION takes the words of this many most relevant rows, like MySQL's
+ * ft_query_expansion_limit. */
+#define EXPANSION_ROWS_MAX 20
 /* most words that expansion adds; each costs a request to every shard */
 #define EXPANSION_WORDS_MAX 4096
 
@@ -210,7 +212,9 @@ static enum status parse(struct searching *searching, const struct value *text) 
             value_is_null(text) ? SLICE_EMPTY : arena_copy(searching->arena, value_slice(text))};
     bool is_index =
         full_text_rules_of(definition->columns[index->parts[0].column].default_text, &input.rules);
-    CHECK(is_index); /* ddl/full_text.c wrote this definition */
+    /* The text cannot be invalid, because ddl/full_text.c generated it when the index was created.
+     */
+    CHECK(is_index);
     return match_parse(searching->execution->eval, searching->arena, &input, &searching->query);
 }
 

@@ -10,8 +10,12 @@ struct measure {
     void (*rewind)(struct stage *stage, struct execution *execution);
     uint64_t rows, loops, requests, bytes;
     uint64_t first_ns, all_ns; /* time until the first row and total time, summed over all loops */
-    uint8_t is_begun, has_row; /* the state of the current loop */
-    uint8_t is_within;         /* the inner scan of a lookup join, which has no stage to measure */
+    /* whether the current run of the operator (a "loop") has started, and whether its first call
+     * has returned */
+    uint8_t is_begun, has_row;
+    /* The node is the inner scan of a lookup join. The join reads it directly, so it has no
+     * measurements of its own. */
+    uint8_t is_within;
 };
 
 /* Allocates one zeroed measure for each node of the plan. */

@@ -55,7 +55,8 @@ static struct moment moment_of_key(const struct column_type *type, struct slice 
                            t.microsecond == 0};
 }
 
-/* Returns the day number of a date. February 0 gets that of January 31 (PARTITION-CHOICE-1). */
+/* Returns the day number of a date. The exclusive upper bound of a key range may be an invalid date
+ * such as February 0, which gets the number of January 31 (PARTITION-CHOICE-1). */
 static int64_t day_of(const struct moment *moment) {
     uint32_t month = MAX(moment->month, 1u);
     return temporal_day_number(moment->year, month, 1) + (int64_t)moment->day - 1;
@@ -146,7 +147,9 @@ static void mark_positions(const struct choice *choice, const struct access_list
             mark_range(choice, position->lower, list->kind == ACCESS_POINT ? NULL : &upper);
     }
     bool counts_days = monotone == MONOTONE_DAYS || monotone == MONOTONE_SECONDS;
-    bool has_null = counts_days && list->count > 0; /* invalid dates (PARTITION-CHOICE-2) */
+    /* A range of dates may contain invalid ones such as 2024-00-00, for which TO_DAYS() is NULL. So
+     * the partition of NULL is read too (PARTITION-CHOICE-2). */
+    bool has_null = counts_days && list->count > 0;
     if (has_null && key_of_number(choice, value_null(), &null_key))
         mark_range(choice, null_key, NULL);
 }

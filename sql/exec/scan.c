@@ -15,15 +15,19 @@ struct scan_stage {
     struct stage stage;
     struct scan *scan;
     struct scan_batch batch;
-    struct arena *arena; /* holds the data of one run; the first run uses the execution's arena */
-    uint32_t at;         /* next row of the batch */
-    uint64_t given;      /* rows returned in this run, for a scan with a growing row limit */
+    /* Holds the data of one pass over the table. Until the first rewind it is the execution's
+     * arena. */
+    struct arena *arena;
+    uint32_t at; /* next row of the batch */
+    /* rows returned since the last rewind; counted only if the sort above limits the scan
+     * (plan_scan.trial) */
+    uint64_t given;
     struct scan_source source;
     bool is_open, is_done;
 };
 
-/* Evaluates and encodes the parameters of the scan's program. Returns STATUS_UNSUPPORTED if they
- * exceed `bytes_max`. */
+/* Evaluates and encodes the parameters of the program that is pushed down to the shards. Returns
+ * STATUS_UNSUPPORTED if they exceed `bytes_max`. */
 static enum status parameters_append(struct execution *execution, struct expr **exprs,
                                      uint32_t count, size_t bytes_max, struct buffer *encoded) {
     for (uint32_t i = 0; i < count; i++) {
@@ -59,8 +63,9 @@ static enum status top_parameter(struct execution *execution, const struct plan_
     return STATUS_OK;
 }
 
-/* Returns the row limit that the sort above has set for this run (plan_scan.trial), or 0 for no
- * limit. */
+/* Returns the row limit that the sort above has set for this scan, or 0 for no limit. A sort with
+ * LIMIT may read only the first rows of an ordered scan, and run it again with a higher limit if
+ * too few rows come out (plan_scan.trial). */
 static uint32_t trial_count(const struct execution *execution, const struct plan_scan *scan) {
     const struct value *count = scan->trial != NULL ? &execution->slots[scan->trial->slot] : NULL;
     return count == NULL || value_is_null(count) ? 0 : (uint32_t)count->u;
@@ -100,8 +105,9 @@ bool exec_may_read_ahead(const struct execution *execution, const struct plan_no
            !plan->bound->has_routine && !txn_reads_lock(execution->context->txn);
 }
 
-/* Returns whether InnoDB would read the scan's table semi-consistently, because it is in the FROM
- * of an UPDATE whose rows need no sorting. */
+/* Returns whether InnoDB would read the scan's table semi-consistently, that is, skip a locked row
+ * whose last committed version does not match. It does so for a table in the FROM of an UPDATE
+ * whose rows need no sorting. */
 static bool is_updated(const struct execution *execution, const struct plan_scan *scan) {
     const struct plan_modify *modify = execution->context->plan->modify;
     if (modify == NULL || modify->bound->is_delete) return false;

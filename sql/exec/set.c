@@ -21,14 +21,16 @@ struct row_counts { /* stored with each row of the hash table */
 
 struct set_stage {
     struct stage stage;
-    struct stage **arms; /* each is opened when it is first read */
+    /* the operands of the set operation; each is opened when it is first read */
+    struct stage **arms;
     uint32_t arm_at;
     bool is_counted, is_made;
     struct value *items;
     uint16_t *collations;
     struct value_table rows;
     struct partitions parts;
-    uint32_t counted_arms; /* the arms that are already included in each row's `count` */
+    /* how many operands of the set operation are already included in each row's `count` */
+    uint32_t counted_arms;
     uint32_t row_at;
     uint64_t given; /* copies returned so far of the row at row_at */
 };
@@ -76,7 +78,8 @@ static enum status count_row(struct set_stage *self, struct execution *execution
     uint32_t count = self->stage.node->set.item_count;
     uint64_t hash = value_table_hash(&self->rows, self->items);
     uint32_t row = value_table_find(&self->rows, hash, self->items);
-    /* spill the row (EXEC-SET-1) */
+    /* The row is new and memory is full. Spill it together with the number of its operand
+     * (EXEC-SET-1). */
     if (row == ROW_NONE && self->rows.count > 0 &&
         !partitions_has_room(&self->parts, execution, self->rows.arena)) {
         self->items[count] = value_of_uint(arm);

@@ -24,7 +24,8 @@ struct skipping {
     uint32_t count;
 };
 
-/* Returns a path over the part of the index that follows the last value found. */
+/* Returns an access path over the index entries that follow the last value found for the index's
+ * first column. */
 static struct access_path path_after_last(const struct skipping *skipping,
                                           struct access_interval *interval,
                                           struct access_part *part) {
@@ -107,7 +108,8 @@ static enum status ranges_of_values(const struct skipping *skipping, struct acce
     return access_find(&path, skipping->execution->eval, skipping->arena, out);
 }
 
-/* Appends one range for the rest of the index, after the last value found (EXEC-SKIP-1). */
+/* Appends one range for the rest of the index, after the last value found. The skip scan does this
+ * when the first column has more than VALUES_MAX values (EXEC-SKIP-1). */
 static enum status add_rest(const struct skipping *skipping, struct access_list *list) {
     struct access_list rest;
     enum status status = range_after_last(skipping, &rest);

@@ -14,20 +14,26 @@
  */
 #include "sql/exec/sorter.h"
 
-#define TRIAL_ROWS_MORE 16 /* rows that the first trial reads beyond the LIMIT */
+/* A sort with LIMIT may limit the ordered scan below it, and retry with more rows if too few come
+ * out. The first try reads this many rows beyond the LIMIT. */
+#define TRIAL_ROWS_MORE 16
 #define TRIAL_GROWTH    8
 
 struct sort_stage {
     struct stage stage;
     struct sorter *sorter;
     struct value *values; /* the current row: its sort keys, then its slots */
-    struct value *last;   /* the leading keys of the row that sorts last so far (SORT-2) */
+    /* The leading sort keys of the row that sorts last so far. A limited scan may have ended in the
+     * middle of the rows with these keys, so they do not count towards the LIMIT (SORT-2). */
+    struct value *last;
     struct arena *last_arena;
     uint64_t last_count; /* the number of rows whose leading keys equal `last` */
     bool is_read;
 };
 
-/* Updates `last` and `last_count` for the row in self->values (SORT-2). */
+/* Updates `last`, the greatest leading sort keys so far, and `last_count`, the number of rows that
+ * have them, for the row in self->values. Those rows may be incomplete if the scan below was
+ * limited (SORT-2). */
 static void last_keys_note(struct sort_stage *self, struct execution *execution) {
     const struct plan_node *node = self->stage.node;
     const uint32_t count = node->sort.trial_key_count;
@@ -116,8 +122,9 @@ static enum status sort_add_all(struct sort_stage *self, struct execution *execu
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-/* Runs the input with a growing limit on its first scan, until `keep` final rows have come out or
- * the scan has ended (SORT-1). */
+/* Reads the input of a sort with LIMIT whose first scan is already in the sort's order. It limits
+ * that scan, and runs the input again with a higher limit until at least `keep` rows are certain to
+ * be the first of the result, or the scan has ended (SORT-1). */
 static enum status sort_add_on_trial(struct sort_stage *self, struct execution *execution,
                                      uint64_t keep, uint64_t *count_out) {
     struct value *scan_limit = &execution->slots[self->stage.node->sort.trial->slot];

@@ -40,8 +40,8 @@
 #define UNHASHED_BYTES_MAX (256 * KIB)
 static_assert(UNHASHED_ROWS_MAX < PIECE_ROWS, "rows that may repeat are in one piece");
 
-/* The kind of value from which the abbreviated keys are made (SORTER-5). Only abbreviated keys of
- * the same kind can be compared. */
+/* The kind of value from which the abbreviated keys are made. An abbreviated key is a 64-bit prefix
+ * of a row's first sort key (SORTER-5), and only those of the same kind can be compared. */
 enum key_kind { ABBREVIATE_UNDECIDED, ABBREVIATE_STRINGS, ABBREVIATE_INTEGERS, ABBREVIATE_NONE };
 
 /* A sorted run of rows, in memory or in a file. */
@@ -65,16 +65,21 @@ struct sorter {
     struct arena *arena, *other, *read_arena;
     struct abbreviated_item *rows, *spare; /* each item points to a struct packed_row */
     enum key_kind key_kind;
-    struct value_table seen; /* the keys of the rows in memory (SORTER-6); lives in `arena` */
-    uint16_t *collations;    /* the collation of each sort key */
+    /* the keys of the rows in memory, for dropping duplicates (SORTER-6); lives in `arena` */
+    struct value_table seen;
+    uint16_t *collations; /* the collation of each sort key */
     struct arena *given_arena;
     uint64_t count, capacity, piece_start; /* rows[piece_start ..) are not sorted yet */
     uint64_t added, given;
-    struct packed_row *last_kept; /* in a top-N sort, the last row that was kept (SORTER-4) */
+    /* In a top-N sort, the last of the N best rows so far. Rows that sort after it are dropped at
+     * once (SORTER-4). */
+    struct packed_row *last_kept;
     struct run_list memory_runs, file_runs;
     struct run **heap;
     uint32_t heap_count;
-    bool is_top_n; /* the sort works as a top-N sort (SORTER-4) */
+    /* the limit is small, so only the first spec.keep rows are kept while rows are added (SORTER-4)
+     */
+    bool is_top_n;
     bool is_finished;
 };
 
@@ -147,7 +152,8 @@ static int rows_compare(const struct sorter *sorter, const struct packed_row *a,
     return order != 0 ? order : (a->tag > b->tag) - (a->tag < b->tag); /* keep it stable */
 }
 
-/* Shape fixed by struct full_key_order. */
+/* Compares the sort keys of two packed rows. The parameters have a shape fixed by struct
+ * full_key_order. */
 static int packed_rows_compare(const void *a, const void *b, void *sorter) {
     return keys_compare(sorter, ((const struct packed_row *)a)->values,
                         ((const struct packed_row *)b)->values);
@@ -232,8 +238,8 @@ static struct run *run_add(struct sorter *sorter, struct run_list *list) {
     return run;
 }
 
-/* Sorts the rows that are in no run yet. They are in input order, so the stable sort needs no tags
- * (SORTER-1). */
+/* Sorts the rows that are in no sorted run yet. They are still in input order and the sort is
+ * stable, so ties need not be broken by the row numbers in their tags (SORTER-1). */
 static void rest_sort(struct sorter *sorter) {
     struct abbreviated_item *rest = sorter->rows + sorter->piece_start;
     uint64_t count = sorter->count - sorter->piece_start;
@@ -397,8 +403,8 @@ static void keep_top_rows(struct sorter *sorter) {
     seen_forget(sorter);
 }
 
-/* Returns whether a new row sorts after all rows that the limit keeps. It also loses a tie, because
- * it came later (SORTER-1). */
+/* Returns whether a new row cannot be among the first spec.keep rows, because it sorts after the
+ * last of those kept so far. A tie also excludes it, because the sort is stable (SORTER-1). */
 static bool is_too_late(const struct sorter *sorter, const struct value *values) {
     if (sorter->spec.keep == 0) return true;
     return sorter->last_kept != NULL &&
@@ -418,7 +424,8 @@ static void rows_grow(struct sorter *sorter) {
     sorter->capacity = capacity;
 }
 
-/* Spills, cuts or sorts the rows in memory, if the row just added makes that necessary. */
+/* After a row was added, does what has become due: spills the rows to a file, drops those beyond a
+ * top-N limit, or sorts the latest rows into a run. */
 static enum status rows_settle(struct sorter *sorter) {
     bool is_full = exec_is_full(sorter->execution, sorter->arena);
     if (is_full && sorter->is_top_n) { /* even the first N rows do not fit */
@@ -464,7 +471,9 @@ enum status sorter_next(struct sorter *sorter, const struct value **values_out) 
     CHECK(sorter->is_finished);
     if (sorter->given == sorter->spec.keep) return STATUS_END;
     if (sorter->given > 0 && sorter->heap_count > 0) {
-        enum status status = heap_step(sorter); /* the previous row had to stay valid until now */
+        /* Advance only now, because the row that the previous call returned had to stay valid until
+         * this call. */
+        enum status status = heap_step(sorter);
         if (status != STATUS_OK) return status;
     }
     if (sorter->heap_count == 0) return STATUS_END;

@@ -22,9 +22,12 @@
 
 #include "sql/common/spill.h"
 
-#define BLOCK_BYTES      ((size_t)64 * 1024)
-#define SHORT_SHARE      16 /* under pressure an operator keeps 1/16 of the budget (EXEC-SPILL-4) */
-#define SHORT_KEEP_BYTES (512 * KIB) /* the limit when the connection is short of memory */
+#define BLOCK_BYTES ((size_t)64 * 1024)
+/* Once a statement has used half of its memory budget, each operator spills beyond 1/16 of the
+ * budget (EXEC-SPILL-4). */
+#define SHORT_SHARE 16
+/* An operator spills beyond this size while its connection is short of memory. */
+#define SHORT_KEEP_BYTES (512 * KIB)
 static_assert(BLOCK_BYTES <= SPILL_PIECE_BYTES_MAX, "a block is read or written in one call");
 
 /* ---- packed rows ---- */
@@ -67,8 +70,9 @@ static void tail_write(struct waiter *waiter, const struct value *value, uint8_t
 struct packed_row *row_pack(struct execution *execution, struct arena *arena,
                             const struct value *values, uint32_t count, uint64_t tag) {
     size_t size = packed_size(values, count);
-    CHECK(size <= SIZE_MASK &&
-          count <= COUNT_MASK); /* the values already fit into the statement's memory */
+    /* The bit fields cannot overflow, because the values already fit into the statement's memory.
+     */
+    CHECK(size <= SIZE_MASK && count <= COUNT_MASK);
     struct packed_row *row = arena_alloc(arena, size);
     *row = (struct packed_row){
         .size = size & SIZE_MASK, .value_count = count & COUNT_MASK, .tag = tag};
@@ -86,8 +90,9 @@ struct packed_row *row_pack(struct execution *execution, struct arena *arena,
     return row;
 }
 
-/* Corrects the pointers of a row that was moved. The first pointer always pointed to the start of
- * the bytes, which gives the distance. */
+/* Corrects the pointers in the values of a packed row that was copied or read from a file. The
+ * first pointer pointed to the first byte after the array of values, which tells how far the row
+ * has moved. */
 static void row_fix_pointers(struct packed_row *row) {
     const uint8_t *tail = (const uint8_t *)(row->values + row->value_count), *before = NULL;
     for (uint32_t i = 0; i < row->value_count; i++) {
@@ -113,7 +118,8 @@ struct packed_row *row_pack_copy(struct execution *execution, struct arena *aren
 bool exec_is_full(const struct execution *execution, const struct arena *arena) {
     const struct exec_context *context = execution->context;
     uint64_t budget_bytes = context->arena->budget_bytes, keep_bytes = context->keep_bytes;
-    /* spill earlier (EXEC-SPILL-4) */
+    /* Spill earlier once the statement has used half of its memory budget, because many operators
+     * within their own limits could together exceed it (EXEC-SPILL-4). */
     if (budget_bytes != 0 && context->held_bytes > budget_bytes / 2)
         keep_bytes = MIN(keep_bytes, budget_bytes / SHORT_SHARE);
     if (arena->source->is_short) keep_bytes = MIN(keep_bytes, SHORT_KEEP_BYTES);

@@ -66,8 +66,10 @@ MUST_USE enum status spill_read(struct execution *execution, struct spill_reader
 
 /* ---- hash partitioning into spill files (hash_spill.c) ---- */
 
-#define PARTITION_COUNT     16
-#define PARTITION_LEVEL_MAX 6 /* at this depth nothing is spilled, since 16^6 files are enough */
+#define PARTITION_COUNT 16
+/* Files that were split this many times are processed in memory, however large they are, because
+ * 16^6 files are enough. */
+#define PARTITION_LEVEL_MAX 6
 
 /* A spill file that is waiting to be processed. */
 struct partition {
@@ -101,8 +103,8 @@ MUST_USE static inline enum status partitions_read(struct partitions *parts,
                                                    struct packed_row **row_out) {
     return spill_read(execution, &parts->reader, row_out);
 }
-/* The first spills the node's slots as a row. The second loads the next row of the current file
- * back into them. */
+/* partitions_add_slots spills the node's current row to the file for `hash`. partitions_read_slots
+ * reads the next row of the current file, and makes it the node's current row again. */
 MUST_USE enum status partitions_add_slots(struct partitions *parts, struct execution *execution,
                                           const struct plan_node *node, uint64_t hash);
 MUST_USE enum status partitions_read_slots(struct partitions *parts, struct execution *execution,

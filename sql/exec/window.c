@@ -14,7 +14,8 @@
 
 #include "sql/expr/function.h"
 
-/* A window and its frame. All aggregates over it share one window_fold. */
+/* A window and its frame. All aggregates over it share one window_fold, which updates them as the
+ * frame moves. */
 struct framed_window {
     const struct bound_window *window;
     struct window_frame frame;
@@ -24,7 +25,7 @@ struct framed_window {
 struct window_function {
     const struct bound_window_call *call;
     struct framed_window *framed; /* NULL if the function ignores the frame */
-    uint32_t number;              /* an aggregate's number in the fold */
+    uint32_t number;              /* for an aggregate, its index among those of framed->fold */
     uint64_t distance;            /* the argument n of NTILE, LAG, LEAD or NTH_VALUE */
     struct window_cursor cursor;  /* for the functions that read other rows */
     bool is_kept;                 /* `value` is final for this partition (EXEC-WINDOW-2) */

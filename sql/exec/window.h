@@ -68,7 +68,9 @@ struct window_frame {
     const struct bound_window *window;
     uint64_t from, to;
     uint64_t start_rows, end_rows; /* the offsets of a ROWS or GROUPS frame */
-    struct decimal limit; /* storage for the limit of a RANGE frame, if it is a large decimal */
+    /* For a RANGE frame with an offset, the ORDER BY value at the frame's edge is stored here if it
+     * is a large decimal. */
+    struct decimal limit;
     struct window_cursor start, end;
 };
 /* Opens a frame and evaluates its offsets. Fails with ER_WINDOW_FRAME_ILLEGAL (3586) if one is

@@ -31,13 +31,16 @@
 #define PIECE_ROWS   256
 #define ORDERED_ROWS 32 /* doubles are added in row order up to this frame size (WINDOW-FOLD-2) */
 
-/* A queue of the aggregates of whole pieces, with window_fold.width states for each piece. */
+/* A queue with the partial aggregates of the pieces in the middle of the frame. A piece is a run of
+ * PIECE_ROWS rows, and has one state for each of the window's aggregates. */
 struct pieces {
     struct arena *arena, *other;    /* hold the states; pieces_age swaps them */
     struct aggregate_state **items; /* the queue begins at items[first] */
     uint32_t first, count, capacity;
-    uint32_t older; /* the leading pieces that hold the aggregate up to the last of them */
-    struct aggregate_state *rest; /* the combined aggregate of the remaining pieces */
+    /* The number of "older" pieces at the front of the queue. Each of them holds the aggregate of
+     * itself and all later "older" pieces, so that it can leave without a recomputation. */
+    uint32_t older;
+    struct aggregate_state *rest; /* the combined aggregate of the pieces after the first `older` */
 };
 
 struct window_fold {
@@ -50,14 +53,18 @@ struct window_fold {
     struct aggregate_state *head, *tail;
     struct pieces pieces;
     struct arena *head_arena, *tail_arena;
-    /* Cursors at the rows that enter the frame, at those that are read again for the head, and at
-     * the start of the frame. */
+    /* `enter` reads the rows that enter the frame. `again` reads a row a second time, when the
+     * partial aggregates at the start of the frame are rebuilt. `inside` stays at the start of the
+     * frame, so that the frame's rows are not freed. */
     struct window_cursor enter, again, inside;
-    struct window_cursor listing; /* reads a whole frame in order; `inside` keeps its rows */
+    /* Reads a whole frame in row order. It does not keep rows from being freed, because `inside`
+     * does that. */
+    struct window_cursor listing;
 };
 
-/* Returns whether the aggregate is kept as partial results. A JSON aggregate over a sliding frame
- * is not (WINDOW-FOLD-3). */
+/* Returns whether the aggregate is computed by combining partial results. A JSON aggregate over a
+ * sliding frame is computed anew for each row instead, because its partial results would be as
+ * large as the frame (WINDOW-FOLD-3). */
 static bool is_combinable(const struct window_fold *fold, const struct bound_aggregate *aggregate) {
     enum aggregate_kind kind = aggregate_kind_of(aggregate);
     bool is_document = kind == AGGREGATE_KIND_JSON_ARRAY || kind == AGGREGATE_KIND_JSON_OBJECT;
@@ -166,7 +173,8 @@ static struct aggregate_state *states_copy(const struct window_fold *fold,
     return copy;
 }
 
-/* Moves the tail, which has reached PIECE_ROWS rows, to the end of the queue of pieces. */
+/* Moves the tail, the partial aggregate of the frame's newest rows, to the end of the queue of
+ * pieces. It is called when the tail has PIECE_ROWS rows. */
 static enum status piece_add(struct window_fold *fold) {
     struct pieces *pieces = &fold->pieces;
     if (pieces->first > 0 && pieces->first + pieces->count == pieces->capacity) {
@@ -182,7 +190,8 @@ static enum status piece_add(struct window_fold *fold) {
     return states_combine(fold, pieces->rest, piece);
 }
 
-/* Makes all pieces "older" ones, by combining each with those after it, from last to first. */
+/* Turns each queued piece (the aggregate of PIECE_ROWS rows) into the aggregate of itself and all
+ * later pieces, working from last to first. This is the flip step of the Two-Stacks algorithm. */
 static enum status pieces_age(struct window_fold *fold) {
     struct pieces *pieces = &fold->pieces;
     struct arena *emptied = pieces->arena;
@@ -207,7 +216,9 @@ static struct aggregate_state *head_at(const struct window_fold *fold, uint64_t 
     return fold->head + (number - fold->head_first) * fold->width;
 }
 
-/* Makes the rows from the end of the old head up to `to` the new head. */
+/* Rebuilds the head, the partial aggregates at the start of the frame, for the rows from the end of
+ * the old head up to `to`. Each row gets the aggregate from itself to `to`, so that a row can leave
+ * the frame without a recomputation. */
 static enum status head_make(struct window_fold *fold, uint64_t to) {
     if (fold->head == NULL)
         fold->head = arena_array(fold->execution->arena, struct aggregate_state,
@@ -227,7 +238,9 @@ static enum status head_make(struct window_fold *fold, uint64_t to) {
     return status;
 }
 
-/* Refills the empty head from the first piece, or from the tail if there is no piece. */
+/* Refills the head, the per-row partial aggregates at the start of the frame, after all its rows
+ * have left. It takes the rows of the first queued piece, or the frame's newest rows (the tail) if
+ * no piece is queued. */
 static enum status head_refill(struct window_fold *fold) {
     struct pieces *pieces = &fold->pieces;
     if (pieces->count == 0) {
@@ -272,7 +285,9 @@ static enum status row_inside(struct window_fold *fold, uint64_t number,
     return window_row(fold->rows, fold->execution, &fold->listing, number, row_out);
 }
 
-/* Computes an aggregate by adding the frame's rows in order (WINDOW-FOLD-2, WINDOW-FOLD-3). */
+/* Computes an aggregate by adding the frame's rows in order, without partial results. This serves
+ * JSON aggregates, and sums of doubles over small frames, whose rounding depends on the order
+ * (WINDOW-FOLD-2, WINDOW-FOLD-3). */
 static enum status add_in_order(struct window_fold *fold, const struct bound_aggregate *aggregate,
                                 struct aggregate_state *state) {
     struct execution *execution = fold->execution;

@@ -68,13 +68,15 @@ void window_frame_reset(struct window_frame *frame) { frame->from = frame->to = 
 
 enum side { SIDE_START, SIDE_END };
 
-/* The limit of one edge of a RANGE frame, computed for the current row. */
+/* The limit of one edge of a RANGE frame: the current row's ORDER BY value plus or minus the
+ * frame's offset. */
 struct limit {
     const struct bound_window *window;
     const struct bound_frame_edge *edge;
     enum side side;
-    bool is_key_null;   /* the current row's key is NULL */
-    bool is_limit_null; /* the limit overflowed (WINDOW-FRAME-2) */
+    bool is_key_null; /* the current row's key is NULL */
+    /* the key plus or minus the offset is outside the range of dates (WINDOW-FRAME-2) */
+    bool is_limit_null;
 };
 
 static enum status key_is_null(struct execution *execution, const struct bound_window *window,
@@ -85,8 +87,9 @@ static enum status key_is_null(struct execution *execution, const struct bound_w
     return status;
 }
 
-/* Computes the limit from the current row, which is in the slots. A large decimal is copied to
- * `memory`, because temporary values are freed when the next row is read. */
+/* Computes the limit of a RANGE frame's edge, which is the current row's ORDER BY value plus or
+ * minus the offset. A large decimal is copied to `memory`, because temporary values are freed when
+ * the next row is read. */
 static enum status limit_open(struct limit *limit, struct execution *execution,
                               struct decimal *memory) {
     enum status status = key_is_null(execution, limit->window, &limit->is_key_null);
@@ -101,14 +104,15 @@ static enum status limit_open(struct limit *limit, struct execution *execution,
     return status;
 }
 
-/* Sets *is_out if the row in the slots lies before the frame's start or after its end, according to
- * limit->side. */
+/* Sets *is_out to whether the loaded row lies before the frame's start or after its end, according
+ * to limit->side. */
 static enum status limit_leaves_out(const struct limit *limit, struct execution *execution,
                                     bool *is_out) {
     bool is_null, is_start = limit->side == SIDE_START;
     enum status status = key_is_null(execution, limit->window, &is_null);
     if (status != STATUS_OK) return status;
-    if (is_null || limit->is_key_null) { /* NULLs are far from all values (WINDOW-FRAME-1) */
+    /* A NULL key is within the offset only of another NULL key (WINDOW-FRAME-1). */
+    if (is_null || limit->is_key_null) {
         bool nulls_are_first = !limit->window->order[0].is_descending;
         bool is_before = is_null == nulls_are_first;
         *is_out = is_null != limit->is_key_null && is_before == is_start;
@@ -126,8 +130,9 @@ static enum status limit_leaves_out(const struct limit *limit, struct execution 
 
 /* ---- edges ---- */
 
-/* Advances one edge of a RANGE frame with an offset. The start passes the rows before its limit,
- * and the end passes the rows up to its limit. */
+/* Advances one edge of a RANGE frame with an offset. The edge's limit is the current row's ORDER BY
+ * value plus or minus the offset. The start moves past the rows before its limit, and the end moves
+ * past the rows up to and including its limit. */
 static enum status edge_to_limit(struct window_frame *frame, struct execution *execution,
                                  struct window_rows *rows, const struct window_place *place,
                                  enum side side) {

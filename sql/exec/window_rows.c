@@ -27,12 +27,16 @@ struct window_key {
 struct window_rows {
     const struct plan_node *input_node;
     struct stage *input;
-    struct slot_image image; /* the input's slots after its last step (WINDOW-ROWS-3) */
+    /* The input's latest row. Window functions overwrite these values with other rows, so they are
+     * restored before the input is read again (WINDOW-ROWS-3). */
+    struct slot_image image;
     bool is_disturbed;
     struct window_key *partition, *order;
     uint32_t partition_count, order_count;
     struct window_cursor *cursors;
-    struct arena *arena, *other; /* the rows in memory, and the spare arena (WINDOW-ROWS-1) */
+    /* the rows in memory, and the spare arena to which window_rows_trim copies those that are still
+     * needed (WINDOW-ROWS-1) */
+    struct arena *arena, *other;
     size_t trim_at;
     struct packed_row **items; /* the rows in memory, numbered from `first` to first + kept */
     uint64_t first, kept, capacity;

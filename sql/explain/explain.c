@@ -150,8 +150,8 @@ static void print_join(struct tree *tree, const struct plan_node *node) {
     buffer_printf(&tree->out, ")");
 }
 
-/* Prints an expression. If it is a slot that a PROJECT below fills, as for the keys and arguments
- * of window functions, prints the expression that is computed there. */
+/* Prints an expression. If it only refers to a value that a PROJECT operator below has computed, as
+ * the keys and arguments of window functions do, prints the expression that is computed there. */
 static void print_slot(struct tree *tree, const struct plan_node *node, const struct expr *expr) {
     const struct expr *found = expr;
     for (; node != NULL && expr->kind == EXPR_SLOT && found == expr; node = node->input) {
@@ -260,7 +260,7 @@ static void print_measure(struct tree *tree, const struct plan_node *node) {
 
 static void print_node(struct tree *tree, const struct plan_node *node, uint32_t depth) {
     if (node == NULL || depth > EXPLAIN_DEPTH_MAX) return;
-    if (node->kind == PLAN_PROJECT) { /* not worth a line */
+    if (node->kind == PLAN_PROJECT) { /* A projection gets no line of its own. */
         print_node(tree, node->input, depth);
         return;
     }

@@ -20,7 +20,9 @@ struct table_list {
     uint32_t id;
     /* Operators passed on the way down. They are reported in the Extra column of the next table. */
     bool has_sort, has_group, has_window;
-    bool has_automatic_index; /* the next table is read through an automatic index */
+    /* the next table is read through an automatic index, a hash table that a correlated subquery
+     * builds once */
+    bool has_automatic_index;
     const char *select_type;
 };
 
