@@ -581,8 +581,9 @@ struct scan_spec {
     /* An UPDATE reads the rows. Under READ COMMITTED it does not wait for a locked row whose last
      * committed version fails the filter, which InnoDB calls a semi-consistent read. */
     uint8_t is_for_update_statement;
-    /* The caller of a locking scan needs only columns that the secondary index contains. This sets
-     * READ_ENTRY_SUFFICES in the requests (wire/request.h). */
+    /* The locking scan only checks that an index entry exists, as a foreign key check does. It need
+     * not wait for a locked row that keeps the entry whether its writer commits or not
+     * (READ_ENTRY_SUFFICES in wire/request.h). */
     uint8_t needs_entry_only;
     /* The caller needs only the key columns, so a long row may be returned as its stub, which is
      * the row without its long values (row/format/stub.h). The scan must push no program down to

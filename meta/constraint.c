@@ -21,7 +21,9 @@
  */
 #include "meta/controller_private.h"
 
-#define AWAIT_ROUNDS 2 /* Rounds of waiting for open transactions (CONSTRAINT-3). */
+/* How many times the controller waits for the open transactions that have written to a table,
+ * before the rows are validated against a new constraint (CONSTRAINT-3). */
+#define AWAIT_ROUNDS 2
 
 /* ---- steps ---- */
 
@@ -30,7 +32,8 @@ bool constraints_step(struct table_definition *next, const struct table_definiti
     bool is_unused = table_has_constraint(target, CONSTRAINT_UNUSED);
     bool is_trusted = !is_unused && !table_has_constraint(target, CONSTRAINT_UNVALIDATED);
     if (!alter_has_indexes(next, target)) {
-        /* The indexes must be public first (CONSTRAINT-1). */
+        /* Hold new constraints back until their indexes are fully built, because enforcing a
+         * foreign key searches its index (CONSTRAINT-1). */
         if (!is_unused) *next = table_without_pending(next, arena);
     } else if (is_trusted ||
                (table_has_pending_constraints(now) && alter_has_indexes(now, target))) {
@@ -69,7 +72,7 @@ static void await_table(struct changes *changes, const struct table_definition *
 static void await_begin(struct controller *controller, const struct table_definition *current,
                         uint16_t round, struct arena *arena) {
     struct changes *changes = &controller->changes;
-    /* Ask every shard, because a parent table may use a different bucket map. */
+    /* Ask every shard, because a parent table may be stored on other shards than its child. */
     run_begin(controller, &changes->job_run, MAP_DEFAULT);
     await_table(changes, current, round);
     for (uint32_t i = 0; i < current->foreign_key_count; i++) {

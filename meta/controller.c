@@ -117,7 +117,9 @@ static void controller_load_again(struct controller *controller) {
     LIST_EACH(link, &controller->inbox)
     CONTAINER_OF(link, struct pending_request, link)->is_decided = false;
     machine_move(&controller->machine, LOADING);
-    controller->retry_at_us = controller->now_us; /* The reload starts in this same step. */
+    /* A retry time of now makes this same call of controller_step start to reload the configuration
+     * store. */
+    controller->retry_at_us = controller->now_us;
 }
 
 static void on_loaded(struct controller *controller, const struct config_store_done *done) {
@@ -207,13 +209,15 @@ static bool node_is_expected(const struct placement *placement, const struct reg
     return false;
 }
 
-/* Decides a node's registration. A repeated request with the same nonce keeps its incarnation
- * (CONTROLLER-1). A new nonce gets a new incarnation, which replaces the node's previous one. */
+/* Decides a node's registration, which gives the node a number called its incarnation. A repeated
+ * request with the same nonce keeps that number (CONTROLLER-1). A new nonce gets a new incarnation,
+ * which replaces the node's previous one. */
 static enum status registration_decide(struct decision *decision,
                                        const struct register_node *request) {
     struct placement *proposed = &decision->proposed;
     if (!node_is_expected(proposed, request)) return STATUS_DENIED;
-    /* The node has seen a newer configuration, so the store is an old copy (R6). */
+    /* The node has seen a newer configuration than the controller has, so the configuration store
+     * must be an old copy. Refuse the node (R6). */
     if (request->seen_revision > proposed->revision) return STATUS_INVALID;
     struct meta_node *node = proposed_node(decision, request->node);
     if (node != NULL && node->nonce == request->nonce && node->incarnation != 0) {
@@ -233,7 +237,9 @@ static enum status registration_decide(struct decision *decision,
         .role = request->role,
         .is_live = true,
         .incarnation = ++proposed->incarnation_last,
-        .group = node->group, /* 0 until all storage nodes have registered (PLACEMENT-6). */
+        /* The node's replication group. It is 0 until all storage nodes have registered, because
+         * only then are the groups formed (PLACEMENT-6). */
+        .group = node->group,
         .nonce = request->nonce,
         .name = request->name,
         .address = request->address,
@@ -388,8 +394,8 @@ static void cluster_form(struct controller *controller, struct decision *decisio
     maps_form(decision);
 }
 
-/* Registers the controller itself as a node. Each start has a new nonce, and so gets a new
- * incarnation. */
+/* Registers the controller itself as a node. Each start of the process has a new nonce, and so gets
+ * a new registration number (incarnation). */
 static void controller_register(struct controller *controller, struct decision *decision) {
     const struct controller_options *options = &controller->options;
     struct register_node request = {.node = options->node,
@@ -488,7 +494,8 @@ static void on_learned(struct controller *controller, const struct message *mess
     if (member == NULL || node == NULL || node->incarnation != message->header.from_incarnation)
         return;
     if (learned->version == 0) member->learned_version = member->in_use_version = 0;
-    /* Both versions only rise, so a lower value comes from a delayed report. */
+    /* A daemon's newest dictionary version and its oldest one in use only rise, so a lower value
+     * comes from a delayed report. */
     member->learned_version = MAX(member->learned_version, learned->version);
     member->in_use_version = MAX(member->in_use_version, learned->in_use);
     uint32_t version = controller->state.dictionary.version;
@@ -557,7 +564,8 @@ static void on_deadline(struct controller *controller) {
 
 static void controller_set_deadline(struct controller *controller) {
     uint64_t at_us = MIN(controller->retry_at_us, members_deadline(controller));
-    /* In the other states, the controller must first wait for the store. */
+    /* While the controller loads the configuration store or writes to it, it can decide nothing, so
+     * these deadlines apply only in the state LEADING. */
     if (controller->machine.state == LEADING) {
         at_us = MIN(at_us, placement_deadline(controller));
         at_us = MIN(at_us, dictionary_deadline(controller));

@@ -33,19 +33,23 @@ struct transfer {
 struct member {
     uint16_t node;
     bool is_connected;
-    /* The node has registered with this controller process, under the incarnation that the
-     * configuration store has. */
+    /* The node has registered with this controller process, and its registration number
+     * (incarnation) is the one that the configuration store has. */
     bool is_registered;
-    bool is_back;              /* The node has sent a message although it was declared dead. */
-    uint32_t dead_incarnation; /* The incarnation whose process is known to have exited, or 0. */
-    uint64_t exit_noticed_us;  /* When the controller learned of that exit. */
-    uint64_t closed_since_us;  /* When the connection closed. UINT64_MAX while it is open. */
+    bool is_back; /* The node has sent a message although it was declared dead. */
+    /* The node's registration number (incarnation) whose process is known to have exited, or 0. */
+    uint32_t dead_incarnation;
+    /* When the controller learned that the process of dead_incarnation had exited. */
+    uint64_t exit_noticed_us;
+    uint64_t closed_since_us; /* When the connection closed. UINT64_MAX while it is open. */
     /* When the node came under suspicion. UINT64_MAX if it is not suspected. */
     uint64_t suspect_since_us;
     /* When the node's last message arrived, and when the last heartbeat was sent to it. */
     uint64_t heard_us, beat_us;
-    uint64_t answer_us;     /* A decaying maximum of the node's heartbeat round-trip times. */
-    uint64_t seen_revision; /* The configuration revision that the node has logged (R6). */
+    uint64_t answer_us; /* A decaying maximum of the node's heartbeat round-trip times. */
+    /* The revision of the cluster configuration that the node had logged when it registered. A
+     * revision above the controller's shows that the configuration store is an old copy (R6). */
+    uint64_t seen_revision;
     /* The newest dictionary version that a SQL daemon has, and the oldest one that its statements
      * still use. */
     uint32_t learned_version, in_use_version;
@@ -68,7 +72,8 @@ void members_on_load(struct controller *controller);
 void members_restart_timers(struct controller *controller);
 void members_on_deadline(struct controller *controller);
 uint64_t members_deadline(const struct controller *controller);
-/* Returns whether this incarnation of a SQL daemon was declared dead or has been replaced. */
+/* Returns whether this registration (incarnation) of a SQL daemon was declared dead or has been
+ * replaced by a later one. */
 bool incarnation_is_ended(const struct placement *placement, uint32_t incarnation);
 /* Returns the reason why a node is declared dead, as a phrase for the log. */
 const char *member_evidence(struct controller *controller, const struct meta_node *node);
@@ -101,10 +106,11 @@ struct pending_request {
     struct list_link link;
     struct arena pending_request_arena;
     struct message *message; /* A copy of the REGISTER, PROPOSE or DDL message. */
-    bool is_decided;         /* The request is part of the store write that is in flight. */
-    enum status status;      /* The status for the reply to a REGISTER or PROPOSE. */
-    struct ddl_done done;    /* The reply to a DDL request. */
-    uint64_t since_us;       /* When the request arrived. */
+    /* The request's decision is part of the write to the configuration store that is in flight. */
+    bool is_decided;
+    enum status status;   /* The status for the reply to a REGISTER or PROPOSE. */
+    struct ddl_done done; /* The reply to a DDL request. */
+    uint64_t since_us;    /* When the request arrived. */
 };
 
 /* ---- the data dictionary (dictionary.c, job.c) ---- */
@@ -118,7 +124,7 @@ struct schema_item {
     struct slice definition;
     uint64_t revision;
 };
-/* The progress of one shard through the items of a schema_run. */
+/* The progress of one shard through a list of SCHEMA messages (struct schema_run). */
 struct run_shard {
     uint16_t shard;
     uint32_t item;       /* The index of the next item that the shard has to acknowledge. */
@@ -126,7 +132,8 @@ struct run_shard {
     uint64_t again_us;   /* When to send the item again. */
     uint32_t term;       /* The shard's term when the item was last sent. */
 };
-/* A list of SCHEMA messages that each shard of a bucket map must process in order. */
+/* A list of SCHEMA messages that the controller sends to a set of shards. Each shard must process
+ * them in order. */
 struct schema_run {
     struct arena run_arena;
     struct schema_item *items;
@@ -138,19 +145,23 @@ struct schema_run {
 };
 
 enum job_phase {
-    JOB_SHARDS = 1, /* The step's definition is being sent to every shard. */
-    /* The step's definition is in the dictionary. The job waits until no statement uses the
-     * previous version, and until new indexes are filled. */
+    /* The table definition of the schema change's current step is being sent to every shard. */
+    JOB_SHARDS = 1,
+    /* The table definition of the current step is in the dictionary. The schema change waits until
+     * no statement uses the previous dictionary version, and until new indexes are filled. */
     JOB_DRAIN = 2,
 };
 /* The named steps of a schema change job. A step goes through the phases of enum job_phase. */
 enum job_step {
-    ALTER_BACK = 4,     /* The shards are reverting to the dictionary's definition (JOB-4). */
-    REBUILD_FREEZE = 1, /* The old table becomes read-only. */
+    /* An ALTER TABLE is being rolled back, so the shards return to the table definition that the
+     * dictionary has (JOB-4). */
+    ALTER_BACK = 4,
+    REBUILD_FREEZE = 1, /* The table that is to be copied becomes read-only. */
     /* The old table has no writers left, and its rows are copied to the new table. */
     REBUILD_COPY = 2,
     REBUILD_THAW = 3, /* The copy has failed, and the old table becomes writable again. */
-    /* The table and the partition are swapped, but both are still read-only (EXCHANGE-2). */
+    /* EXCHANGE PARTITION has swapped the table and the partition. Both stay read-only until the
+     * statements from before the swap have ended (EXCHANGE-2). */
     EXCHANGE_SETTLE = 5,
 };
 /* The schema change in progress. It is stored under the key `job`, so it survives a restart of the
@@ -174,7 +185,8 @@ struct job {
      * partition. The definition is empty for all other jobs. */
     struct slice partitioned;
     uint16_t partition;
-    /* The step that is being sent to the shards relies on the requester's table lock. */
+    /* The session that requested the change holds a table lock, and the step that is being sent to
+     * the shards relies on that lock to keep transactions away. */
     uint8_t holds_lock;
 };
 
@@ -186,14 +198,20 @@ struct changes {
     struct list answers;
     struct arena job_arena;
     struct job job;
-    /* The request that the job will answer. Its request_id is 0 if no requester is waiting. */
+    /* The header of the DDL request that gets the running schema change's reply. Its request_id is
+     * 0 if no SQL daemon is waiting for one. */
     struct message_header job_request;
-    bool is_backfilled; /* In JOB_DRAIN, the shards have finished their part of the step. */
-    /* The requester must check that the existing rows satisfy the new constraints. */
+    /* In the phase JOB_DRAIN, the shards have finished backfilling new indexes, or have finished
+     * waiting for older transactions before a constraint is validated. */
+    bool is_backfilled;
+    /* The SQL daemon that requested the change must check that the existing rows satisfy the new
+     * constraints. */
     bool needs_validation;
-    /* The requester has been told to fill index tables, copy rows or validate constraints. */
+    /* The SQL daemon that requested the change has been told to backfill unique indexes, copy rows
+     * or validate constraints. */
     bool is_fill_requested;
-    /* The requester's result: DDL_FILLED, DDL_UNFILLABLE, or 0 for none yet. */
+    /* The result that the requesting SQL daemon has reported for its backfill, copy or validation.
+     * It is DDL_FILLED for success, DDL_UNFILLABLE for failure, or 0 for none yet. */
     uint8_t fill_answer;
     enum status given_up; /* STATUS_CANCELLED if the requester has cancelled the job (JOB-4). */
     uint64_t since_us;    /* When the current phase of the job began. */
@@ -211,7 +229,8 @@ struct changes {
 void dictionary_open(struct controller *controller);
 void dictionary_close(struct controller *controller);
 void dictionary_on_load(struct controller *controller);
-/* Called when the store has committed a decision that ends the incarnation of a SQL daemon. */
+/* Called when the configuration store has committed a decision that declares a SQL daemon dead or
+ * replaces its registration. */
 void dictionary_on_daemon_ended(struct controller *controller);
 void dictionary_on_ddl(struct controller *controller, const struct message *message);
 void dictionary_on_done(struct controller *controller, const struct message *message);
@@ -227,9 +246,9 @@ void dictionary_describe(const struct controller *controller, struct json_builde
 void dictionary_answer(struct controller *controller, const struct message_header *request,
                        const struct ddl_done *done);
 
-/* Adds a DDL request to the decision, or the first step of its job. If a RENAME fails, *refused_out
- * is the number of its renames that were examined. With STATUS_DENIED, it is the exceeded limit
- * (enum ddl_excess). */
+/* Adds a DDL request's dictionary changes to the decision, or the first step if the change needs
+ * several. If a RENAME fails, *refused_out is the number of its renames that were examined. With
+ * STATUS_DENIED, it is the exceeded limit (enum ddl_excess). */
 MUST_USE enum status ddl_decide(struct decision *decision, const struct message *request,
                                 uint32_t *refused_out);
 
@@ -254,10 +273,11 @@ void transfer_end(struct transfer *transfer);
 /* Validates a CREATE, ALTER or TRUNCATE TABLE request, and adds the first step of its job to the
  * decision. */
 MUST_USE enum status job_begin(struct decision *decision, const struct message *request);
-/* Advances the job if its current phase is complete. Returns whether it added anything to the
- * decision. */
+/* Advances the running schema change if its current phase is complete. Returns whether it added
+ * anything to the decision, which is the next write to the configuration store. */
 bool job_decide(struct controller *controller, struct decision *decision);
-/* Reloads the job from the stored state, and starts its new phase if that has changed. */
+/* Reloads the running schema change from the configuration store's state, and starts its new phase
+ * if that has changed. */
 void job_on_decided(struct controller *controller);
 void job_work(struct controller *controller);
 /* Decodes a definition that is part of a job. Decoding cannot fail, because the definition was
@@ -275,10 +295,11 @@ void foreign_keys_rename(struct decision *decision, const struct table_definitio
 uint64_t foreign_keys_rename_bytes(const struct decision *decision,
                                    const struct table_definition *before,
                                    const struct table_definition *after);
-/* Returns whether a child of the request's table has changed since the dictionary version on which
- * the request is based. */
+/* Returns whether a table with a foreign key to the DDL request's table has changed since the
+ * dictionary version on which the request is based. */
 bool foreign_keys_are_newer(const struct decision *decision, const struct ddl *ddl);
-/* Returns the bucket map of a table. Tables of the database `mysql` live in the system shard. */
+/* Returns the number of the map that assigns a table's hash buckets to shards. Tables of the
+ * database `mysql` live in the system shard. */
 uint32_t job_map_of(const struct table_definition *definition);
 struct job job_open(const struct message *request);
 struct slice job_encode(const struct job *job, struct arena *arena);
@@ -286,8 +307,8 @@ struct slice job_encode(const struct job *job, struct arena *arena);
  * `before` is the table's previous definition, whose ids are kept, or NULL. */
 void job_assign_ids(struct decision *decision, struct table_definition *definition,
                     const struct table_definition *before, uint32_t *next_index_id);
-/* Makes `definition` the job's current step, with the job's version, and adds the job to the
- * decision. */
+/* Makes `definition` the table definition of the schema change's current step, and stamps it with
+ * job->version. It then adds the job's new state to the next write to the configuration store. */
 void job_put(struct decision *decision, struct job *job, struct table_definition *definition);
 /* Deletes the job and records its result, so that a repeated request gets the same reply. */
 void job_finish(struct decision *decision, const struct job *job);
@@ -296,9 +317,11 @@ void job_finish(struct decision *decision, const struct job *job);
 MUST_USE enum status job_given_up(const struct controller *controller);
 /* Returns the time at which the job's current phase times out, or UINT64_MAX. */
 uint64_t job_timeout_at(const struct changes *changes);
-/* Returns whether no statement that was planned with a version before the job's can still write. */
+/* Returns whether no statement can write any more that was planned with a dictionary version from
+ * before the schema change's current step. */
 bool job_is_drained(struct controller *controller);
-/* Returns whether the SQL daemon that requested the job is still live, in the same incarnation. */
+/* Returns whether the SQL daemon that requested the schema change is still live, and has not
+ * registered anew since. */
 bool job_requester_is_live(const struct controller *controller, const struct job *job);
 
 /* ---- the intermediate definitions of an online ALTER TABLE (alter.c) ---- */
@@ -307,12 +330,13 @@ bool job_requester_is_live(const struct controller *controller, const struct job
  * they would have to be rewritten. */
 MUST_USE enum status alter_check(const struct table_definition *now,
                                  const struct table_definition *target);
-/* Computes the definition of the next step in the arena. Returns false if no index or constraint
- * changes its state in that step. */
+/* Computes in the arena the table definition for the next step of an online ALTER TABLE from `now`
+ * to `target`. Returns false if no index or constraint changes its state in that step. */
 bool alter_next(const struct table_definition *now, const struct table_definition *target,
                 struct arena *arena, struct table_definition *next_out);
 bool alter_is_done(const struct table_definition *now, const struct table_definition *target);
-/* Returns whether all indexes of `target` are public in `now`. */
+/* Returns whether all indexes of the definition `target` are fully built and readable in the
+ * definition `now`. */
 bool alter_has_indexes(const struct table_definition *now, const struct table_definition *target);
 /* Returns whether `now` has a new index of this kind that is write-only and still needs a backfill.
  */
@@ -323,9 +347,10 @@ const struct index_definition *alter_index(const struct table_definition *defini
 
 /* ---- adding constraints to a table that has rows (constraint.c) ---- */
 
-/* Sets the states of the new constraints in `next`, the definition that follows `now`. On entry,
- * `next` has the target's constraints and its own index states. Returns whether constraints become
- * pending or stop being pending in this step. */
+/* Sets the states of the new constraints in `next`, which is the table definition for the step
+ * after `now` in an online ALTER TABLE. On entry, `next` has the constraints of the final
+ * definition `target`, and its own index states. Returns whether constraints begin or cease to
+ * await validation in this step. */
 bool constraints_step(struct table_definition *next, const struct table_definition *now,
                       const struct table_definition *target, struct arena *arena);
 /* Returns whether the step from `before` to `after` changes constraints and nothing else. */
@@ -341,29 +366,32 @@ bool constraints_await(struct controller *controller, const struct table_definit
 /* Gives the definition a private copy of its partition array, and returns it for modification. */
 struct partition_definition *stored_own_partitions(struct table_definition *definition,
                                                    struct arena *arena);
-/* Assigns table ids to the partitions, and to their index tables, that `before` does not have.
- * `before` may be NULL. */
+/* Assigns table ids to those partitions of `definition`, and to those internal tables of its unique
+ * indexes, that the previous definition `before` does not have. `before` may be NULL. */
 void stored_assign_ids(struct decision *decision, struct table_definition *definition,
                        const struct table_definition *before);
-/* Rebuilds each partition's array of index table ids, which is ordered like the index list.
- * `definition` is a copy of `target` with a different index list. Each id comes from `target`, or
- * else from `now`. */
+/* Updates each partition's array of index table ids to match the index list of `definition`. An
+ * index table is the internal table that enforces a unique index. `definition` is an intermediate
+ * step of an ALTER TABLE from `now` to `target`, and each id comes from `target`, or else from
+ * `now`. */
 void stored_follow(struct table_definition *definition, const struct table_definition *target,
                    const struct table_definition *now, struct arena *arena);
 /* Clears the ids of all partitions and indexes, so that they get new ones. */
 void stored_clear_ids(struct table_definition *definition, struct arena *arena);
-/* Describes the SCHEMA messages for a definition. Physical tables that `before` lacks get `make`,
- * and `before` may be NULL. Existing tables other than index tables get `alter`, unless that is 0.
- */
+/* Describes the SCHEMA messages that bring the shards from the table definition `before`, which may
+ * be NULL, to `definition`. A partition or other physical table that is new gets the change `make`.
+ * An existing one gets the change `alter`, unless that is 0 or the table is the internal table of a
+ * unique index. */
 struct stored_change {
     const struct table_definition *definition, *before;
     uint8_t make, alter; /* enum schema_change */
 };
 void stored_enter(struct schema_run *run, const struct stored_change *change);
-/* Returns the size of the definitions that stored_enter would make in one shard. It stops counting
- * once they are too large. */
+/* Returns the total size of the definitions that one shard would store for this table, which has
+ * one for each partition and unique index. It stops counting once they are too large. */
 uint64_t stored_bytes(const struct table_definition *definition, struct arena *arena);
-/* Returns false if the definitions that stored_enter would make are too large together. */
+/* Returns false if the definitions that a shard would store for this table's partitions and unique
+ * indexes are too large together. */
 bool stored_fit(const struct table_definition *definition, struct arena *arena);
 /* Returns whether two definitions of a partitioned table differ only in their partitions. */
 bool stored_are_kept(const struct table_definition *before, const struct table_definition *after,
@@ -381,7 +409,8 @@ bool stored_drops_partition(const struct table_definition *before,
 MUST_USE enum status rebuild_begin(struct decision *decision, const struct message *request);
 void rebuild_begin_shards(struct controller *controller);
 bool rebuild_decide(struct controller *controller, struct decision *decision);
-/* Adds the FREEZE step to the decision. The job must already have its table ids and its target. */
+/* Adds the first step of a table copy to the decision, which makes the old table read-only. The job
+ * must already have its table ids and its target definition. */
 void rebuild_freeze(struct decision *decision, struct job *job, const struct table_definition *old);
 /* Adds the new table of a rebuild to the dictionary, as a hidden table whose name no statement can
  * refer to. */
@@ -392,23 +421,25 @@ void rebuild_publish_copy(struct decision *decision, struct table_definition *co
 
 static inline bool job_is_exchange(const struct job *job) { return job->partitioned.size > 0; }
 MUST_USE enum status exchange_begin(struct decision *decision, const struct message *request);
-/* Returns whether the job is an exchange that only swaps ids, and so creates no new tables. */
+/* Returns whether the job is an EXCHANGE PARTITION that only swaps the ids of the table and the
+ * partition, and so copies no rows. */
 bool exchange_is_swap(const struct job *job, struct arena *arena);
-/* Adds the partition's SCHEMA messages to the current step. `alter` is the enum schema_change that
- * the other table gets in this step. */
+/* Adds the SCHEMA messages for the exchanged partition to the current step of an EXCHANGE
+ * PARTITION. `alter` is the enum schema_change that the unpartitioned table gets in this step. */
 void exchange_begin_shards(struct controller *controller, uint8_t alter);
 void exchange_publish(struct decision *decision, const struct job *job);
 void exchange_drop_copy(struct decision *decision, const struct job *job);
 void exchange_switch(struct controller *controller, struct decision *decision);
-/* Ends a swap once older statements have finished. Returns whether it added anything to the
- * decision. */
+/* Finishes an EXCHANGE PARTITION that has swapped table ids, once the statements from before the
+ * swap have ended. Returns whether it added anything to the decision. */
 bool exchange_settle(struct controller *controller, struct decision *decision);
 
 /* ---- sending SCHEMA messages to all shards (schema_run.c) ---- */
 
 void run_open(struct schema_run *run, struct chunk_source *source);
 void run_close(struct schema_run *run);
-/* Starts an empty run for the shards of this bucket map. Add its items with run_add. */
+/* Starts an empty list of SCHEMA messages for all shards that the bucket-to-shard map `map_number`
+ * uses. Add the messages with run_add. */
 void run_begin(struct controller *controller, struct schema_run *run, uint32_t map_number);
 /* Appends an item. The bytes of its definition must be in run_arena or outlive the run. */
 void run_add(struct schema_run *run, const struct schema_item *item);
@@ -416,7 +447,8 @@ bool run_is_done(const struct schema_run *run);
 void run_work(struct controller *controller, struct schema_run *run);
 /* Schedules the unanswered messages for a node to be sent again, because its connection is new. */
 void run_on_open(struct controller *controller, struct schema_run *run, uint16_t node);
-/* Handles a shard's reply. Returns false if the reply does not belong to this run. */
+/* Handles a shard's reply. Returns false if it does not answer one of the SCHEMA messages in `run`.
+ */
 bool run_on_done(struct controller *controller, struct schema_run *run,
                  const struct message *message);
 uint64_t run_deadline(const struct schema_run *run);
@@ -431,8 +463,8 @@ struct controller {
     struct effects *out;
     uint64_t now_us;
     uint64_t failure_us;
-    /* When to read the store again, and when the next step is expected. A much later step shows
-     * that the controller has stalled. */
+    /* When to read the configuration store again, and when the next call of controller_step is
+     * expected. A much later call shows that the controller has stalled. */
     uint64_t retry_at_us, expected_us;
     uint64_t full_since_us; /* When the store's disk became full, or 0 if it has space. */
     uint64_t operation_tag; /* The tag of the store operation in flight, or 0. */

@@ -57,7 +57,8 @@ static enum status ddl_drop_table(const struct ddl_run *run) {
     if (table == NULL) return STATUS_NOT_FOUND;
     decision_next_version(run->decision);
     decision_drop_table(run->decision, table);
-    /* The request names the object that holds the table's triggers. */
+    /* A DROP TABLE request uses its `definition` field to name the dictionary object that holds the
+     * table's triggers. Drop that object too. */
     struct slice key = object_key(run->decision->arena, run->ddl->database, run->ddl->definition);
     if (run->ddl->definition.size > 0 && slice_map_find(&run->dictionary->objects, key) != NULL)
         decision_drop_object(run->decision, key);
@@ -328,7 +329,8 @@ static enum status ddl_carry_out(struct decision *decision, const struct message
     case DDL_PUT_OBJECT: return ddl_put_object(&run);
     case DDL_DROP_OBJECT: return ddl_drop_object(&run);
     case DDL_FILLED:
-    case DDL_UNFILLABLE: return STATUS_ABORTED; /* The job that this reply belongs to has ended. */
+    /* This is a SQL daemon's backfill result for a schema change that has already ended. */
+    case DDL_UNFILLABLE: return STATUS_ABORTED;
     }
     return STATUS_INVALID;
 }

@@ -21,7 +21,8 @@ void decision_open(struct decision *decision, struct meta_state *state, struct a
                                   .next_table_id = state->dictionary.next_table_id};
     slice_map_open(&decision->by_key, state->source, 0);
     struct placement *proposed = &decision->proposed;
-    /* A formed cluster gets no new shards. */
+    /* The number of shards is fixed once the cluster has been created, so the copy needs no spare
+     * capacity. */
     if (from->is_formed) proposed->shard_capacity = from->shard_count;
     proposed->nodes = arena_array(arena, struct meta_node, META_NODES_STORED_MAX);
     proposed->shards = arena_array(arena, struct configuration_shard, proposed->shard_capacity);
@@ -148,8 +149,9 @@ void decision_put_map(struct decision *decision, uint32_t number) {
     decision->is_placement_changed = true;
 }
 
-/* Adds an incarnation of a SQL daemon to the sorted list of ended incarnations. When the list is
- * full, the oldest is dropped, on the assumption that no shard still has any state of it. */
+/* Adds a SQL daemon's registration number (incarnation) to the sorted list of those that are dead.
+ * When the list is full, the oldest is dropped, on the assumption that no shard still has any state
+ * of it. */
 void decision_end_incarnation(struct decision *decision, uint32_t incarnation) {
     struct placement *proposed = &decision->proposed;
     uint32_t place = proposed->ended_count;
@@ -287,7 +289,7 @@ static void put_cluster(struct decision *decision) {
     put_u8(&value, proposed->durability);
     put_u8(&value, proposed->replicas_wanted);
     pack_u16(&value, proposed->storage_nodes);
-    pack_u16(&value, 0); /* unused */
+    pack_u16(&value, 0); /* The stored format has two unused bytes here. */
     pack_u32(&value, proposed->incarnation_last);
     pack_u64(&value, proposed->revision);
     decision_put(decision, SLICE_LITERAL("cluster"), buffer_slice(&value))->revision =

@@ -76,8 +76,9 @@ static uint32_t live_on_host(const struct placement *placement, struct slice hos
     return count;
 }
 
-/* Logs that a host is down, if `node` is its last storage node and has just died along with all
- * others. Nothing is logged for a host without a name. */
+/* Logs that a host is down if `node` has just died and no storage node of its host is left alive.
+ * Only the host's highest-numbered storage node logs this, so that the line appears once. Nothing
+ * is logged for a host without a name. */
 static void log_host(const struct report *report, const struct meta_node *node) {
     const struct meta_node *before = placement_node(report->before, node->node);
     bool has_died = node->role == ROLE_STORAGE && !node->is_live && before != NULL &&

@@ -28,7 +28,8 @@
 #include "row/table/object_name.h"
 #include "wire/pack.h"
 
-/* How long the holder of a table lock waits for a running job (DICTIONARY-8). */
+/* How long a DDL request from a session with a table lock waits for a running schema change. The
+ * time is short because that change may itself be waiting for the lock (DICTIONARY-8). */
 #define LOCKED_QUEUE_US 100000
 
 void dictionary_open(struct controller *controller) {
@@ -169,7 +170,8 @@ void dictionary_on_ddl(struct controller *controller, const struct message *mess
         struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
         if (pending_request->message->ddl.nonce != message->ddl.nonce) continue;
         pending_request->message->header = message->header;
-        /* The requester cancels. dictionary_work will remove the request (DICTIONARY-5). */
+        /* DDL_UNFILLABLE for a queued request means that the SQL daemon cancels it. dictionary_work
+         * will remove the request (DICTIONARY-5). */
         if (kind == DDL_UNFILLABLE) pending_request->message->ddl.ddl_kind = kind;
         return;
     }
@@ -195,8 +197,9 @@ static bool kind_is_job(uint8_t kind) {
            kind == DDL_REBUILD_TABLE || kind == DDL_EXCHANGE_PARTITION;
 }
 
-/* Returns whether a request may overtake the running job (DICTIONARY-2). No job reads or writes an
- * account, so the order of the two has no effect. */
+/* Returns whether a DDL request may overtake the running schema change (DICTIONARY-2). Dropping an
+ * object may, because the object may be a table lock that the change waits for. Writing an account
+ * may, because no schema change reads or writes accounts. */
 static bool may_pass_job(const struct ddl *ddl) {
     const struct slice prefix = SLICE_LITERAL(ACCOUNT_OBJECT_PREFIX);
     if (ddl->ddl_kind == DDL_DROP_OBJECT) return true;
@@ -316,8 +319,8 @@ static void fence_work(struct controller *controller) {
 
 /* ---- entry points for controller.c ---- */
 
-/* Removes from the queue the requests that the store shows as started or finished. This also covers
- * a write whose reply from the store was lost. */
+/* Removes from the queue the DDL requests that the configuration store shows as started or
+ * finished. This also covers a write whose reply from the store was lost. */
 static void queue_settle(struct controller *controller) {
     struct changes *changes = &controller->changes;
     LIST_EACH(link, &changes->queue) {
@@ -335,8 +338,9 @@ static void queue_settle(struct controller *controller) {
     }
 }
 
-/* Reloads the job from the stored state. If the previous job has ended, it queues the reply for the
- * requester, whichever controller made the last decision. */
+/* Reloads the running schema change from the stored state. If the previous one has ended, it queues
+ * the reply for the SQL daemon that requested it, even if another controller process finished it.
+ */
 static void job_settle(struct controller *controller) {
     struct changes *changes = &controller->changes;
     struct message_header job_request = changes->job_request;

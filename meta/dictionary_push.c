@@ -19,8 +19,11 @@
 #include "meta/controller_private.h"
 #include "wire/pack.h"
 
-#define PUSH_PART_BYTES  MIB /* A part ends with the entry that reaches this size. */
-#define CHANGE_PARTS_MAX 48  /* One change may be as large as this many parts. */
+/* The whole dictionary is sent in parts. A part ends with the entry that reaches this size. */
+#define PUSH_PART_BYTES MIB
+/* An incremental dictionary update may be this many times the size of a part. A larger one is
+ * replaced by a transfer of the whole dictionary. */
+#define CHANGE_PARTS_MAX 48
 
 static_assert(PUSH_PART_BYTES + DEFINITION_BYTES_MAX + MIB < MESSAGE_BYTES_MAX,
               "a dictionary part fits in one message");
@@ -128,8 +131,8 @@ static void dictionary_send(struct controller *controller, uint16_t node,
                                               .entries = buffer_slice(&push->entries)};
 }
 
-/* Returns the member at index `place` of the placement if it is a registered SQL daemon, and
- * otherwise NULL. */
+/* Returns the controller's record of the node placement.nodes[place] if that is a registered SQL
+ * daemon, and otherwise NULL. */
 static struct member *receiver_at(struct controller *controller, uint32_t place) {
     const struct meta_node *node = &controller->state.placement.nodes[place];
     struct member *member = member_of(controller, node->node);
@@ -223,7 +226,8 @@ void dictionary_push_whole(struct controller *controller, uint16_t node) {
     struct member *member = member_of(controller, node);
     struct transfer *transfer = &member->transfer;
     transfer_end(transfer);
-    /* Each start of a controller raises incarnation_last, so a transfer id is never reused. */
+    /* Each start of a controller raises incarnation_last. Using it as the upper half of the
+     * transfer id keeps ids unique across restarts. */
     uint64_t generation = controller->state.placement.incarnation_last;
     *transfer = (struct transfer){.id = generation << 32 | ++controller->changes.transfer_count};
     arena_open(&transfer->keys_arena, controller->options.source, 0);

@@ -62,8 +62,9 @@ static void plan_successors(struct decision *decision, struct job *job,
         target.id = decision_next_table_id(decision);
         partition->table_id = 0;
         stored_assign_ids(decision, &other, partitioned);
-        CHECK(other.partitioning->items[job->partition].table_id ==
-              target.id + 1); /* The requester relies on consecutive ids (wire/meta.h). */
+        /* The requesting SQL daemon is told only the id of the table's copy, and relies on the
+         * partition's copy having the next id (wire/meta.h). */
+        CHECK(other.partitioning->items[job->partition].table_id == target.id + 1);
         uint32_t next_index_id = 1;
         stored_clear_ids(&target, arena);
         job_assign_ids(decision, &target, NULL, &next_index_id);
@@ -101,8 +102,8 @@ enum status exchange_begin(struct decision *decision, const struct message *requ
 
 /* ---- the partition's part in each step ---- */
 
-/* The definitions of the partitioned table before and after the switch. Both have the schema
- * version of the current step. */
+/* The definitions of the partitioned table before and after its partition is exchanged. Both have
+ * the schema version of the job's current step. */
 struct sides {
     struct table_definition *before, *after;
 };
@@ -189,8 +190,9 @@ void exchange_switch(struct controller *controller, struct decision *decision) {
     put_definition(decision, &job, sides.after);
 }
 
-/* Makes both tables writable when no statement from before the swap is left (EXCHANGE-2). A
- * requester that stops waiting earlier gets OK. */
+/* Makes both exchanged tables writable when no statement from before the swap is left (EXCHANGE-2).
+ * If the requesting SQL daemon cancels or times out earlier, it gets OK, because the swap cannot be
+ * undone. */
 bool exchange_settle(struct controller *controller, struct decision *decision) {
     struct changes *changes = &controller->changes;
     const struct job *job = &changes->job;

@@ -15,8 +15,9 @@ static bool foreign_key_names(const struct foreign_key_definition *foreign_key,
     return slice_equal(foreign_key->database, database) && slice_equal(foreign_key->table, name);
 }
 
-/* Updates the names in one foreign key, and returns whether it references `before`. The columns of
- * `before` must have the same positions in `after`. */
+/* Updates the names in one foreign key after its parent table's definition has changed from
+ * `before` to `after`. Returns whether the key references that parent. The columns must have the
+ * same positions in both definitions. */
 static bool foreign_key_follow(struct foreign_key_definition *foreign_key,
                                const struct table_definition *before,
                                const struct table_definition *after, struct arena *arena) {

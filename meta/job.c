@@ -31,7 +31,8 @@
  */
 #include "meta/controller_private.h"
 
-/* How long a job that needs validation waits for a requester that has not repeated its request. */
+/* How long a schema change that needs its constraints validated waits for the requesting SQL daemon
+ * to repeat its request, for example after a restart of the controller. */
 #define UNHEARD_S 30
 
 /* ---- encoding ---- */
@@ -125,7 +126,9 @@ static void job_begin_shards(struct controller *controller) {
     bool are_kept = change.before != NULL && change.alter == SCHEMA_ALTER &&
                     (stored_are_kept(change.before, definition, arena) ||
                      constraints_step_alone(change.before, definition, arena));
-    /* The shards' definitions need no change (STORED-3, CONSTRAINT-2). */
+    /* A step that changes only constraints or the list of partitions needs no message for the
+     * existing tables, because their definitions in the shards stay valid (STORED-3, CONSTRAINT-2).
+     */
     if (are_kept) change.alter = 0;
     run_begin(controller, &changes->job_run, job_map_of(definition));
     stored_enter(&changes->job_run, &change);
@@ -206,7 +209,8 @@ static void job_publish(struct controller *controller, struct decision *decision
     job.holds_lock = 0;
     struct table_definition *born = job_definition(job.current, decision->arena);
     bool is_new = job.kind != DDL_ALTER_TABLE;
-    /* A new child table starts read-only (JOB-3). */
+    /* A new table with foreign keys starts read-only, until all statements that may delete parent
+     * rows know of it (JOB-3). */
     bool is_child = is_new && born->foreign_key_count > 0;
     if (is_child) born->options |= TABLE_FROZEN;
     if (is_new || job_loses_rows(born, before, decision->arena)) {
@@ -277,8 +281,9 @@ static void job_next_step(struct controller *controller, struct decision *decisi
     job_put(decision, &job, &next);
 }
 
-/* Turns `target` into the target of a rollback. It removes the indexes that are not public in
- * `now`, the pending constraints, and the indexes that were added with those constraints. */
+/* Turns `target`, the definition at which the ALTER TABLE aims, into the goal of its rollback. It
+ * removes the indexes that are not fully built in `now`, the constraints that await validation, and
+ * the indexes that were added with those constraints. */
 static void job_drop_pending(struct decision *decision, struct job *job,
                              const struct table_definition *now, struct table_definition *target) {
     struct index_definition *kept =
@@ -318,9 +323,10 @@ static void job_give_up(struct controller *controller, struct decision *decision
 
 /* ---- cancellation and timeouts (JOB-4) ---- */
 
-/* The timeout does not run while the requester does its own part of the job. A requester may have
- * given up while the controller was down, so a job that needs its validation waits at most
- * UNHEARD_S to hear from it. */
+/* Returns when the current phase of the schema change times out. The timeout does not run while the
+ * requesting SQL daemon backfills, copies or validates rows. That daemon may have given up while
+ * the controller was down, so a change that needs its validation waits at most UNHEARD_S to hear
+ * from it. */
 uint64_t job_timeout_at(const struct changes *changes) {
     bool is_unheard = changes->needs_validation && changes->job_request.request_id == 0;
     uint32_t wait_s = is_unheard ? UNHEARD_S : changes->wait_s;
@@ -338,8 +344,8 @@ enum status job_given_up(const struct controller *controller) {
     return controller->now_us >= job_timeout_at(changes) ? STATUS_TIMEOUT : STATUS_OK;
 }
 
-/* Rolls back a step that was not published, by sending the dictionary's definition to all shards
- * again. */
+/* Rolls back a step of an ALTER TABLE that has not reached the dictionary, by sending the
+ * dictionary's table definition to all shards again. */
 static void job_go_back(struct controller *controller, struct decision *decision,
                         enum status status) {
     struct job job = controller->changes.job;
@@ -363,10 +369,10 @@ static bool job_has_pending(const struct table_definition *now,
     return !alter_has_indexes(now, target) || table_has_pending_constraints(now);
 }
 
-/* Handles a requester that gives up while statements still use the previous version. If everything
- * new is already public, the change counts as done and the requester gets OK. Otherwise the job
- * rolls back, and indexes start to do so after those statements have ended. Returns whether it
- * added anything to the decision. */
+/* Handles a schema change that is cancelled or times out while statements still use the previous
+ * dictionary version. If all new indexes and constraints are already usable, the change counts as
+ * done and the requesting SQL daemon gets OK. Otherwise the change rolls back, and its indexes are
+ * dropped after those statements have ended. Returns whether it added anything to the decision. */
 static bool job_drain(struct controller *controller, struct decision *decision) {
     struct changes *changes = &controller->changes;
     struct job job = changes->job;
@@ -383,7 +389,8 @@ static bool job_drain(struct controller *controller, struct decision *decision) 
         changes->job_request.request_id = 0;
         return false;
     }
-    /* Removing a constraint is compatible with the previous version, so it need not wait. */
+    /* Roll back an unvalidated constraint at once. The previous dictionary version lacks it too, so
+     * there is no need to wait for the statements that use that version. */
     if (table_has_pending_constraints(current)) {
         job_give_up(controller, decision, status);
         return true;
@@ -399,7 +406,8 @@ static bool job_drain(struct controller *controller, struct decision *decision) 
 static bool job_decide_shards(struct controller *controller, struct decision *decision) {
     const struct changes *changes = &controller->changes;
     enum status status = changes->job_run.failed;
-    /* The lock of a dead requester no longer keeps transactions away from the table. */
+    /* The step relies on the requesting session's table lock to keep transactions away. That lock
+     * is gone if its SQL daemon has died, so abort. */
     if (changes->job.holds_lock && !job_requester_is_live(controller, &changes->job))
         status = STATUS_ABORTED;
     if (status == STATUS_OK && run_is_done(&changes->job_run)) {
@@ -425,7 +433,8 @@ bool job_is_drained(struct controller *controller) {
     return members_have_left(controller, changes->job.version) && !changes->is_fence_due;
 }
 
-/* Makes a new child table writable, once all statements know of it (JOB-3). */
+/* Makes a new table with foreign keys writable, once all statements that may delete parent rows
+ * know of it (JOB-3). */
 static void job_thaw(struct controller *controller, struct decision *decision) {
     struct job job = controller->changes.job;
     struct table_definition *definition = job_definition(job.current, decision->arena);
@@ -436,8 +445,9 @@ static void job_thaw(struct controller *controller, struct decision *decision) {
     job_finish(decision, &job);
 }
 
-/* Advances a job whose unproven constraints all statements now enforce. It waits for older
- * transactions, and then for the requester's validation of the existing rows. */
+/* Advances an ALTER TABLE whose new constraints all statements now enforce for their own writes. It
+ * waits for older transactions, and then for the requesting SQL daemon to validate the existing
+ * rows. */
 static bool job_decide_validation(struct controller *controller, struct decision *decision) {
     struct changes *changes = &controller->changes;
     if (changes->fill_answer == DDL_FILLED) {
@@ -507,8 +517,8 @@ bool job_decide(struct controller *controller, struct decision *decision) {
     return job_decide_drained(controller, decision);
 }
 
-/* Tells the requester to fill index tables, copy the rows or validate constraints. It does so once
- * for each time that the requester sends its request. */
+/* Tells the SQL daemon that requested the schema change to backfill unique indexes, copy the rows
+ * or validate constraints. It does so once for each time that the daemon sends its request. */
 static void job_request_fill(struct controller *controller) {
     struct changes *changes = &controller->changes;
     if (changes->is_fill_requested || changes->fill_answer != 0) return;
@@ -524,9 +534,9 @@ static void job_request_fill(struct controller *controller) {
     changes->is_fill_requested = true;
 }
 
-/* Answers a cancelled or timed-out ALTER without waiting for its rollback (JOB-4). A rebuild is
- * answered only after its table is writable again. A step that sends nothing to the shards is also
- * completed first, because it takes no time. */
+/* Answers a cancelled or timed-out ALTER without waiting for its rollback (JOB-4). An ALTER that
+ * copies the table is answered only after the table is writable again. A rollback step that sends
+ * nothing to the shards is also completed first, because it takes no time. */
 static void job_answer_early(struct controller *controller) {
     struct changes *changes = &controller->changes;
     enum status status = (enum status)changes->job.status;
@@ -544,7 +554,8 @@ void job_work(struct controller *controller) {
     job_answer_early(controller);
     if (controller->now_us >= job_timeout_at(changes)) controller->is_decision_wanted = true;
     run_work(controller, &changes->job_run);
-    /* All statements must know of the copy, which may be a child table (JOB-3). */
+    /* Rows are copied into the new table only when all statements know of it. It may have foreign
+     * keys, which deletes of parent rows must check (JOB-3). */
     bool is_copying = changes->job.kind == DDL_REBUILD_TABLE && changes->job.step == REBUILD_COPY &&
                       job_is_drained(controller);
     if (changes->job.phase == JOB_DRAIN && (changes->is_backfilled || is_copying))

@@ -27,8 +27,10 @@
  */
 #include "meta/controller_private.h"
 
-#define SQL_GONE_US   500000
-#define SQL_SILENT_US 3000000 /* Also the longest timeout of a storage node. */
+#define SQL_GONE_US 500000
+/* How long a suspected SQL daemon may stay silent before it is declared dead. It also caps the
+ * adaptive timeout of a storage node. */
+#define SQL_SILENT_US 3000000
 #define PATIENCE      4
 #define BOTH_US       20000
 #define TOGETHER_US   5000
@@ -111,7 +113,8 @@ static void member_beat(struct controller *controller, struct member *member) {
 void members_on_answer(struct controller *controller, const struct message *message) {
     struct member *member = member_of(controller, message->header.from_node);
     if (member == NULL || message->beat.sequence == 0) return;
-    if (message->beat.sequence != member->beat_us) return; /* A later heartbeat is in flight. */
+    /* Ignore the reply to an older heartbeat, because only the latest one is timed. */
+    if (message->beat.sequence != member->beat_us) return;
     uint64_t took_us = controller->now_us - member->beat_us;
     member->answer_us = MAX(took_us, member->answer_us - member->answer_us / 4);
 }
@@ -228,8 +231,8 @@ static uint64_t host_verdict_at(const struct controller *controller, struct slic
     return first_us == NEVER_US ? NEVER_US : MIN(last_us, first_us + TOGETHER_US);
 }
 
-/* Returns when the controller declares the node dead. This is the node's own timeout, aligned with
- * the verdict on its host. */
+/* Returns when the controller declares the node dead. This is the node's own timeout, adjusted so
+ * that the nodes of a failed host are declared dead together. */
 static uint64_t member_verdict_at(const struct controller *controller, const struct member *member,
                                   const struct meta_node *node) {
     uint64_t dead_us = member_dead_at(controller, member, node);

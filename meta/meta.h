@@ -25,11 +25,12 @@ struct controller_options {
      * values. */
     uint16_t storage_node_count; /* 1 to NODES_MAX */
     uint16_t replica_count;      /* 1 to REPLICAS_MAX. It must divide storage_node_count. */
-    /* 1 to SHARDS_MAX. Their primaries are spread over the nodes of the group. */
+    /* The number of shards in each group of storage nodes, from 1 to SHARDS_MAX. Their primaries
+     * are spread over the nodes of the group. */
     uint16_t shards_per_group;
     enum durability durability;
-    /* A fault that the simulator plants: the controller does not load the owners of dictionary
-     * entries (meta/owner.h). */
+    /* Enables a deliberate bug that the simulator must detect: after loading the configuration
+     * store, the controller forgets which account owns each dictionary entry (meta/owner.h). */
     bool forgets_owners;
     /* A storage node is declared dead when it is disconnected, or suspected and silent, for this
      * long. 0 selects the default of 200 ms. */

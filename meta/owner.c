@@ -5,8 +5,8 @@
  * This amount also bounds the number of an account's entries, which one DROP DATABASE must be able
  * to remove in a single decision. */
 #define ENTRY_OVERHEAD_BYTES 512
-/* The most vacant owner records that one request deletes. Only DROP DATABASE can leave more than
- * this many. */
+/* The most ownership records of dropped dictionary entries that one request deletes. Only DROP
+ * DATABASE can leave more than this many. */
 #define SWEEP_COUNT_MAX 4096
 
 struct owner {
@@ -15,7 +15,8 @@ struct owner {
 };
 
 struct owner_record {
-    /* Links the record into the ledger's `vacant` list while its cost is 0. */
+    /* Links the record into the ledger's `vacant` list while its dictionary entry does not exist.
+     */
     struct list_link link;
     struct owner *owner;
     struct slice key; /* The bytes are stored directly after the struct. */
@@ -32,13 +33,15 @@ static struct owner_record *record_find(const struct meta_state *state, enum own
     return slice_map_find(&state->ledger.records[kind_index(kind)], key);
 }
 
-/* The key is stored twice, with the entry and with its owner. */
+/* Returns the bytes that a dictionary entry counts against its owner's quota. The key counts twice,
+ * because it is stored both with the entry and with its ownership record. */
 static uint64_t cost_of(struct slice key, struct slice bytes) {
     return ENTRY_OVERHEAD_BYTES + 2 * key.size + bytes.size;
 }
 
-/* A shard repeats a table's columns for each partition and unique index. The table costs as much as
- * those copies, if they are larger than its definition. */
+/* Returns the bytes that a table counts against its owner's quota. A shard stores a copy of the
+ * table's columns for each partition and unique index. The table costs as much as those copies, if
+ * they are larger than its definition. */
 static uint64_t table_cost(const struct meta_state *state, struct slice key, struct slice bytes) {
     struct arena scratch;
     struct table_definition *definition;

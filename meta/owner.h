@@ -34,8 +34,10 @@ struct owner_ledger {
     /* For each owner_kind, a map from an entry's key to its struct owner_record. */
     struct slice_map records[3];
     struct slice_map owners; /* Maps an owner's name to its struct owner. */
-    struct list vacant;      /* The records whose dictionary entry does not exist (OWNER-3). */
-    uint64_t bytes;          /* The total cost of the entries of all owners. */
+    /* The ownership records whose dictionary entry does not exist. They cost nothing, and later
+     * requests delete them (OWNER-3). */
+    struct list vacant;
+    uint64_t bytes; /* The total cost of the entries of all owners. */
 };
 
 void owner_ledger_open(struct meta_state *state);
@@ -49,7 +51,8 @@ void owner_recount(struct meta_state *state, enum owner_kind kind, struct slice 
 
 /* Returns the dictionary quota that the request would exceed, or DDL_EXCEEDS_NOTHING. */
 enum ddl_excess owner_check(const struct decision *decision, const struct ddl *ddl);
-/* Records the owner of a request that the decision carries out. */
+/* Records which account is charged for the dictionary entry that a successful DDL request creates
+ * or enlarges. */
 void owner_charge(struct decision *decision, const struct ddl *ddl);
 /* Carries the owner over to the new key of an entry that the decision renames. */
 void owner_rename(struct decision *decision, enum owner_kind kind, struct slice from,

@@ -88,8 +88,9 @@ static void groups_form(struct decision *decision) {
         arena_array(decision->arena, struct meta_node *, proposed->node_count);
     uint32_t grouped, count = nodes_by_host(decision, nodes, &grouped);
     if (count < proposed->storage_nodes || grouped == count) return;
-    /* Nodes with consecutive numbers form a group if there is only one host. They also do if an
-     * earlier release has already formed some groups that way. */
+    /* Normally a group of replicas is spread over the hosts. But nodes with consecutive numbers
+     * form a group if there is only one host, or if an earlier release has already formed some
+     * groups that way. */
     bool is_by_number = grouped > 0 || slice_equal(nodes[0]->host, nodes[count - 1]->host);
     uint32_t group_count = count / proposed->replicas_wanted;
     for (uint32_t i = 0; i < count; i++) {
@@ -308,15 +309,17 @@ static enum status propose_remove_in_sync(struct decision *decision,
         if (replica->node != propose->node || replica->incarnation != propose->node_incarnation)
             continue;
         bool is_last = shard->replica_count == 2;
-        /* The primary must switch to `sync` mode before it is alone (R7). */
+        /* Refuse to remove the last backup until the primary has switched to `sync` mode. Without a
+         * backup, only an fsync makes a commit durable (R7). */
         if (is_last && shard->durability != DURABILITY_SYNC) return STATUS_INVALID;
         shard->replicas[i] = shard->replicas[--shard->replica_count];
         shard->version++;
         decision_put_shard(decision, shard);
         return STATUS_OK;
     }
-    /* The replica is not in sync. Raising the version invalidates any proposal to add it that is
-     * still in flight, so the primary can stop waiting for it (R1). */
+    /* The replica to remove is not in the in-sync set. Raising the shard's configuration version
+     * invalidates any proposal to add it that is still in flight, so the primary can stop waiting
+     * for it (R1). */
     shard->version++;
     decision_put_shard(decision, shard);
     return STATUS_OK;

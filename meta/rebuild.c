@@ -26,8 +26,8 @@
 
 /* ---- starting the job ---- */
 
-/* Starts the job's next step with a new version of the old table's definition. `frozen` is
- * TABLE_FROZEN or 0. */
+/* Starts the next step of a table copy, with a new schema version of the original table's
+ * definition. `frozen` is TABLE_FROZEN to make that table read-only, or 0. */
 static void put_old(struct decision *decision, struct job *job, const struct table_definition *old,
                     uint32_t frozen) {
     struct table_definition next = *old;
@@ -126,7 +126,7 @@ static void begin_copy(struct controller *controller, struct decision *decision)
     struct table_definition *old = job_definition(job.current, decision->arena);
     struct table_definition *target = job_definition(job.target, decision->arena);
     job.step = REBUILD_COPY;
-    /* The version that put_old will assign. */
+    /* Give the new table the dictionary version that put_old assigns below. */
     target->schema_version = decision->dictionary_version + 1;
     job.target = job_definition_bytes(target, decision->arena);
     put_old(decision, &job, old, TABLE_FROZEN);

@@ -78,7 +78,7 @@ static enum status apply_cluster(struct meta_state *state, struct reader *reader
     placement->durability = reader_u8(reader);
     placement->replicas_wanted = reader_u8(reader);
     placement->storage_nodes = reader_u16(reader);
-    reader_u16(reader); /* unused */
+    reader_u16(reader); /* The stored format has two unused bytes here. */
     placement->incarnation_last = reader_u32(reader);
     placement->revision = reader_u64(reader);
     return read_end(reader);

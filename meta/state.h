@@ -45,7 +45,9 @@ struct meta_node {
     bool is_live;
     uint32_t incarnation;
     uint16_t group;
-    uint64_t nonce; /* Identifies the registration that created this incarnation. */
+    /* Identifies the registration request for which the node got its `incarnation` number, so that
+     * a repeated request keeps that number. */
+    uint64_t nonce;
     struct slice name, address;
     struct slice host; /* The name of the node's host. It is a label, not a network address. */
 };
@@ -62,7 +64,8 @@ struct placement {
     struct meta_node *nodes; /* Sorted by node number, with capacity META_NODES_STORED_MAX. */
     struct configuration_shard *shards; /* Sorted by shard number, with capacity shard_capacity. */
     uint32_t shard_capacity;
-    /* The ended incarnations of SQL daemons, sorted, with capacity META_ENDED_MAX. */
+    /* The registration numbers (incarnations) of SQL daemons that are dead, sorted, with capacity
+     * META_ENDED_MAX. */
     uint32_t *ended;
     struct configuration_map maps[META_MAPS];
 };
@@ -119,7 +122,8 @@ struct meta_state {
     struct placement placement;
     struct meta_dictionary dictionary;
     struct owner_ledger ledger;
-    /* The store's revisions of the two keys that decisions compare (STATE-1). */
+    /* The configuration store's revisions of the keys `cluster` and `dictionary`. Every write is a
+     * compare-and-set against one or both of them (STATE-1). */
     uint64_t cluster_revision, dictionary_revision;
 };
 
@@ -129,14 +133,15 @@ void state_close(struct meta_state *state);
  * key. Returns STATUS_CORRUPT if the value cannot be decoded. */
 MUST_USE enum status state_apply(struct meta_state *state, const struct config_store_pair *pair);
 
-/* A compare-and-set under construction. It has the key-value pairs to write, and the placement that
- * will result from them. */
+/* One atomic compare-and-set on the configuration store, under construction. It has the key-value
+ * pairs to write, and the state of nodes and shards (`proposed`) that will result from them. */
 struct decision {
     struct meta_state *state;
     struct arena *arena;
     struct placement proposed;
     bool is_placement_changed, is_dictionary_changed;
-    bool has_ended_daemon; /* The decision ends the incarnation of a SQL daemon. */
+    /* The decision declares a SQL daemon dead, or replaces its registration by a new one. */
+    bool has_ended_daemon;
     uint32_t dictionary_version, next_table_id; /* The values after this decision. */
     /* Maps a key to its struct config_store_pair, until decision_finish. */
     struct slice_map by_key;
@@ -168,12 +173,12 @@ void decision_forget_table(struct decision *decision, uint32_t id);
 void decision_drop_table(struct decision *decision, const struct meta_table *table);
 void decision_put_object(struct decision *decision, struct slice key, struct slice bytes);
 void decision_drop_object(struct decision *decision, struct slice key);
-/* Writes an owner record. `key` is the complete key in the store, and an empty `owner` deletes it.
- */
+/* Writes the record of which account is charged for a dictionary entry. `key` is the complete key
+ * in the configuration store, and an empty `owner` deletes the record. */
 void decision_put_owner(struct decision *decision, struct slice key, struct slice owner);
 void decision_put_job(struct decision *decision, struct slice job);
-/* Schedules a table and its index tables (`index_tables`) to be dropped in the shards, once no SQL
- * daemon uses a version before this decision's. */
+/* Schedules a table and the internal tables of its unique indexes (`index_tables`) to be dropped in
+ * the shards, once no SQL daemon uses a dictionary version from before this decision. */
 void decision_put_drop(struct decision *decision, uint32_t table_id, const uint32_t *index_tables,
                        uint32_t index_table_count);
 /* Schedules the drop of the physical tables that `before` has and `after` lacks. If `after` is
@@ -182,8 +187,9 @@ void stored_drop(struct decision *decision, const struct table_definition *befor
                  const struct table_definition *after);
 void decision_end_drop(struct decision *decision, uint32_t table_id);
 void decision_put_done(struct decision *decision, const struct meta_done *done);
-/* Adds the compared keys and fills in `pairs`. Call it exactly once, before the decision is sent to
- * the store. Returns false if there is nothing to write. */
+/* Adds the keys whose revisions the compare-and-set checks, and fills in `pairs`. Call it exactly
+ * once, before the decision is sent to the configuration store. Returns false if there is nothing
+ * to write. */
 bool decision_finish(struct decision *decision);
 struct slice object_key(struct arena *arena, struct slice database, struct slice name);
 

@@ -30,8 +30,8 @@ static const struct partition_definition *partition_by_id(const struct table_def
     return NULL;
 }
 
-/* Returns the id of the index table that a unique index has in a partition of `before`, or 0 if it
- * has none. */
+/* Returns the id of the internal table that enforces a unique index in a partition of the
+ * definition `before`, or 0 if there is none. */
 static uint64_t index_table_id_in(const struct table_definition *before,
                                   const struct partition_definition *partition, uint32_t index_id) {
     if (partition == NULL || partition->index_table_ids == NULL) return 0;
@@ -219,7 +219,8 @@ bool stored_fit(const struct table_definition *definition, struct arena *arena) 
     return stored_bytes(definition, arena) <= STORED_BYTES_MAX;
 }
 
-/* Adds the SCHEMA messages of a change to the run, with new tables before altered ones (STORED-2).
+/* Adds the SCHEMA messages for a changed table definition to the list `run`. New physical tables
+ * come before altered ones, so that a shard that runs out of memory has altered nothing (STORED-2).
  */
 void stored_enter(struct schema_run *run, const struct stored_change *change) {
     const struct stored_ids before = ids_of(change->before, &run->run_arena);
@@ -234,12 +235,14 @@ void stored_enter(struct schema_run *run, const struct stored_change *change) {
     }
 }
 
-/* One drop record covers a physical table and its index tables. An index table that is dropped
- * alone gets its own record. */
+/* Schedules the drop of the physical tables that `before` has and `after` lacks. One drop record
+ * covers a table or partition together with the internal tables of its unique indexes. Such an
+ * internal table gets its own record if it is dropped alone. */
 void stored_drop(struct decision *decision, const struct table_definition *before,
                  const struct table_definition *after) {
     uint32_t index_tables[TABLE_INDEX_COUNT_MAX], count = 0;
-    uint32_t rows_id = 0; /* The dropped table to which the ids in `index_tables` belong. */
+    /* The dropped table or partition to which the ids in `index_tables` belong. */
+    uint32_t rows_id = 0;
     const struct stored_ids kept = ids_of(after, decision->arena);
     struct stored_table stored = {0};
     while (table_next_stored(before, &stored)) {
