@@ -76,9 +76,10 @@ static void put_role(struct buffer *out, const struct account_role *role) {
     buffer_append_byte(out, role->flags);
 }
 
-/* ALLOW_NONEXISTENT_DEFINER is stored as its difference from SET_ANY_DEFINER. An entry from before
- * the split of SET_USER_ID into these two therefore holds both or neither, as after an upgrade of
- * MySQL. The function is its own inverse. */
+/* Converts global privileges to or from their stored form, so the function is its own inverse. The
+ * bit of ALLOW_NONEXISTENT_DEFINER is stored XORed with that of SET_ANY_DEFINER. These two
+ * privileges replaced SET_USER_ID, whose bit SET_ANY_DEFINER took over. An account that was stored
+ * with SET_USER_ID therefore holds both, as after an upgrade of MySQL. */
 static uint64_t recode_global(uint64_t privileges) {
     bool sets_definers = (privileges & PRIVILEGE(SET_ANY_DEFINER)) != 0;
     return sets_definers ? privileges ^ PRIVILEGE(ALLOW_NONEXISTENT_DEFINER) : privileges;
@@ -142,7 +143,8 @@ static void take_table(struct reader *reader, struct arena *arena, struct accoun
     }
 }
 
-/* Reads the grants on routines, which an older entry lacks (ACCOUNT-3). */
+/* Reads the grants on routines. An account that an earlier release stored may end before them
+ * (ACCOUNT-3). */
 static void take_routines(struct reader *reader, struct arena *arena, struct account *out) {
     if (reader->failed || reader_left(reader) == 0) return;
     out->routine_count = take_count(reader, 17);
@@ -156,7 +158,7 @@ static void take_routines(struct reader *reader, struct arena *arena, struct acc
     }
 }
 
-/* Reads the roles, which an older entry lacks (ACCOUNT-3). */
+/* Reads the roles. An account that an earlier release stored may end before them (ACCOUNT-3). */
 static void take_roles(struct reader *reader, struct arena *arena, struct account *out) {
     if (reader->failed || reader_left(reader) == 0) return;
     out->role_count = take_count(reader, 9);
@@ -168,8 +170,8 @@ static void take_roles(struct reader *reader, struct arena *arena, struct accoun
     }
 }
 
-/* Reads the numeric attributes and the password history, which an older entry lacks (ACCOUNT-3).
- * Returns how many numeric attributes the entry has. */
+/* Reads the numeric attributes and the password history. An account that an earlier release stored
+ * may end before them (ACCOUNT-3). Returns how many numeric attributes were stored. */
 static uint32_t take_policy(struct reader *reader, struct arena *arena, struct account *out) {
     if (reader->failed || reader_left(reader) == 0) return 0;
     uint32_t count = take_count(reader, 8);
@@ -187,8 +189,8 @@ static uint32_t take_policy(struct reader *reader, struct arena *arena, struct a
     return count;
 }
 
-/* Decodes an account. Sets *is_old_out if the entry has no ACCOUNT_ID, which marks it as needing
- * implicit grants (ACCOUNT-4). */
+/* Decodes an account. Sets *is_old_out if it has no ACCOUNT_ID, which means that an earlier release
+ * stored it. Such an account needs implicit grants on the routines that it defined (ACCOUNT-4). */
 static enum status decode(struct slice bytes, struct arena *arena, struct account *out,
                           bool *is_old_out) {
     struct reader reader = reader_of(bytes);
@@ -231,8 +233,9 @@ struct slice account_object_name(struct slice user, struct slice host, struct ar
     return buffer_slice(&name);
 }
 
-/* Returns the dynamic privileges that are grantable by default. Their GRANT OPTIONs are stored as
- * exceptions from the global GRANT OPTION, which is the only one that older entries have. */
+/* Returns all dynamic privileges if the account has the global GRANT OPTION, and otherwise none.
+ * Each dynamic privilege has its own GRANT OPTION, but only the exceptions from this default are
+ * stored, because accounts from earlier releases have just the global one. */
 static uint64_t grantable_by_default(const struct account *account) {
     return (account->global & PRIVILEGE(GRANT)) != 0 ? PRIVILEGES_DYNAMIC : 0;
 }
@@ -468,16 +471,20 @@ static void list_link(struct account_list *list) {
 
 #define IMPLICIT_PRIVILEGES (PRIVILEGE(EXECUTE) | PRIVILEGE(ALTER_ROUTINE))
 
-/* The state of adding implicit grants to an account that an earlier release wrote. */
+/* An account that an earlier release stored, while it is given implicit grants: EXECUTE and ALTER
+ * ROUTINE on the routines that it defined. */
 struct old_account {
     struct account *account;
-    struct account stored; /* A copy without the added grants, which need not be searched. */
+    /* The account as it was before any implicit grant was added. Searches for an existing grant use
+     * this copy, so they skip the added ones. */
+    struct account stored;
     uint32_t routine_capacity;
     struct old_account *next;
 };
 
-/* Returns whether the account's database grants already include the implicit privileges. Every
- * matching pattern must have them, because only one pattern counts. */
+/* Returns whether the account's database grants already give it EXECUTE and ALTER ROUTINE on
+ * `database`. A privilege check uses only one of the patterns that match a database, so to be safe
+ * every matching pattern must have both. */
 static bool holds_implicit_privileges(const struct account *account, struct slice database) {
     bool has_match = false;
     for (uint32_t i = 0; i < account->database_count; i++) {
@@ -508,8 +515,9 @@ static void add_implicit_grant(struct old_account *old, struct slice database,
                                  .privileges = IMPLICIT_PRIVILEGES};
 }
 
-/* Adds the implicit grants on the routines of one database. `by_place` has an item for each account
- * of the list, which is NULL unless the account is old. */
+/* Grants EXECUTE and ALTER ROUTINE on the routines of one database to their definers, if an earlier
+ * release stored the definer's account. `by_place` has an item for each account of the list, which
+ * is NULL for all other accounts. */
 static void add_implicit_grants_in(struct account_list *list, const struct schema *schema,
                                    struct slice database, struct old_account **by_place) {
     struct schema_cursor cursor = {0};

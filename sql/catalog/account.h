@@ -35,15 +35,17 @@ struct account_routine {
 };
 enum account_role_flag {
     ACCOUNT_ROLE_GRANTED = 1,
-    ACCOUNT_ROLE_ADMIN = 2,     /* It was granted WITH ADMIN OPTION. */
-    ACCOUNT_ROLE_DEFAULT = 4,   /* It is activated at login, provided that it is granted then. */
-    ACCOUNT_ROLE_MANDATORY = 8, /* It is in mandatory_roles. This flag is never stored. */
+    ACCOUNT_ROLE_ADMIN = 2, /* It was granted WITH ADMIN OPTION. */
+    /* The role is activated at login, provided that it is still granted then. */
+    ACCOUNT_ROLE_DEFAULT = 4,
+    /* The role is named in the variable mandatory_roles. This flag is never stored. */
+    ACCOUNT_ROLE_MANDATORY = 8,
 };
 struct account_role {
     struct slice user, host;
     uint8_t flags;
-    /* The role's own account, or NULL if it does not exist. Only the accounts in a list have this
-     * set. */
+    /* The role's own account, or NULL if it does not exist. It is set only for the accounts in the
+     * SQL daemon's account_list, and not in copies of them. */
     const struct account *account;
 };
 /* An entry of an account's password history. */
@@ -60,17 +62,20 @@ enum account_number {
     ACCOUNT_CONNECTIONS,
     ACCOUNT_USER_CONNECTIONS, /* Simultaneous connections. */
     ACCOUNT_FAILED_LOGINS,    /* The consecutive failures that lock the account. */
-    ACCOUNT_LOCK_DAYS,        /* UINT64_MAX means until it is unlocked. */
+    /* How long failed logins lock the account. UINT64_MAX means until it is unlocked. */
+    ACCOUNT_LOCK_DAYS,
     /* Password policies. Each stores its value plus one, and 0 means that the system variable
      * applies. */
     ACCOUNT_LIFETIME_DAYS,
     ACCOUNT_HISTORY,
     ACCOUNT_REUSE_DAYS,
     ACCOUNT_REQUIRES_CURRENT,
-    ACCOUNT_PASSWORD_US,      /* The time at which the password was set. */
-    ACCOUNT_UNLOCKED_US,      /* Failed logins before this time do not count. */
-    ACCOUNT_ID,               /* Drawn at random by CREATE USER. Read it with account_id. */
-    ACCOUNT_GRANT_EXCEPTIONS, /* The GRANT OPTIONs of dynamic privileges (account_grantable). */
+    ACCOUNT_PASSWORD_US, /* The time at which the password was set. */
+    ACCOUNT_UNLOCKED_US, /* Failed logins before this time do not count. */
+    ACCOUNT_ID,          /* Drawn at random by CREATE USER. Read it with account_id. */
+    /* The dynamic privileges whose GRANT OPTION differs from the account's global GRANT OPTION.
+     * Read it with account_grantable. */
+    ACCOUNT_GRANT_EXCEPTIONS,
     ACCOUNT_NUMBER_COUNT
 };
 struct account {
@@ -127,8 +132,9 @@ void account_walk_begin(struct account_list *list);
 bool account_walk_visit(struct account_list *list, const struct account *account);
 bool account_walk_has(const struct account_list *list, const struct account *account);
 
-/* Each dynamic privilege has its own GRANT OPTION. These get and set the privileges that have it.
- * Set them again after any change of `global`. */
+/* Each dynamic privilege has its own GRANT OPTION. These functions get and set the mask of the
+ * dynamic privileges that the account may grant. Set it again after any change of account.global,
+ * because it is stored relative to that field. */
 uint64_t account_grantable(const struct account *account);
 void account_set_grantable(struct account *account, uint64_t privileges);
 

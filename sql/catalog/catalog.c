@@ -169,7 +169,9 @@ static enum status find_function(const struct bind_catalog *base, const struct a
 }
 
 void catalog_open(struct catalog *catalog, struct session *session) {
-    /* The system principal resolves only table ids (PRINCIPAL-3). */
+    /* The system principal, which copies rows for ALTER TABLE, bypasses privilege checks. It
+     * therefore finds tables only by id, and cannot reach views or stored functions (PRINCIPAL-3).
+     */
     if (principal_is_system(session_principal(session))) {
         *catalog = (struct catalog){.base = {.find_table = find_no_table,
                                              .find_by_id = find_by_id,

@@ -71,9 +71,11 @@ bool catalog_is_virtual(struct slice database);
  * name ends with a space, so no client's database can have it. */
 #define FRAME_DATABASE SLICE_LITERAL("#own ")
 #define FRAME_TABLE_ID UINT64_MAX
-/* Returns a name that can only mean this table, for a statement that the server builds. */
+/* Returns the table's name together with its id, for a statement that the server builds. The binder
+ * then cannot resolve it to another table of the same name. */
 struct ast_name catalog_name_of(const struct table_definition *table, struct arena *arena);
-/* Returns whether `database` is that of the current frame's virtual table. */
+/* Returns whether the current statement has a virtual table of its own (frame.table), and
+ * `database` is the reserved name FRAME_DATABASE of that table's database. */
 bool catalog_is_own(const struct session *session, struct slice database);
 /* Finds the stored bytes of a view, which view.c decodes. Returns false if there is no such view.
  */
@@ -103,13 +105,15 @@ bool temporary_hides(const struct session *session, const struct bound_statement
 
 /* ---- dictionary.c ---- */
 
-/* Sends a change to the controller and suspends the fiber until it is done. The session releases
- * its dictionary version meanwhile, and then holds the newest one. PUT_OBJECT and DROP_OBJECT fail
- * with OLD_SCHEMA only if the caller has set `based_on`. KILL does not interrupt the change if the
- * statement has already changed the dictionary. */
+/* Sends a dictionary change to the controller and suspends the fiber until it is done. The session
+ * releases its dictionary version meanwhile, and then holds the newest one. OLD_SCHEMA means that a
+ * concurrent change has interfered. PUT_OBJECT and DROP_OBJECT fail in that way only if the caller
+ * has set `based_on` to the dictionary version that it read. KILL does not interrupt the change if
+ * the statement has already changed the dictionary. */
 MUST_USE enum status dictionary_change(struct session *session, struct ddl_change *change);
-/* Tells the controller the outcome of the row copy for a change that returned BUSY
- * (cluster_ddl_copied). The session holds no dictionary version meanwhile. */
+/* Tells the controller the outcome of copying or validating a table's rows (cluster_ddl_copied).
+ * dictionary_change returns BUSY when it leaves that work to the caller. The session holds no
+ * dictionary version while it waits for the reply. */
 MUST_USE enum status dictionary_copied(struct session *session, const struct ddl_copying *copying,
                                        enum status outcome);
 uint16_t database_collation(struct session *session, struct slice database);

@@ -55,7 +55,8 @@ bool database_pattern_covers(struct slice held, struct slice wanted) {
     return held_at == held.size;
 }
 
-/* A plain name comes first. Among patterns, a later first wildcard wins, and _ wins over %. */
+/* A name without wildcards ranks highest. Among other patterns, the one whose first wildcard comes
+ * later ranks higher, and at the same position _ ranks above %. */
 size_t database_pattern_rank(struct slice pattern) {
     size_t literal_count = 0;
     for (size_t offset = 0; offset < pattern.size; literal_count++) {

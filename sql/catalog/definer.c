@@ -20,7 +20,8 @@ enum status definer_check_exists(struct session *session, const struct account_n
 
 void definer_push_view(struct session *session, const struct bound_security *view,
                        struct principal *storage) {
-    /* The system principal never becomes a definer (PRINCIPAL-3). */
+    /* The system principal, which copies rows for ALTER TABLE, must not gain a definer's authority
+     * (PRINCIPAL-3). */
     bool may_switch = !principal_is_system(session_principal(session));
     struct frame *frame = frame_push(session);
     *storage = (struct principal){
@@ -118,7 +119,8 @@ static bool has_prefix(struct slice key, struct slice prefix) {
     return key.size > prefix.size && slice_equal(slice_part(key, 0, prefix.size), prefix);
 }
 
-/* Returns the kind of the dictionary entry if `definer` is its definer, or NULL. */
+/* Returns "a view", "a trigger" or the like if `definer` is the definer of this dictionary entry,
+ * and otherwise NULL. */
 static const char *defined_object(struct session *session, const struct account_name *definer,
                                   const struct ast_name *entry, struct slice bytes) {
     struct arena *arena = session->frame->arena;

@@ -47,10 +47,11 @@ struct value event_time(const struct time_zone *zone, int64_t epoch_s);
 /* ---- mysql.event_run (event_run.c) ---- */
 
 struct event_run {
-    uint64_t event;       /* The event's id (stored_schedule.id). */
-    int64_t due_s;        /* The latest due time that was claimed. */
-    int64_t started_s;    /* The time of that claim. */
-    uint32_t incarnation; /* The SQL daemon that claimed it. */
+    uint64_t event; /* The event's id (stored_schedule.id). */
+    /* The latest due time for which a SQL daemon has claimed the right to run the event. */
+    int64_t due_s;
+    int64_t started_s;    /* The time at which that run was claimed. */
+    uint32_t incarnation; /* The SQL daemon that claimed the run. */
     uint64_t token;       /* A random number that identifies the claim. */
 };
 
@@ -64,7 +65,8 @@ struct event_runs {
     const struct table *table;
     struct arena *arena;
 };
-/* Claims a run in a transaction. Returns OK if the caller now owns it, or BUSY with the winner in
+/* Claims one run of an event for this SQL daemon, by writing `wanted` to mysql.event_run in a
+ * transaction. Returns OK if the caller now owns the run, or BUSY with another daemon's claim in
  * *last_out. After any other status the outcome is unknown, and the caller retries with the same
  * token. */
 MUST_USE enum status event_run_claim(const struct event_runs *runs, const struct event_run *wanted,
@@ -78,15 +80,16 @@ MUST_USE enum status event_run_all(const struct event_runs *runs, struct event_r
 /* Deletes the row of an event that was dropped. */
 MUST_USE enum status event_run_forget(const struct event_runs *runs, uint64_t event);
 
-/* A row of mysql.event_attempt (statement/event_guard.c). For the functions below, `runs->table` is
- * that table. */
+/* A row of mysql.event_attempt, which records a run of an event while it is under way, so that an
+ * event that crashes SQL daemons can be detected (statement/event_guard.c). For the functions
+ * below, `runs->table` is that table. */
 struct event_attempt {
     uint64_t event, token;
     /* The SQL daemon that runs the event or, with has_died, the daemon that died. */
     uint32_t incarnation;
     bool has_died;
 };
-/* Counts the different daemon incarnations that died during attempts of the event. */
+/* Counts the different SQL daemon processes (incarnations) that died while they ran the event. */
 MUST_USE enum status event_attempt_deaths(const struct event_runs *runs, uint64_t event,
                                           uint32_t *count_out);
 MUST_USE enum status event_attempt_begin(const struct event_runs *runs,
@@ -101,12 +104,13 @@ MUST_USE enum status event_attempt_end(const struct event_runs *runs,
 struct event_change {
     struct sql_server *server;
     struct waiter *waiter;
-    struct schema *schema; /* The caller holds this version, and the change releases it. */
+    /* A dictionary version that the caller holds. Making the change releases it. */
+    struct schema *schema;
     struct arena *arena;
-    uint32_t wait_s; /* Passed on as ddl_change.wait_s. */
+    uint32_t wait_s; /* The timeout of the dictionary change, passed on as ddl_change.wait_s. */
 };
-/* Disables the event and logs the reason. Returns OLD_SCHEMA if the event has changed since
- * `how->schema`. */
+/* Disables the event and logs the reason. Returns OLD_SCHEMA if the event has changed since the
+ * dictionary version `how->schema`. */
 MUST_USE enum status event_disable(const struct event_change *how, struct slice database,
                                    const struct stored_routine *event, const char *reason);
 /* Creates the system tables of events, and replaces damaged ones. The caller holds no schema. */

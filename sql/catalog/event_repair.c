@@ -106,7 +106,8 @@ static bool find_past(const struct event_change *how, struct slice *database_out
     return false;
 }
 
-/* Makes one change and releases the schema. Returns END if all tables are intact. */
+/* Makes the next dictionary change that the system tables of events need, and releases
+ * `how->schema`. Returns END if all of those tables are intact. */
 static enum status repair_step(const struct event_change *how) {
     for (enum system_table which = 0; which < SYSTEM_TABLE_COUNT; which++) {
         struct stored_routine event;
@@ -137,7 +138,8 @@ enum status event_tables_make(struct sql_server *server, struct waiter *waiter, 
         if (is_race_lost) status = ++lost_count < LOST_RACES_MAX ? STATUS_OK : STATUS_UNAVAILABLE;
     }
     arena_close(&arena);
-    /* The change is safe to repeat. */
+    /* The repair is safe to repeat, so an unknown outcome is reported as an error that the caller
+     * can retry. */
     if (status == STATUS_UNKNOWN_OUTCOME) return STATUS_UNAVAILABLE;
     return status == STATUS_END ? STATUS_OK : status;
 }

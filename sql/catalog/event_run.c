@@ -31,7 +31,8 @@ static struct slice row_of_values(const struct event_runs *runs, const struct va
     struct buffer bytes = buffer_of(runs->arena);
     struct slice row;
     enum status status = row_encode(runs->table->layout, values, &bytes, &row);
-    CHECK(status == STATUS_OK); /* This holds until the year 9999. */
+    /* The values fit their columns as long as the times are before the year 10000. */
+    CHECK(status == STATUS_OK);
     return row;
 }
 
@@ -164,7 +165,8 @@ static enum status raise_row(const struct event_runs *runs, struct txn *txn,
     }
     if (status != STATUS_OK) return status;
     *last_out = run_of(runs, old);
-    /* An earlier try of this claim has committed (EVENT-RUN-3). */
+    /* The row has our token, so an earlier try of this claim has committed although its reply was
+     * lost (EVENT-RUN-3). */
     if (last_out->token == wanted->token) return STATUS_OK;
     /* Another daemon has claimed this run or a later one (EVENT-RUN-1). */
     if (last_out->due_s >= wanted->due_s) return STATUS_BUSY;
@@ -181,7 +183,8 @@ enum status event_run_claim(const struct event_runs *runs, const struct event_ru
     enum status status = raise_row(runs, txn, wanted, last_out);
     if (status == STATUS_OK) return txn_commit(txn, &floor);
     txn_rollback(txn, &floor);
-    /* A duplicate means that another daemon has just recorded the event's first run. */
+    /* A duplicate key means that another daemon has just inserted the row for the event's first
+     * run. The caller retries after LOCK_TIMEOUT, and then finds that row. */
     return status == STATUS_DUPLICATE ? STATUS_LOCK_TIMEOUT : status;
 }
 
@@ -226,8 +229,8 @@ static struct event_attempt attempt_of(const struct event_runs *runs, struct sli
                                       cluster_incarnation_is_over(runs->cluster, incarnation)};
 }
 
-/* Reads all attempts of an event. There are few, because only running or interrupted attempts have
- * a row. */
+/* Reads an event's rows in mysql.event_attempt. There are few, because only a run that is under way
+ * or whose daemon died has a row. */
 static enum status read_attempts(const struct event_runs *runs, struct txn *txn, uint64_t event,
                                  enum lock_mode lock_mode, struct row_list *rows_out) {
     const struct value id = value_of_uint(event);
@@ -267,7 +270,8 @@ enum status event_attempt_begin(const struct event_runs *runs,
     struct txn *txn = begin(runs);
     const struct row_write insert = {.kind = ROW_INSERT, .row = attempt_row(runs, attempt)};
     enum status status = finish(txn, write_row(runs, txn, &insert));
-    return status == STATUS_DUPLICATE ? STATUS_OK : status; /* An earlier try has committed. */
+    /* A duplicate key means that an earlier try of this insert has committed. */
+    return status == STATUS_DUPLICATE ? STATUS_OK : status;
 }
 
 enum status event_attempt_end(const struct event_runs *runs, const struct event_attempt *attempt) {

@@ -284,7 +284,8 @@ static enum status rows_of_table_grants(struct info_row *row, const struct accou
                                           .privileges = table->privileges,
                                           .is_grantable =
                                               (table->privileges & PRIVILEGE(GRANT)) != 0};
-        /* GRANT OPTION that came with grants on columns is shown with the columns. */
+        /* If the table entry has only a GRANT OPTION that came with grants on columns,
+         * COLUMN_PRIVILEGES shows it and this table does not. */
         bool is_of_columns = table->privileges == PRIVILEGE(GRANT) && table->column_count > 0;
         if (table->privileges != 0 && !is_of_columns) status = rows_of_place(row, &place);
     }

@@ -33,7 +33,8 @@ static struct usage *usage_of(struct usage_table *table, const struct account_na
     return usage;
 }
 
-/* The report has four values for each item: user, host, resource and amount. */
+/* Encodes the resource use of the accounts on this SQL daemon. Each item has four values: user,
+ * host, resource and amount. */
 void quota_use_answer(const struct sql_server *server, struct buffer *out) {
     const struct quota_account *account;
     uint32_t cursor = 0;
@@ -143,7 +144,8 @@ enum status info_account_resource_usage(struct info_row *row) {
     return status;
 }
 
-/* Returns the branch's name as the XA statements take it. The layout is that of BRANCH_NAME_MAX. */
+/* Formats the stored name of an XA transaction as the XID that XA statements take:
+ * X'gtrid',X'bqual',formatID. The comment of BRANCH_NAME_MAX describes the stored layout. */
 static struct slice xid_text(struct slice name, struct arena *arena) {
     struct reader reader = reader_of(name);
     uint64_t format = reader_u64(&reader);

@@ -97,7 +97,8 @@ static struct reached_roles reach_all(struct info_row *row) {
     return reached;
 }
 
-/* Emits the reachable role grants that have one of the flags. */
+/* Emits the role grants that the principal's account has, directly or through other roles, and that
+ * have one of `flags`. */
 static enum status rows_of_reached(struct info_row *row, uint8_t flags) {
     const struct account_name *own = &session_principal(row->session)->account;
     struct reached_roles reached = reach_all(row);

@@ -32,7 +32,8 @@ struct info_row {
     /* The generator may skip other databases and tables. An empty name means all. */
     struct slice database, table;
     uint64_t columns; /* A bit for each column that the reader uses. */
-    /* The reader's filter, as in struct virtual_reader. NULL accepts all rows. */
+    /* Tests a partial row against the query's conditions, as in struct virtual_reader. `known` has
+     * a bit for each column that is set. NULL accepts all rows. */
     bool (*wants)(void *to, const struct value *values, uint64_t known);
     /* The columns that hold a database's or a table's name, as bits for `wants`. */
     uint64_t database_columns, table_columns;

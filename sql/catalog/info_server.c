@@ -91,10 +91,12 @@ enum status info_stop_words(struct info_row *row) {
 
 /* ---- the process list of all SQL daemons ---- */
 
-/* The length of the column INFO. It also bounds the search for passwords. */
+/* The length of the process list's column INFO, which shows a connection's statement. Longer
+ * statements are cut before they are searched for passwords to hide. */
 #define OWN_INFO_BYTES_MAX 65535
 #define INFO_BYTES_MAX     (64 * KIB) /* The limit on INFO for the connections of other daemons. */
-/* Once a daemon's list has this size, further connections are listed without INFO. */
+/* Once the encoded process list of one SQL daemon has this size, its further connections are listed
+ * without their statement text (INFO). */
 #define TEXTS_BYTES_MAX (16 * MIB)
 
 enum { CONNECTION_VALUES = 8 };

@@ -40,7 +40,7 @@ enum { COUNTERS_MAX = TALLY_COUNT + 60 };
 
 enum counter_sum { COUNTER_ADDS, COUNTER_GREATEST, COUNTER_OWN /* per session */ };
 struct counter {
-    const char *name; /* NULL for a Com_* counter, which its tally names. */
+    const char *name; /* NULL for a Com_* counter, whose name comes from tally_name. */
     uint64_t number;
     enum counter_sum sum; /* How the values of several daemons are combined. */
 };
@@ -76,7 +76,8 @@ static uint32_t put_executions(const struct work_counts *work, struct counter *o
         {"Select_full_join", executed->full_joins, COUNTER_OWN},
         {"Select_full_range_join", executed->range_joins, COUNTER_OWN},
         {"Select_range", executed->ranges, COUNTER_OWN},
-        {"Select_range_check", 0, COUNTER_OWN}, /* Tessera never plans again for each row. */
+        /* MySQL counts joins that choose an index anew for each row. Tessera has none. */
+        {"Select_range_check", 0, COUNTER_OWN},
         {"Select_scan", executed->scans, COUNTER_OWN},
         {"Sort_merge_passes", executed->sort_merges, COUNTER_OWN},
         {"Sort_range", executed->sort_ranges, COUNTER_OWN},

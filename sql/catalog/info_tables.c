@@ -365,7 +365,7 @@ static void put_part(struct info_row *row, const struct table_definition *defini
                      const struct index_definition *index, uint32_t part) {
     const struct index_part *piece = &index->parts[part];
     const struct column_definition *column = &definition->columns[piece->column];
-    /* Its first part is a hidden column of words. */
+    /* The first key part of a FULLTEXT index is a hidden column of words, which is not numbered. */
     bool is_full_text = index->kind == INDEX_INVERTED;
     info_uint(row, is_full_text ? part : part + 1);
     if (column->options & COLUMN_HIDDEN)
@@ -378,7 +378,8 @@ static void put_part(struct info_row *row, const struct table_definition *defini
         info_literal(row, piece->flags & INDEX_PART_DESCENDING ? "D" : "A");
 }
 
-#define SPATIAL_SUB_PART 32 /* MySQL shows the size of a bounding box. */
+/* The SUB_PART of a SPATIAL index. MySQL shows the size of a bounding box in bytes. */
+#define SPATIAL_SUB_PART 32
 
 static enum status row_of_part(struct info_row *row, const struct table *base,
                                const struct index_definition *index, uint32_t part) {
