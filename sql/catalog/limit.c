@@ -22,9 +22,10 @@
 #include "row/text/collation.h"
 #include "sql/catalog/sql_peer.h"
 
-#define HOUR_US      ((uint64_t)3600 * 1000000)
-#define DAY_US       (24 * HOUR_US)
-#define USES_AT_ONCE 1024 /* The number of entries that triggers the first sweep. */
+#define HOUR_US ((uint64_t)3600 * 1000000)
+#define DAY_US  (24 * HOUR_US)
+/* The number of accounts with counters at which the counters of idle accounts are first removed. */
+#define USES_AT_ONCE 1024
 
 /* The age at which the other daemons' counts are polled again (LIMIT-2). */
 #define OTHERS_OLD_US     1000000
@@ -43,11 +44,12 @@ enum use_number {
 struct account_use {
     struct slice key; /* The user, a zero byte and the host. */
     struct account_use *next_free;
-    uint64_t hour_us; /* The start of the current hour. */
+    uint64_t hour_us; /* The start of the account's current one-hour counting window. */
     uint64_t counts[LIMITED_COUNT];
     uint64_t failures, failed_us, succeeded_us;
     uint64_t others[USE_NUMBERS]; /* The combined report of the other daemons (LIMIT-2). */
-    uint64_t polled_us;           /* The time at which they were last polled. */
+    /* The time at which the other SQL daemons were last polled for the account's counts. */
+    uint64_t polled_us;
     uint32_t key_capacity;
 };
 
@@ -158,8 +160,9 @@ static uint64_t sessions_of(const struct sql_server *server, const struct accoun
     return count;
 }
 
-/* Discards the failures that precede a correct password on another daemon, and the reverse
- * (LIMIT-3). */
+/* Only consecutive failed logins count (LIMIT-3). So this discards this daemon's failures if
+ * another daemon has seen a correct password since, and the other daemons' failures if this one
+ * has. */
 static void reset_failures(struct account_use *use) {
     if (use->failed_us <= use->others[USE_SUCCEEDED_US]) use->failures = 0;
     if (use->others[USE_FAILED_US] <= use->succeeded_us) use->others[USE_FAILURES] = 0;
@@ -252,14 +255,16 @@ static bool count(const struct sql_server *server, struct account_use *use, enum
 }
 
 enum status limit_count_slow(struct session *session, enum limited what) {
-    /* This also refreshes session->use. */
+    /* role_holders also refreshes session->use, the account's counters, if the accounts have
+     * changed. */
     const struct account *account = role_holders(session)->items[0];
     if (session->use == NULL) return STATUS_OK;
     uint64_t max = account->numbers[limited[what].number];
     bool is_old = session->server->wall_us > session->use->polled_us + OTHERS_OLD_US;
     if (max != 0 && is_old) {
         uint64_t others[USE_NUMBERS];
-        /* This keeps other sessions from polling too while this one waits. */
+        /* Setting the time before the poll keeps other sessions of the account from polling too
+         * while this one waits. */
         session->use->polled_us = session->server->wall_us;
         poll_peers(session->server, session->waiter, account, others);
         account = role_holders(session)->items[0];

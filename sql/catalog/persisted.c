@@ -25,7 +25,9 @@
 
 struct persisted_list {
     uint32_t version;
-    uint64_t stamp[VARIABLE_COUNT]; /* The stamp of the last value that was seen, or 0. */
+    /* For each variable, the random stamp that identifies the last SET PERSIST of it that this
+     * daemon has seen, or 0. */
+    uint64_t stamp[VARIABLE_COUNT];
 };
 
 struct persisted {
@@ -143,7 +145,8 @@ void persisted_renew_slow(struct sql_server *server, const struct schema *schema
     bool is_start = list->version == 0;
     list->version = schema_version(schema);
     while ((variable = next(schema, &cursor, &persisted)) != VARIABLE_COUNT) {
-        /* Each stamp is applied once (PERSISTED-1). */
+        /* The stamp identifies one SET PERSIST. Each is applied only once, so that an unrelated
+         * dictionary change does not undo a later SET GLOBAL (PERSISTED-1). */
         bool is_new = persisted.stamp != list->stamp[variable];
         list->stamp[variable] = persisted.stamp;
         bool is_due = is_new && (is_start ? persisted_is_loaded(server)
@@ -189,7 +192,8 @@ static enum status forget(struct session *session, enum variable variable) {
                                 .database = SYSTEM_DATABASE,
                                 .name = name_of(variable, session->frame->arena)};
     enum status status = dictionary_change(session, &change);
-    return status == STATUS_NOT_FOUND ? STATUS_OK : status; /* Another session was faster. */
+    /* NOT_FOUND means that another session has already removed the value. */
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
 enum status persisted_forget(struct session *session, struct slice name) {

@@ -12,22 +12,23 @@
  * start later (SET PERSIST_ONLY). */
 enum persisted_from { PERSISTED_FROM_NOW, PERSISTED_FROM_START };
 
-struct persisted_list; /* The persisted values that this SQL daemon has seen. */
+/* The record of which SET PERSIST values this SQL daemon has already seen. */
+struct persisted_list;
 struct persisted_list *persisted_list_open(struct arena *arena);
 /* Applies the persisted values that are new in `schema`. */
 void persisted_renew_slow(struct sql_server *server, const struct schema *schema);
 /* Returns whether this SQL daemon has seen a persisted value of the variable. */
 bool persisted_is_seen(const struct persisted_list *list, enum variable variable);
-/* Returns whether this SQL daemon applies persisted values when it starts, which it does not in
- * safe mode. */
+/* Returns whether this SQL daemon applies the values of SET PERSIST when it starts. It does not in
+ * safe mode, in which persisted_globals_load is OFF. */
 bool persisted_is_loaded(const struct sql_server *server);
 uint32_t persisted_version(const struct persisted_list *list);
 static inline void persisted_renew(struct sql_server *server, const struct schema *schema) {
     if (schema_version(schema) > persisted_version(server->persisted))
         persisted_renew_slow(server, schema);
 }
-/* Returns whether a value is legal on this SQL daemon. The daemon that validated it may run another
- * release. */
+/* Returns whether a value of a system variable is legal on this SQL daemon. The check is repeated
+ * here because the daemon that accepted the SET may run another release. */
 bool persisted_is_legal(struct sql_server *server, enum variable variable,
                         const struct value *value);
 /* Stores a validated value in the dictionary. Suspends the fiber until every SQL daemon has it. */

@@ -193,7 +193,7 @@ bool privilege_any_on_table(struct session *session, struct slice database, stru
     const struct holders holders = holders_of(session);
     for (uint32_t i = 0; i < holders.count; i++) {
         const struct account_table *entry = table_entry(holders.items[i], database, table);
-        /* Even GRANT OPTION alone counts here. */
+        /* Any grant on the table itself makes it visible, even a bare GRANT OPTION. */
         if (entry != NULL && entry->privileges != 0) return true;
     }
     uint64_t held = privilege_column(session, database, table, SLICE_EMPTY);
@@ -364,7 +364,8 @@ bool privilege_reaches_system_user(struct account_list *list, const struct accou
 /* The privileges that are missing for an access. The access is allowed if there are none. */
 struct lack {
     uint64_t privileges;
-    struct slice column; /* The column that lacks them, or empty for the table. */
+    /* The column on which the privileges are missing, or empty for the table as a whole. */
+    struct slice column;
 };
 
 /* Returns whether an access that needs UPDATE writes no column, as in SELECT .. FOR UPDATE. */
@@ -384,7 +385,8 @@ static struct lack lack_of(const struct holders *holders, const struct bound_acc
         missing &= ~PRIVILEGE(UPDATE);
     uint64_t of_table =
         missing & ~column_privileges_of(holders, access->schema, access->table, SLICE_EMPTY);
-    /* MySQL names the column when a statement reads a column of the table that it changes. */
+    /* If a statement may change the table but lacks SELECT on a column that it reads, MySQL's error
+     * names that column and not the table. */
     bool is_target = (access->privileges & ~of_table & ~PRIVILEGE(SELECT)) != 0;
     if (of_table != 0 && !(of_table == PRIVILEGE(SELECT) && is_target))
         return (struct lack){.privileges = of_table};

@@ -65,8 +65,8 @@ uint64_t privilege_pattern(struct session *session, struct slice pattern);
 /* Returns whether the principal has some privilege on the table or one of its columns, which makes
  * the table visible. */
 bool privilege_any_on_table(struct session *session, struct slice database, struct slice table);
-/* Returns whether some operation is allowed on the table as a whole, which reveals its definition.
- */
+/* Returns whether the principal holds any privilege other than GRANT OPTION on the table as a
+ * whole, and may therefore see its definition. Grants on columns do not count. */
 bool privilege_sees_definition(struct session *session, struct slice database, struct slice table);
 bool privilege_sees_column(struct session *session, const struct table_definition *table,
                            uint32_t column);
@@ -115,8 +115,9 @@ MUST_USE enum status privilege_check_system_user(struct session *session, struct
  * here, because a stored program can activate any role of its definer. */
 MUST_USE enum status privilege_check_system_definer(struct session *session, struct slice user,
                                                     struct slice host);
-/* After binding failed on an unknown column: an account that may read only some columns gets
- * ER_COLUMNACCESS_DENIED_ERROR (1143), so that it cannot probe for the names of the others. */
+/* Is called after binding has failed on an unknown column. If the account may read only some
+ * columns of that table, fails with ER_COLUMNACCESS_DENIED_ERROR (1143), the error for a forbidden
+ * column, so that the account cannot find out which other columns exist. */
 MUST_USE enum status privilege_check_unknown_columns(struct session *session,
                                                      const struct bound_statement *bound);
 /* Checks that the principal may see a plan, which reveals the contents of views. Fails with

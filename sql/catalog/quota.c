@@ -1,5 +1,5 @@
-/* quota.c: the shares of connections, prepared XA branches and dictionary bytes, which hold across
- * SQL daemons. */
+/* quota.c: the per-account limits on connections, prepared XA branches and dictionary bytes, which
+ * hold across all SQL daemons. */
 #include "sql/catalog/quota.h"
 
 #include "sql/catalog/account.h"
@@ -8,14 +8,16 @@
 
 #define LOGIN_TIMEOUT_MS 500
 
-/* Counting the branches queries every shard, so one count admits up to this many further XA
- * PREPAREs. */
+/* Counting the prepared XA branches queries every shard. After one count, an account therefore gets
+ * credit for up to this many further XA PREPAREs that need no new count. */
 #define BRANCH_CREDIT_MAX 63
-/* The credits of all daemons together are at most this fraction of the remaining quota. */
+/* The XA PREPAREs that all SQL daemons together admit without counting the branches again are at
+ * most 1/8 of the remaining quota. */
 #define BRANCH_CREDIT_DIVISOR 8
 
-/* A statement may exceed the limits by this much after its first change, so that it is not cut off
- * halfway. CREATE PROCEDURE, for example, grants privileges on the routine in a second change. */
+/* A statement may exceed the quota of dictionary bytes by this much after its first change, so that
+ * it is not cut off halfway. CREATE PROCEDURE, for example, grants privileges on the routine in a
+ * second change. */
 #define FOLLOW_UP_BYTES (64 * KIB)
 
 bool quota_is_administrator(const struct holders *holders) {
@@ -55,8 +57,10 @@ static uint64_t connections_elsewhere(struct session *session) {
     return count;
 }
 
-/* The other daemons are polled only if all accounts together have more connections than one share.
- * Below that no account can exceed its share, so the usual login sends no message. */
+/* Checks a login against the limits on connections. The other SQL daemons are polled for this
+ * account's connections only if all accounts together have more connections than one account may
+ * have (its share). Below that no account can exceed its share, so the usual login sends no
+ * message. */
 bool session_admit(struct session *session, uint64_t connection_count,
                    struct sql_refusal *refusal) {
     struct quota_holder *holder = &session->quota;
@@ -84,9 +88,10 @@ bool session_admit(struct session *session, uint64_t connection_count,
 
 /* ---- prepared XA branches ---- */
 
-/* Counts the cluster's prepared branches, and suspends the fiber. If one more fits, the account
- * gets credit for a part of its remaining quota. The credit shrinks to one branch near the limit,
- * so the limit is exact unless another daemon still has older credit. */
+/* Counts the cluster's prepared XA branches, and suspends the fiber. If the quota allows one more,
+ * the account gets credit for a part of its remaining quota: that many XA PREPAREs are admitted
+ * without another count. The credit shrinks to one branch near the limit, so the limit is exact
+ * unless another daemon still has older credit. */
 static enum status branches_count(struct session *session) {
     struct quota_account *account = session->quota.account;
     struct cluster *cluster = session_cluster(session);

@@ -9,7 +9,8 @@
 
 #include "sql/session/session.h"
 
-/* Returns whether an account with these roles is exempt from the per-account limits (QUOTA-2). */
+/* Returns whether the account or one of its active roles (`holders`) has CONNECTION_ADMIN or SUPER,
+ * which exempts it from the per-account limits (QUOTA-2). */
 bool quota_is_administrator(const struct holders *holders);
 
 /* Admits one more prepared XA branch of the session's account, or puts an error into the
@@ -18,7 +19,8 @@ bool quota_is_administrator(const struct holders *holders);
 MUST_USE enum status quota_branch_begin(struct session *session);
 void quota_branch_end(struct session *session);
 
-/* Returns the owner and the limits with which the session changes the dictionary. */
+/* Returns the account that the session's dictionary changes are charged to, and the limits in bytes
+ * that the controller enforces for them. */
 struct ddl_quota quota_of_dictionary(const struct session *session);
 
 /* Answers SQL_PEER_QUOTA_USE with the use of each account at this daemon. */

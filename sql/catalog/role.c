@@ -147,7 +147,8 @@ struct role_set role_granted(const struct session *session, const struct account
         bool is_granted =
             (known.roles[i].flags & (ACCOUNT_ROLE_GRANTED | ACCOUNT_ROLE_MANDATORY)) != 0;
         if (!is_granted || known.roles[i].account == NULL) continue;
-        /* The names are copied, because the list may be replaced while rows are sent. */
+        /* The names are copied, because the daemon's list of accounts may be rebuilt while the
+         * caller waits to send rows. */
         known.roles[count] = known.roles[i];
         known.roles[count].user = arena_copy(arena, known.roles[i].user);
         known.roles[count++].host = arena_copy(arena, known.roles[i].host);
@@ -173,7 +174,8 @@ static void use_for(struct session *session, struct principal *principal,
     const struct value value = value_of_string(buffer_slice(&text), COLLATION_UTF8MB3_GENERAL_CI);
     kept_value_set(&principal->roles, principal->arena, &value);
     principal->has_set_roles = true;
-    session->accounts_version = 0; /* The holders must be resolved again. */
+    /* This invalidates session->holders, the cached list of the account and its active roles. */
+    session->accounts_version = 0;
 }
 
 void role_use(struct session *session, const struct role_set *set) {
@@ -319,7 +321,8 @@ static struct role_set definer_roles(struct session *session, const struct accou
 struct holders role_holders_of_principal(struct session *session) {
     if (session_principal(session)->kind == PRINCIPAL_CLIENT) return *role_holders(session);
     const struct account *account = role_own_account(session);
-    /* This includes the system principal (PRINCIPAL-2). */
+    /* A dropped definer has no account and so no privileges. Neither has the system principal,
+     * which the server uses for its own statements (PRINCIPAL-2). */
     if (account == NULL) return (struct holders){0};
     const struct role_set set = definer_roles(session, account);
     return holders_with(session, account, &set);

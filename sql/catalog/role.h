@@ -46,8 +46,8 @@ const struct holders *role_holders(struct session *session);
 struct holders role_holders_of_principal(struct session *session);
 /* Returns a definer's account with the roles that a login would activate. `account` may be NULL. */
 struct holders role_holders_of_definer(struct session *session, const struct account *account);
-/* Adds all roles that the holders from index `from` on have, at any depth and without duplicates.
- */
+/* Appends to `holders` all roles that were granted to its accounts from index `from` on, directly
+ * or through other roles, without duplicates. */
 void role_add_inner(struct account_list *list, struct arena *arena, struct holders *holders,
                     uint32_t from);
 

@@ -12,7 +12,8 @@
 #include "sql/common/quote.h"
 #include "sql/parse/ast_print.h"
 
-/* Both formats have the same fields. The number only records has_implicit_grant. */
+/* The format number of a stored program. Both formats have the same fields. Format 1 only marks a
+ * routine from an earlier release, whose definer needed no grant on it (has_implicit_grant). */
 enum { ROUTINE_FORMAT_IMPLICIT_GRANT = 1, ROUTINE_FORMAT = 2 };
 
 const char *routine_kind_name(enum ast_routine_kind kind) {

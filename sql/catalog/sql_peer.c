@@ -15,7 +15,8 @@
 #include "sql/catalog/quota.h"
 
 #define ANSWER_TIMEOUT_MS 1000
-/* Short, because daemons that start together cannot answer each other yet. */
+/* How long a starting SQL daemon waits for the others' global variables. It is short, because
+ * daemons that start together cannot answer each other yet. */
 #define JOIN_TIMEOUT_MS 300
 
 enum status sql_peers_query(struct session *session, enum sql_peer_topic topic, struct slice text,
@@ -155,7 +156,8 @@ enum status sql_peers_join(struct sql_server *server, struct waiter *waiter) {
     struct cluster *cluster = server->options.cluster;
     struct peer_query_answers answers = {0};
     struct arena arena;
-    /* In safe mode the other daemons' values are not wanted: they include the persisted ones. */
+    /* A daemon in safe mode ignores the values of SET PERSIST. It must not copy the other daemons'
+     * values either, because they include the persisted ones. */
     if (!persisted_is_loaded(server)) return STATUS_OK;
     arena_open(&arena, server->source, 0);
     enum status status = cluster_wait_sql_peers(cluster, waiter, JOIN_TIMEOUT_MS);

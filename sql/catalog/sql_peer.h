@@ -8,22 +8,25 @@
 
 #include "sql/session/session.h"
 
-/* The topics of requests. Each comment gives the file that answers, and then request -> reply. Most
- * payloads are sequences of encoded values (row/type/value.h). */
+/* The topics of requests between SQL daemons. Most payloads are sequences of encoded values
+ * (row/type/value.h). */
 enum sql_peer_topic {
-    /* info_server.c: a viewer and the lock waits -> rows of PROCESSLIST */
+    /* Requests a SQL daemon's rows of PROCESSLIST. The request names the account that reads them
+     * (struct viewer) and the cluster's lock waits. info_server.c answers. */
     SQL_PEER_CONNECTIONS = 1,
-    SQL_PEER_KILL, /* sql_peer.c: a struct kill_order -> only a status */
-    /* info_state.c: nothing -> the counters of SHOW STATUS, in its order */
+    SQL_PEER_KILL, /* Sends a struct kill_order. The reply is only a status (sql_peer.c). */
+    /* Requests the counters of SHOW STATUS, in the order of its rows (info_state.c). */
     SQL_PEER_COUNTERS,
-    SQL_PEER_SETTING,    /* sql_peer.c: a global variable and its new value -> nothing */
-    SQL_PEER_SETTINGS,   /* sql_peer.c: nothing -> all global variables that were set */
-    SQL_PEER_USE,        /* limit.c: an account's user and host -> its counts */
-    SQL_PEER_FORGET_USE, /* limit.c: FLUSH USER_RESOURCES, without payloads */
-    /* sql/session/table_use.c: table locks -> BUSY if a transaction blocks them */
+    SQL_PEER_SETTING,  /* Sends the new value of a global variable after SET GLOBAL (sql_peer.c). */
+    SQL_PEER_SETTINGS, /* Requests all global variables that were set (sql_peer.c). */
+    /* Requests an account's counts of sessions, hourly use and failed logins (limit.c). */
+    SQL_PEER_USE,
+    SQL_PEER_FORGET_USE, /* Resets the hourly counts for FLUSH USER_RESOURCES (limit.c). */
+    /* Sends a list of wanted table locks. The reply is BUSY if an open transaction on that daemon
+     * blocks one of them (sql/session/table_use.c). */
     SQL_PEER_TABLE_USES,
-    SQL_PEER_QUOTA_USE,         /* info_quota.c: nothing -> the use of resources by each account */
-    SQL_PEER_QUOTA_CONNECTIONS, /* quota.c: an account's key -> the number of its connections */
+    SQL_PEER_QUOTA_USE,         /* Requests each account's use of resources (info_quota.c). */
+    SQL_PEER_QUOTA_CONNECTIONS, /* Requests the number of one account's connections (quota.c). */
 };
 
 /* Sends a request to all other SQL daemons and suspends the fiber. The replies are in the frame's
@@ -59,8 +62,10 @@ struct kill_order {
     uint64_t connection_id;
     enum kill_kind kind;
     struct account_name by;
-    uint8_t is_admin;  /* The account may end other accounts' connections. */
-    uint8_t is_system; /* An administrator with SYSTEM_USER may end those of system accounts too. */
+    uint8_t is_admin; /* The killing account may end other accounts' connections. */
+    /* The killing account is an administrator with SYSTEM_USER, so it may also end the connections
+     * of accounts that have SYSTEM_USER. */
+    uint8_t is_system;
 };
 /* Kills a connection or its statement on whichever SQL daemon serves it. May suspend the fiber.
  * Returns OK, DENIED or NOT_FOUND, the last also if that daemon does not answer. */
