@@ -175,7 +175,8 @@ struct ast_expr *build_interval(struct parser *p, int kind, struct ast_expr *lef
 
 struct ast_expr *build_interval_call(struct parser *p, const struct token *name,
                                      struct ast_expr *left, struct ast_expr *amount, int unit) {
-    /* SUBDATE begins with S, and DATE_SUB has S as its sixth letter. */
+    /* The name is ADDDATE, SUBDATE, DATE_ADD or DATE_SUB. The two that subtract have an S as their
+     * first or sixth letter. */
     uint8_t letter = name->data[0] | 0x20;
     uint8_t sixth = name->size == 8 ? name->data[5] | 0x20 : 0;
     bool subtracts = letter == 's' || sixth == 's';

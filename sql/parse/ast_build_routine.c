@@ -51,7 +51,8 @@ struct ast_expr *build_limit_variable(struct parser *p, const struct token *name
 
 void build_keep_name(struct parser *p, const struct ast_select_item *item) {
     const struct text_edit *last = &p->edits.items[p->edits.count - 1];
-    if (last->from < item->source.data) return; /* This item contains no edit. */
+    /* No variable in this select item was replaced by ?, so its column name is unchanged. */
+    if (last->from < item->source.data) return;
     const struct ast_expr *expr = item->expr;
     struct slice name = expr->kind == AST_EXPR_PARAMETER ? expr->parameter.name : item->source;
     struct buffer alias = buffer_of(p->arena);

@@ -8,8 +8,8 @@
 #include "base/arena.h"
 
 #define AST_DEPTH_MAX 200
-/* The ordinal of a literal that was not lifted into a parameter, and so is a constant of the plan.
- */
+/* The ordinal of a literal that the plan cache does not replace by a parameter. Such a literal is a
+ * constant of the plan. */
 #define AST_NOT_LIFTED UINT32_MAX
 
 struct ast_query;

@@ -65,13 +65,15 @@ struct ast_routine_variables {
     uint32_t count, capacity;
 };
 
-/* One expression or one statement of a stored program, with the variables that it reads. */
+/* A fragment: one expression or one statement of a stored program, with the variables that it
+ * reads. */
 struct ast_fragment {
     struct ast_expr *expr;           /* The expression, or NULL if this is a statement. */
     struct ast_statement *statement; /* The statement, or NULL if this is an expression. */
-    /* The text to run as a prepared statement, with ? for each variable. An expression that may
-     * call a stored function or has a subquery gets the text "SELECT expression". Other fragments
-     * have no text. */
+    /* The text to run as a prepared statement, with ? for each variable. A SELECT, INSERT, REPLACE,
+     * UPDATE or DELETE has such a text. An expression that may call a stored function or has a
+     * subquery gets the text "SELECT expression". For other statements and expressions it is empty.
+     */
     struct slice text;
     struct {
         uint32_t *items;
@@ -136,13 +138,15 @@ struct ast_conditions {
 };
 
 enum ast_step_kind {
-    /* Runs the fragment. A query stores its row in `targets`, if there are any. */
+    /* Runs the step's SQL statement (`fragment`). A query stores its row in `targets`, if there are
+     * any. */
     AST_STEP_STATEMENT,
-    /* Assigns the fragment's value to variable `number`, or NULL if there is no fragment. */
+    /* Assigns the value of the step's expression (`fragment`) to variable `number`. Without an
+     * expression it assigns NULL. */
     AST_STEP_SET,
-    AST_STEP_UNLESS, /* Jumps to `target` unless the fragment is true. */
+    AST_STEP_UNLESS, /* Jumps to `target` unless the expression in `fragment` is true. */
     AST_STEP_GO,
-    AST_STEP_RETURN,  /* Returns the fragment's value from a function. */
+    AST_STEP_RETURN,  /* Returns from a function with the value of the expression in `fragment`. */
     AST_STEP_HANDLED, /* Ends the body of handler `number`. */
     AST_STEP_OPEN,    /* OPEN, FETCH and CLOSE act on cursor `number`. */
     AST_STEP_FETCH,
@@ -153,7 +157,8 @@ enum ast_step_kind {
     AST_STEP_SIGNAL, /* Raises `condition` with the values in `items`. */
     /* Works like SIGNAL, but `condition` may be NULL to raise the handled condition again. */
     AST_STEP_RESIGNAL,
-    /* Reads `items`. The fragment, if there is one, gives the number of the condition. */
+    /* Runs GET DIAGNOSTICS, which reads `items`. The expression in `fragment`, if there is one,
+     * gives the number of the condition to read. */
     AST_STEP_DIAGNOSTICS,
     /* Fails with ER_SP_CASE_NOT_FOUND (1339), because no branch of a CASE matched. */
     AST_STEP_NO_CASE,
@@ -163,7 +168,8 @@ struct ast_step {
     enum ast_step_kind kind;
     uint32_t scope;
     uint32_t target; /* The index of the step to jump to. */
-    /* The step at which execution continues after a CONTINUE handler. 0 means the next step. */
+    /* The step at which execution continues if this step fails and a CONTINUE handler has run. 0
+     * means the next step. */
     uint32_t resume;
     uint32_t number; /* The number of the variable, cursor or handler that the step acts on. */
     bool is_stacked; /* The statement is GET STACKED DIAGNOSTICS. */
@@ -178,7 +184,7 @@ struct ast_steps {
 };
 
 #define AST_NO_HANDLER UINT32_MAX
-/* A range of steps that the same condition handlers cover. */
+/* A range of a stored program's instructions (steps) that the same condition handlers cover. */
 struct ast_routine_scope {
     /* The scope whose handlers are tried next. The outermost scope points to itself. */
     uint32_t outer;
@@ -230,7 +236,8 @@ struct ast_routine {
     bool follows, precedes;
     struct slice other;           /* The trigger that this one FOLLOWS or PRECEDES. */
     struct ast_schedule schedule; /* Only events have a schedule. */
-    /* The compiled program. */
+    /* The remaining fields hold the body of the stored program, compiled to a list of instructions.
+     */
     uint32_t parameter_count;
     struct ast_routine_variables variables;
     struct ast_steps steps;

@@ -83,14 +83,14 @@
     S(DEALLOCATE, prepare, "DEALLOCATE PREPARE")                                                   \
     S(DO, call, "DO")                                                                              \
     S(CALL, call, "CALL")                                                                          \
-    S(SIGNAL, routine, "SIGNAL") /* these three are one-step programs */                           \
+    S(SIGNAL, routine, "SIGNAL") /* parsed as a stored program of one step */                      \
     S(RESIGNAL, routine, "RESIGNAL")                                                               \
     S(GET_DIAGNOSTICS, routine, "GET DIAGNOSTICS")                                                 \
     S(HANDLER, table_handler, "HANDLER")                                                           \
     S(HELP, help, "HELP")                                                                          \
     S(SHUTDOWN, none, "SHUTDOWN")                                                                  \
     S(RESTART, none, "RESTART")                                                                    \
-    S(UNSUPPORTED, unsupported, "unsupported statement") /* see ast_unsupported */
+    S(UNSUPPORTED, unsupported, "unsupported statement") /* known to MySQL only */
 
 #define AST_STATEMENT_ENUM(name, member, text) AST_##name,
 enum ast_kind { AST_STATEMENT_LIST(AST_STATEMENT_ENUM) };
@@ -154,13 +154,14 @@ struct ast_set_transaction {
     S(GRANTS, "GRANTS")                                                                            \
     S(PRIVILEGES, "PRIVILEGES")                                                                    \
     S(PLUGINS, "PLUGINS")                                                                          \
-    S(CREATE_TABLE, "CREATE TABLE") S(CREATE_VIEW, "CREATE VIEW")                                  \
-        S(CREATE_DATABASE, "CREATE DATABASE") S(CREATE_PROCEDURE, "CREATE PROCEDURE")              \
-            S(CREATE_FUNCTION, "CREATE FUNCTION") S(CREATE_TRIGGER, "CREATE TRIGGER")              \
-                S(CREATE_EVENT, "CREATE EVENT") S(CREATE_USER, "CREATE USER")                      \
-                    S(BINARY_LOGS, "BINARY LOGS") S(BINARY_LOG_STATUS, "BINARY LOG STATUS")        \
-                        S(BINLOG_EVENTS, "BINLOG EVENTS") S(RELAYLOG_EVENTS, "RELAYLOG EVENTS")    \
-                            S(REPLICAS, "REPLICAS") S(REPLICA_STATUS, "REPLICA STATUS")            \
+    S(CREATE_TABLE, "CREATE TABLE")                                                                \
+    S(CREATE_VIEW, "CREATE VIEW") S(CREATE_DATABASE, "CREATE DATABASE")                            \
+        S(CREATE_PROCEDURE, "CREATE PROCEDURE") S(CREATE_FUNCTION, "CREATE FUNCTION")              \
+            S(CREATE_TRIGGER, "CREATE TRIGGER") S(CREATE_EVENT, "CREATE EVENT")                    \
+                S(CREATE_USER, "CREATE USER") S(BINARY_LOGS, "BINARY LOGS")                        \
+                    S(BINARY_LOG_STATUS, "BINARY LOG STATUS") S(BINLOG_EVENTS, "BINLOG EVENTS")    \
+                        S(RELAYLOG_EVENTS, "RELAYLOG EVENTS") S(REPLICAS, "REPLICAS")              \
+                            S(REPLICA_STATUS, "REPLICA STATUS")                                    \
                                 S(PROCEDURE_STATUS, "PROCEDURE STATUS")                            \
                                     S(FUNCTION_STATUS, "FUNCTION STATUS")                          \
                                         S(PROCEDURE_CODE, "PROCEDURE CODE")                        \
@@ -203,8 +204,8 @@ struct ast_describe {
     struct ast_name table;
     bool has_like; /* Set for DESCRIBE t 'pattern' and DESCRIBE t column. */
     struct slice like;
-    /* These mirror SHOW COLUMNS. The grammar never sets them, because MySQL 8.4 rejects EXPLAIN
-     * EXTENDED. */
+    /* The options FULL and EXTENDED, as in SHOW COLUMNS. The grammar never sets them for DESCRIBE,
+     * because MySQL 8.4 rejects EXPLAIN EXTENDED. */
     bool is_full, is_extended;
 };
 

@@ -110,7 +110,8 @@ static bool enter_executable(struct lexer *lexer) {
     while (digits < 6 && is_class(peek(lexer, digits), CLASS_DIGIT)) {
         version = version * 10 + (uint32_t)(lexer->at[digits++] - '0');
     }
-    /* A sixth digit belongs to the version only if white space follows it. */
+    /* The version number of an executable comment has five digits. A sixth digit belongs to it only
+     * if white space follows. */
     if (digits == 6 && !is_class(peek(lexer, 6), CLASS_SPACE)) {
         digits = 5;
         version /= 10;
@@ -181,7 +182,8 @@ static bool skip_blank(struct lexer *lexer) {
 
 /* ---- Strings and quoted identifiers ---- */
 
-/* Returns the position at which a scan of a long literal, now at `at`, must next yield. */
+/* Returns the position at which the scan of a long literal, which is now at `at`, must next yield
+ * its fiber to other sessions. */
 static const uint8_t *next_yield_point(const uint8_t *at, const uint8_t *end) {
     return at + MIN((size_t)(end - at), YIELDING_COPY_CHUNK_BYTES);
 }
@@ -327,7 +329,8 @@ static bool is_call(const struct lexer *lexer) {
 }
 
 static void classify_word(const struct lexer *lexer, struct token *token, uint32_t hash) {
-    if (lexer->previous == TOKEN_DOT) return; /* A part of a dotted name (LEXER-1). */
+    /* A word after '.' is an identifier, never a keyword (LEXER-1). */
+    if (lexer->previous == TOKEN_DOT) return;
     if (peek(lexer, 0) == '.' && is_class(peek(lexer, 1), CLASS_NAME)) return;
     const struct keyword *keyword = keyword_find(token->data, token->size, hash);
     if (keyword == NULL) {
@@ -409,7 +412,7 @@ static size_t prefixed_number_size(const struct lexer *lexer) {
 }
 
 static struct token scan_number(struct lexer *lexer) {
-    /* t.1a is a dotted name (LEXER-1). */
+    /* After a '.', digits begin an identifier, as in t.1a (LEXER-1). */
     if (lexer->previous == TOKEN_DOT) return scan_word(lexer);
     size_t size = prefixed_number_size(lexer);
     if (size > 0) {
@@ -419,7 +422,7 @@ static struct token scan_number(struct lexer *lexer) {
     if (peek(lexer, size) == '.') return scan_fraction(lexer, size);
     size_t exponent = exponent_size(lexer, size);
     if (exponent > 0) return take(lexer, size + exponent, TOKEN_FLOAT_NUMBER);
-    /* 1a is a name (LEXER-2). */
+    /* Digits followed by a letter, as in 1a, are an identifier (LEXER-2). */
     if (is_class(peek(lexer, size), CLASS_NAME)) return scan_word(lexer);
     return take(lexer, size, integer_kind(lexer->at, size));
 }

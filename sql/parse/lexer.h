@@ -15,7 +15,8 @@ enum token_flag {
     TOKEN_FLAG_FUNCTION_NAME = 1 << 2, /* A built-in function's name that is not followed by '('. */
     /* A built-in function's name before '(', which cannot be an identifier. */
     TOKEN_FLAG_CALL = 1 << 3,
-    /* Adjacent strings, of which the first is inside an executable comment. */
+    /* The token joins adjacent string literals, and the first of them is inside an executable
+     * comment, whose content MySQL treats as SQL. */
     TOKEN_FLAG_IN_EXECUTABLE = 1 << 4,
 };
 
@@ -36,7 +37,8 @@ struct lexer {
     uint16_t previous; /* The kind of the previous token, or 0 at the start. */
     /* The lexer is inside an executable comment, whose content MySQL treats as SQL. */
     bool in_executable;
-    /* The lexer sets these when it passes such a comment. Only the caller clears them. */
+    /* The lexer sets these when it passes an executable comment, or any comment. Only the caller
+     * clears them. */
     bool saw_executable, saw_comment;
 };
 

@@ -37,8 +37,9 @@ bool lift_is_shareable(const struct lift *lift) {
            lift->verb == TOKEN_DELETE || lift->verb == TOKEN_WITH;
 }
 
-/* Returns whether a '(' after this token is grouping, a list or a subquery, in which literals may
- * still be lifted. After any other token it starts a function call. */
+/* Returns whether a '(' after this token opens a subexpression, a list or a subquery, in which
+ * literals may still become parameters of the cached plan. After any other token it starts a
+ * function call. */
 static bool is_transparent(uint16_t kind) {
     switch (kind) {
     case TOKEN_IN:
@@ -94,8 +95,8 @@ static void open_parens(struct lift *lift) {
     };
 }
 
-/* Starts a new clause in the innermost frame. If an enclosing select list contains the frame, all
- * of its text remains part of a column name. */
+/* Starts a new clause at the innermost level of parentheses. If these parentheses are inside a
+ * select list, all of their text remains part of a result column's name, whatever the clause is. */
 static void enter_clause(struct lift *lift, enum clause clause) {
     struct lift_frame *frame = &lift->frames[lift->depth];
     bool is_inherited = lift->depth > 0 && lift->frames[lift->depth - 1].in_select_list;
@@ -133,8 +134,8 @@ static void take_word(struct lift *lift, uint16_t kind) {
     case TOKEN_VALUES: /* In a select list, VALUES is a function. */
         if (!lift_in_select_list(lift)) enter_clause(lift, CLAUSE_LIFTABLE);
         return;
-    /* Return to the select list, in case the FROM of NTH_VALUE(...) FROM FIRST was taken for a
-     * clause. */
+    /* OVER returns to the select list, because the FROM in NTH_VALUE(...) FROM FIRST OVER may have
+     * been mistaken for the start of a FROM clause. */
     case TOKEN_OVER: enter_clause(lift, CLAUSE_SELECT_LIST); return;
     case TOKEN_GROUP:
     case TOKEN_HAVING:

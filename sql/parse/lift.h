@@ -14,9 +14,11 @@
 
 /* The state for one level of parentheses. */
 struct lift_frame {
-    bool is_base_liftable;   /* The surroundings of these parentheses allow lifting inside them. */
-    bool is_clause_liftable; /* The current clause at this level allows lifting. */
-    bool in_select_list;     /* The text at this level is part of a result column's name. */
+    /* The context of these parentheses allows literals inside them to become parameters. */
+    bool is_base_liftable;
+    /* The current clause at this level allows its literals to become parameters. */
+    bool is_clause_liftable;
+    bool in_select_list; /* This level is in a select list, whose text names the result columns. */
 };
 
 struct lift {
@@ -31,7 +33,8 @@ struct lift {
 };
 
 struct lift lift_begin(void);
-/* Processes the next token, and returns whether it is a literal that must become a parameter. */
+/* Processes the next token, and returns whether it is a literal that must become a parameter of the
+ * cached plan. */
 bool lift_take(struct lift *lift, const struct token *token);
 /* Returns whether the current position is in a select list. The exact SQL text matters there,
  * because it names the result columns. */

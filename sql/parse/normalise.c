@@ -11,7 +11,7 @@
 #include "sql/parse/parse.h"
 
 /* An INSERT with more literals than this is not cached, because its plan would cost more to keep
- * than it saves. Its rows are packed instead (packed_rows.h). */
+ * than it saves. Its rows go into a compact array without syntax nodes instead (packed_rows.h). */
 #define INSERT_LITERALS_MAX 256
 
 struct normaliser {

@@ -42,19 +42,21 @@ struct normalised {
     struct literal *literals;
     uint32_t literal_capacity;
     size_t key_size; /* The length of the key, set by parse_normalise. */
-    /* The numbers of lifted literals and of ? placeholders, set by parse_normalise. */
+    /* The numbers of literals that became parameters, and of ? placeholders. parse_normalise sets
+     * both. */
     uint32_t literal_count, parameter_count;
 };
 
-/* Computes the cache key and the lifted literals of `text`. `mode` holds bits of enum parse_mode.
+/* Computes the plan cache key of `text`, and lists the literals that the key replaces by parameters
+ * (the lifted literals). `mode` holds bits of enum parse_mode.
  *
  * Returns false if the statement cannot be cached, and the caller must then parse it. That happens
- * for other kinds of statements, multiple statements, executable comments, lexical errors, and
- * buffers that are too small.
+ * for statements other than queries and data changes, for multiple statements, executable comments
+ * and lexical errors, and for buffers that are too small.
  */
 bool parse_normalise(struct slice text, uint32_t mode, struct normalised *normalised);
-/* Returns the decoded bytes of a lifted literal. The result points into the SQL text if no decoding
- * is needed, and otherwise into `arena`. */
+/* Returns the decoded bytes of a literal that parse_normalise replaced by a parameter. The result
+ * points into the SQL text if no decoding is needed, and otherwise into `arena`. */
 struct slice literal_bytes(struct arena *arena, const struct literal *literal, uint32_t mode);
 
 #endif

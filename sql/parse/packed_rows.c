@@ -145,8 +145,8 @@ static bool begins_row(const struct lexer *lexer) {
     }
 }
 
-/* Reads rows into the rest of the current block. Returns false if even the first row does not fit.
- */
+/* Reads rows of literals into the rest of the current memory block. Returns false if even the first
+ * row does not fit. */
 static bool take_run(struct arena *arena, const struct packed_walk *walk, struct lexer *lexer,
                      struct ast_packed_run *run) {
     *run = (struct ast_packed_run){.literals = walk->block};
@@ -171,7 +171,7 @@ bool packed_rows_take(struct arena *arena, struct packed_walk *walk, struct lexe
     if (!take_run(arena, walk, lexer, run_out) && walk->room < capacity) {
         walk->block = arena_alloc(arena, capacity * sizeof(struct ast_packed_literal));
         walk->room = capacity;
-        /* The grammar parses a row that is longer than a block. */
+        /* A row that does not fit even into a new memory block is left to the grammar. */
         if (!take_run(arena, walk, lexer, run_out)) return false;
     }
     uint32_t used = run_out->row_count * run_out->literal_count;

@@ -24,16 +24,18 @@ enum packed_state {
 struct packed_walk {
     enum packed_state place;
     uint32_t depth; /* The number of open parentheses. */
-    /* The unused rest of the current block of literals, with space for `room` more. */
+    /* The unused rest of the current memory block for literals. It has space for `room` more
+     * literals. */
     struct ast_packed_literal *block;
     uint32_t room;
 };
 
-/* Updates the position for a token that is passed to the grammar. */
+/* Tracks where the token stream is relative to the VALUES list. Call it for each token that is
+ * passed to the grammar. */
 void packed_rows_follow(struct packed_walk *walk, uint16_t kind);
-/* Reads consecutive rows of literals that have equal length, until the current block is full, and
- * advances the lexer past the last of them. Returns false, with the lexer unchanged, if no such row
- * starts here. The caller must set the run's first_row. */
+/* Reads consecutive VALUES rows that consist only of literals and have equal length, until the
+ * current memory block is full, and advances the lexer past the last of them. Returns false, with
+ * the lexer unchanged, if no such row starts here. The caller must set the run's first_row. */
 bool packed_rows_take(struct arena *arena, struct packed_walk *walk, struct lexer *lexer,
                       struct ast_packed_run *run_out);
 /* Returns the total number of rows in the VALUES list, packed or not. */

@@ -253,8 +253,8 @@ static void parser_open(struct parser *p, struct arena *arena, const struct pars
                         struct parse_result *result) {
     memset(p, 0, sizeof(*p));
     p->waiter = input->waiter;
-    /* Packing is disabled when literals are lifted, because each lifted literal needs a node for
-     * its ordinal. */
+    /* If literals become parameters of a cached plan, each needs a syntax node that holds its
+     * ordinal. The rows of VALUES must then not be packed, because packed rows have no nodes. */
     if (input->mode & PARSE_LIFT_LITERALS) p->packed_walk.place = PACKED_NOWHERE;
     memset(result, 0, offsetof(struct parse_result, error));
     result->error.number = 0;
@@ -296,10 +296,10 @@ static void run_statement(struct parser *p, const struct parse_input *input,
                           struct parse_result *result) {
     grammar_run(p, parse_next);
     if (!p->is_packed_misplaced) return;
-    parser_open(p, p->arena, input,
-                /* The grammar rejected a PACKED_ROWS token, so parse again without packing. Any
-                 * real syntax error is then reported at the right token. */
-                result);
+    /* The grammar rejected a PACKED_ROWS token, so what looked like literal rows of VALUES was
+     * something else. Parse again without packing rows. Any real syntax error is then reported at
+     * the right token. */
+    parser_open(p, p->arena, input, result);
     p->packed_walk.place = PACKED_NOWHERE;
     grammar_run(p, parse_next);
 }

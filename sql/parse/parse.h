@@ -22,7 +22,8 @@ enum parse_mode {
     /* A space may precede the '(' of a built-in function, as in COUNT (*). */
     PARSE_IGNORE_SPACE = 1 << 3,
     PARSE_HIGH_NOT_PRECEDENCE = 1 << 4, /* NOT has the high precedence of !. */
-    /* Lifted literals get the ordinals that parse_normalise gives them. */
+    /* Number the literals that the plan cache replaces by parameters, in the same way as
+     * parse_normalise does. */
     PARSE_LIFT_LITERALS = 1 << 5,
     PARSE_NO_PARAMETERS = 1 << 6, /* A ? placeholder is a syntax error. */
 };

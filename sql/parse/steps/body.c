@@ -70,8 +70,10 @@ static void jump_patch(struct steps_parser *r, uint32_t step) {
     if (!steps_is_failed(r)) r->routine->steps.items[step].target = steps_here(r);
 }
 
-/* Sets the resume position of the conditional jumps from step `from` on to the next step. Jumps of
- * nested statements already have theirs and keep it. */
+/* Sets where execution resumes if the condition of an IF, CASE or loop fails and a CONTINUE handler
+ * catches the error: at the next step to be emitted, after the whole statement. It applies to the
+ * conditional jumps from step `from` on. Jumps of nested statements already have their resume
+ * position and keep it. */
 static void resume_here(struct steps_parser *r, uint32_t from, uint32_t scope) {
     for (uint32_t i = from; i < steps_here(r); i++) {
         struct ast_step *step = &r->routine->steps.items[i];
@@ -136,7 +138,8 @@ static struct ast_fragment equals_operand(struct steps_parser *r, uint32_t varia
     *(uint32_t *)build_push(p, &fragment.variables, sizeof variable) = variable;
     fragment.expr = build_binary(p, AST_EXPR_EQUAL, value->expr, operand);
     if (value->text.size == 0) return fragment;
-    /* The value runs as "SELECT value", so its text needs the comparison too. */
+    /* This WHEN value runs as the statement "SELECT value", so the comparison with the CASE operand
+     * must be added to that text too. */
     struct buffer text = buffer_of(p->arena);
     buffer_append(&text, SLICE_LITERAL("SELECT ("));
     buffer_append(&text, slice_part(value->text, sizeof "SELECT " - 1, value->text.size));

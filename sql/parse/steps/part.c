@@ -47,8 +47,8 @@ static const uint8_t *expression_end(const struct steps_parser *r, const char *c
 
 /* ---- calling the grammar ---- */
 
-/* Resumes the stored program's parser after a part that the grammar has parsed, and propagates any
- * failure. */
+/* Resumes the stored program's parser after the generated parser has parsed one embedded statement,
+ * expression or type (`part`), and propagates any failure. */
 static void resume_after_part(struct steps_parser *r, const struct parser *part) {
     struct parser *p = r->p;
     p->is_failed |= part->is_failed;

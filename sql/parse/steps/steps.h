@@ -16,14 +16,16 @@ bool parse_routine(struct parser *p, const struct token *first);
 
 /* ---- running the grammar on a part of the text (parse.c) ---- */
 
-/* A part of the SQL text to parse. It ends at `stop`, or at a ';' if `stop` is NULL. */
+/* A part of a stored program's text, such as one statement or expression, that the generated parser
+ * is to parse. It ends at `stop`, or at a ';' if `stop` is NULL. */
 struct part_range {
     struct lexer lexer; /* The lexer, positioned before the part's first token. */
     const uint8_t *stop;
     uint16_t start; /* A start token such as TOKEN_EXPRESSION_START, or 0 for a statement. */
     struct steps_parser *routine;
 };
-/* Runs the grammar over one part of the text. The result, or the failure, is left in `part`. */
+/* Runs the generated parser over one statement, expression or type inside a stored program. The
+ * result, or the failure, is left in `part`. */
 void parse_part(struct parser *part, const struct parser *outer, const struct part_range *place);
 
 /* Counts one token of work, and yields after every few thousand. The parse fails at that point if
@@ -54,8 +56,8 @@ struct steps_label {
     /* This entry starts a handler's body, from which outer labels are invisible. */
     bool is_barrier;
     uint32_t start;
-    /* The list of LEAVE steps, linked through their `target`, which is patched when the statement
-     * ends. */
+    /* The list of the jumps that LEAVE has emitted for this label, linked through their `target`.
+     * They are patched when the labelled statement ends. */
     uint32_t leave;
 };
 
@@ -109,8 +111,9 @@ struct ast_fragment steps_simple_value(struct steps_parser *r);
 struct ast_fragment steps_setting(struct steps_parser *r);
 /* Parses an ordinary SQL statement into `part`, and consumes its ';'. */
 void steps_statement(struct steps_parser *r, struct parser *part);
-/* Returns `prefix` followed by the part's SQL text from `from` on, with its variables replaced by ?
- * and its other edits applied. */
+/* Returns `prefix` followed by the SQL text that `part` has parsed, from `from` on. The parser's
+ * edits are applied: variables become ?, select items keep their names through aliases, and INTO is
+ * removed. */
 struct slice steps_edited(const struct parser *part, const uint8_t *from, const char *prefix);
 struct ast_type *steps_type(struct steps_parser *r, struct slice *source_out);
 /* Parses an assignment target, which is a local variable or a user variable. */
