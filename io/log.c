@@ -14,6 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/utf8.h"
 #include "base/version.h"
 
 enum { NAME_BYTES_MAX = 64, MESSAGE_BYTES_MAX = 2048, LINE_BYTES_MAX = 4096 };
@@ -46,17 +47,32 @@ static size_t prefix_format(enum log_level level, char line_out[LINE_BYTES_MAX])
                             now.tv_nsec / 1000000, level_name(level), name);
 }
 
+/* Returns whether a terminal or a log viewer would act on a character instead of showing it. These
+ * are the C0 and C1 controls, the line and paragraph separators, and the bidirectional embeddings,
+ * overrides and isolates. */
+static bool is_control(uint32_t code) {
+    return code < 0x20 || (code >= 0x7f && code <= 0x9f) || (code >= 0x2028 && code <= 0x202e) ||
+           (code >= 0x2066 && code <= 0x2069);
+}
+
 static void line_write(enum log_level level, const char *message) {
     char line[LINE_BYTES_MAX];
     size_t size = prefix_format(level, line);
-    /* A message can contain a name that a SQL user has chosen. Control characters are escaped, so
-     * that such a name cannot forge a line or send commands to the operator's terminal. */
-    for (const char *at = message; *at != '\0' && size + sizeof "\\x00" < sizeof line; at++) {
-        unsigned char byte = (unsigned char)*at;
-        if (byte < 0x20 || byte == 0x7f)
-            size += (size_t)snprintf(line + size, sizeof line - size, "\\x%02x", byte);
-        else
-            line[size++] = *at;
+    /* A message can contain a name that a SQL user has chosen. Control characters and invalid
+     * UTF-8 are escaped, so that such a name cannot forge a line or send commands to the operator's
+     * terminal. */
+    const uint8_t *at = (const uint8_t *)message, *end = at + strlen(message);
+    while (at < end && size + sizeof "\\x00" < sizeof line) {
+        uint32_t code;
+        size_t length = utf8_decode(at, end, &code);
+        if (length == 0 || is_control(code)) {
+            /* The character's other bytes are invalid on their own, so they are escaped too. */
+            size += (size_t)snprintf(line + size, sizeof line - size, "\\x%02x", *at++);
+        } else {
+            memcpy(line + size, at, length);
+            size += length;
+            at += length;
+        }
     }
     line[size++] = '\n';
     /* Any other failure is ignored, because there is no place left to report it. */

@@ -38,6 +38,14 @@ Test(log, a_line_has_a_level_and_a_name_and_no_control_characters) {
     cr_expect_str_eq(output + TIME_BYTES, "WARNING store1: 7\\x0a\\x1bx\n");
 }
 
+static void warn_in_unicode(void) { log_warning("\u00e9 \xc2\x9b \xe2\x80\xa8 \xff \xe2\x80"); }
+
+Test(log, unicode_controls_and_invalid_bytes_are_escaped_but_letters_are_not) {
+    run(warn_in_unicode);
+    cr_expect_str_eq(output + TIME_BYTES,
+                     "WARNING store1: \u00e9 \\xc2\\x9b \\xe2\\x80\\xa8 \\xff \\xe2\\x80\n");
+}
+
 static void log_long_message(void) {
     static char text[5000];
     memset(text, '\n', sizeof text - 1);
