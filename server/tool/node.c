@@ -68,10 +68,13 @@ bool tool_read_call(struct node_call *call, int argument_count, char **arguments
 
 /* ---- all nodes ---- */
 
-bool tool_end_all(const struct deployment *deployment) {
+/* Stops the running nodes that have this role, the last one first. Returns whether all of them have
+ * stopped. */
+static bool end_role(const struct deployment *deployment, enum node_role role) {
     struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
     bool all_ended = true;
     for (uint32_t i = deployment_nodes(deployment, nodes); i-- > 0;) {
+        if (nodes[i].role != role) continue;
         struct supervisor_view supervisor;
         int pid = deployment_node_pid(deployment, &nodes[i]);
         supervisor_inspect(deployment, &nodes[i], &supervisor);
@@ -80,6 +83,16 @@ bool tool_end_all(const struct deployment *deployment) {
         fflush(stdout);
         all_ended &= supervisor_end(deployment, &nodes[i], SUPERVISOR_END_NODE);
     }
+    return all_ended;
+}
+
+/* The controller stops before the storage daemons. Otherwise it would treat each stopped daemon as
+ * failed, until only one replica of each shard was left in sync. The cluster could then not restart
+ * without that replica's disk, although the others have every commit (R5). */
+bool tool_end_all(const struct deployment *deployment) {
+    bool all_ended = end_role(deployment, ROLE_SQL);
+    all_ended &= end_role(deployment, ROLE_META);
+    all_ended &= end_role(deployment, ROLE_STORAGE);
     return all_ended;
 }
 

@@ -50,8 +50,8 @@ struct setting tool_safe_mode_setting(bool *value);
 /* Prints which SQL daemons run in safe mode, if any do, and how to leave it. */
 void tool_print_safe_mode(const struct deployment *deployment);
 
-/* Stops all running nodes in the reverse order of their start, and prints the progress. Returns
- * whether all have stopped. */
+/* Stops all running nodes, the SQL daemons first, and prints the progress. Returns whether all have
+ * stopped. */
 bool tool_end_all(const struct deployment *deployment);
 /* Prints why nodes do not serve yet, unless the text is the same as in the previous call.
  * *printed_hash_io holds a hash of that text, and must start at 0. */
