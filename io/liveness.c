@@ -79,9 +79,11 @@ struct liveness_page *liveness_hold(const char *path) {
     if (!ownership_check_entry(path)) die_errno("cannot create %s", path);
     (void)unlink(path); /* Watchers of an earlier process keep the old file (LIVENESS-3). */
     int fd = ownership_open(path, O_RDWR | O_CREAT | O_EXCL);
-    /* Allocate all blocks now, because a store into a hole would raise SIGBUS on a full disk. */
-    if (fd < 0 || posix_fallocate(fd, 0, sizeof(struct liveness_page)) != 0)
-        die_errno("cannot create %s", path);
+    if (fd < 0) die_errno("cannot create %s", path);
+    /* Allocate all blocks now, because a store into a hole would raise SIGBUS on a full disk.
+     * posix_fallocate returns its error and does not set errno. */
+    errno = posix_fallocate(fd, 0, sizeof(struct liveness_page));
+    if (errno != 0) die_errno("cannot create %s", path);
     struct liveness_page *liveness_page =
         mmap(NULL, sizeof *liveness_page, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
     if (liveness_page == MAP_FAILED) die_errno("cannot map %s", path);

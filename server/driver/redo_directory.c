@@ -94,9 +94,10 @@ static void create_redo(const char *directory, struct dirent **logs, int log_cou
     path_of(directory, REDO_DIRECTORY, redo);
     /* The log was deleted (REDO-DIRECTORY-3). */
     if (log_count == 0 && file_exists(guard) && !file_exists(staging)) {
-        die("the redo log %s is missing. Put it back. If it is lost and another replica has the "
-            "data, empty %s, and this node copies the data from that replica.",
-            redo, directory);
+        die("the redo log %s is missing. If it was moved, move it back, but never use an older "
+            "copy, which would lose commits. If it is lost, rebuild this node from another "
+            "replica: see docs/operating/recovery.md.",
+            redo);
     }
     check_no_log_is_moved(directory, logs, log_count);
     if (directory_make(staging) != STATUS_OK) die_errno("cannot create %s", staging);

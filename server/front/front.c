@@ -309,7 +309,12 @@ static struct sql_server *front_open_server(struct front *front) {
 static void front_prepare_login(struct front *front) {
     const char *directory = front->options.certificate_directory;
     enum status status = tls_context_open(directory, &front->tls);
-    if (status != STATUS_OK)
+    if (status == STATUS_INVALID)
+        log_error("TLS is disabled, because server-cert.pem and server-key.pem in %s are not a "
+                  "readable certificate and its unencrypted key in PEM format. Replace them, or "
+                  "delete both to get new ones, and restart this daemon.",
+                  directory);
+    else if (status != STATUS_OK)
         log_error("TLS is disabled, because the certificate or key in %s cannot be used: %s",
                   directory, file_status_text(status));
     front->worker = worker_open(front->options.loop);

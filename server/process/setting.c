@@ -102,11 +102,34 @@ static enum setting_outcome refuse(const struct program_options *program, const 
     return SETTING_REFUSED;
 }
 
+enum { SIZE_TEXT_BYTES_MAX = 24 };
+
+/* Writes a size with the largest suffix that represents it exactly. */
+static void size_format(uint64_t size, char text_out[SIZE_TEXT_BYTES_MAX]) {
+    static const char *const suffixes[] = {"", "K", "M", "G", "T"};
+    size_t i = 0;
+    for (; size != 0 && size % 1024 == 0 && i + 1 < ARRAY_COUNT(suffixes); i++) size /= 1024;
+    snprintf(text_out, SIZE_TEXT_BYTES_MAX, "%lu%s", (unsigned long)size, suffixes[i]);
+}
+
+static void refuse_size(const struct setting *setting, const char *given) {
+    char least[SIZE_TEXT_BYTES_MAX], greatest[SIZE_TEXT_BYTES_MAX];
+    bool has_greatest = setting->greatest != UINT64_MAX;
+    size_format(setting->least, least);
+    size_format(setting->greatest, greatest);
+    log_error("--%s must be at least %s%s%s, not \"%s\". Write a whole number with an optional "
+              "suffix K, M, G or T.",
+              setting->name, least, has_greatest ? " and at most " : "",
+              has_greatest ? greatest : "", given);
+}
+
 static enum setting_outcome refuse_value(const struct setting *setting, const char *given) {
     if (setting->kind == SETTING_CHOICE)
         log_error("--%s must be one of %s, not \"%s\"", setting->name, setting->choices, given);
     else if (setting->kind == SETTING_FLAG)
         log_error("--%s must be on or off, not \"%s\"", setting->name, given);
+    else if (setting->kind == SETTING_SIZE)
+        refuse_size(setting, given);
     else
         log_error("--%s must be a number from %lu to %lu, not \"%s\"", setting->name,
                   (unsigned long)setting->least, (unsigned long)setting->greatest, given);

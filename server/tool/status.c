@@ -112,7 +112,7 @@ static struct node_state *report_find(struct status_report *report, uint64_t num
 struct storage_wait {
     /* The nodes that are down and are in-sync replicas of a shard without a running primary. */
     bool is_awaited[DEPLOYMENT_NODES_MAX];
-    const struct node_state *leader; /* The running primary of one of the node's shards, or NULL. */
+    const struct node_state *leader; /* The serving primary of one of the node's shards, or NULL. */
 };
 
 static void shard_look(struct status_report *report, const struct node_state *node,
@@ -122,7 +122,8 @@ static void shard_look(struct status_report *report, const struct node_state *no
     const struct json *replicas = json_get(shard, "in_sync");
     if (primary == NULL || !list_has(json_get(shard, "nodes"), node->node.node)) return;
     if (primary != node && primary->pid != 0) {
-        wait->leader = primary;
+        /* A former primary that has restarted without its data runs, but never serves. */
+        if (deployment_node_serves(&report->deployment, &primary->node)) wait->leader = primary;
         return;
     }
     for (uint32_t i = 0; i < json_array_length(replicas); i++) {

@@ -537,6 +537,8 @@ static int up_again(struct up *up, struct deployment *kept) {
         printf("the cluster in %s is already running\n", kept->directory);
         if (up->gave_memory || up->gave_bind)
             printf("note: --memory and --bind apply to each daemon at its next start\n");
+        if (up->gave_port && up->port != 0 && up->port != kept->port && up->port != kept->ports[0])
+            printf("note: --port is ignored. To change the port, run `tessera down` first.\n");
         up->is_in_background = true;
     } else {
         printf("restarting the cluster in %s\n", kept->directory);

@@ -3,6 +3,7 @@ import contextlib
 import glob
 import json
 import os
+import shutil
 import signal
 import subprocess
 
@@ -63,6 +64,11 @@ def test_a_new_cluster_serves_within_three_seconds(running):
 
 def test_a_second_up_changes_nothing(running):
     running.tool("up", "--background", saying="already running")
+
+
+def test_a_second_up_says_that_it_ignores_another_port(running):
+    assert "ignored" not in running.tool("up", "--background", "--port", running.port())
+    running.tool("up", "--background", "--port", "1", saying="--port is ignored")
 
 
 def test_pid_prints_a_running_process(running):
@@ -126,6 +132,10 @@ def test_too_much_memory_is_refused_and_leaves_no_directory(tmp_path):
     assert not os.listdir(tmp_path)
 
 
+def test_a_malformed_size_is_explained(tmp_path):
+    fails(TOOL, "up", "--data", tmp_path / "data", "--memory", "2GB", saying='at least 128M, not "2GB".*suffix K, M, G or T')
+
+
 def test_a_directory_below_a_file_is_refused(tmp_path):
     (tmp_path / "file").write_text("kept")
     fails(TOOL, "up", "--data", tmp_path / "file" / "data", "--port", "0", saying="cannot create the directory")
@@ -138,6 +148,11 @@ def test_an_unwritable_place_is_refused():
 def test_a_start_on_a_full_disk_leaves_no_directory(tmp_path):
     fails(*WITH_FULL_DISK, TOOL, "up", "--data", tmp_path / "data", "--port", "0", "--background", saying="exited before it was ready")
     assert not os.listdir(tmp_path)
+
+
+def test_a_full_disk_is_not_reported_as_missing_permissions(tmp_path):
+    fails(*WITH_FULL_DISK, f"{TOOL}-stored", "--data", tmp_path / "data", "--meta", "unix:none",
+          "--secret-file", tmp_path / "secret", saying="peer.sock.alive: File too large")
 
 
 def test_a_failed_start_keeps_an_existing_directory_empty(tmp_path):
@@ -159,6 +174,23 @@ def test_down_ends_all_processes_and_up_starts_from_the_data(running):
     running.tool("down")
     running.tool("up", "--background")
     assert running.serves_clients()
+
+
+@pytest.mark.parametrize("lost", ["store1", "store2"])
+def test_after_down_any_one_replica_may_be_lost(running, lost):
+    sql(running.port(), "CREATE DATABASE d; CREATE TABLE d.t (id INT PRIMARY KEY); INSERT INTO d.t VALUES (1), (2), (3), (4)")
+    assert wait_until(lambda: len(running.node(lost)["in_sync"]) == 2)
+    running.tool("down")
+    shutil.rmtree(running.path / lost)
+    running.tool("up", "--background")
+    assert sql(running.port(), "SELECT SUM(id) FROM d.t") == "10"
+
+
+def test_an_unusable_tls_key_is_named_in_the_log(running):
+    running.tool("stop", "sql1")
+    (running.path / "tls/server-key.pem").write_text("junk")
+    running.tool("start", "sql1")
+    assert "are not a readable certificate" in (running.path / "sql1/tessera.log").read_text()
 
 
 def test_up_starts_after_all_daemons_were_killed(running):
