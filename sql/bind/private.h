@@ -379,8 +379,8 @@ MUST_USE enum status bind_named_table(struct binder *binder, const struct ast_na
 
 MUST_USE enum status bind_match(struct binder *binder, const struct ast_expr *ast,
                                 struct expr **out);
-/* Counts the MATCH calls that are whole conditions, as in WHERE MATCH .. AGAINST ... Those only
- * test whether a row matches, so they need no relevance score. */
+/* Counts the MATCH calls that are a whole condition of their own, and not an operand of something
+ * else. Those only test whether a row matches, so they need no relevance score. */
 void bind_note_match_conditions(struct binder *binder, struct expr *const *conditions,
                                 uint32_t count);
 /* Returns the implicit ORDER BY relevance of a full-text query (BIND-MATCH-2), or NULL if the block
