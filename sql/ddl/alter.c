@@ -172,7 +172,8 @@ static enum status alter_apply(struct ddl_alter *alter, const struct ast_alter *
     /* A rebuild would not improve the table's storage, so FORCE does nothing. */
     case AST_ALTER_FORCE:
     case AST_ALTER_ENABLE_KEYS:
-    /* InnoDB ignores these too. mysqldump writes them around the rows of each table. */
+    /* InnoDB also ignores ENABLE KEYS and DISABLE KEYS. mysqldump writes them around the rows of
+     * each table. */
     case AST_ALTER_DISABLE_KEYS: return STATUS_OK;
     case AST_ALTER_DROP_CHECK: return ddl_check_drop(&alter->table, action->name);
     case AST_ALTER_DROP_CONSTRAINT: return drop_constraint(alter, action->name);
@@ -232,8 +233,9 @@ static enum status clauses_of(struct session *session, struct slice algorithm, s
                              "LOCK=NONE", "COPY algorithm requires a lock", "LOCK=SHARED");
 }
 
-/* Refuses a copy that renames a column which a foreign key references. The controller follows such
- * a rename by the column's position (meta/foreign_key.c), and a copy may change that. */
+/* Refuses an ALTER that copies the table and also renames a column which another table's foreign
+ * key references. The controller updates that foreign key by the column's position
+ * (meta/foreign_key.c), and the position may differ in the copy. */
 static enum status check_renames(const struct ddl_alter *alter) {
     if (!alter->renames_parent_column) return STATUS_OK;
     return diagnostics_unsupported(alter->table.diagnostics,
@@ -276,8 +278,8 @@ static enum status alter_open(struct ddl_alter *alter, struct session *session,
     table_encode(old->definition, &bytes);
     status = table_decode(buffer_slice(&bytes), session->frame->arena, &copy);
     CHECK(status == STATUS_OK);
-    /* Leaves out what another ALTER is still adding. If that one succeeds, we start again
-     * (ALTER-3). */
+    /* Leaves out the indexes and constraints that another ALTER is still adding. If that ALTER
+     * succeeds, the controller refuses our change, and this statement starts again (ALTER-3). */
     *copy = table_without_pending(copy, session->frame->arena);
     alter->old = copy;
     ddl_table_of(&alter->table, session, copy);
@@ -293,8 +295,9 @@ static bool is_same(const struct ddl_alter *alter, const struct table_definition
     return slice_equal(buffer_slice(&old), buffer_slice(&made));
 }
 
-/* Returns whether the statement combines a new key or constraint that existing rows may violate
- * with changes that could not be undone then (ALTER-2). */
+/* Returns whether the statement adds a key or constraint that existing rows may violate, and also
+ * makes other changes. Online, those changes could not be undone after a violation, so such a
+ * statement copies the table (ALTER-2). */
 static bool is_mixed(const struct ddl_alter *alter, const struct table_definition *wanted) {
     struct table_definition rest = table_without_pending(wanted, alter->table.arena);
     struct index_definition *kept =
@@ -307,7 +310,8 @@ static bool is_mixed(const struct ddl_alter *alter, const struct table_definitio
         has_unique |= is_new && index->kind == INDEX_UNIQUE;
         if (!is_new) kept[rest.index_count++] = *index;
     }
-    /* The primary key on a hidden row id was rebuilt and has lost its id. */
+    /* If the primary key is on a hidden row id, ddl_table_finish has made it anew without an index
+     * id. The old id is restored, so that this does not count as a change. */
     kept[0].id = alter->old->indexes[0].id;
     rest.indexes = kept;
     if (has_unique) return table_has_pending_constraints(wanted) || !is_same(alter, &rest);
@@ -356,9 +360,9 @@ static bool adds_index(const struct table_definition *wanted) {
 }
 
 /* Records whether a cancelled online ALTER has changed the dictionary after all, so that the client
- * is not told otherwise. Cancelling removes the new indexes and constraints, but other changes stay
- * if the first step has published them. A statement with only one of these two kinds of change
- * leaves nothing behind. */
+ * is not told otherwise. Cancelling removes the new indexes and constraints. But the statement's
+ * other changes, such as a renamed column, stay if the controller has already published them. Only
+ * a statement that has both kinds of change can be left half done. */
 static void note_leftovers(const struct ddl_alter *alter, const struct table_definition *wanted) {
     struct session *session = alter->table.session;
     const struct table *table = schema_table_by_id(session->schema, alter->old->id);
@@ -398,9 +402,9 @@ static enum status alter_by_copy(struct ddl_alter *alter, struct table_definitio
     return status != STATUS_OK ? status : alter_refused(session, &change, switched);
 }
 
-/* Adds constraints online and checks the existing rows. The controller answers DUPLICATE whenever
- * we report a failure. If the validation itself did not fail, that means that the statement was
- * killed. */
+/* Adds constraints online and checks the existing rows against them. The controller answers
+ * DUPLICATE whenever it is told to give the constraints up, for whatever reason. If the validation
+ * itself has not failed, the reason is that the statement was killed. */
 static enum status alter_with_validation(struct ddl_alter *alter,
                                          const struct table_definition *pending) {
     struct session *session = alter->table.session;
@@ -479,7 +483,8 @@ static enum status alter_send(struct ddl_alter *alter, const struct alter_clause
         struct ddl_change change = change_of(alter, DDL_ALTER_TABLE, &pending);
         status = alter_change(alter, &change);
         if (status == STATUS_CANCELLED || status == STATUS_TIMEOUT) note_leftovers(alter, &pending);
-        /* A key that failed online is tried by copy (ALTER-2). */
+        /* If the controller cannot make the change online, or a new unique key met a duplicate, the
+         * table is copied instead. The copy can report the duplicate value (ALTER-2). */
         bool is_copied = status == STATUS_UNSUPPORTED || status == STATUS_DUPLICATE;
         if (!is_copied) return alter_refused(session, &change, status);
     }
@@ -528,7 +533,8 @@ static enum status alter_rename(struct ddl_alter *alter, const struct ast_name *
     return STATUS_OK;
 }
 
-/* The actions are applied in five passes (ALTER-1). */
+/* The actions of an ALTER TABLE are applied in five passes, in MySQL's order and not in the written
+ * one. pass_of gives each action's pass, and new keys come last (ALTER-1). */
 enum { PASS_KEYS = 4, PASS_COUNT };
 static uint32_t pass_of(const struct ast_alter *action) {
     switch ((int)action->kind) {

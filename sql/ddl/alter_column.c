@@ -147,7 +147,8 @@ static enum status change_column(struct ddl_alter *alter, const struct ast_alter
         }
     bool is_counter = (made.options & COLUMN_AUTO_INCREMENT) != 0;
     bool was_counter = (table->columns[place].options & COLUMN_AUTO_INCREMENT) != 0;
-    /* The copy raises the new counter above the existing values. */
+    /* A column that becomes AUTO_INCREMENT needs a copy of the table, because the copy raises the
+     * new counter above the column's existing values. */
     if (is_counter && !was_counter) alter->needs_copy = true;
     bool has_other_words = ddl_full_text_has(table, (uint32_t)place) &&
                            made.type.collation != table->columns[place].type.collation;

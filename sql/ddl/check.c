@@ -259,7 +259,9 @@ static enum status check_stays(const struct ddl_alter *alter,
     struct parse_result result;
     const struct ddl_table *table = &alter->table;
     enum status status = parse_expression(table->arena, &input, &result);
-    if (status != STATUS_OK) return STATUS_OK; /* A later INSERT reports the parse error. */
+    /* If the stored text does not parse, the constraint is kept, and a later INSERT reports the
+     * error. */
+    if (status != STATUS_OK) return STATUS_OK;
     follow_columns(&changes, result.expr);
     if (changes.drops + changes.renames == 0) return STATUS_OK;
     if (changes.stays + changes.renames == 0) return STATUS_END;

@@ -82,8 +82,9 @@ static enum status carry_counter(struct session *session, const struct table *ol
                                : diagnostics_status(session->frame->diagnostics, status);
 }
 
-/* Runs the copy in a system frame, so that it does not change the client's LAST_INSERT_ID(),
- * ROW_COUNT() or result. */
+/* Runs the INSERT .. SELECT that copies the rows. It gets its own frame, with the system principal
+ * and a separate result, so that it does not change the client's LAST_INSERT_ID(), ROW_COUNT() or
+ * result. */
 static enum status copy_run(struct session *session, const struct ast_statement *statement,
                             struct exec_copy *copy) {
     struct frame *frame = frame_push_system(session);
@@ -93,7 +94,8 @@ static enum status copy_run(struct session *session, const struct ast_statement 
     frame->recall = &recall;
     frame->copy = copy;
     enum status status = query_run_tree(session, statement);
-    /* The session's transaction has only read. The batches have committed separately. */
+    /* The session's own transaction has only read the old table. The copied rows were committed in
+     * separate transactions, one for each batch. */
     if (status == STATUS_OK)
         status = transaction_commit_implicitly(session);
     else
@@ -130,7 +132,8 @@ enum status ddl_copy_rows(const struct ddl_alter *alter, const struct table *old
     enum status status = copy_run(session, statement, &pieces);
     if (status != STATUS_OK) return report_null(session, status);
     *row_count_out = pieces.row_count;
-    /* A lowered counter is not carried over (ALTER-4). */
+    /* If the ALTER lowers AUTO_INCREMENT, the new table must not inherit the old table's counter
+     * (ALTER-4). */
     return alter->lowers_counter ? STATUS_OK : carry_counter(session, old, copy);
 }
 

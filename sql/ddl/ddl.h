@@ -22,14 +22,16 @@ statement_handler set_password_run, ddl_create_table_run, ddl_alter_table_run, d
 /* A PARTITION BY clause under construction. It refers to columns by name, because ALTER TABLE may
  * still move them. */
 struct ddl_partitioning {
-    struct partitioning made; /* The rule so far. Its column positions are filled in at the end. */
+    /* The partitioning as far as it is built. Its column positions are filled in at the end. */
+    struct partitioning made;
     /* The names of the made.column_count partitioning columns. Unused with an expression. */
     struct slice *names;
     /* The SQL text of the partitioning expression, which becomes a hidden generated column. */
     struct slice expression;
     struct column_type type; /* The type of the expression. */
-    uint32_t number;         /* The index of that hidden column in ddl_table.expressions. */
-    uint16_t place;          /* The position of that hidden column in the finished definition. */
+    /* The index in ddl_table.expressions of the hidden column that holds the expression's value. */
+    uint32_t number;
+    uint16_t place; /* The position of the expression's hidden column in the finished definition. */
     /* The SUBPARTITION BY clause, or NULL. made.sub points to sub->made. */
     struct ddl_partitioning *sub;
 };
@@ -53,7 +55,7 @@ struct ddl_table {
     /* For each foreign key, the name for the index that may have to be created for it, or empty. */
     struct slice *foreign_key_indexes;
     uint32_t foreign_key_count, foreign_key_capacity;
-    /* The first so many foreign keys existed before this statement. */
+    /* The number of leading entries of foreign_keys that existed before this statement. */
     uint32_t kept_foreign_key_count;
     const struct table_definition *before; /* The definition before an ALTER. NULL for CREATE. */
     /* The hidden generated columns of expressions in keys and partitioning. A key part refers to
@@ -91,8 +93,10 @@ struct ddl_alter {
     bool needs_copy;        /* The rows must be rewritten into a new table. */
     bool changes_full_text; /* A FULLTEXT key is added or dropped, which also requires a copy. */
     bool names_counter;     /* The statement has the option AUTO_INCREMENT = n. */
-    bool lowers_counter;    /* That value is below the table's counter (ALTER-4). */
-    bool adds_foreign_key;  /* The statement adds a foreign key, and foreign_key_checks is on. */
+    /* The statement's AUTO_INCREMENT value is below the table's counter. A counter never decreases,
+     * so this requires a copy (ALTER-4). */
+    bool lowers_counter;
+    bool adds_foreign_key; /* The statement adds a foreign key, and foreign_key_checks is on. */
     /* The statement renames a column that a foreign key of another table references. */
     bool renames_parent_column;
 };
@@ -273,8 +277,9 @@ void ddl_place_open(struct ddl_alter *alter, uint32_t more);
 void ddl_place_move(struct ddl_alter *alter, uint32_t from, uint32_t to);
 /* Removes a column from the table and from its keys. A key that has no columns left is dropped. */
 void ddl_place_drop(struct ddl_alter *alter, uint32_t place);
-/* Copies the rows of `old` into the hidden table `copy`, mapping the columns by alter->sources. It
- * fails if either table is NULL, which means that it has left the dictionary. */
+/* Copies the rows of `old` into `copy`, the new table of an ALTER, which clients cannot see yet. It
+ * maps the columns by alter->sources. It fails if either table is NULL, which means that the table
+ * has left the dictionary. */
 MUST_USE enum status ddl_copy_rows(const struct ddl_alter *alter, const struct table *old,
                                    const struct table *copy, uint64_t *row_count_out);
 /* Copies the rows of `from` into a hidden table with the same columns. A nonempty `partition`
@@ -282,8 +287,9 @@ MUST_USE enum status ddl_copy_rows(const struct ddl_alter *alter, const struct t
 MUST_USE enum status ddl_copy_same_columns(struct session *session, const struct table *from,
                                            struct slice partition, const struct table *copy,
                                            struct slice shown);
-/* Returns a copy of `wanted` in which the new constraints are marked as pending, for an ALTER that
- * adds them online. */
+/* Returns a copy of `wanted` in which the new constraints are marked as pending, which means that
+ * they are not shown until the controller has finished adding them. It is for an ALTER that adds
+ * constraints online. */
 struct table_definition ddl_with_pending_constraints(const struct ddl_alter *alter,
                                                      const struct table_definition *wanted);
 /* Checks all rows of the table against its constraints that are not validated yet. Fails with

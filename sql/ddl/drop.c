@@ -15,7 +15,8 @@
 #include "sql/query/query.h"
 
 #define ATTEMPTS_MAX 100
-/* The pairs are compared with each other without yielding, so their number is limited. */
+/* The limit on the "old TO new" pairs of one RENAME TABLE. Each is compared with all others without
+ * yielding to other fibers. */
 #define RENAME_PAIRS_MAX 1024
 
 static struct ddl_change change_of(struct session *session, enum ddl_kind kind,
@@ -221,8 +222,9 @@ enum status ddl_check_new_name(struct session *session, const struct ast_name *n
                              arena_text(session->frame->arena, *database_out));
 }
 
-/* Resolves the names of one pair and checks the privileges on them. The controller checks which
- * tables exist, because an earlier pair may have taken or freed a name. */
+/* Resolves the names of one "old TO new" pair of RENAME TABLE, and checks the privileges on them.
+ * The controller checks which tables exist, because an earlier pair may have taken or freed a name.
+ */
 static enum status rename_name(struct session *session, const struct ast_name *from,
                                const struct ast_name *to, struct ddl_rename *rename_out) {
     struct arena *arena = session->frame->arena;
@@ -251,8 +253,9 @@ static enum status rename_refused(struct session *session, const struct ddl_rena
     return ddl_refused(session, status);
 }
 
-/* Follows the table of pair `first` through the later pairs, and sets *last to its final name.
- * Returns false if an earlier pair gave the table its name, because that pair covers it. */
+/* Follows the table that pair `first` of a RENAME TABLE renames through the later pairs, and sets
+ * *last to its final name. Returns false if an earlier pair has already renamed the same table,
+ * because it was followed from there. */
 static bool follow_renames(const struct ddl_change *change, uint32_t first, struct slice *last) {
     const struct ddl_rename *renames = change->renames;
     for (uint32_t i = 0; i < first; i++)
@@ -267,8 +270,9 @@ static bool follow_renames(const struct ddl_change *change, uint32_t first, stru
     return true;
 }
 
-/* Takes a name as it is after the first `count` pairs, and returns the name that its table or view
- * had before the statement. The result is empty if an earlier pair has vacated the name. */
+/* Takes a name as it is after the first `count` pairs of a RENAME TABLE, and returns the name that
+ * its table or view had before the statement. The result is empty if an earlier pair has vacated
+ * the name. */
 static struct ast_name origin_of(const struct ddl_rename *renames, uint32_t count,
                                  struct slice database, struct slice name) {
     for (uint32_t i = count; i > 0; i--) {
@@ -288,8 +292,9 @@ static bool is_view_name(struct session *session, const struct ast_name *name) {
     return name->object.size > 0 && view_find(session, name->schema, name->object, &view);
 }
 
-/* Builds the move of the view or triggers that belong to pair `place`. The controller treats a view
- * as an opaque object, so clashes with view names are checked here. */
+/* Builds the dictionary change that renames the view, or moves the table's triggers, for pair
+ * `place` of a RENAME TABLE. The controller treats a view as an opaque object, so clashes with view
+ * names are checked here. */
 static enum status rename_object(struct session *session, const struct ddl_change *change,
                                  uint32_t place, struct ddl_moved *out) {
     const struct ddl_rename *renames = change->renames, *rename = &renames[place];

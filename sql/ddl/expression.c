@@ -51,7 +51,8 @@ static const struct expression_use of_generated = {
     ER_DEFAULT_VAL_GENERATED_VARIABLES};
 static const struct expression_use of_key = {
     "functional index", ER_DEPENDENT_BY_FUNCTIONAL_INDEX, ER_FUNCTIONAL_INDEX_REF_AUTO_INCREMENT,
-    /* Unused: a key part follows all columns. */
+    /* The error for reading a later column is never raised here, because a key part may read any
+     * column. */
     ER_GENERATED_COLUMN_NON_PRIOR, ER_FUNCTIONAL_INDEX_FUNCTION_IS_NOT_ALLOWED,
     ER_FUNCTIONAL_INDEX_FUNCTION_IS_NOT_ALLOWED, ER_FUNCTIONAL_INDEX_FUNCTION_IS_NOT_ALLOWED,
     ER_DEFAULT_VAL_GENERATED_VARIABLES};

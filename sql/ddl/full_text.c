@@ -26,8 +26,9 @@ static uint32_t size_setting(struct session *session, enum variable variable) {
     return MAX(1u, (uint32_t)value.u);
 }
 
-/* Returns whether a stop word can be stored in the quoted, space-separated rule string. Other stop
- * words are skipped, because the tokenizer never produces them. */
+/* Returns whether a stop word can be stored in the index's list of stop words, which is a quoted,
+ * space-separated string. Other stop words are skipped, because the tokenizer never produces them.
+ */
 static bool is_plain(struct slice word) {
     for (size_t i = 0; i < word.size; i++)
         if (word.data[i] <= ' ' || word.data[i] == '\'' || word.data[i] == '\\') return false;
@@ -113,7 +114,8 @@ static void print_column(const struct ddl_table *table, const struct index_defin
     column->default_text = buffer_slice(&text);
 }
 
-/* A number follows. The hidden columns of other expressions have a different prefix. */
+/* The name of a FULLTEXT key's hidden column of words is this prefix and a number. The hidden
+ * columns of other expressions have a different prefix. */
 #define WORDS_NAME "$words_"
 
 bool ddl_is_word_list(const struct column_definition *column) {
@@ -172,7 +174,8 @@ enum status ddl_full_texts_refresh(struct ddl_table *table) {
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < table->index_count && status == STATUS_OK; i++) {
         const struct index_definition index = table->indexes[i];
-        /* All its columns were dropped. */
+        /* A FULLTEXT key with only its hidden column of words has lost all its columns, so it is
+         * dropped. */
         if (index.kind == INDEX_INVERTED && index.part_count == 1) continue;
         if (index.kind == INDEX_INVERTED) status = index_refresh(table, &index);
         table->indexes[kept++] = index;
