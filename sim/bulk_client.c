@@ -3,9 +3,10 @@
 
 #include "base/hash.h"
 
-#define PAUSE_US_MAX  8000
-#define IDLE_US_MAX   600000
-#define HEAP_ROWS_MAX 12 /* The most times that a heap table is doubled in size. */
+#define PAUSE_US_MAX 8000
+#define IDLE_US_MAX  600000
+/* The most times that a client doubles the rows of its private table heap<n>. */
+#define HEAP_ROWS_MAX 12
 #define HEAP_PIECE    200
 #define DDL_BURST     12
 
@@ -19,16 +20,17 @@ static struct history *history_of(const struct bulk_client *client) {
 
 /* ---- Large values (BULK-CLIENT-1) ---- */
 
-/* Returns the size of the value with this stamp. Sizes are log-uniform between 1 and `max`, so that
- * tiny and huge values are both common. */
+/* Returns the size of the value that the write with the unique number `stamp` stores. Sizes are
+ * log-uniform between 1 and `max`, so that tiny and huge values are both common. */
 static uint32_t body_bytes(uint32_t stamp, uint32_t max) {
     uint64_t hash = hash_bytes(slice_of(&stamp, sizeof stamp));
     uint32_t bits = (uint32_t)(hash % (64 - (uint32_t)__builtin_clzll(max)));
     return MIN(max, (1u << bits) + (uint32_t)((hash >> 32) & ((1u << bits) - 1)));
 }
 
-/* Returns byte `at` of the value with this stamp. Bytes lie between ']' and '|', so they need no
- * escaping in SQL. Each has 5 random bits, so the value compresses poorly. */
+/* Returns byte `at` of the value that the write with the unique number `stamp` stores. Bytes lie
+ * between ']' and '|', so they need no escaping in SQL. Each has 5 random bits, so the value
+ * compresses poorly. */
 static uint8_t body_byte(uint32_t stamp, uint32_t at) {
     uint64_t word = hash_u64((uint64_t)stamp << 32 | at / 8);
     return (uint8_t)(']' + ((word >> (at % 8 * 8)) & 31));
@@ -44,8 +46,8 @@ static void body_append(struct buffer *text, uint32_t stamp, uint32_t size) {
     text->size += size;
 }
 
-/* Builds a statement from `format`. It replaces # by the row's id, $ by the stamp that is being
- * written, and @ by the value for that stamp. */
+/* Builds a statement from `format`. It replaces # by the row's id, $ by the unique number (stamp)
+ * of the write in progress, and @ by the value that is derived from that number. */
 static struct slice parcel_text(struct bulk_client *client, uint32_t id, const char *format) {
     uint32_t stamp = client->history->parcels[id].next;
     struct buffer text = buffer_of(&client->sql_client.arena);
@@ -64,7 +66,8 @@ static struct slice parcel_text(struct bulk_client *client, uint32_t id, const c
 
 static uint32_t stamp_draw(struct bulk_client *client) { return ++client->history->stamp_count; }
 
-/* Records that a write of stamp `next` is about to be sent (SQL-CLIENT-1). Stamp 0 is a DELETE. */
+/* Records that the write with the unique number `next` is about to be sent, so that the history
+ * allows for it even if no reply comes (SQL-CLIENT-1). The number 0 stands for a DELETE. */
 static void parcel_try(struct bulk_client *client, uint32_t id, uint32_t next) {
     struct bulk_parcel *parcel = &client->history->parcels[id];
     parcel->next = next;
@@ -181,8 +184,9 @@ static void parcel_look(struct bulk_client *client) {
 
 /* ---- Large transactions (BULK-CLIENT-2) ---- */
 
-/* Reads `crowd` and checks that all of its rows have the same wave (BULK-CLIENT-2). Returns false
- * if the read or the check failed. */
+/* Reads the table `crowd` and checks that all of its rows have the same value in `wave`, which
+ * every update raises in all rows together (BULK-CLIENT-2). Returns false if the read or the check
+ * failed. */
 static bool crowd_look(struct bulk_client *client, struct sql_client_answer *answer,
                        int64_t *wave_out) {
     if (!sql_run(answer, "SELECT COUNT(*), MIN(wave), MAX(wave) FROM crowd")) return false;
@@ -198,9 +202,9 @@ static bool crowd_look(struct bulk_client *client, struct sql_client_answer *ans
     return false;
 }
 
-/* Undoes a second and perhaps a third change of all rows, and keeps the first. The read that
- * follows at once must not see any row of the undone waves. The snapshot is taken first, because
- * waiting for it would give the undo time to finish. */
+/* Updates all rows once or twice more after a savepoint, and rolls back to it, which keeps the
+ * transaction's first update. The read that follows at once must not see any of the undone changes.
+ * The snapshot is taken beforehand, because waiting for it would give the undo time to finish. */
 static bool crowd_undo_half(struct bulk_client *client, struct sql_client_answer *answer) {
     static const char change[] = "UPDATE crowd SET wave = wave + 1000, pad = REPEAT('z', 20)";
     int64_t wave;
@@ -232,7 +236,8 @@ static void crowd_move(struct bulk_client *client) {
     count_outcome(&client->sql_client, sql_outcome_of(&answer));
 }
 
-/* Reads `crowd` twice in one transaction, with a long sleep in between (BULK-CLIENT-5). */
+/* Reads the table `crowd` twice in one transaction, with a long sleep in between, and checks that
+ * both reads see the same data (BULK-CLIENT-5). */
 static void read_around_idle(struct bulk_client *client) {
     struct sql_client_answer answer = sql_answer_new(&client->sql_client);
     int64_t before, after;
@@ -268,7 +273,8 @@ static void prize_try(struct bulk_client *client) {
     int prize = (int)random_below(&client->sql_client.random, BULK_PRIZES);
     if (history->token_count + 1 == BULK_TOKENS_MAX) return;
     uint32_t token = ++history->token_count;
-    /* Recorded before the request is sent (SQL-CLIENT-1). */
+    /* Record the write as pending before it is sent, because it may commit even if no reply comes
+     * (SQL-CLIENT-1). */
     history->tokens[token] = HISTORY_PENDING;
     struct sql_client_answer answer = sql_answer_new(&client->sql_client);
     (void)sql_run(

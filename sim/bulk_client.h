@@ -33,16 +33,17 @@
  * the bytes of the value are derived. Stamp 0 means that the row does not exist. */
 struct bulk_parcel {
     uint32_t stamp; /* The stamp of the last acknowledged write. */
-    /* The stamp of the last attempted write. While its outcome is unknown, the row may have either
-     * stamp. */
+    /* The stamp, or unique number, of the last attempted write. While its outcome is unknown, the
+     * row may have either this stamp or the last acknowledged one. */
     uint32_t next;
     uint8_t outcome; /* The outcome (enum history_outcome) of the write of `next`. */
-    bool is_seen;    /* True if the audit's scan has returned the row. */
+    bool is_seen;    /* True if the final audit's scan of the table has returned the row. */
 };
 
 struct bulk_history {
     struct bulk_parcel parcels[BULK_PARCELS_MAX];
-    /* The outcome (enum history_outcome) of each compare-and-set, by its token. */
+    /* The outcome (enum history_outcome) of each compare-and-set UPDATE. The index is its token, a
+     * unique number that the UPDATE also writes into the row. */
     uint8_t tokens[BULK_TOKENS_MAX];
     uint32_t parcel_count, stamp_count, token_count, heap_count;
     /* The numbers of successful compare-and-sets, committed and rolled back updates of `crowd`, and

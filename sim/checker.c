@@ -19,7 +19,8 @@ static uint32_t *terms_of(struct checker *checker, const struct message_header *
         if (checker->nodes[i].node != header->from_node) continue;
         if (checker->nodes[i].incarnation == header->from_incarnation)
             return checker->nodes[i].terms;
-        /* A new incarnation starts afresh, because it may know only older terms. */
+        /* The node has restarted under a new incarnation number. Forget the terms that it used
+         * before, because after a restart it may know only older ones. */
         memset(&checker->nodes[i], 0, sizeof checker->nodes[i]);
         checker->nodes[i].node = header->from_node;
         checker->nodes[i].incarnation = header->from_incarnation;

@@ -57,7 +57,8 @@ struct checker {
     uint32_t system_term; /* The term in which `system_node` is the primary. */
     uint64_t touched_max; /* The most allocations of row memory that one step has touched. */
     size_t size_max;      /* The size limit for a message or a disk write (CHECKER-5). */
-    /* Bit n is set if the disk of node NODE_STORAGE_FIRST + n was corrupted (CHECKER-3). */
+    /* Bit n is set if the simulator has corrupted the disk of node NODE_STORAGE_FIRST + n. That
+     * node is then allowed to stop by itself (CHECKER-3). */
     uint64_t corrupted;
     uint64_t failovers;   /* The number of terms after the first in which a shard had a primary. */
     uint64_t prepared;    /* The number of successful PREPARED replies. */
@@ -65,7 +66,8 @@ struct checker {
     /* The number of DECIDE messages that asked a primary to commit an XA branch after a failover.
      */
     uint64_t xa_commits;
-    uint16_t xa_commit_from;     /* The SQL daemon that sent the latest of those DECIDE messages. */
+    /* The SQL daemon that sent the latest DECIDE message that xa_commits has counted. */
+    uint16_t xa_commit_from;
     uint64_t copies, copy_parts; /* The number of shard copies started, and of parts sent. */
     uint64_t backup_reads;       /* The number of reads that backups have served (T11). */
     uint64_t pieces_read; /* The number of reads from the redo log on disk for replicas that lag. */
@@ -78,11 +80,13 @@ struct checker {
 void checker_observe(void *context, uint16_t node, const struct message *message,
                      const struct effects *effects);
 
-/* Restarts the timer of CHECKER-6 for a node that cannot learn which snapshots are in use, and
- * therefore cannot collect garbage. */
+/* Restarts the timer that limits how long a node may keep many old row versions (CHECKER-6). It is
+ * called for a node that cannot learn which snapshots are in use, and therefore cannot collect
+ * garbage. */
 void checker_reset_garbage_timer(struct checker *checker, uint16_t node);
-/* Checks the work and the garbage of a storage node after a step (CHECKER-4, CHECKER-6). `store`
- * holds the node's counters, or is NULL while the node does not serve yet. */
+/* Checks that a storage node's last step did a bounded amount of work (CHECKER-4), and that old row
+ * versions do not pile up (CHECKER-6). `store` holds the node's counters, or is NULL while the node
+ * does not serve yet. */
 void checker_inspect(struct checker *checker, uint16_t node, const struct message *message,
                      const struct inspect_store *store);
 

@@ -23,7 +23,8 @@ struct entries {
 struct sim_config_store {
     struct sim *sim;
     struct entries now;
-    /* The result of the latest read. Its keys and values point into `now`. */
+    /* The result of the latest read. Its keys and values point into the store's current entries,
+     * the field `now`. */
     struct config_store_pair *answer;
 };
 

@@ -28,8 +28,9 @@ static bool is_dangerous(const struct ddl_history *history) {
            history->inserter->waiter.reason == WAIT_DEADLINE;
 }
 
-/* Runs until an INSERT that was planned without a constraint or trigger is asleep. If the daemon is
- * paused now and resumed after one was added, its old plan would write a forbidden row. */
+/* Runs until a client is sleeping inside an INSERT that was planned while the table had no
+ * constraint or trigger. If its daemon is paused now and resumed after one was added, the old plan
+ * would write a forbidden row. */
 static void await_danger(struct sim_cluster *sim_cluster) {
     uint64_t end_us = sim_now(sim_cluster_sim(sim_cluster)) + TRIGGER_WAIT_US;
     while (!is_dangerous(sim_cluster_ddl_history(sim_cluster)) &&

@@ -22,7 +22,8 @@ static void hold(struct ddl_client *client) {
 
 struct rule {
     const char *add, *drop;
-    /* The number of negative values that are legal. The unique index admits one. */
+    /* How many rows with a negative value the table may have while this constraint or trigger is in
+     * force. The unique index admits one, and the others none. */
     int64_t broken_max;
 };
 
@@ -50,8 +51,9 @@ static void break_rules(struct ddl_client *client) {
     count_outcome(&client->sql_client, sql_outcome_of(&answer));
 }
 
-/* Returns whether an INSERT has been running so long that its daemon must be paused. The caller
- * then keeps the constraint in force until that INSERT has had the opportunity to violate it. */
+/* Returns whether an INSERT has been running for so long that the simulator has evidently paused
+ * its SQL daemon. The caller then keeps the constraint in force until that INSERT has had the
+ * opportunity to violate it. */
 static bool is_insert_overdue(const struct ddl_client *client) {
     const struct ddl_history *history = client->history;
     return history->inserter != NULL && *client->sql_client.options.common.phase == WORKLOAD_BUSY &&

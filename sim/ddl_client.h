@@ -25,7 +25,7 @@
 enum ddl_role { DDL_ROLE_RULES, DDL_ROLE_TRANSACTIONS, DDL_ROLE_LOCKS, DDL_ROLE_COUNT };
 
 struct ddl_history {
-    uint64_t increment_count; /* Acknowledged increments of the tally. */
+    uint64_t increment_count; /* Acknowledged increments of the counter in the table `tally`. */
     uint64_t lock_count; /* Successful LOCK TABLES and FLUSH TABLES WITH READ LOCK statements. */
     uint32_t rule_count; /* Constraints and triggers that were added. */
     /* True from the end of the statement that adds a constraint or trigger to the end of the one

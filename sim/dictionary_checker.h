@@ -13,7 +13,8 @@ struct dictionary_checker {
     struct dictionary_digest {
         uint32_t version;
         uint64_t hash;
-        /* The hashes of recent versions, indexed by the version modulo the array's size. */
+        /* The array `digests` holds the hashes of recent dictionary versions, indexed by the
+         * version modulo the array's size. */
     } digests[DICTIONARY_CHECKER_VERSIONS];
 };
 

@@ -46,7 +46,8 @@ struct sim_disk {
     enum sim_room room;
     struct dirty *dirty; /* For each file, the bytes submitted since its last sync. */
     uint32_t dirty_count, dirty_capacity;
-    uint64_t free_us[LANE_COUNT]; /* For each lane, the time at which its queue becomes empty. */
+    /* For each queue of disk operations (enum lane), the time at which it becomes empty. */
+    uint64_t free_us[LANE_COUNT];
 };
 
 struct dirty {
@@ -178,8 +179,9 @@ static enum lane lane_of(const struct disk_op *op) {
     return op->file.kind == DISK_LOG && op->kind != DISK_REMOVE ? LANE_LOG : LANE_REST;
 }
 
-/* Returns the time at which an operation completes. `takes_us` is its base latency, to which the
- * time for syncing dirty bytes and for waiting in the lane is added. */
+/* Returns the time at which an operation completes. `takes_us` is its base latency. The time for
+ * syncing dirty bytes and for waiting after earlier operations of the same disk thread is added to
+ * it. */
 static uint64_t done_at_us(struct sim_disk *disk, const struct disk_op *op, uint64_t takes_us) {
     uint64_t now_us = sim_now(disk->sim), ns_per_byte = sim_faults(disk->sim)->sync_ns_per_byte;
     if (ns_per_byte == 0) return now_us + takes_us;

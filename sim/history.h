@@ -78,13 +78,14 @@ struct history_counter {
 };
 
 struct history {
-    /* The outcome (enum history_outcome) of each ledger row, by id. */
+    /* The outcome (enum history_outcome) of the INSERT of each row of the table `ledger`, by id. */
     uint8_t ledger[HISTORY_LEDGER_MAX];
     uint32_t ledger_count;
     struct history_counter counters[HISTORY_COUNTERS];
     uint64_t commits, aborts, unknowns, reads, snapshots, refusals;
     /* Counters of the SQL workloads: statements, errors, ER_RECORD_FILE_FULL (1114) errors, schema
-     * changes, comparisons of an index with its table, and committed room bookings. */
+     * changes, comparisons of an index with its table, and inserts or updates that committed under
+     * a range lock (`bookings`). */
     uint64_t statements, errors, full_errors, changes, comparisons, bookings;
     enum found only;  /* If this is not FOUND_NOTHING, all other kinds of violation are ignored. */
     enum found found; /* The kind of the first violation, or FOUND_NOTHING. */

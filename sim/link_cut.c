@@ -61,10 +61,10 @@ static uint32_t some_sql_node_process(struct link_cuts *cuts) {
     return sim_cluster_process_of_sql_node(cuts->sim_cluster, (uint32_t)sql_node);
 }
 
-/* Deposes a primary without letting it learn of that. A node of the other node group misses the new
- * configuration too, so it keeps asking the deposed primary. When the new primary is told to commit
- * an XA branch, that node is also cut off from the new primary and from the SQL daemon, so it
- * misses the outcome (X13). */
+/* Makes the controller replace a primary without letting that primary learn of it. A storage node
+ * that holds other shards misses the new configuration too, so it keeps asking the old primary for
+ * the outcomes of XA branches. When the new primary is told to commit a branch, that node is also
+ * cut off from the new primary and from the SQL daemon, so it misses the outcome (X13). */
 static void depose_unnoticed(struct link_cuts *cuts) {
     struct sim_cluster *sim_cluster = cuts->sim_cluster;
     struct sim *sim = sim_cluster_sim(sim_cluster);

@@ -19,10 +19,11 @@ struct link_cuts {
 };
 
 void link_cuts_open(struct link_cuts *cuts, struct sim_cluster *sim_cluster);
-/* Runs the combinations of cuts that endanger XA and named locks, which takes some seconds. The
- * cluster should be healthy, because other faults would only stop the clients. */
+/* Runs scripted network partitions that are likely to expose bugs in XA and named locks, which
+ * takes some seconds. The cluster should be healthy, because other faults would only stop the
+ * clients. */
 void link_cuts_begin(struct link_cuts *cuts);
-/* Heals the links whose cut has expired, and may cut another link. */
+/* Heals the network links whose time of being cut is over, and may cut another link. */
 void link_cuts_step(struct link_cuts *cuts);
 void link_cuts_heal_all(struct link_cuts *cuts);
 

@@ -4,8 +4,11 @@
 
 #define PAUSE_US_MAX 20000
 #define WORK_US_MAX  30000 /* The longest sleep between a holder's read and its write. */
-#define ROUNDS_MAX   16    /* The limit on increments while a lock is held once. */
-/* Each name guards this many rows, so that its writes go to several shards. */
+/* The limit on how often a client increments a counter between acquiring a named lock and releasing
+ * it. */
+#define ROUNDS_MAX 16
+/* Each named lock guards this many counter rows, so that the writes under it go to several shards.
+ */
 #define COUNTER_ROWS 2
 
 static struct lock_client *lock_client_of(struct sql_client *sql_client) {

@@ -19,7 +19,8 @@
 #define LOCK_CLIENT_COUNT 2 /* clients in each SQL daemon */
 
 struct lock_holder {
-    /* The incarnation of the holder's SQL daemon, or 0 if the lock is free. */
+    /* The registration number (incarnation) of the holder's SQL daemon, or 0 if the lock is free.
+     */
     uint32_t incarnation;
     uint64_t connection_id;
 };

@@ -25,7 +25,9 @@
 static const struct {
     const char *name;
     enum found found;
-    enum scenario scenario; /* The default for --world when this fault is planted. */
+    /* The family of configurations that is used with this deliberate bug, unless --world selects
+     * one. */
+    enum scenario scenario;
 } faults[FAULT_COUNT] = {
     [FAULT_NONE] = {"none", FOUND_NOTHING, SCENARIO_NARROW},
     [FAULT_SKIP_SYNC] = {"skip-sync", FOUND_LOST, SCENARIO_NARROW},

@@ -24,12 +24,14 @@ static struct oltp_code *code_at(struct oltp_client *client, uint32_t code) {
     return &client->history->codes[code];
 }
 
-/* Allocates a code that was never used before. Returns false if none is left. */
+/* Allocates a value for the unique column goods.code that was never used before. Returns false if
+ * none is left. */
 static bool code_draw(struct oltp_client *client, uint32_t *code_out) {
     struct oltp_history *history = client->history;
     if (history->code_count == OLTP_CODES_MAX) return false;
     *code_out = history->code_count++;
-    /* Recorded before the request is sent (SQL-CLIENT-1). */
+    /* Record the write as pending before it is sent, because it may commit even if no reply comes
+     * (SQL-CLIENT-1). */
     history->codes[*code_out].outcome = HISTORY_PENDING;
     return true;
 }
@@ -42,8 +44,8 @@ static void code_own(struct oltp_client *client, uint32_t code) {
     }
 }
 
-/* Picks one of the client's own codes. Returns false if it has none, or if it does not know whether
- * the row with the chosen code exists. */
+/* Picks a value of the unique column goods.code that this client has used. Returns false if it has
+ * none, or if it does not know whether the row with the chosen value exists. */
 static bool code_pick(struct oltp_client *client, uint32_t *code_out) {
     if (client->own_count == 0) return false;
     *code_out = client->own[random_below(&client->sql_client.random, client->own_count)];
@@ -98,7 +100,8 @@ static void insert_some(struct oltp_client *client) {
     count_outcome(&client->sql_client, outcome);
 }
 
-/* Inserts a code that already exists, which must fail (OLTP-CLIENT-2). */
+/* Inserts a row whose value in the unique column `code` exists already, which must fail
+ * (OLTP-CLIENT-2). */
 static void insert_again(struct oltp_client *client) {
     uint32_t code;
     if (!code_pick(client, &code) || code_at(client, code)->outcome != HISTORY_COMMITTED) return;
@@ -126,7 +129,9 @@ static void rename_code(struct oltp_client *client) {
     if (!code_draw(client, &other)) return;
     struct oltp_code *from = code_at(client, code), *to = code_at(client, other);
     struct sql_client_answer answer = sql_answer_new(&client->sql_client);
-    from->outcome = HISTORY_PENDING; /* Recorded before the request is sent (SQL-CLIENT-1). */
+    /* Record the write as pending before it is sent, because it may commit even if no reply comes
+     * (SQL-CLIENT-1). */
+    from->outcome = HISTORY_PENDING;
     (void)sql_run(&answer, "UPDATE goods SET code = %u WHERE code = %u", other, code);
     enum history_outcome outcome = sql_outcome_of(&answer);
     if (outcome == HISTORY_COMMITTED && answer.affected != 1) {
@@ -149,7 +154,9 @@ static void delete_code(struct oltp_client *client) {
     if (!code_pick(client, &code) || code_at(client, code)->outcome != HISTORY_COMMITTED) return;
     struct oltp_code *gone = code_at(client, code);
     struct sql_client_answer answer = sql_answer_new(&client->sql_client);
-    gone->outcome = HISTORY_PENDING; /* Recorded before the request is sent (SQL-CLIENT-1). */
+    /* Record the write as pending before it is sent, because it may commit even if no reply comes
+     * (SQL-CLIENT-1). */
+    gone->outcome = HISTORY_PENDING;
     if (random_chance(&client->sql_client.random, 0.5))
         (void)sql_run(&answer, "DELETE FROM goods WHERE code = %u", code);
     else
@@ -500,8 +507,8 @@ static void audit_row(struct sql_client *sql_client, const int64_t *numbers) {
     have->is_seen = true;
 }
 
-/* Checks that the final scan returned every acknowledged code (OLTP-CLIENT-1), and that no two
- * codes were given the same id (OLTP-CLIENT-5). */
+/* Checks that the final scan returned every row of `goods` whose write was acknowledged
+ * (OLTP-CLIENT-1), and that no two rows were given the same AUTO_INCREMENT id (OLTP-CLIENT-5). */
 static void audit_codes(struct oltp_client *client) {
     const struct oltp_history *history = client->history;
     struct history *run_history = client->sql_client.options.common.history;

@@ -35,7 +35,7 @@ struct oltp_code {
     /* An enum history_outcome. HISTORY_COMMITTED means that the row exists, and HISTORY_ABSENT that
      * it does not. */
     uint8_t outcome;
-    bool is_seen; /* True if the audit's scan has returned the row. */
+    bool is_seen; /* True if the final audit's scan of the table has returned the row. */
     int64_t id;   /* The row's AUTO_INCREMENT id, or 0 if the client does not know it. */
 };
 
@@ -48,7 +48,9 @@ struct oltp_history {
 struct oltp_client {
     struct sql_client sql_client;
     struct oltp_history *history;
-    uint32_t own[OLTP_OWN_MAX], own_count; /* Some of the codes that belong to this client. */
+    /* Some of the values of the unique column goods.code that only this client inserts and deletes.
+     */
+    uint32_t own[OLTP_OWN_MAX], own_count;
 };
 
 /* Starts an OLTP client. It overrides `pause_us_max` and `turn` in `options`. */

@@ -163,7 +163,8 @@ static void lock_ascending(struct order_client *client) {
     count_outcome(sql_client, sql_outcome_of(&answer));
 }
 
-/* A summary of the rows in a span. Values only rise, so no two updates cancel each other. */
+/* A summary of the rows in a key range, from which a change is detected. Values only rise, so no
+ * two updates cancel each other. */
 struct span_sums {
     int64_t count, keys, values;
 };

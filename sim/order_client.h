@@ -17,7 +17,8 @@
 
 #include "sim/sql_client.h"
 
-/* The clients in each SQL daemon. The first one runs the shared scans. */
+/* The number of these clients in each SQL daemon. The first one runs scans with shared locks, and
+ * the others lock rows in key order. */
 #define ORDER_CLIENT_COUNT  3
 #define ORDER_SQL_NODES_MAX 2
 /* A SQL daemon has fewer requests than this in flight, and the low bits of their ids differ
@@ -33,7 +34,8 @@ struct order_history {
     uint32_t watched_branches[ORDER_SQL_NODES_MAX];
     uint64_t commit_count;
     uint64_t retract_count; /* UNLOCK messages that released locks which were taken out of order. */
-    /* Shared scans whose rows were rechecked while their XA branch was prepared. */
+    /* The number of FOR SHARE scans whose rows were rechecked while their XA branch was prepared.
+     */
     uint64_t prepared_count;
     bool is_audited;
 };

@@ -6,8 +6,9 @@
 
 struct outage_counts {
     uint64_t alone,
-        /* `alone` counts the restarts of one node group without the other. `undecided` counts the
-         * transactions that were in doubt in that group. */
+        /* `alone` counts the tests in which one group of storage nodes restarted while the other
+         * group stayed down. `undecided` counts the prepared transactions whose outcome the
+         * restarted group could not know. */
         undecided;
     uint64_t empty; /* Outages after which a replica with an empty disk was the first to restart. */
     uint64_t hosts; /* Hosts that were lost together with their disks. */
@@ -16,7 +17,8 @@ struct outage_counts {
 /* Runs one of the outages, or none, as the seed decides. All processes must be running, and the
  * random faults must have stopped. */
 void outage_run(struct sim_cluster *sim_cluster, uint64_t seed, struct outage_counts *counts);
-/* Checks that all replicas get back in sync (OUTAGE-3). Call it after the audit. */
+/* Checks that all replicas get back in sync (OUTAGE-3). Call it at the end of a run, after the
+ * clients have verified all data. */
 void outage_check_resync(struct sim_cluster *sim_cluster);
 
 #endif

@@ -105,9 +105,10 @@ static void cut_for(struct run *run, uint32_t from, uint32_t to, uint64_t us) {
 }
 
 /* Partitions one storage node and one SQL daemon from all other processes, so that the daemon can
- * still reach a deposed primary (T10). The daemon's clients only read meanwhile, because a write
- * would block and the client would never see a stale value. In a variant, the daemon loses only its
- * link to the controller, so its leader checks reach the new primary. */
+ * still reach a primary that has been replaced (T10). The daemon's clients only read meanwhile,
+ * because a write would block and the client would never see a stale value. In a variant, the
+ * daemon loses only its link to the controller. It then still reads from the old primary, but the
+ * new one can tell it that the term is over. */
 static void partition_for(struct run *run, uint64_t us) {
     struct sim *sim = run->sim;
     const struct sim_cluster_options *sim_cluster = sim_cluster_options(run->sim_cluster);

@@ -4,7 +4,8 @@
 
 #include "sim/seed_options.h"
 
-/* A replica receives a shard copy, builds its indexes, and then persists it. */
+/* The number of stages of a full shard copy. The replica receives the rows, builds their indexes,
+ * and then persists them. */
 #define COPY_STAGES 3
 
 struct run_options {
@@ -29,7 +30,9 @@ struct seed_result {
     /* `changes` counts schema changes, and `comparisons` counts checks of an index against its
      * table. */
     uint64_t statements, errors, changes, comparisons;
-    uint64_t bookings; /* Room bookings that were inserted under a range lock (OLTP-CLIENT-8). */
+    /* Writes that committed under the range lock of an earlier read, which book rooms in the OLTP
+     * workload (OLTP-CLIENT-8). */
+    uint64_t bookings;
     /* Counters of the bulk workload (sim/bulk_client.h). */
     uint64_t full_errors, cas_updates, large_commits, large_rollbacks, emptied;
     uint64_t death_notices, bit_flips, wipes, full_disks, orphan_changes, events;

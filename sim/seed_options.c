@@ -47,7 +47,8 @@ static void draw_wide_limits(struct random *random, struct sim_cluster_options *
     sim_cluster->client_count = 1;
     sim_cluster->oltp_client_count = 0;
     sim_cluster->memory_bytes = doubled(random, 1u << 20, 3);
-    /* Scale the parts with the memory, so that a checkpoint takes about a second at any size. */
+    /* Scale the size of the pieces in which checkpoints are written with the memory, so that a
+     * checkpoint takes about a second at any size. */
     if (sim_cluster->part_bytes != 0)
         sim_cluster->part_bytes =
             MAX(sim_cluster->part_bytes, (uint32_t)(sim_cluster->memory_bytes / 1024));
@@ -59,7 +60,8 @@ static void draw_wide_limits(struct random *random, struct sim_cluster_options *
     sim_cluster->only_writes = random_chance(random, 0.2);
     struct random side_random = *random;
     if (!random_chance(&side_random, 0.4)) return;
-    /* About a sixth of the values then exceed the row limit and are stored outside their rows. */
+    /* With these limits, about a sixth of the values exceed the row size limit and are stored
+     * outside their rows. */
     sim_cluster->value_bytes_max = 64u << 10;
     sim_cluster->row_bytes_max = 14u << 10;
     /* Each part of a long value costs a round trip. The parts grow with the memory, so that the
@@ -154,8 +156,9 @@ struct sim_cluster_options seed_options_draw(struct random *random, enum scenari
     else if (scenario != SCENARIO_LOCK_ORDER)
         add_xa_and_locks(&side_random, scenario, &sim_cluster);
     add_order_clients(&side_random, scenario, &sim_cluster);
-    /* With tiny parts, a transfer of the dictionary takes many round trips and overlaps with DDL,
-     * and some changes are too large for one message. */
+    /* The controller sends the whole dictionary to a SQL daemon in parts of this size. With tiny
+     * parts, such a transfer takes many round trips and overlaps with DDL, and some changes are too
+     * large for one message. */
     if (random_chance(&side_random, sim_cluster.has_ddl_clients ? 0.7 : 0.2))
         sim_cluster.dictionary_part_bytes = doubled(&side_random, 8, 5);
     return sim_cluster;

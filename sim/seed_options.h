@@ -16,7 +16,8 @@ enum scenario {
     SCENARIO_LOCK_ORDER,
 };
 
-/* Draws all options of a cluster except for the seed and the planted fault. */
+/* Draws all options of a simulated cluster, except for the seed and the deliberate bug that --fault
+ * enables. */
 struct sim_cluster_options seed_options_draw(struct random *random, enum scenario scenario);
 
 #endif

@@ -27,7 +27,8 @@ struct node {
     struct sim_machine machine;
     void *context, *state; /* `state` is the state machine, or NULL while the node is down. */
     uint32_t generation;
-    /* The incarnation in the node's own messages, or 0 if it has sent none since it started. */
+    /* The registration number (incarnation) that the node puts into its messages, or 0 if it has
+     * sent none since it started. */
     uint32_t incarnation;
     /* For each shard, the term that this node has published in simulated shared memory
      * (wire/published_term.h). */
@@ -252,8 +253,9 @@ static void send_between(struct sim *sim, const struct message *message, uint32_
     }
 }
 
-/* Returns whether a leader check can be answered from the receiver's published term. Shared memory
- * stays readable while the link is cut and while the receiver is paused. */
+/* Returns whether a CHECK_LEADER message is answered from the term that its receiver has published
+ * in shared memory. Shared memory stays readable while the link is cut and while the receiver is
+ * paused. */
 static bool is_term_published(struct sim *sim, const struct node *to,
                               const struct message *message) {
     if (message->header.kind != MESSAGE_CHECK_LEADER ||
@@ -407,7 +409,8 @@ static void node_forget(struct node *node) {
     if (node->machine.forget != NULL) node->machine.forget(node->state);
     node->state = NULL;
     node->generation++;
-    /* The published terms of a dead node confirm nothing (PUBLISHED-TERM-2). */
+    /* Clear the terms that the node has published in shared memory, because a dead backup must not
+     * confirm that a primary is still current (PUBLISHED-TERM-2). */
     memset(node->published_terms, 0, sizeof node->published_terms);
     effects_clear(&node->effects);
     node_memory_forget(&node->memory);
@@ -590,7 +593,9 @@ static void deliver_node(struct sim *sim, struct node *node, const struct sim_ev
         node_step(sim, node, &step);
         return;
     case SIM_DEADLINE:
-        if (node->deadline_us > sim->now_us) return; /* The deadline has moved (SIM-3). */
+        /* Ignore an outdated timer event. The node has moved its deadline since the event was
+         * queued (SIM-3). */
+        if (node->deadline_us > sim->now_us) return;
         node->deadline_us = UINT64_MAX;
         step.kind = EVENT_DEADLINE;
         node_step(sim, node, &step);

@@ -48,11 +48,11 @@ struct sim_faults {
     uint32_t slow_message_rate;          /* A message is delayed by up to 50 ms more. */
     uint32_t slow_unlock_rate;           /* An UNLOCK message is delayed by up to 150 ms more. */
     uint32_t break_rate;                 /* The connection breaks instead of carrying a message. */
-    /* The other nodes are notified at once that a process has ended. Otherwise they must detect its
-     * death by a timeout. */
+    /* The rate at which the other nodes are notified at once that a process has ended. In the other
+     * cases they must detect its death by a timeout. */
     uint32_t death_notice_rate;
-    /* The sender of a CHECK_LEADER message reads the backup's term from shared memory instead, as
-     * it can when both run on one host (T10). */
+    /* The rate at which a SQL daemon reads a backup's term from shared memory instead of sending it
+     * a CHECK_LEADER message, as it can when both run on one host (T10). */
     uint32_t published_term_rate;
     uint32_t repeat_rate, reorder_rate;
     uint32_t disk_us_min, disk_us_max, slow_disk_rate;
@@ -134,8 +134,8 @@ struct sim_event {
     uint64_t at_us, number; /* Events are ordered by time, then by sequence number. */
     enum sim_event_kind kind;
     uint16_t node;
-    /* The node's generation when the event was queued. The event is dropped if the node has stopped
-     * since then (SIM-2). */
+    /* The node's count of starts and stops when the event was queued. The event is dropped if the
+     * node has stopped since then (SIM-2). */
     uint32_t generation;
     void *payload; /* Allocated with malloc, and freed after delivery. */
     size_t payload_size;

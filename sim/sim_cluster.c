@@ -19,7 +19,7 @@
 struct sim_cluster_node {
     struct sim_cluster *sim_cluster;
     uint16_t node;
-    uint32_t index; /* among the nodes of the same kind, from 0 */
+    uint32_t index; /* The node's index among the nodes of the same kind, from 0. */
     uint32_t start_count;
     char name[16];
     char host[16]; /* Empty if the node does not report its host. */
@@ -403,8 +403,9 @@ static void sim_cluster_observe(void *context, uint16_t node, const struct messa
     checker_inspect(&sim_cluster->checker, node, message, serves ? &store : NULL);
 }
 
-/* Gives each node the name of its host. The planted fault FAULT_HIDE_HOSTS omits the names, so that
- * the controller may place all replicas of a shard on one host (R8). */
+/* Gives each node the name of its host. The deliberate bug FAULT_HIDE_HOSTS omits the names, so
+ * that the controller may place all replicas of a shard on one host, which a checker must detect
+ * (R8). */
 static void assign_hosts(struct sim_cluster *sim_cluster) {
     if (sim_cluster->options.host_count == 1 || sim_cluster->options.fault == FAULT_HIDE_HOSTS)
         return;
@@ -632,7 +633,7 @@ static void check_replica(struct sim_cluster *sim_cluster, const struct inspect_
 }
 
 /* Two bit sets of shards. `held` has the shards with a replica on the inspected nodes. `led` has
- * those with a primary that does not wait for `without_node`. */
+ * those with a primary there whose commits do not wait for the replica on `without_node`. */
 struct shard_sets {
     uint16_t without_node;
     uint64_t held, led;

@@ -24,7 +24,7 @@
 
 #define SIM_CLUSTER_STORES_MAX    6
 #define SIM_CLUSTER_SQL_NODES_MAX 3
-#define SIM_CLUSTER_CLIENTS_MAX   8 /* in each SQL daemon */
+#define SIM_CLUSTER_CLIENTS_MAX   8 /* The most clients of one workload in each SQL daemon. */
 
 struct sim_cluster_options {
     uint64_t seed;
@@ -48,10 +48,17 @@ struct sim_cluster_options {
     uint32_t log_segment_bytes, table_count, tail_bytes, part_bytes;
     uint64_t checkpoint_log_bytes, log_held_bytes, log_gap_bytes;
     uint32_t pace_look_us, step_work;
-    uint32_t step_rows;  /* Also used as `batch_rows` in struct cluster_options. */
-    uint32_t first_rows; /* See struct workload_options. */
-    uint32_t row_bytes_max, value_part_bytes; /* See struct cluster_options. */
-    uint32_t dictionary_part_bytes;           /* See struct controller_options. */
+    /* The most rows that a storage node handles in one step. It is also used as `batch_rows` in
+     * struct cluster_options. */
+    uint32_t step_rows;
+    /* About how many rows the key-value workload loads at the start (struct workload_options). */
+    uint32_t first_rows;
+    /* The size above which a row's long values are stored outside it, and the size of the parts in
+     * which they are stored (struct cluster_options). */
+    uint32_t row_bytes_max, value_part_bytes;
+    /* The size of the parts in which the controller sends the dictionary to a SQL daemon (struct
+     * controller_options). */
+    uint32_t dictionary_part_bytes;
     /* The next fields are passed to the bulk clients. See struct bulk_options. */
     uint32_t value_bytes_max, crowd_rows;
     bool only_writes;
@@ -67,7 +74,8 @@ const struct bulk_history *sim_cluster_bulk_history(const struct sim_cluster *si
 const struct xa_history *sim_cluster_xa_history(const struct sim_cluster *sim_cluster);
 const struct lock_history *sim_cluster_lock_history(const struct sim_cluster *sim_cluster);
 const struct order_history *sim_cluster_order_history(const struct sim_cluster *sim_cluster);
-/* Returns the step checker, whose counters tell what the nodes have done so far. */
+/* Returns the checker that observes every step of the storage nodes. Its counters tell what the
+ * nodes have done so far. */
 const struct checker *sim_cluster_checker(const struct sim_cluster *sim_cluster);
 /* Returns the stage of the shard copy that a storage node is receiving, or INSPECT_NONE if it
  * receives none or is down. */

@@ -217,7 +217,8 @@ static void insert_rows(struct workload_client *client, uint32_t count) {
     struct row_write writes[INSERT_ROWS_MAX];
     for (uint32_t i = 0; i < count; i++) {
         int64_t id = first + i;
-        /* Recorded before the request is sent (WORKLOAD-1). */
+        /* Record the write as pending before it is sent, because it may commit even if no reply
+         * comes (WORKLOAD-1). */
         history->ledger[id] = HISTORY_PENDING;
         writes[i] = (struct row_write){.kind = ROW_INSERT,
                                        .row = row_of(&kv, LEDGER, id, ledger_value(id))};
@@ -275,7 +276,9 @@ static void increment(struct workload_client *client) {
         return;
     }
     struct history_counter *counter = &history->counters[id];
-    counter->attempted++; /* Recorded before the commit is sent (WORKLOAD-1). */
+    /* Count the increment as attempted and unknown before the commit is sent, because it may commit
+     * even if no reply comes (WORKLOAD-1). */
+    counter->attempted++;
     counter->unknown++;
     enum history_outcome outcome = kv_close(&kv);
     if (outcome == HISTORY_IN_DOUBT) return;

@@ -23,7 +23,8 @@ struct workload_options {
     const enum workload_phase *phase;
     bool *is_audited; /* Set when the audit has read all data. */
     uint64_t seed;
-    uint32_t first_rows; /* The approximate number of ledger rows to load at the start. */
+    /* The approximate number of rows to load into the table `ledger` at the start. */
+    uint32_t first_rows;
     bool makes_tables, audits;
 };
 

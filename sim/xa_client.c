@@ -6,7 +6,8 @@
 #define LINGER_US_MAX 1500000
 #define LINGERING_MAX 12
 #define RECENT_COUNT  24
-/* The database and its two tables cost at least 512 bytes each. */
+/* The least that the workload's database and its two tables count against their owner's dictionary
+ * quota, at 512 bytes each. */
 #define OWNED_BYTES_MIN 1536
 
 static struct xa_client *xa_client_of(struct sql_client *sql_client) {
@@ -223,9 +224,9 @@ static void look_up_branch(struct xa_client *client) {
     check_visible(client, number, outcome_before, answer.row_count);
 }
 
-/* Checks that the branches which are being committed become visible atomically (XA-CLIENT-1).
- * Unlike a scan of all rows, these reads do not wait for other branches whose first shard is
- * unreachable. */
+/* Checks that the XA branches which are being committed become visible atomically (XA-CLIENT-1). It
+ * reads only their rows. A scan of all rows would also wait for other prepared branches, whose
+ * outcome may be in an unreachable shard. */
 static void check_branches_in_decision(struct xa_client *client) {
     const struct xa_history *history = client->history;
     struct sql_client_answer answer = sql_answer_new(&client->sql_client);
@@ -255,8 +256,9 @@ static void check_branch_owners(struct xa_client *client) {
 /* Checks that root is still charged for its entries in the dictionary (XA-CLIENT-5). */
 static void check_entry_owners(struct xa_client *client) {
     struct sql_client_answer answer = sql_answer_new(&client->sql_client);
-    /* The view is empty both if the controller is unreachable and if it has forgotten all owners.
-     * Creating a table gives root a new entry, so only the first case leaves the view empty. */
+    /* ACCOUNT_RESOURCE_USAGE has no row for the dictionary if the controller is unreachable, which
+     * is legal, or if it has forgotten all owners, which is a bug. Creating a table gives root a
+     * new entry, so the bug then shows as a charge that is too small. */
     if (!sql_run(&answer, "CREATE TABLE IF NOT EXISTS scratch (id INT PRIMARY KEY)")) return;
     if (sql_run(&answer, "SELECT CURRENT_USE FROM information_schema.ACCOUNT_RESOURCE_USAGE "
                          "WHERE RESOURCE = 'dictionary_bytes'") &&

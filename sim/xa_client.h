@@ -32,7 +32,8 @@ struct xa_branch {
     uint64_t ended_tick;    /* When a reply first showed that the branch is no longer prepared. */
     uint64_t decide_at_us; /* The transaction managers do not decide the branch before this time. */
     uint32_t first_row;    /* The first of the two rows of `purse` that the branch updates. */
-    /* HISTORY_COMMITTED, HISTORY_ABSENT, or HISTORY_NONE while no client knows */
+    /* The branch's outcome, which is HISTORY_COMMITTED, HISTORY_ABSENT, or HISTORY_NONE while no
+     * client knows it. */
     enum history_outcome outcome;
     bool is_commit_sent, is_rollback_sent;
 };
