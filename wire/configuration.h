@@ -29,10 +29,14 @@ enum durability { DURABILITY_SYNC = 0, DURABILITY_REPLICATED = 1 };
 
 struct configuration_node {
     uint16_t node;
-    uint8_t role;         /* enum node_role */
-    uint8_t is_live;      /* The controller believes that this incarnation is running. */
-    uint32_t incarnation; /* 0 if the node has never registered. */
-    /* The node group of a storage daemon, counted from 1. It is 0 for other roles. */
+    uint8_t role; /* enum node_role */
+    /* The controller believes that the node is running, under the registration `incarnation`. */
+    uint8_t is_live;
+    /* The number that the controller gave to the node's latest registration, or 0 if it has never
+     * registered. */
+    uint32_t incarnation;
+    /* The group of a storage daemon, counted from 1, or 0 for other roles. The daemons of a group
+     * hold replicas of the same shards. */
     uint16_t group;
     struct slice name;    /* For example "store1", "sql1" or "meta1". */
     struct slice address; /* The address to which other nodes connect: unix:/path or host:port. */
@@ -48,7 +52,8 @@ struct configuration_shard {
     uint32_t term, version;
     uint16_t primary; /* The node of the primary, or 0 while the shard has none. */
     uint32_t primary_incarnation;
-    /* The enum durability in force, which can be stricter than the cluster's setting (R7). */
+    /* The enum durability in force for this shard. A shard without backups uses DURABILITY_SYNC
+     * whatever the cluster's setting is (R7). */
     uint8_t durability;
     uint8_t replica_count; /* The size of the in-sync set, including the primary. */
     struct configuration_replica replicas[REPLICAS_MAX];
@@ -67,7 +72,8 @@ struct cluster_configuration {
     struct configuration_node *nodes;
     struct configuration_shard *shards;
     struct configuration_map *maps; /* Indexed by map number (CONFIGURATION-2). */
-    /* The incarnations that the controller has declared dead, in ascending order. */
+    /* The registration numbers (incarnations) of the SQL daemons that the controller has declared
+     * dead, in ascending order. */
     uint32_t *ended;
 };
 

@@ -45,8 +45,8 @@ enum peer_state { PEER_OPEN = 1, PEER_CLOSED = 2, PEER_DEAD = 3 };
     F(u64, nonce) F(u16, node) F(u32, incarnation) F(u64, revision) F(u32, dictionary_version)
 
 /* CONFIGURATION: controller -> every node, after each change. It carries the whole cluster
- * configuration in the encoding of wire/configuration.h. The driver reads it as well as the state
- * machine (DRIVER-6). */
+ * configuration in the encoding of wire/configuration.h. Besides the node's state machine, its
+ * event loop reads the message too, to learn the addresses of the other nodes (DRIVER-6). */
 #define CONFIGURATION_FIELDS(F) F(u64, revision) F(bytes, configuration)
 
 /* BEAT: a heartbeat between any two nodes. If `answer` is 0, the receiver must reply with a BEAT

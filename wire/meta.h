@@ -15,7 +15,8 @@ enum ddl_kind {
     DDL_DROP_TABLE = 4,
     DDL_ALTER_TABLE = 5,  /* Changes the definition of a table without copying its rows. */
     DDL_RENAME_TABLE = 6, /* Applies a list of struct pack_rename in order, as one atomic change. */
-    DDL_TRUNCATE_TABLE = 7, /* Gives the table a new id and empty fragments. */
+    /* Gives the table a new id, under which every shard creates it empty. */
+    DDL_TRUNCATE_TABLE = 7,
     /* Stores a named dictionary entry that shards do not see, such as a view. */
     DDL_PUT_OBJECT = 8,
     DDL_DROP_OBJECT = 9,
@@ -38,8 +39,8 @@ enum ddl_kind {
     DDL_EXCHANGE_PARTITION = 14,
 };
 
-/* The largest table definition or other dictionary entry. Such an entry must still fit into a
- * DICTIONARY message that is already nearly filled to the size of a transfer part. */
+/* The largest table definition or other dictionary entry. The dictionary is sent in parts of about
+ * 1 MiB, and such an entry must still fit into a message that already holds nearly a whole part. */
 #define DEFINITION_BYTES_MAX (MESSAGE_BYTES_MAX / 2)
 
 /* DDL: SQL daemon -> controller. It requests a schema change.
@@ -92,9 +93,10 @@ enum schema_change {
     /* Returns to the previous definition. The shard waits for no transaction, because no SQL daemon
      * has used the newer one. */
     SCHEMA_REVERT = 6,
-    /* Changes and logs nothing. The reply is BUSY while a writer of the table is still open that
-     * was already open when the shard first saw this `version` and round. `index_id` holds the
-     * round. */
+    /* Waits for the transactions that have written to the table, and changes nothing. The reply is
+     * BUSY while such a transaction is still open that was already open when the shard first saw
+     * this request. The controller may wait several times for one `version`, and numbers the waits
+     * in `index_id`. */
     SCHEMA_AWAIT = 7,
     /* Changes and logs nothing. The reply is BUSY until the shard has the configuration `revision`.
      * From then on the shard refuses the SQL daemons that were declared dead by that revision (V5).
@@ -134,7 +136,8 @@ enum dictionary_entry {
 #define STATUS_REQUEST_FIELDS(F) F(u64, nonce)
 #define STATUS_REPLY_FIELDS(F)   F(u64, nonce) F(bytes, json)
 
-/* The struct is called put_schema, because cluster.h already has a struct schema. */
+/* These define a struct for each message. That of SCHEMA is called put_schema, because cluster.h
+ * already has a struct schema. */
 MESSAGE_STRUCT(ddl, DDL_FIELDS)
 MESSAGE_STRUCT(ddl_done, DDL_DONE_FIELDS)
 MESSAGE_STRUCT(dictionary_use, DICTIONARY_USE_FIELDS)

@@ -22,10 +22,11 @@ struct pack_row {
     struct slice bytes;
 };
 
-/* One rename of a RENAME TABLE statement. A dictionary object can move with the table, and get a
- * new name and the new contents `object`. The controller replies OLD_SCHEMA if that object has
- * changed since the statement was planned. An empty `object` says that there was no such object. If
- * `name` is empty, only the object is renamed, which is how views are renamed. */
+/* One rename of a RENAME TABLE statement. A dictionary object, such as the table's triggers, can
+ * move with the table, and get a new name and the new contents `object`. The controller replies
+ * OLD_SCHEMA if that object has changed since the statement was planned. An empty `object` says
+ * that there was no such object. If `name` is empty, only the object is renamed, which is how views
+ * are renamed. */
 struct pack_rename {
     struct slice database, name, new_database, new_name;
     /* If object_name is empty, the rename neither moves nor checks an object. */
@@ -62,7 +63,7 @@ bool unpack_point(struct reader *reader, struct slice *key_out);
 bool unpack_range(struct reader *reader, struct pack_range *range_out);
 void pack_rename(struct buffer *buffer, const struct pack_rename *rename);
 bool unpack_rename(struct reader *reader, struct pack_rename *rename_out);
-/* An unknown kind of operation makes the reader fail. */
+/* Reads the next write operation. An unknown kind of operation makes the reader fail. */
 bool unpack_op(struct reader *reader, struct pack_op *op_out);
 static inline bool unpack_row(struct reader *reader, struct pack_row *row_out) {
     if (reader_left(reader) == 0) return false;

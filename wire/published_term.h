@@ -20,8 +20,10 @@
 
 struct published_term {
     uint16_t shard;
-    uint32_t incarnation; /* The incarnation of the backup. */
-    uint32_t term;        /* 0 if the backup confirms no term. */
+    /* The backup's registration number, which changes whenever its node restarts. */
+    uint32_t incarnation;
+    /* The shard's term that the backup confirms as current, or 0 if it confirms none. */
+    uint32_t term;
 };
 
 /* Packs the incarnation and the term into one word, which can be stored and loaded atomically. */

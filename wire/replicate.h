@@ -12,8 +12,8 @@
 /* APPEND: primary -> replica. It carries record_count log records, starting at first_position, and
  * may be empty. previous_term is the term of the record before them, which lets the replica check
  * that the logs match. Every replica that the primary waits for has the log up to
- * confirmed_position, so the receiver may apply that much (R3). `round` numbers the primary's
- * leader checks, which the reply also serves (T10). */
+ * confirmed_position, so the receiver may apply that much (R3). The reply echoes `round`, which
+ * proves to the primary that it had not been replaced when it sent this message (T10). */
 #define APPEND_FIELDS(F)                                                                           \
     F(u64, round)                                                                                  \
     F(u64, first_position)                                                                         \

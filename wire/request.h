@@ -50,13 +50,13 @@ enum range_flags {
 enum read_flags {
     READ_DESCENDING = 1, /* Scans ranges in descending key order. */
     READ_KEYS_ONLY = 2, /* The caller only needs to know that rows exist, and not their contents. */
-    /* One row for each position is enough, so the shard may omit the others. */
+    /* One row for each requested key or range is enough, so the shard may omit the others. */
     READ_ONE_OF_EACH = 4,
     /* Releases the lock of a row that the filter rejects, as READ COMMITTED does. */
     READ_RELEASE_FILTERED = 8,
-    /* Reads one part of a long row (row/format/stub.h), and is valid only without a lock mode. The
-     * point is the part's key. The read sees the transaction's own writes below statement_number.
-     */
+    /* Reads one part of a long row's separately stored values (row/format/stub.h), and is valid
+     * only without a lock mode. The requested key is the part's key. The read sees the
+     * transaction's own writes below statement_number. */
     READ_PART = 16,
     /* Each returned row is preceded by its index key, as a u16 size and the key's bytes. */
     READ_WITH_KEYS = 32,
@@ -73,7 +73,9 @@ enum read_lock_flags {
      * the transaction. It reports how far the same request would get, and with a row_limit the keys
      * of the rows that it would return. */
     READ_PROBE = 1,
-    READ_ONLY_LAST = 2, /* The scan visits only the entry at which `until` ends. */
+    /* The scan visits only the index entry just before the cursor `until`. It is used to wait for
+     * the lock of that one row. */
+    READ_ONLY_LAST = 2,
     /* Each returned row is preceded by the u64 hash that identifies its lock in UNLOCK. */
     READ_WITH_LOCK_HASH = 4,
     /* Semi-consistent read: a row that another transaction has locked is skipped if the filter
@@ -124,8 +126,8 @@ enum rows_more {
     ROWS_MORE_FULL = 1, /* The reply is full, or the shard has done one step's work. */
     /* The next row belongs to a prepared transaction whose outcome is not known yet. */
     ROWS_MORE_OUTCOME = 2,
-    /* A request that must not wait (a READ_PROBE, or one with a lock_round) met a locked row.
-     * `resume` lies just after that row. */
+    /* A request that must not wait has met a locked row. That is a dry run (READ_PROBE), or a
+     * request whose lock_round is not 0. `resume` lies just after that row. */
     ROWS_MORE_LOCKED = 3,
     /* A semi-consistent read met a locked row, and resume lies just after it. The last row of the
      * reply is the locked row's last committed version. */
@@ -206,7 +208,9 @@ enum change_kind { CHANGE_UPDATE = 1, CHANGE_DELETE = 2 };
 enum met_range {
     MET_RANGE_NONE,
     MET_RANGE_PRIMARY, /* The new row's primary key lies in a locked range. */
-    MET_RANGE_OTHER,   /* A secondary key does, or a range stands for the existing row's lock. */
+    /* A secondary key of the row lies in a locked range, or the row exists and is locked by a range
+     * lock instead of a lock of its own. */
+    MET_RANGE_OTHER,
 };
 
 /* WRITTEN: the reply to WRITE and CHANGE. A refused request leaves no change. error_detail is the
@@ -225,17 +229,18 @@ enum met_range {
 #define ROLL_BACK_FIELDS(F)                                                                        \
     F(u32, incarnation) F(u64, txn_number) F(u32, request_number) F(u32, statement_number)
 
-/* UNLOCK: releases locks before the transaction ends (X15). It has three forms:
+/* UNLOCK: releases locks before the transaction ends (X15). lock_round is the number with which
+ * earlier requests tagged the locks that they took without waiting. The message has three forms:
  *
- *   - Without a table_id, it releases the tentative locks of lock_round. The writes of that round
- *     must be undone already.
- *   - With a table_id, it belongs to lock_round and releases the row locks listed in key_hashes
- *     (packed u64). A lock stays if the transaction has requested it more than once.
+ *   - Without a table_id, it releases all locks that are tagged with lock_round. The writes under
+ *     those locks must be undone already.
+ *   - With a table_id, it releases the row locks listed in key_hashes (packed u64), and counts as a
+ *     request of lock_round. A lock stays if the transaction has requested it more than once.
  *   - With a request id, it releases nothing. Its reply, DONE, confirms that the shard has run the
  *     transaction's first request_number requests.
  *
- * The first two forms are counted requests without a reply. The shard detects a lost one by the gap
- * in the request numbers (X2).
+ * The first two forms get a request number but no reply. The shard detects a lost one by the gap in
+ * the request numbers (X2).
  */
 #define UNLOCK_FIELDS(F)                                                                           \
     F(u32, incarnation)                                                                            \
@@ -265,8 +270,9 @@ enum met_range {
 #define PREPARED_FIELDS(F) F(u8, status) F(u64, txn_number) F(u64, timestamp)
 
 /* COMPLETE: tells a prepared participant the transaction's commit timestamp, or 0 for an abort. The
- * shard replies with DONE only after the outcome's log record is confirmed, because the reply lets
- * the SQL daemon's low watermark pass the transaction (X5). */
+ * shard replies with DONE only after its replicas have confirmed the outcome's log record. Once all
+ * participants have replied, the SQL daemon lets them forget the transaction, so the outcome must
+ * be durable by then (X5). */
 #define COMPLETE_FIELDS(F) F(u32, incarnation) F(u64, txn_number) F(u64, timestamp)
 
 /* ABORT: rolls back an unprepared transaction and releases its locks. The reply is DONE. */
@@ -297,9 +303,9 @@ enum outcome_state {
     F(u64, txn_number)                                                                             \
     F(u8, state) F(u64, timestamp) F(u32, matched) F(u32, changed) F(bytes, participants)
 
-/* BRANCH: declares the transaction to be the XA branch with this name (X13). It is a counted
- * request to the shard that will record the branch's outcome. The reply is DONE, with LOCK_NOWAIT
- * if another transaction has the name. */
+/* BRANCH: declares the transaction to be the XA branch with this name (X13). It goes to the shard
+ * that will record the branch's outcome, and has a request number like a write. The reply is DONE,
+ * with LOCK_NOWAIT if another transaction has the name. */
 #define BRANCH_NAME_BYTES_MAX  255
 #define BRANCH_OWNER_BYTES_MAX 2048
 #define BRANCH_FIELDS(F)                                                                           \
@@ -308,7 +314,7 @@ enum outcome_state {
 /* BRANCH_TABLES: SQL daemon -> primary, before the daemon takes a table lock (V4). The reply is a
  * BRANCH_LIST with one entry for each table in which a prepared XA branch has written or locked
  * rows: u32 incarnation, u64 txn_number, u32 table_id. The status is BUSY until the shard has the
- * configuration `revision` (V5). */
+ * cluster configuration `revision`, and so refuses the SQL daemons that are dead in it (V5). */
 #define BRANCH_TABLES_FIELDS(F) F(u64, revision)
 /* BRANCHES: lists the prepared XA branches whose outcome this shard records, or only the one called
  * `name` if that is not empty. The reply is BRANCH_LIST. Each entry is a u32 incarnation, a u64
@@ -330,8 +336,9 @@ enum outcome_state {
 #define LOCK_WAIT_LIST_FIELDS(F) F(bytes, list)
 
 /* SNAPSHOT: SQL daemon -> system shard. It requests one snapshot on behalf of `count` transactions
- * (T1). The reply, SNAPSHOT_REPLY, carries the snapshot and the current fence (T9), and is valid
- * only after a leader check (T10).
+ * (T1). The reply, SNAPSHOT_REPLY, carries the snapshot and `fence`, the cluster's count of
+ * failovers (T9). It is valid only after the backups have confirmed that its sender is still the
+ * primary (T10).
  *
  * `sequence` rises with each SNAPSHOT and LIVE message of a daemon, so that the system shard
  * recognizes late ones. The request id cannot serve for that, because it wraps around.
@@ -370,7 +377,8 @@ enum outcome_state {
  *   any      BUSY (send it again), or ABORTED (the controller has declared the daemon dead)
  */
 #define NAMED_LOCK_BYTES_MAX 256
-#define NAMED_LOCKS_MAX      65536 /* The limit is for the whole cluster. */
+/* The most named locks that the whole cluster can have at one time. */
+#define NAMED_LOCKS_MAX 65536
 enum named_lock_kind { NAMED_LOCK_GET = 1, NAMED_LOCK_RELEASE = 2, NAMED_LOCK_IS_USED = 3 };
 #define NAMED_LOCK_FIELDS(F)                                                                       \
     F(u32, incarnation)                                                                            \

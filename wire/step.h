@@ -143,8 +143,8 @@ struct effect {
         struct config_store_op config_store_op;
         struct published_term published_term;
         struct log_message log; /* A line for the daemon's text log. */
-        /* The reason why the node must leave the cluster, such as a lost disk or a newer
-         * incarnation. */
+        /* The reason why the node must leave the cluster, for example that it has lost its disk, or
+         * that another process has registered as the same node. */
         const char *stop_reason;
     };
 };

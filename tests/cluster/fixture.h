@@ -37,7 +37,8 @@ struct test_cluster_node {
     struct effects effects;
     uint64_t deadline_us;
     uint32_t generation;
-    /* The incarnation that the controller assigned, as read from the REGISTERED message. */
+    /* The registration number (incarnation) that the controller gave the node, as read from the
+     * REGISTERED message. */
     uint32_t incarnation;
     /* The load that the node's events report. A test sets it to simulate an overload. */
     uint8_t busy_percent;

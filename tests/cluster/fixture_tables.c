@@ -245,7 +245,7 @@ enum status test_cluster_scan_as(struct test_cluster_fiber *fiber, struct txn *t
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-/* Builds the program for the assignment value = value + parameter 0. */
+/* Builds the program that the shards run for the assignment value = value + parameter 0. */
 static struct slice addition(struct test_cluster_fiber *fiber) {
     struct program_builder builder;
     struct buffer bytes = buffer_of(&fiber->arena);
@@ -295,7 +295,9 @@ enum status test_cluster_change_rows(struct test_cluster_fiber *fiber, struct tx
                                .extent = WRITE_WHOLE_STATEMENT};
     txn_begin_statement(txn);
     enum status status = txn_change(txn, &spec, &fiber->arena, result_out);
-    if (status == STATUS_UNSUPPORTED) { /* The pushed-down change has met a lock. */
+    /* The UPDATE that was pushed down to the shards has met a lock. Wait for the locks, and try
+     * again. */
+    if (status == STATUS_UNSUPPORTED) {
         status = lock_rows(fiber, txn, &spec);
         if (status == STATUS_OK) status = txn_change(txn, &spec, &fiber->arena, result_out);
     }

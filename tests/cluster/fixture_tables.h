@@ -7,8 +7,9 @@
 #define TEST_CLUSTER_DATABASE SLICE_LITERAL("test")
 
 enum test_cluster_table_kind {
-    TEST_CLUSTER_PLAIN,  /* (id BIGINT PRIMARY KEY, value BIGINT, INDEX by_value (value)) */
-    TEST_CLUSTER_UNIQUE, /* The same columns, but by_value is a UNIQUE index. */
+    TEST_CLUSTER_PLAIN, /* (id BIGINT PRIMARY KEY, value BIGINT, INDEX by_value (value)) */
+    /* The same columns as TEST_CLUSTER_PLAIN, but by_value is a UNIQUE index. */
+    TEST_CLUSTER_UNIQUE,
 };
 /* Creates the table test.`name`, and the database `test` if it does not exist yet. */
 MUST_USE enum status test_cluster_create_table(struct test_cluster_fiber *fiber, const char *name,

@@ -172,10 +172,13 @@ Test(restart, a_silent_node_blocks_requests_for_less_than_a_second) {
     }
 }
 
-/* Observes the messages of a SQL daemon that is declared dead and then registers again. */
+/* The state of a message filter that watches a SQL daemon while it is declared dead and then
+ * registers again. */
 struct naming {
     enum { NAMING_SILENT, NAMING_NAMELESS, NAMING_DONE } stage;
-    uint32_t nameless_count; /* The number of requests that carried the invalid incarnation 0. */
+    /* The number of requests that the daemon sent while it was unregistered, and so with the
+     * invalid incarnation number 0. */
+    uint32_t nameless_count;
 };
 
 static bool hold_back_name(struct test_cluster *test_cluster, const struct message *message) {
@@ -224,8 +227,9 @@ Test(restart, a_table_request_is_repeated_after_the_daemon_was_declared_dead) {
     test_cluster_close(test_cluster);
 }
 
-/* A transaction id with incarnation 0 is not unique. A delayed QUERY_OUTCOME for such an id could
- * abort an unrelated transaction. */
+/* A transaction id contains its daemon's registration number (incarnation), which is 0 while the
+ * daemon is unregistered. Such an id is not unique, so a delayed QUERY_OUTCOME for it could abort
+ * an unrelated transaction. */
 Test(restart, a_transaction_begun_between_two_incarnations_waits_for_the_new_one) {
     struct test_cluster *test_cluster = test_cluster_open(&twin);
     struct naming naming = {.stage = NAMING_SILENT};

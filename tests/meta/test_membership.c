@@ -61,7 +61,8 @@ Test(membership, a_suspect_that_answers_lives_and_a_silent_one_does_not) {
     meta_world_close(&world);
 }
 
-/* Has node A suspected, and lets it answer the heartbeat after `us`. */
+/* Reports node A to the controller as suspect, and lets A answer the resulting heartbeat after
+ * `us`. */
 static void answer_after(uint64_t us) {
     meta_world_suspect(&world, B, A, 0);
     struct message beat = {.header = {.kind = MESSAGE_BEAT, .from_node = A}};
@@ -297,7 +298,8 @@ static void answer(uint16_t node) {
     meta_world_send(&world, &beat);
 }
 
-/* At first, a peer suspects only one of the host's nodes. */
+/* A whole host falls silent, but at first a peer suspects only one of its nodes. The controller
+ * must still declare them all dead in one decision. */
 Test(membership, a_host_that_is_silent_is_one_decision) {
     open_hosts();
     uint64_t revision = world.configuration->revision;

@@ -135,7 +135,8 @@ Test(constraint, is_dropped_with_its_index_if_validation_fails) {
     }
 }
 
-/* Checks CONSTRAINT-1 in every dictionary version that a SQL daemon receives. */
+/* Checks every dictionary version that a SQL daemon receives. A new foreign key must not be fully
+ * in force before its index is built, because enforcing it searches that index (CONSTRAINT-1). */
 Test(constraint, without_validation_is_not_public_before_its_index) {
     for (enum constraint_state state = CONSTRAINT_UNUSED; state <= CONSTRAINT_TRUSTED; state++) {
         struct test_cluster *test_cluster = open_both();

@@ -56,8 +56,9 @@ static bool make_late(struct test_cluster *test_cluster, const struct message *m
     return true;
 }
 
-/* The daemon cannot request the whole dictionary before it is registered. It must remember to do
- * so, because the delayed first transfer is older than the update that it dropped. */
+/* A dictionary update reaches the daemon before its registration and its first copy of the whole
+ * dictionary, so the daemon drops the update. That delayed copy is older than the update. The
+ * daemon must therefore remember to request the whole dictionary again once it is registered. */
 Test(dictionary, a_daemon_catches_up_after_a_push_overtakes_its_registration) {
     struct test_cluster *test_cluster = test_cluster_open(&wide);
     struct test_cluster_node *second = test_cluster_node(test_cluster, NODE_SQL_FIRST + 1);
@@ -136,7 +137,8 @@ static bool watch_traffic(struct test_cluster *test_cluster, const struct messag
     return traffic->is_deaf && message->header.kind == MESSAGE_DICTIONARY_NEXT;
 }
 
-/* Transfers have flow control (DICTIONARY-PUSH-2). */
+/* The controller sends the whole dictionary with flow control, one part for each request of the SQL
+ * daemon (DICTIONARY-PUSH-2). */
 Test(dictionary, a_part_is_sent_only_when_the_daemon_asks_for_it) {
     struct test_cluster *test_cluster = test_cluster_open(&small_parts);
     struct traffic traffic = {.is_deaf = true};

@@ -44,7 +44,8 @@ static struct test_cluster *test_cluster_of(struct trial *trial) {
     return test_cluster;
 }
 
-/* Runs the exchange up to the point where the controller waits for cluster_ddl_copied. */
+/* Runs an EXCHANGE PARTITION up to the point where the controller waits for this daemon to report,
+ * with cluster_ddl_copied, that the rows are checked or copied. */
 static struct ddl_copying prepare(struct test_cluster_fiber *fiber) {
     const struct trial *trial = fiber->argument;
     struct schema *schema = schema_hold(fiber->cluster);

@@ -134,7 +134,8 @@ static uint32_t child_keys_of(const struct schema *schema, uint32_t id) {
     return table->child_key_count == 0 ? 0 : (uint32_t)table->child_keys[0].table_id;
 }
 
-/* Checks DICTIONARY-SCHEMA-4. */
+/* In each dictionary version, a parent table must list exactly the foreign keys that reference it
+ * in that version (DICTIONARY-SCHEMA-4). */
 Test(schema, each_version_of_a_table_lists_its_child_keys, .init = setup, .fini = teardown) {
     struct schemas schemas;
     schemas_open(&schemas, &chunks);
@@ -206,7 +207,8 @@ Test(schema, a_transferred_dictionary_takes_effect_with_its_last_part, .init = s
     schemas_close(&schemas);
 }
 
-/* Checks DICTIONARY-PUSH-3. */
+/* A schema change that arrives between two parts of a transfer of the whole dictionary must appear
+ * in the finished dictionary (DICTIONARY-PUSH-3). */
 Test(schema, a_change_between_two_parts_enters_the_transfer, .init = setup, .fini = teardown) {
     struct schemas schemas;
     schemas_open(&schemas, &chunks);
@@ -215,7 +217,8 @@ Test(schema, a_change_between_two_parts_enters_the_transfer, .init = setup, .fin
     cr_assert_eq(push(&schemas, first, 1, 1), STATUS_BUSY);
     cr_assert_eq(push(&schemas, (struct dictionary){.from_version = 9, .version = 10}, 7, 1),
                  STATUS_END);
-    cr_assert_eq(push(&schemas, first, 1, 1), STATUS_END); /* The part is a duplicate. */
+    /* A repeated part of the transfer is ignored. */
+    cr_assert_eq(push(&schemas, first, 1, 1), STATUS_END);
     cr_assert_null(schemas.newest);
     cr_assert_eq(push(&schemas, last, 2, 1), STATUS_OK);
     cr_assert_eq(schema_version(schemas.newest), 10);

@@ -9,8 +9,8 @@ static const enum status not_taken[] = {STATUS_BUSY, STATUS_WRONG_PRIMARY, STATU
 static const enum status of_statement[] = {STATUS_DUPLICATE, STATUS_LOCK_TIMEOUT, STATUS_NOT_FOUND,
                                            STATUS_FULL, STATUS_OLD_SCHEMA};
 
-/* After such a refusal, a retry still counts as the transaction's first request to the shard (X1,
- * X8). */
+/* These statuses mean that the shard has not executed the request, so a retry still counts as the
+ * transaction's first request to that shard (X1, X8). */
 Test(refusal, a_node_that_is_not_primary_has_not_accepted_the_request) {
     for (size_t i = 0; i < ARRAY_COUNT(not_taken); i++) {
         cr_assert_not(refusal_is_taken(not_taken[i]), "%s", status_name(not_taken[i]));

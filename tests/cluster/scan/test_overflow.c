@@ -50,7 +50,8 @@ static void add_body(struct test_cluster_fiber *fiber) {
 }
 
 /* Returns a value that is long if `stamp` is even. Long values differ only in their last byte,
- * which is never in the stub. */
+ * which is never in the prefix that stays in the row. A comparison must therefore fetch the whole
+ * value. */
 static struct value body_of(struct test_cluster_fiber *fiber, int64_t stamp) {
     size_t size = stamp % 2 == 0 ? LONG_BYTES : 10;
     uint8_t *bytes = arena_alloc(&fiber->arena, size);
@@ -69,7 +70,7 @@ static struct slice row_of(struct test_cluster_fiber *fiber, int64_t id, int64_t
 }
 
 /* Writes one row in the current statement. The old row that it passes deliberately has a wrong
- * body, because shards must find the old parts by themselves. */
+ * `body`, because shards must find the old row's separately stored values by themselves. */
 static enum status write_row(struct test_cluster_fiber *fiber, struct txn *txn,
                              enum row_write_kind kind, int64_t id, int64_t stamp) {
     const struct row_write write = {kind, row_of(fiber, id, id, stamp), row_of(fiber, id, id, 99),
@@ -98,8 +99,8 @@ static struct test_cluster *test_cluster_with_rows(void) {
     return test_cluster;
 }
 
-/* Checks that each storage daemon holds the parts of exactly `count` long rows. Closes the cluster.
- */
+/* Checks that each storage daemon holds the separately stored values of exactly `count` long rows.
+ * Closes the cluster. */
 static void expect_long_rows(struct test_cluster *test_cluster, uint64_t count) {
     struct arena scratch;
     arena_open(&scratch, &test_cluster->chunks.source, 0);
@@ -253,7 +254,9 @@ static void read_ids(struct test_cluster_fiber *fiber) {
 
 Test(overflow, reading_other_columns_fetches_no_part) { run_and_expect(read_ids, ROW_COUNT / 2); }
 
-/* For an even stamp, the filter's parameter is also too long for a message (OVERFLOW-3). */
+/* Searches for each row by its `body`. For an even `stamp` the value is long, so the filter's
+ * parameter is too long for a message and the SQL daemon must run the filter itself (OVERFLOW-3).
+ */
 static void filter_bodies(struct test_cluster_fiber *fiber) {
     struct txn *txn = test_cluster_begin(fiber, TXN_EXPLICIT);
     for (int64_t stamp = 0; stamp <= ROW_COUNT; stamp++) {
@@ -276,7 +279,8 @@ Test(overflow, a_filter_sees_the_whole_value_and_a_limit_counts_what_passes) {
 }
 
 /* Counts the rows whose body equals, and then differs from, a prefix of the long values. A filter
- * that saw only the stub would get both counts wrong. */
+ * that saw only the beginning of each value, which stays in the row, would get both counts wrong.
+ */
 static void count_beginnings(struct test_cluster_fiber *fiber) {
     struct txn *txn = test_cluster_begin(fiber, TXN_EXPLICIT);
     for (int op = PROGRAM_EQ; op <= PROGRAM_NE; op++) {
@@ -405,7 +409,8 @@ static void change_where_they_are(struct test_cluster_fiber *fiber) {
     struct txn *txn = test_cluster_begin(fiber, TXN_EXPLICIT);
     struct program_builder builder;
     CHECK(txn_take_snapshot(txn) == STATUS_OK);
-    /* The row's parts are now newer than the snapshot (PARTICIPANT-PARTS-3). */
+    /* This update makes the row's separately stored values newer than the transaction's snapshot
+     * (PARTICIPANT-PARTS-3). */
     write_now(fiber, ROW_UPDATE, 0, 20);
     CHECK(test_cluster_change_all(fiber, txn, table_of(fiber), 100) == STATUS_OK);
     CHECK(txn_read_count(txn) == 0);
@@ -455,7 +460,8 @@ static void write_two(struct test_cluster_fiber *fiber) {
     if (*status == STATUS_OK) *status = write_row(fiber, txn, ROW_UPDATE, 3, 22);
     if (*status == STATUS_OK) {
         *status = test_cluster_commit(txn);
-        /* The statement is undone, so the commit must store nothing. */
+        /* If a write has failed, undo the statement and commit anyway. That commit must store
+         * nothing. */
     } else if (txn_fail_statement(txn) == STATUS_OK) {
         waiter_clear_cancel(&fiber->waiter);
         enum status ended = test_cluster_commit(txn);

@@ -86,7 +86,8 @@ static void count_values(struct test_cluster_fiber *fiber) {
     for (uint32_t i = 0; i < rows.count; i++) counts[rows.values[i]]++;
 }
 
-/* Runs the two clients at every offset, and returns the number of deadlocks. */
+/* Runs two clients that each insert a row if they find none. It repeats that for every delay
+ * between their starts, and returns the number of deadlocks. */
 static uint32_t meet(void (*create)(struct test_cluster_fiber *fiber), uint32_t row_limit) {
     struct test_cluster *test_cluster = test_cluster_open(&wide);
     uint32_t counts[MOMENTS] = {0}, deadlocks = 0;
@@ -144,7 +145,8 @@ static void work(struct test_cluster_fiber *fiber) {
     CHECK(looker->inserted != STATUS_OK || test_cluster_commit(txn) == STATUS_OK);
 }
 
-/* The waiting worker must hold no lock after the row that it waits for (SCAN-7). */
+/* While the second worker waits for the first job's row, it must hold no lock on the keys after
+ * that row. Such a lock would block the first worker's inserts (SCAN-7). */
 Test(absent, a_waiter_for_the_first_queue_row_does_not_block_inserts) {
     struct test_cluster *test_cluster = test_cluster_open(&wide);
     struct looker one = {1, 100, 5, false, STATUS_OK}, two = {1, 200, 5, false, STATUS_OK};

@@ -260,8 +260,8 @@ static void lose_answer(enum loss loss) {
     test_cluster_close(test_cluster);
 }
 
-/* The row count must survive, because a client that does a compare-and-set with UPDATE relies on
- * it. */
+/* The count of affected rows must be reported even if the reply is lost, because a client that does
+ * a compare-and-set with UPDATE relies on it. */
 Test(change, a_commit_whose_reply_is_lost_still_reports_its_row_count) {
     lose_answer(LOSS_OF_CONNECTION);
     lose_answer(LOSS_OF_NODE);

@@ -35,8 +35,8 @@ static bool note_live(struct test_cluster *test_cluster, const struct message *m
     return reports->are_lost;
 }
 
-/* Otherwise an outdated report would hold back garbage collection for as long as the daemon is
- * idle. */
+/* The daemon must resend a lost report of the snapshots that it uses. Otherwise its previous report
+ * would hold back garbage collection for as long as the daemon is idle. */
 Test(snapshot, a_report_that_is_lost_with_its_connection_is_sent_again) {
     struct test_cluster *test_cluster = test_cluster_open(&small);
     struct reports reports = {.are_lost = true};
@@ -109,8 +109,8 @@ static bool loses_snapshot_reply(struct test_cluster *test_cluster, const struct
     return test_cluster != NULL && message->header.kind == MESSAGE_SNAPSHOT_REPLY;
 }
 
-/* A snapshot that never reached its SQL daemon must not hold back the GC horizon while that daemon
- * is idle (SNAPSHOT-4). */
+/* A snapshot that never reached its SQL daemon must not hold back the garbage collection of old row
+ * versions while that daemon is idle (SNAPSHOT-4). */
 Test(snapshot, a_snapshot_whose_answer_is_lost_holds_no_old_versions) {
     struct test_cluster_options options = small;
     options.sql_nodes = 2;
