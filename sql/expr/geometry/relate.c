@@ -173,7 +173,7 @@ static enum location locate(const struct shape *shape, struct coordinate point, 
 /* ---- the relation ---- */
 
 /* The state of a walk over the vertices and edges of the geometry `own`, which locates them
- * relative to `other`. relation.sticks_out[0] says that some of `own` lies outside `other`. */
+ * relative to `other`. relation.meets_exterior[0] says that some of `own` is outside `other`. */
 struct walk {
     const struct shape *own, *other;
     struct cuts cuts;
