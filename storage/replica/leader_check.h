@@ -47,8 +47,9 @@ void leader_check_wait(struct shard *shard, struct leader_check_waiter *waiter);
 /* Returns whether a reply or a commit waits for a leader check that has not begun yet. */
 bool leader_check_wants_round(const struct shard *shard);
 /* Records that leader check number `round` has begun, and assigns it to all replies and commits
- * that were waiting for one. When it succeeds, it also vouches for the fence (the cluster's count
- * of failovers) that is known now (T9). */
+ * that were waiting for one. It also remembers the fence, the cluster's count of failovers, as
+ * known now. Once the check succeeds, reads whose snapshot carries at most that fence need no check
+ * of their own (T9). */
 void leader_check_on_round_begun(struct shard *shard, uint64_t round);
 /* Sends the replies that were held back for a leader check, if all required replicas have confirmed
  * that check. */

@@ -77,7 +77,8 @@ struct writers *fragments_writers(struct fragments *fragments) {
 bool fragments_have_room(const struct fragments *fragments, enum memory_need need,
                          size_t definition_bytes) {
     size_t indexes_bytes = TABLE_INDEX_COUNT_MAX * sizeof(struct fragment_index);
-    uint32_t page_count = 1; /* one page for the list of dropped index trees */
+    /* one page, for the list of the trees of indexes that the change drops */
+    uint32_t page_count = 1;
     page_count += (uint32_t)(indexes_bytes / MEMORY_PAGE_BYTES + 1);
     page_count += (uint32_t)(definition_bytes / MEMORY_PAGE_BYTES + 1);
     return memory_has_pages(fragments->memory, page_count, need);
@@ -388,7 +389,9 @@ static enum status write_check(const struct fragment *fragment, const struct fra
         exists = !version_is_tombstone(newest);
         if (exists && write->replaced_out != NULL) *write->replaced_out = version_row(newest);
         if (version_is_pending(newest)) {
-            /* A part of a long value needs no lock, because the lock on its row covers it. */
+            /* The pieces of a long row are stored as separate records (parts) and have no locks of
+             * their own, because the row's lock covers them. Another transaction's pending write of
+             * a part therefore means an invalid request, not a broken invariant. */
             bool is_part = anchor_is_part(row_at(memory, parts->row));
             if (is_part && version_writer(newest) != write->writer) return STATUS_INVALID;
             /* the writer holds the exclusive lock */
@@ -409,10 +412,12 @@ static enum status write_check(const struct fragment *fragment, const struct fra
 static enum status write_take(struct fragment *fragment, const struct fragment_write *write,
                               struct write_parts *parts) {
     struct version_make make = {write->row, write->kind == WRITE_DELETE, parts->need};
-    /* freed when the transaction ends */
+    /* The write set entry and the garbage queue entry are short-lived, so they may use the memory
+     * reserve. */
     enum memory_need note_need = MAX(parts->need, MEMORY_SHRINK);
     const struct memory *memory = fragment_memory(fragment);
-    /* Leave room for what the other primaries will replicate to this node (ROWS-MEMORY-6). */
+    /* Leave room for the rows that the primaries of other shards will replicate to this node
+     * (ROWS-MEMORY-6). */
     bool may_write = parts->need != MEMORY_GROW || memory_has_share(memory);
     enum status status = may_write ? STATUS_OK : STATUS_FULL;
     if (parts->is_new_row && status == STATUS_OK)
@@ -474,9 +479,10 @@ enum status fragment_write(struct fragment *fragment, const struct fragment_writ
 
 /* ---- apply ---- */
 
-/* Returns the row's newest committed version, and in *above_out the pending version directly above
- * it. Clears the added-entry marks of the pending versions, because the version that will be
- * inserted below them may have the same keys (FRAGMENT-INDEX-3). */
+/* Returns the row's newest committed version, and in *above_out the uncommitted version directly
+ * above it. An uncommitted version records the indexes in which it was the first version with its
+ * key. This function clears those records, because the committed version that will be inserted
+ * below may have the same keys (FRAGMENT-INDEX-3). */
 static uint32_t row_committed(const struct fragment *fragment, uint32_t row, uint32_t *above_out) {
     const struct memory *memory = fragment_memory(fragment);
     uint32_t at = row_at(memory, row)->newest;
@@ -527,7 +533,7 @@ enum status fragment_apply(struct fragment *fragment, const struct fragment_imag
         bool is_known =
             parts.older != MEMORY_NONE &&
             !version_precedes(version_at(memory, parts.older), image->timestamp, image->position);
-        if (is_known) return STATUS_OK; /* the row is already this new (D4) */
+        if (is_known) return STATUS_OK; /* the row already has this version or a newer one (D4) */
     }
     size_t size = image->is_delete ? 0 : image->row.size;
     enum status status = STATUS_OK;

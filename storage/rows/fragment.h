@@ -38,8 +38,7 @@
 struct fragment;
 struct fragments;
 
-#define FRAGMENTS_MAX                                                                              \
-    (1u << 18) /* per shard: 100,000 tables with a unique index each, plus dropped ones */
+#define FRAGMENTS_MAX (1u << 18) /* per shard: enough for 100,000 tables and a unique index each */
 
 /* ---- the fragments of one shard ---- */
 
@@ -61,9 +60,9 @@ struct writers *fragments_writers(struct fragments *fragments);
 bool fragments_step_end(struct fragments *fragments, uint32_t budget);
 /* Frees all retired allocations, without a budget. */
 void fragments_free_retired(struct fragments *fragments);
-/* Returns whether the shard has a slot for one more table. A sixteenth of the slots is reserved.
- * Tables that replace another one (MEMORY_APPLY) may use half of that reserve. The other half is
- * for replicas that have not finished freeing dropped tables. */
+/* Returns whether the shard has a fragment slot for one more table. A sixteenth of the slots is
+ * reserved. A table that replaces another one, as in TRUNCATE (need is MEMORY_APPLY), may use half
+ * of that reserve. The other half is for backups that have not finished freeing dropped tables. */
 bool fragments_have_slots(const struct fragments *fragments, enum memory_need need);
 /* Returns the fragment of a table, or NULL if there is none. */
 struct fragment *fragments_find(const struct fragments *fragments, uint32_t table_id);
@@ -162,10 +161,15 @@ void fragment_read_row_ahead(const struct fragment *fragment, uint64_t hash);
 struct fragment_write {
     struct fragment_key key;
     enum write_kind kind;
-    struct slice row;      /* the new row, which is copied; unused for DELETE */
-    uint32_t writer;       /* an ACTIVE writer that holds the key's exclusive lock */
-    uint32_t statement;    /* at least that of the writer's earlier writes that still stand */
-    enum memory_need need; /* raised to MEMORY_SHRINK for a DELETE */
+    struct slice row; /* the new row, which is copied; unused for DELETE */
+    /* The slot of the writing transaction, which must be ACTIVE and hold the key's exclusive lock.
+     */
+    uint32_t writer;
+    /* The number of the writing statement. It must not be below that of the transaction's earlier
+     * writes, unless those were rolled back. */
+    uint32_t statement;
+    /* How much of the memory reserve the write may use. A DELETE gets at least MEMORY_SHRINK. */
+    enum memory_need need;
     /* If this is not NULL and a row existed, it receives that row. A large row's bytes stay valid
      * until the end of the step. */
     struct slice *replaced_out;
@@ -197,9 +201,9 @@ bool fragment_written_next(const struct fragments *fragments, uint32_t writer,
 /* Returns a running count of the work spent searching version chains for index keys, in units of
  * rows. That work counts against the budgets of fragment_commit and fragment_undo. */
 uint64_t fragments_search_work(const struct fragments *fragments);
-/* Stamps the commit timestamp on up to `budget` pending versions of a COMMITTED writer. Returns
- * true when all are stamped and the writer may be closed. Readers see the whole commit even before
- * that (VERSION-4). */
+/* Writes the commit timestamp into up to `budget` pending row versions of a committed transaction.
+ * Returns true when all are done and the transaction's slot, `writer`, may be closed. Readers see
+ * the whole commit even before that, because they look up the transaction's state (VERSION-4). */
 MUST_USE bool fragment_commit(struct fragments *fragments, uint32_t writer, uint32_t budget);
 /* Removes up to `budget` pending versions of the statements numbered `statement` and higher, newest
  * first. Returns true when none is left. For an ACTIVE writer this rolls back a statement (X9).
@@ -250,9 +254,11 @@ struct inverted_keys {
 enum scan_direction { SCAN_FORWARD, SCAN_BACKWARD };
 enum scan_want {
     SCAN_VISIBLE, /* rows that the view sees */
-    /* Rows that a locking scan must lock, including those with another writer's pending version.
-     * The caller locks the key, reads the newest version with fragment_read, and keeps the row if
-     * fragment_entry_matches. Each row is thus kept exactly once. */
+    /* The scan returns the rows that a locking read must lock, including those with another
+     * transaction's uncommitted version. The caller locks each key, reads the newest version with
+     * fragment_read, and keeps the row only if it still has this index entry
+     * (fragment_entry_matches). A row that has several entries in the range is thus kept only once.
+     */
     SCAN_CANDIDATES,
 };
 struct fragment_scan {
@@ -261,7 +267,9 @@ struct fragment_scan {
     enum scan_direction direction;
     enum scan_want want;
     uint32_t range_flags; /* enum range_flags; bounds compare bytewise with entry keys */
-    bool has_parts;       /* also return the parts of long values, to copy a whole fragment */
+    /* Whether to also return the internal records that hold the pieces of long rows. A checkpoint
+     * or a copy of the shard needs them. */
+    bool has_parts;
     struct slice lower, upper;
     struct version_view view;
     struct slice resume; /* entry key after which to continue; empty for the first call */
@@ -272,7 +280,8 @@ struct fragment_row {
     struct slice key;   /* primary key */
     struct slice row;   /* the row's bytes; only for SCAN_VISIBLE */
     struct slice entry; /* the entry key, for SCAN_CANDIDATES and inverted indexes; in the arena */
-    /* only for SCAN_VISIBLE; 0 for the reader's own pending version */
+    /* The commit timestamp and log position of the returned version. They are set only for
+     * SCAN_VISIBLE, and are 0 for the reader's own uncommitted version. */
     uint64_t timestamp, position;
 };
 struct fragment_batch {
@@ -334,8 +343,9 @@ struct fragment_ranges {
     struct pack_range current;
     struct reader behind;
 };
-/* Returns whether a scan of an inverted index will reach this row again under a later entry. `row`
- * must have its bytes and its entry key. */
+/* Returns whether a scan of an inverted index will reach this row again under a later entry. The
+ * scan then skips the row now, so that it is returned only once. `row` must have its bytes and its
+ * entry key. */
 bool fragment_row_recurs(const struct fragment *fragment, uint32_t index,
                          const struct fragment_row *row, const struct fragment_ranges *ranges);
 

@@ -151,9 +151,11 @@ static void leftover_wait_horizon(struct leftover *leftover, uint64_t timestamp)
     leftover->waits_for_horizon = true;
 }
 
-/* Unlinks the version directly below `newer` and pushes it onto *list_io, which is linked through
- * the `older` field. On that list, VERSION_SAME_KEYS means that the version had the same index keys
- * as its original newer neighbour. *same_io carries that fact from one call to the next. */
+/* Unlinks the row version directly below `newer` and pushes it onto *list_io, the list of versions
+ * to free, which is linked through the `older` field. On that list, VERSION_SAME_KEYS means that
+ * the version had the same index keys as its original newer neighbour, so that freeing it removes
+ * no index entry. *same_io says whether that holds for this version, and is updated for the next
+ * older one. */
 static void collect_detach(struct fragment *fragment, uint32_t newer, bool *same_io,
                            uint32_t *list_io) {
     const struct memory *memory = fragment_memory(fragment);
@@ -195,7 +197,8 @@ static void collect_below(struct fragment *fragment, uint32_t row, uint32_t newe
     while ((at = version_older(version_at(memory, newer))) != MEMORY_NONE) {
         uint64_t until = version_timestamp(version_at(memory, newer));
         const struct version *version = version_at(memory, at);
-        /* leave the rest for a later visit */
+        /* One visit frees at most STEP_ROWS_MAX versions of a row, and leaves the rest for a later
+         * visit. */
         bool is_cut = leftover->dropped_count == STEP_ROWS_MAX;
         bool is_needed = horizon_find(horizon, version_timestamp(version), until, &snapshot);
         if (until <= horizon->complete_below && !is_needed && !is_cut) {
@@ -204,7 +207,8 @@ static void collect_below(struct fragment *fragment, uint32_t row, uint32_t newe
             continue;
         }
         if (is_cut || until > horizon->complete_below) {
-            /* timestamp 1 makes the row due at once */
+            /* Queue the row again for when the GC horizon reaches `until`. If only the work limit
+             * stopped this visit, use timestamp 1, which makes the row due at once. */
             leftover_wait_horizon(leftover, is_cut ? 1 : until);
         } else {
             leftover->waits_for_snapshot = true;
@@ -254,7 +258,8 @@ static struct garbage_parked *parked_find(struct fragments *fragments, uint64_t 
             return &parked[i];
         }
     }
-    /* All parked queues are in use, so share one with another snapshot (FRAGMENT-COLLECT-2). */
+    /* Rows whose garbage a live snapshot still needs wait (are parked) in one queue per snapshot.
+     * All of those queues are in use, so share that of another snapshot (FRAGMENT-COLLECT-2). */
     if (unused == NULL) return &parked[snapshot % GARBAGE_PARKED_MAX];
     unused->snapshot = snapshot;
     CHECK(unused->queue.last == MEMORY_NONE);
@@ -270,8 +275,9 @@ static void entry_finish(struct fragments *fragments, struct fragment *fragment,
     if (is_last) fragment_free(fragment);
 }
 
-/* Queues or parks the entry again, because its row still has garbage. Frees the entry if the row
- * already has another one of that kind. */
+/* Keeps the entry because its row still has garbage. The entry goes back to the main queue if it
+ * waits for the GC horizon, or is parked until a snapshot ends. It is freed instead if the row
+ * already has another entry of that kind. */
 static void entry_requeue(struct fragments *fragments, struct fragment *fragment, uint32_t handle,
                           const struct leftover *leftover) {
     struct garbage_entry *entry = entry_at(fragments, handle);
@@ -287,7 +293,8 @@ static void entry_requeue(struct fragments *fragments, struct fragment *fragment
         entry_set_timestamp(&fragments->garbage, entry, leftover->timestamp);
         queue_push(fragments, &fragments->garbage.queue, handle);
     } else {
-        entry->is_parked = true; /* when it returns, it need not wait for the GC horizon */
+        /* A parked entry is due as soon as its snapshot ends, regardless of the GC horizon. */
+        entry->is_parked = true;
         struct garbage_parked *parked = parked_find(fragments, leftover->snapshot);
         queue_push(fragments, &parked->queue, handle);
         parked->count++;
@@ -309,7 +316,7 @@ static uint32_t collect_entry(struct fragments *fragments, uint32_t handle,
     uint32_t row = entry->row;
     struct row_anchor *anchor = row_at(fragments->memory, row);
     uint32_t flag = entry->is_parked ? ROW_PARKED : ROW_QUEUED;
-    /* the row records that it is queued (FRAGMENT-COLLECT-1) */
+    /* A row with an entry in a garbage queue has the matching flag set (FRAGMENT-COLLECT-1). */
     CHECK((anchor->inline_units & flag) != 0);
     row_clear_flag(anchor, flag);
     struct leftover leftover = collect_row(fragment, row, horizon);
@@ -327,7 +334,8 @@ static bool horizon_holds(const struct fragment_horizon *horizon, uint64_t snaps
     return horizon_find(horizon, snapshot, snapshot + 1, &found);
 }
 
-/* Moves the rows that were parked for snapshots that have since ended to the front of the queue. */
+/* Finds the rows that were set aside (parked) because a snapshot needed their old versions. If that
+ * snapshot has ended, moves them to the front of the garbage queue. */
 static void unpark(struct fragments *fragments, const struct fragment_horizon *horizon) {
     struct garbage *garbage = &fragments->garbage;
     for (uint32_t i = 0; i < GARBAGE_PARKED_MAX; i++) {

@@ -61,7 +61,8 @@ bool fragment_written_next(const struct fragments *fragments, uint32_t writer,
             writer_entry_next(&fragments->writers, writer, &cursor->chunk, &cursor->index);
         if (entry == NULL) return false;
         const struct version *newest = entry_newest(fragments, writer, entry);
-        /* a later entry reports this row (FRAGMENT-COMMIT-1) */
+        /* A later statement wrote this row again. Skip this entry, so that the row is reported
+         * once, with its last write (FRAGMENT-COMMIT-1). */
         if (version_statement(newest) != entry->statement) continue;
         bool is_delete = version_is_tombstone(newest);
         const struct version *below = version_committed_below(fragments->memory, newest);
@@ -160,8 +161,8 @@ static void undo_entry(struct fragments *fragments, uint32_t writer,
         return;
     }
     if (entry->garbage == MEMORY_NONE) return;
-    /* The collector skips a tombstone under a pending version. The tombstone is now exposed, so
-     * queue the row again. */
+    /* Garbage collection skips a tombstone that lies under an uncommitted version. If the rollback
+     * has exposed such a tombstone, queue the row for collection again. */
     const struct version *below = version_at(fragments->memory, anchor->newest);
     if (!version_is_pending(below) && version_is_tombstone(below))
         garbage_note(fragment, entry->row, version_timestamp(below), entry->garbage);

@@ -25,7 +25,9 @@
 #include "base/hash.h"
 #include "storage/rows/fragment_private.h"
 
-#define SAME_VERSIONS_MAX 16 /* for longer chains, comparing the key is cheaper */
+/* The most versions whose VERSION_SAME_KEYS flags row_keys_are_same examines. For a row with more
+ * versions, comparing the index key is cheaper. */
+#define SAME_VERSIONS_MAX 16
 
 struct fragment_schema *fragment_schema_make(const struct table_definition *definition,
                                              struct arena *arena) {
@@ -101,7 +103,8 @@ static uint32_t index_mark(const struct fragment *fragment, uint32_t index) {
 
 static bool index_takes_entries(const struct fragment *fragment, uint32_t index) {
     CHECK(index < fragment->index_count);
-    /* An index that is being created or dropped may only lose entries (FRAGMENT-INDEX-2). */
+    /* An index in state DELETE_ONLY, the first stage of its creation and the last of its removal,
+     * gets no new entries (FRAGMENT-INDEX-2). */
     return fragment->schema->definition->indexes[index].state != INDEX_DELETE_ONLY;
 }
 
@@ -161,7 +164,9 @@ static void index_remove(struct fragment *fragment, uint32_t index, struct slice
     CHECK(index > 0);
     enum status status = ordered_index_remove(&fragment->indexes[index].tree, key);
     bool must_be_there = fragment->schema->definition->indexes[index].state == INDEX_PUBLIC;
-    if (must_be_there) CHECK(status == STATUS_OK); /* a public index has every key (FRAGMENT-1) */
+    /* An index that is fully built (INDEX_PUBLIC) has an entry for every version's key
+     * (FRAGMENT-1). */
+    if (must_be_there) CHECK(status == STATUS_OK);
 }
 
 static bool keys_equal(const struct fragment *fragment, uint32_t index, const struct version *a,
@@ -223,8 +228,9 @@ enum status fragment_index_link(struct fragment *fragment, uint32_t row, uint32_
     }
     if (status == STATUS_OK) {
         if (all_same) version_set_flag(version, VERSION_SAME_KEYS);
-        /* Record which indexes got an entry. That saves searches only in a chain of several pending
-         * versions. */
+        /* Record in the version which indexes got a new entry. Its removal then need not search
+         * older versions for the same key. That pays off only if one transaction has stacked
+         * several uncommitted versions on the row. */
         else if (below != NULL && version_is_pending(below) && version_is_pending(version))
             version_mark_added(fragment, version, added);
         return STATUS_OK;
@@ -266,7 +272,8 @@ void fragment_index_unlink(struct fragment *fragment, uint32_t row, uint32_t new
     bool has_below = version_older(version) != MEMORY_NONE;
     bool same_below = has_below && (version_flags_of(version) & VERSION_SAME_KEYS) != 0;
     CHECK(newer == NULL || version_older(newer) == version_handle);
-    /* The version above gets a new neighbour, whose keys may differ (FRAGMENT-INDEX-1). */
+    /* The next newer version gets a new older neighbour, whose index keys may differ from its own.
+     * Its VERSION_SAME_KEYS flag may then no longer be true (FRAGMENT-INDEX-1). */
     if (newer != NULL && !same_below) version_clear_flag(newer, VERSION_SAME_KEYS);
     if (same_above || same_below || version_is_tombstone(version)) return;
     if (anchor_is_part(row_at(memory, row))) return;
@@ -304,8 +311,9 @@ void fragment_index_forget(struct fragment *fragment, uint32_t row, uint32_t ver
 
 /* ---- creating and dropping indexes ---- */
 
-/* Adds entries for all versions of a row to a new index. Clears the flags and marks that are not
- * true for this index (FRAGMENT-INDEX-1, FRAGMENT-INDEX-3). */
+/* Adds entries for all versions of a row to a new index. It also clears two hints in the versions
+ * where they do not hold for the new index: that a version has the same keys as the next older one
+ * (FRAGMENT-INDEX-1), and that it was the first version with its key (FRAGMENT-INDEX-3). */
 static enum status backfill_row(struct fragment *fragment, uint32_t index, uint32_t row,
                                 enum memory_need need) {
     const struct memory *memory = fragment_memory(fragment);

@@ -142,7 +142,8 @@ void inverted_remove(struct fragment *fragment, uint32_t index, const struct inv
         inverted_entry(key, primary, entry);
         enum status status =
             ordered_index_remove(&fragment->indexes[index].tree, buffer_slice(entry));
-        /* a complete index has every key (FRAGMENT-1) */
+        /* The entry must exist, unless the caller passed INVERTED_SOME to say that some entries may
+         * be missing (FRAGMENT-1). */
         CHECK(status == STATUS_OK || removal == INVERTED_SOME);
     }
 }
@@ -208,7 +209,9 @@ static bool is_of_one_key(const struct pack_range *range, const struct fragment_
     struct slice lower = range->lower, upper = range->upper;
     if (range->flags != RANGE_UPPER_OPEN || lower.size == 0) return false;
     if (row->entry.size != lower.size + row->key.size) return false;
-    size_t size = lower.size; /* key_successor drops trailing 0xff bytes */
+    /* The upper bound of a one-key range is key_successor(lower), which drops trailing 0xff bytes
+     * and increments the last remaining byte. Test for exactly that. */
+    size_t size = lower.size;
     while (size > 0 && lower.data[size - 1] == 0xff) size--;
     return size > 0 && upper.size == size && memcmp(lower.data, upper.data, size - 1) == 0 &&
            upper.data[size - 1] == lower.data[size - 1] + 1;
@@ -232,7 +235,9 @@ bool fragment_row_recurs(const struct fragment *fragment, uint32_t index,
         int place = place_of(&range, buffer_slice(entry));
         while (place > 0 && unpack_range(&behind, &range))
             place = place_of(&range, buffer_slice(entry));
-        if (place >= 0) return place == 0; /* if positive, no range is left */
+        /* If place is positive, the key lies after the last range, so no later key can match
+         * either. */
+        if (place >= 0) return place == 0;
     }
     return false;
 }

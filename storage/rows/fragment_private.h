@@ -19,10 +19,11 @@ enum { KEYS_PER_WORK_ROW = 16, VERSIONS_PER_WORK_ROW = 64 };
 
 enum {
     ROW_INLINE_UNITS_MASK = 0x0fff, /* the size bits of row_anchor.inline_units */
-    ROW_IS_PART = 0x1000,           /* the row is a part of a long value (FRAGMENT-ROW-2) */
-    ROW_INLINE_USED = 0x2000,       /* the inline space holds a version */
-    ROW_QUEUED = 0x4000,            /* the row has an entry in the garbage queue */
-    ROW_PARKED = 0x8000,            /* the row has an entry that waits for a snapshot to end */
+    /* The record is not a table row, but holds a piece of a long row's values (FRAGMENT-ROW-2). */
+    ROW_IS_PART = 0x1000,
+    ROW_INLINE_USED = 0x2000, /* a version is stored in the row's own allocation */
+    ROW_QUEUED = 0x4000,      /* the row has an entry in the garbage queue */
+    ROW_PARKED = 0x8000,      /* the row's garbage entry waits for a snapshot to end */
 };
 
 static inline uint32_t row_anchor_units(uint32_t key_size) {
@@ -34,8 +35,9 @@ static inline uint32_t row_inline_version(const struct row_anchor *anchor, uint3
 static inline uint32_t row_inline_bytes(const struct row_anchor *anchor) {
     return (anchor->inline_units & ROW_INLINE_UNITS_MASK) * MEMORY_UNIT_BYTES;
 }
-/* Returns whether `version` is the row's inline version. The size test is needed because a row
- * without inline space may be directly followed by a separately allocated version. */
+/* Returns whether `version` is stored inline, which means in the same allocation as the row's key.
+ * The size test is needed because a row without inline space may be directly followed by a
+ * separately allocated version. */
 static inline bool row_has_inline(const struct row_anchor *anchor, uint32_t row, uint32_t version) {
     return row_inline_bytes(anchor) > 0 && version == row_inline_version(anchor, row);
 }
@@ -62,8 +64,8 @@ struct garbage_entry {
     uint32_t row;
     uint64_t fragment_slot : 18;
     uint64_t is_parked : 1; /* the entry waits, or has waited, for a snapshot to end */
-    /* The low bits of the timestamp that the GC horizon must reach before an entry that is not
-     * parked is examined. garbage.timestamp_max supplies the high bits. */
+    /* The low bits of the timestamp that the GC horizon must reach before the row is examined.
+     * garbage.timestamp_max supplies the high bits. It is ignored if is_parked is set. */
     uint64_t timestamp_low : 45;
 };
 #define GARBAGE_TIMESTAMP_MASK (((uint64_t)1 << 45) - 1)
@@ -91,8 +93,8 @@ struct garbage {
 struct fragment_index {
     uint32_t id; /* the index's id in the table definition */
     struct ordered_index tree;
-    /* The handle of the index's struct distinct. It is MEMORY_NONE if no key was added or there was
-     * no memory. */
+    /* The memory handle of the sketch that estimates the index's number of distinct keys (struct
+     * distinct). It is MEMORY_NONE if no key was added or there was no memory. */
     uint32_t distinct;
 };
 
@@ -174,37 +176,38 @@ static inline struct memory *fragment_memory(const struct fragment *fragment) {
 
 /* ---- fragment_row.c: allocation of rows and versions ---- */
 
-/* Creates a row without versions and adds it to the hash index and the primary ordered index.
- * Reserves inline space for a version of `size` bytes, unless that is too large. After FULL or
- * TOO_LARGE, no row was created. */
+/* Creates a row without versions and adds it to the hash index and the primary ordered index. The
+ * row's allocation includes space for one version of `size` bytes, unless that is too large. After
+ * FULL or TOO_LARGE, no row was created. */
 MUST_USE enum status row_make(struct fragment *fragment, const struct fragment_key *key,
                               size_t size, enum memory_need need, uint32_t *row_out);
-/* Removes a row without versions from the hash index and the primary ordered index, and retires it.
- */
+/* Removes a row without versions from the hash index and the primary ordered index. Its memory is
+ * freed when the current event has been handled. */
 void row_remove(struct fragment *fragment, uint32_t row);
 struct version_make {
     struct slice bytes;
     bool is_tombstone;
     enum memory_need need;
 };
-/* Allocates a version for the row, inline if it fits. The version is not linked into the chain yet,
- * and its timestamp and position are 0. */
+/* Allocates a version for the row, inside the row's own allocation if there is room. The version is
+ * not linked into the row's version chain yet, and its timestamp and position are 0. */
 MUST_USE enum status version_make(struct fragment *fragment, uint32_t row,
                                   const struct version_make *make, uint32_t *version_out);
-/* Frees a version that is not in a chain. Inline space is reusable at once, and other memory after
- * the step. */
+/* Frees a version that is no longer in its row's version chain. Space inside the row's own
+ * allocation is reusable at once. A separate allocation is freed when the current event has been
+ * handled. */
 void version_free(struct fragment *fragment, uint32_t row, uint32_t version);
 /* Unlinks and frees `version`, with the index entries that only it needs. `newer` is the version
  * directly above it, or MEMORY_NONE if it is the newest. */
 void version_drop(struct fragment *fragment, uint32_t row, uint32_t newer, uint32_t version);
-/* Moves the row's newest version into the inline space, if it is committed and the space is free
- * and large enough. */
+/* Moves the row's newest version into the space that the row's own allocation has for one version,
+ * if the version is committed and that space is free and large enough. */
 void row_move_version_inline(struct fragment *fragment, uint32_t row);
 /* Returns 1 if the row counts toward row_count, and otherwise 0. Call it before and after changing
  * the newest version. */
 int32_t row_live(const struct fragment *fragment, uint32_t row);
-/* Schedules an allocation to be freed at the end of the step. All memory that a reader may still
- * point to must be freed this way. */
+/* Schedules an allocation to be freed at the end of the current step (the handling of one event).
+ * All memory that a reader may still point to must be freed this way. */
 void fragment_retire(struct fragment *fragment, uint32_t handle, size_t size);
 
 /* ---- fragment_index.c: entries of the secondary indexes ---- */

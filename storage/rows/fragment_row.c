@@ -32,8 +32,9 @@ static_assert(KEY_ENCODED_BYTES_MAX <= UINT16_MAX, "key sizes are 16 bits");
 
 /* ---- deferred freeing ---- */
 
-/* The list node of a retired allocation. It overwrites only the version header or the anchor, so
- * slices of the key and the row stay readable. */
+/* The list node of a row or version that is waiting to be freed at the end of the current event.
+ * The node overwrites only the header of that allocation, so slices of the key and of the row's
+ * bytes stay readable. */
 struct retired {
     uint32_t next;
     uint32_t size;
@@ -117,7 +118,8 @@ enum status row_make(struct fragment *fragment, const struct fragment_key *key, 
     if (status == STATUS_OK) {
         status = hash_index_insert(&fragment->hash, key->hash, row, need);
         if (status == STATUS_OK) {
-            /* only on success, because the caller's cleanup removes the row from both indexes */
+            /* Set *row_out only on success. After an error the caller removes any row that it was
+             * given from both indexes, and a failed row is not in them. */
             *row_out = row;
             return STATUS_OK;
         }

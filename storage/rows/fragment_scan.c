@@ -92,7 +92,9 @@ static bool scan_entry_is_of(const struct fragment_scan *scan, const struct orde
     return ordered_key_equals(cursor, buffer_slice(key));
 }
 
-#define OPEN_VERSIONS_MAX 16 /* most versions to compare; beyond that, the scan locks the row */
+/* The most versions of a row with an uncommitted write that a locking scan compares with an index
+ * entry. If the row has more, the scan assumes a match and locks the row. */
+#define OPEN_VERSIONS_MAX 16
 
 /* Returns whether the row's newest version is another transaction's pending write. Whether the row
  * matches then depends on that transaction's outcome. */
@@ -160,7 +162,8 @@ static bool scan_visit(const struct fragment_scan *scan, struct fragment_batch *
     const struct fragment *fragment = scan->fragment;
     CHECK(row != MEMORY_NONE);
     const struct row_anchor *anchor = row_at(fragment_memory(fragment), row);
-    /* Parts of long values are not rows of the table (FRAGMENT-ROW-2). */
+    /* Skip the internal records that hold pieces of long rows, unless the scan is copying the whole
+     * fragment (FRAGMENT-ROW-2). */
     if (anchor_is_part(anchor) && !scan->has_parts) return true;
     const struct version *newest = version_at(fragment_memory(fragment), anchor->newest);
     if (version_is_settled(newest, &scan->view)) {

@@ -33,7 +33,7 @@
 
 enum {
     GROUP_ENTRIES = 12,
-    GROUP_ENTRIES_MEAN = 8, /* a higher mean load triggers a split */
+    GROUP_ENTRIES_MEAN = 8, /* a higher mean number of entries per bucket triggers a split */
     SEGMENT_GROUPS = 64,
     DIRECTORY_SEGMENTS = 256,
     ROOT_PAGES_FIRST = 4,
@@ -60,7 +60,7 @@ static uint8_t tag_of(uint64_t hash) {
     return tag != 0 ? tag : 1;
 }
 
-/* Returns the number of the group that holds the entries with this hash (HASH-INDEX-1). */
+/* Returns the number of the bucket (group) that holds the entries with this hash (HASH-INDEX-1). */
 static uint32_t group_of(const struct row_hash_index *index, uint64_t hash) {
     uint32_t half = 1u << index->level;
     uint32_t group = (uint32_t)(hash >> 32) & (2 * half - 1);
@@ -275,8 +275,8 @@ static enum status hash_index_add_segment(struct row_hash_index *index, enum mem
     return STATUS_OK;
 }
 
-/* The state of a split. It distributes entries over two chains, and builds them from the old
- * chain's overflow groups. */
+/* The state of a bucket split. It distributes the old bucket's entries over two buckets, and reuses
+ * the old bucket's overflow groups for their overflow chains. */
 struct split {
     struct row_hash_index *index;
     struct hash_group *tails[2];
@@ -287,7 +287,8 @@ static void split_append(struct split *split, uint32_t side, uint8_t tag, uint32
     struct hash_group *tail = split->tails[side];
     uint32_t place = group_empty_place(tail);
     if (place == GROUP_ENTRIES) {
-        /* the old chain's groups always suffice (HASH-INDEX-2) */
+        /* A split needs no allocation, because the old bucket's overflow groups always suffice for
+         * both new buckets (HASH-INDEX-2). */
         CHECK(split->spare != MEMORY_NONE);
         tail->overflow = split->spare;
         tail = memory_at(split->index->memory, tail->overflow);
@@ -313,7 +314,8 @@ static void split_group(struct split *split, const struct hash_group *old, uint3
     }
 }
 
-/* Splits the next group of this linear hashing round into itself and a new last group. */
+/* Performs one step of linear hashing: splits the next bucket (group) in order into itself and a
+ * new last bucket. */
 static void hash_index_split(struct row_hash_index *index) {
     uint32_t new_group = index->group_count, old_group = new_group - (1u << index->level);
     CHECK(old_group < 1u << index->level);

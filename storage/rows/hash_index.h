@@ -12,10 +12,12 @@
 struct row_hash_index {
     struct memory *memory;
     uint64_t entry_count;
-    uint32_t group_count; /* groups in use; 2^level <= group_count < 2^(level + 1) */
+    /* The number of hash buckets (groups) in use. It satisfies 2^level <= group_count < 2^(level +
+     * 1). */
+    uint32_t group_count;
     uint32_t level;
-    uint32_t overflow_count; /* overflow groups, for statistics */
-    uint32_t segment_count;  /* allocated segments */
+    uint32_t overflow_count; /* overflow buckets, for statistics */
+    uint32_t segment_count;  /* allocated segments, which are arrays of 64 buckets */
     uint32_t root;           /* handle of the array of directory page handles */
     uint32_t root_capacity;
 };
@@ -29,7 +31,7 @@ MUST_USE bool hash_index_close(struct row_hash_index *index, uint32_t budget);
 
 /* Returns the handle of the row with this key, or MEMORY_NONE. */
 uint32_t hash_index_find(const struct row_hash_index *index, struct slice key, uint64_t hash);
-/* Prefetches the group that hash_index_find will read for this hash. */
+/* Prefetches the hash bucket that hash_index_find will read for this hash. */
 void hash_index_fetch(const struct row_hash_index *index, uint64_t hash);
 /* Prefetches the row that probably has this hash. Call it some time after hash_index_fetch. */
 void hash_index_fetch_row(const struct row_hash_index *index, uint64_t hash);
@@ -39,8 +41,8 @@ MUST_USE enum status hash_index_insert(struct row_hash_index *index, uint64_t ha
 /* Removes a row that is in the index. It allocates no memory and cannot fail. */
 void hash_index_remove(struct row_hash_index *index, uint64_t hash, uint32_t row);
 
-/* Removes and returns an arbitrary row, to drain an index that is being dropped. Each emptied group
- * uses one unit of *budget. Returns MEMORY_NONE if the budget or the index is exhausted, and
+/* Removes and returns an arbitrary row, to drain an index that is being dropped. Each emptied hash
+ * bucket uses one unit of *budget. Returns MEMORY_NONE if the budget or the index is exhausted, and
  * hash_index_is_taken tells which. After the first call, only this function and hash_index_close
  * may be used. */
 uint32_t hash_index_take(struct row_hash_index *index, uint32_t *budget);

@@ -109,7 +109,8 @@ void lock_table_grow(struct lock_table *table, struct arena *arena, uint32_t own
     for (uint32_t i = 0; i < table->owner_count; i++) {
         owners[i] = table->owners[i];
         if (!deadline_is_armed(&owners[i].deadline)) continue;
-        /* the deadline heap points to the old copy */
+        /* The deadline heap points into the old array, so move each armed deadline to the new one.
+         */
         deadline_disarm(&table->deadlines, &table->owners[i].deadline);
         owners[i].deadline = (struct deadline){0};
         deadline_arm(&table->deadlines, &owners[i].deadline, table->owners[i].deadline.at_us);
@@ -183,7 +184,8 @@ static void holding_remove(struct lock_table *table, uint32_t allocation) {
     owner->count--;
 }
 
-/* Creates an inline lock, whose only holder is the requester. */
+/* Creates a lock whose only holder is the requester. That holder is stored inside the lock
+ * (inline), which saves an allocation. */
 static enum status lock_make(struct lock_table *table, const struct lock_request *wanted,
                              uint32_t *lock_out) {
     struct lock_name name = wanted->name;
@@ -205,8 +207,9 @@ static enum status lock_make(struct lock_table *table, const struct lock_request
     return STATUS_OK;
 }
 
-/* Prepares an inline lock for a second owner. The lock moves to a new allocation, and the old one
- * becomes the first holder's entry, so that the holder's handle stays valid (LOCK-7). */
+/* Prepares a lock that stores its only holder inside itself (inline) for a second transaction. The
+ * lock moves to a new allocation, and the old one becomes the first holder's entry, so that the
+ * holder's handle stays valid (LOCK-7). */
 static enum status lock_expand(struct lock_table *table, const struct lock_request *wanted,
                                uint32_t *lock_io) {
     uint32_t allocation = *lock_io, opened;
@@ -309,14 +312,16 @@ static enum lock_outcome acquire_wait(struct lock_table *table, uint32_t lock, u
     return LOCK_QUEUED;
 }
 
-/* Makes a final lock that was just upgraded tentative, so that lock_retract can downgrade it to
- * shared again. */
+/* Handles the upgrade of a shared lock during a lock round, which is an attempt to lock a batch of
+ * rows that the statement may take back. If the shared lock predates the round, this moves it among
+ * the round's locks, so that lock_retract can downgrade it to shared again. */
 static void holding_note_upgrade(struct lock_table *table, uint32_t held) {
     struct lock_holding *holding = holding_at(table, held);
     struct lock_owner *owner = owner_at(table, holding->owner);
     if (owner->lock_round == 0 || owner->final_count == 0) return;
-    /* A lock of this round is tentative already. If the tags match only by collision, the lock just
-     * stays exclusive. */
+    /* A lock that was first taken in this round needs nothing, because lock_retract releases it
+     * entirely. round_tag is only a hash of the round. If it matches by collision, the lock just
+     * stays exclusive, which is safe. */
     if (holding->round_tag == round_tag_of(owner)) return;
     holding_remove(table, held);
     holding_insert(table, held);
@@ -339,8 +344,9 @@ static enum lock_outcome acquire_upgrade(struct lock_table *table, uint32_t lock
     return LOCK_GRANTED;
 }
 
-/* Returns whether a request that must not wait conflicts with an inline lock. SKIP LOCKED scans
- * meet many such locks, and this test spares them an allocation. */
+/* Returns whether a request that must not wait conflicts with a lock whose only holder is stored
+ * inline. SKIP LOCKED scans meet many such locks, and this test spares them the allocation that a
+ * second owner needs. */
 static bool is_refused_at_once(const struct lock_table *table, uint32_t lock,
                                const struct lock_request *wanted) {
     const struct lock_holding *inline_lock = &lock_at(table, lock)->holding;
@@ -399,7 +405,8 @@ void lock_note_written(struct lock_table *table, struct lock_name name, uint32_t
     if (held != MEMORY_NONE) holding_at(table, held)->is_written = true;
 }
 
-/* Returns the name of a held lock, given the handle of an inline lock or of a granted entry. */
+/* Returns the name of a held lock. `allocation` is either a lock that stores its only holder
+ * inline, or one holder's entry of a lock. */
 static struct lock_name holding_name(const struct lock_table *table, uint32_t allocation) {
     bool is_inline = holding_at(table, allocation)->is_inline;
     return lock_name_of(
@@ -487,8 +494,10 @@ void lock_enter_round(struct lock_table *table, uint32_t owner_number, uint32_t 
     owner->retract_next = MEMORY_NONE;
 }
 
-/* Releases one tentative lock, or downgrades it if it was upgraded. The gate lock, on which writers
- * wait for the owner's ranges, stays because those ranges still need it. */
+/* Gives back one lock of a retracted attempt to lock a batch of rows. The lock is released, or
+ * downgraded to shared if the attempt had upgraded it. The exception is the transaction's gate
+ * lock, on which writers wait for its range locks. It stays, because the remaining ranges still
+ * need it. */
 static void holding_retract(struct lock_table *table, struct lock_owner *owner, uint32_t held) {
     struct lock_holding *holding = holding_at(table, held);
     if (range_is_gate_of(table, holding->owner, holding_name(table, held))) {
@@ -533,7 +542,9 @@ bool lock_release_all(struct lock_table *table, uint32_t number, uint32_t budget
     CHECK(budget > 0);
     if (owner->waiting != MEMORY_NONE || owner->has_grant) lock_cancel(table, number);
     if (owner->range_count > 0 && !range_release(table, number, &budget)) return false;
-    uint32_t ahead = owner->first; /* runs ahead of the releases, so it is never freed first */
+    /* `ahead` is the lock to prefetch. It stays ahead of the releases in the list, so it never
+     * points to a freed lock. */
+    uint32_t ahead = owner->first;
     for (uint32_t i = 0; i < RELEASES_AHEAD; i++) ahead = release_fetch(table, ahead);
     for (; owner->first != MEMORY_NONE && budget > 0; budget--) {
         ahead = release_fetch(table, ahead);

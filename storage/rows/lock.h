@@ -47,14 +47,15 @@ enum lock_outcome {
 
 struct lock_request {
     struct lock_name name;
-    uint32_t owner;      /* writer slot */
+    uint32_t owner;      /* the slot of the requesting transaction */
     enum lock_mode mode; /* LOCK_SHARED or LOCK_EXCLUSIVE */
     enum wait_policy policy;
     uint64_t now_us;
-    uint64_t deadline_us;  /* when the wait times out; only for WAIT_TIMEOUT */
-    uint64_t cookie;       /* returned with the grant or the timeout */
-    enum memory_need need; /* raised to at least MEMORY_SHRINK */
-    uint32_t weight;       /* the transaction's weight, for choosing a deadlock victim */
+    uint64_t deadline_us; /* when the wait times out; only for WAIT_TIMEOUT */
+    uint64_t cookie;      /* returned with the grant or the timeout */
+    /* how much of the memory reserve to allow; at least MEMORY_SHRINK is used */
+    enum memory_need need;
+    uint32_t weight; /* the transaction's weight, for choosing a deadlock victim */
 };
 
 /* Identifies a wait that ended with a grant or a timeout. */
@@ -111,23 +112,28 @@ bool lock_held_next(const struct lock_table *table, uint32_t owner, uint32_t *cu
  * lock. */
 MUST_USE enum status lock_release_one(struct lock_table *table, struct lock_name name,
                                       uint32_t owner);
-/* Releases a lock on a row that the owner turned out not to need, but only if the owner has
- * requested it just once. The owner must not be waiting. */
+/* Releases the lock on a row that the transaction turned out not to need. It keeps a lock that the
+ * transaction has requested more than once, because an earlier request may rely on it. The
+ * transaction must not be waiting. */
 void lock_release_unneeded(struct lock_table *table, struct lock_name name, uint32_t owner);
-/* A request that waited for a lock runs again and asks for the lock a second time. After
- * lock_forget_wait, that second request counts as the first, so lock_release_unneeded can still
- * release the lock. lock_release_unclaimed releases the lock if no such request came. */
+/* A request that waited for a lock runs again from its start, and so asks for the lock a second
+ * time. lock_release_unneeded releases only locks that were requested once, so lock_forget_wait
+ * makes that second request count as the first. If the resumed request never asks for the lock
+ * again, lock_release_unclaimed releases it. */
 void lock_forget_wait(struct lock_table *table, struct lock_name name, uint32_t owner);
 void lock_release_unclaimed(struct lock_table *table, struct lock_name name, uint32_t owner);
 /* Releases the lock on the key of a rolled-back insert. If the owner held a shared lock on the key
  * before, it keeps that. */
 void lock_release_vacated(struct lock_table *table, struct lock_name name, uint32_t owner);
-/* Makes the locks of the owner's earlier rounds final. Unless lock_round is 0, the locks that it
- * takes from now on are tentative, which means that lock_retract can release them (X15). */
+/* Begins a new lock round of the transaction. A round is one attempt of a statement to lock a batch
+ * of rows. The locks of the current round are tentative, which means that lock_retract can release
+ * them before the transaction ends (X15). This call makes the locks of earlier rounds final. With
+ * lock_round 0, new locks are final at once. */
 void lock_enter_round(struct lock_table *table, uint32_t owner_number, uint32_t lock_round);
-/* Releases the tentative locks and ranges of `lock_round`, at most *budget_io of them, and
- * subtracts their number from the budget. Returns false if some are left. It must then be called
- * again before any other request of the owner. */
+/* Gives back the row and range locks that the transaction took in `lock_round`, one attempt of a
+ * statement to lock a batch of rows. It releases at most *budget_io of them, and subtracts their
+ * number from the budget. Returns false if some are left. It must then be called again before any
+ * other request of the transaction. */
 MUST_USE bool lock_retract(struct lock_table *table, uint32_t owner, uint32_t lock_round,
                            uint32_t *budget_io);
 /* Cancels the owner's wait, if any, and releases up to `budget` of its ranges and locks, newest

@@ -14,7 +14,9 @@ enum holding_origin {
     HOLDING_NEW,       /* requested once */
     HOLDING_REQUESTED, /* requested again, so another request may rely on it */
     HOLDING_UNCLAIMED, /* granted after a wait; the resumed request has not asked again yet */
-    HOLDING_UPGRADED,  /* the lock was shared until a tentative request upgraded it */
+    /* The lock was shared, until a lock request that may still be taken back (lock_retract) made it
+     * exclusive. */
+    HOLDING_UPGRADED,
 };
 
 /* The owner's side of a held lock. It is the second half of both struct lock_entry and an inline
@@ -24,9 +26,11 @@ struct lock_holding {
     uint32_t next, previous; /* the owner's list of held locks */
     uint8_t mode;            /* enum lock_mode */
     uint8_t origin : 2;      /* enum holding_origin */
-    uint8_t round_tag : 6;   /* a hash of the lock round that acquired it, or 0 */
-    uint8_t is_written : 1;  /* the owner has written the locked row */
-    uint8_t was_shared : 1;  /* the lock became exclusive by an upgrade */
+    /* A hash of the lock round (a retractable attempt to lock a batch of rows) that acquired the
+     * lock, or 0 if there was none. */
+    uint8_t round_tag : 6;
+    uint8_t is_written : 1; /* the owner has written the locked row */
+    uint8_t was_shared : 1; /* the lock became exclusive by an upgrade */
     uint8_t is_inline;
 };
 
@@ -41,7 +45,8 @@ struct lock {
         struct {
             uint32_t granted_first;
             uint32_t waiting_first, waiting_last;
-            /* below 2^24, so its top byte, which overlays is_inline, is 0 */
+            /* The number of holders. It is below 2^24, so its top byte, which overlays
+             * holding.is_inline in the union, is 0. */
             uint32_t granted_count;
         };
     };
@@ -70,18 +75,23 @@ struct lock_owner {
     /* The last deadlock search that reached this owner, and the waiter from which it came
      * (wait_graph.c). */
     uint32_t mark, reached_from;
-    uint32_t lock_mark; /* the last search that visited the lock whose first waiter this is */
+    /* The last deadlock search that visited the lock for which this transaction is the first
+     * waiter. It keeps a search from visiting that lock twice. */
+    uint32_t lock_mark;
     uint64_t wait_id;
     uint64_t since_us; /* when the wait began */
     uint64_t cookie;
-    /* links in the queue of unreported grants, or OWNER_NONE */
+    /* Links in the queue of transactions whose lock was granted but not yet reported by
+     * lock_grant_next, or OWNER_NONE. */
     uint32_t grant_next, grant_previous;
     bool has_grant;
     struct deadline deadline;
     /* The owner's newest range lock, its number of ranges, and the count above which they are
      * merged (range_lock.c). */
     uint32_t range_first, range_count, range_max;
-    /* The number of the lock on which writers wait for this owner's ranges (RANGE-LOCK-2), or 0. */
+    /* The number of this transaction's gate lock, or 0 if it has none. The gate is an exclusive
+     * lock that stands for all its range locks, and writers that a range blocks wait on it
+     * (RANGE-LOCK-2). */
     uint64_t gate;
     /* While lock_round is not 0, all held locks except the oldest final_count are tentative:
      * lock_retract may release them before the transaction ends (X15). */
@@ -120,7 +130,8 @@ static inline struct lock *lock_at(const struct lock_table *table, uint32_t lock
 static inline struct lock_entry *lock_entry_at(const struct lock_table *table, uint32_t entry) {
     return memory_at(table->memory, entry);
 }
-/* Returns the holding inside a lock entry or an inline lock. */
+/* Returns the holder's part (struct lock_holding) of a lock entry, or of a lock that stores its
+ * only holder inline. Both structs have it at the same offset. */
 static inline struct lock_holding *holding_at(const struct lock_table *table, uint32_t allocation) {
     return memory_at(table->memory, allocation + 1);
 }
@@ -139,7 +150,8 @@ static inline uint32_t *bucket_of(const struct lock_table *table, struct lock_na
     CHECK(table->moved_count <= table->old.count);
     if (table->old.count > 0) {
         uint32_t *bucket = bucket_in(&table->old, name);
-        /* not rehashed yet (LOCK-6) */
+        /* While the table grows, old buckets from moved_count on are not rehashed yet and still
+         * hold their locks (LOCK-6). */
         if (bucket - table->old.array >= table->moved_count) return bucket;
     }
     return bucket_in(&table->buckets, name);
@@ -198,13 +210,15 @@ void lock_queue_grant(struct lock_table *table, uint32_t entry);
  * true when none is left. */
 bool range_release(struct lock_table *table, uint32_t owner, uint32_t *budget);
 
-/* Like range_release, but only for the ranges that the owner locked in its current round. */
+/* Like range_release, but only for the ranges that the transaction locked in its current lock
+ * round, the attempt to lock a batch of rows that is being taken back. */
 bool range_retract(struct lock_table *table, uint32_t owner, uint32_t *budget);
 /* Returns whether `name` is the gate lock on which other transactions wait for this owner's ranges.
  */
 bool range_is_gate_of(const struct lock_table *table, uint32_t owner, struct lock_name name);
-/* Wakes the transactions that wait for the owner's ranges, so that they check again after some
- * ranges were released. It replaces the owner's gate lock with a new one. */
+/* Wakes the transactions that wait for this transaction's range locks, so that they check again
+ * after some ranges were released. They all wait on one lock, called the gate. This function
+ * releases that lock, and takes a new one for the remaining ranges. */
 void range_reopen_gate(struct lock_table *table, uint32_t owner_number);
 
 #endif

@@ -128,7 +128,8 @@ void lock_queue_grant(struct lock_table *table, uint32_t entry) {
 bool lock_cancel(struct lock_table *table, uint32_t number) {
     struct lock_owner *owner = owner_at(table, number);
     uint32_t entry = owner->waiting;
-    /* the request that waited for this grant is gone */
+    /* Drop a grant that was not reported yet, because the request that waited for it is being
+     * cancelled. */
     if (owner->has_grant) grants_remove(table, number);
     if (entry == MEMORY_NONE) return false;
     uint32_t lock = lock_entry_at(table, entry)->lock;

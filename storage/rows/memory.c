@@ -50,7 +50,9 @@ enum {
     OCTAVE_BYTES_MAX = 4096,
     SLOT_BYTES_MAX = MEMORY_PAGE_BYTES / 2,
     PAGE_COUNT_MIN = 16,
-    HOLES_PART = 8, /* holes unlock up to 1/8 of the reserve (ROWS-MEMORY-7) */
+    /* While used pages have free slots (holes), new rows may use up to 1/8 of the reserve, because
+     * the rows that fill the holes need new index nodes (ROWS-MEMORY-7). */
+    HOLES_PART = 8,
 };
 
 static const uint16_t class_bytes[CLASS_COUNT] = {
@@ -132,16 +134,17 @@ static uint32_t hole_pages(const struct memory *memory) {
 
 bool memory_has_pages(const struct memory *memory, uint32_t page_count, enum memory_need need) {
     CHECK(memory->page_free_count < memory->page_count);
-    /* the reserve that this need must leave (ROWS-MEMORY-1) */
+    /* the reserve pages that an allocation of this urgency must leave free (ROWS-MEMORY-1) */
     uint32_t kept = memory->kept_page_count[need];
     if (need == MEMORY_GROW) kept -= MIN(hole_pages(memory), kept / HOLES_PART);
     uint32_t free_count = memory->page_free_count + memory->page_empty_count;
     return free_count >= kept && free_count - kept >= page_count;
 }
 
-/* Free memory is counted in whole pages, because the free slots of one class are useless to the
- * others. A sixty-fourth of the region is always allowed, so that small transactions can fill the
- * holes that deletes left. */
+/* Checks that the free memory could hold this node's uncommitted bytes once more for each peer.
+ * Free memory is counted in whole pages, because the free slots of one size class are useless to
+ * the others. A sixty-fourth of the region is always allowed, so that small transactions can fill
+ * the holes that deletes left. */
 bool memory_has_share(const struct memory *memory) {
     uint32_t free_count = memory->page_free_count + memory->page_empty_count;
     uint32_t kept_count = 2 * memory->kept_page_count[MEMORY_SHRINK];
@@ -262,7 +265,8 @@ static enum status list_add_page(struct memory *memory, uint32_t list, enum memo
     page_mark_taken(memory, page);
     memory->page_free_hint = page + 1;
     memory->pages[page] = (struct memory_page){.list = (uint16_t)list};
-    /* until its slots are allocated (ROWS-MEMORY-3) */
+    /* Poison the page for AddressSanitizer. Each slot is unpoisoned when it is allocated
+     * (ROWS-MEMORY-3). */
     sanitize_poison(page_address(memory, page), MEMORY_PAGE_BYTES);
     partial_insert(memory, list, page);
     return STATUS_OK;
@@ -281,7 +285,8 @@ static uint8_t *page_take_slot(struct memory *memory, uint32_t page, size_t size
     uint32_t number = entry->touched;
     if (entry->free_first != 0) number = entry->free_first - 1u;
     uint8_t *slot = page_address(memory, page) + (size_t)number * bytes;
-    /* a free slot holds the 2-byte link */
+    /* Unpoison at least 2 bytes, because a free slot begins with the link of the free list, which
+     * is read below. */
     sanitize_unpoison(slot, MAX(size, sizeof(entry->free_first)));
     if (entry->free_first != 0)
         entry->free_first = load_le16(slot);
@@ -401,8 +406,10 @@ void memory_give(struct memory *memory, uint32_t handle, size_t size) {
     if (was_full) page_has_room_again(memory, page);
     if (entry->used_count > 0) return;
     bool is_only = memory->partial[entry->list] == page && entry->next == 0;
+    /* The size class keeps this empty page, because it has no other page with a free slot
+     * (ROWS-MEMORY-4). */
     if (is_only)
-        memory->page_empty_count++; /* the class keeps its only page (ROWS-MEMORY-4) */
+        memory->page_empty_count++;
     else
         class_give_page(memory, page);
 }

@@ -54,9 +54,11 @@ struct memory {
     uint32_t page_empty_count; /* empty pages that size classes keep for reuse */
     uint32_t page_free_hint;   /* no page below this one is free */
     uint32_t page_top; /* pages from here on were never used, and have no valid table entry */
-    /* for each need, the pages that it must leave free */
+    /* For each enum memory_need, the number of reserve pages that such an allocation must leave
+     * free. */
     uint32_t kept_page_count[MEMORY_NEED_COUNT];
-    /* for each list, its first page with a free slot, or 0 (ROWS-MEMORY-5) */
+    /* For each size class, its first page with a free slot, or 0. Each class has two such lists,
+     * because short-lived allocations use separate pages (ROWS-MEMORY-5). */
     uint32_t partial[MEMORY_LIST_COUNT];
     uint64_t used_bytes;       /* allocated bytes, rounded up to the size classes */
     uint64_t allocation_count; /* live allocations */
@@ -99,8 +101,9 @@ size_t memory_class_bytes(size_t size);
 /* Returns whether `page_count` more pages are available for this need. Use it before an operation
  * that must not fail halfway. */
 bool memory_has_pages(const struct memory *memory, uint32_t page_count, enum memory_need need);
-/* Returns whether this node may accept more uncommitted rows, given that each peer may replicate as
- * much to it (ROWS-MEMORY-6). */
+/* Returns whether this node may accept more uncommitted rows. Each other node of its group may be a
+ * primary with as much uncommitted data, and this node must keep room to replicate all of it
+ * (ROWS-MEMORY-6). */
 bool memory_has_share(const struct memory *memory);
 /* Returns whether more than `percent` of the memory outside the reserve is in use. */
 bool memory_is_filled(const struct memory *memory, uint32_t percent);

@@ -20,7 +20,7 @@ struct ordered_index {
     uint32_t level_count;
     uint64_t entry_count;
     uint64_t node_count;
-    uint64_t long_key_bytes; /* bytes of long key tails that are stored outside the nodes */
+    uint64_t long_key_bytes; /* bytes of long keys that are allocated outside the nodes */
 };
 
 /* Together with a key, names a position between two entries. */

@@ -60,7 +60,8 @@ struct slice ordered_slot_copy_key(const struct memory *memory, const struct ord
     return slice_of(bytes, slot->key_size);
 }
 
-/* The key comes from a request and may be longer than any stored key. It still orders correctly. */
+/* `key` may come from a request and be longer than any stored key. The resulting position still
+ * compares correctly with stored keys. */
 struct ordered_point ordered_point_of(struct slice key, enum ordered_side side) {
     struct ordered_point point = {.key = key, .side = side};
     point.abbreviated_low = ordered_abbreviate(key, 0);
@@ -103,7 +104,8 @@ static uint32_t count_abbreviated_below(const struct ordered_node *node, uint64_
     return low + (node->slots[low].abbreviated < abbreviated);
 }
 
-/* Searches the abbreviated keys first, and compares tails only among the slots that tie. */
+/* Searches by the first 8 bytes of the keys (the abbreviated keys), and compares the remaining
+ * bytes only among the slots that tie. */
 uint32_t ordered_node_search(const struct memory *memory, const struct ordered_node *node,
                              const struct ordered_point *point) {
     CHECK(node->slot_count <= ORDERED_ROOM_BYTES / ORDERED_SLOT_BYTES);

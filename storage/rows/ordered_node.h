@@ -24,16 +24,21 @@ struct ordered_slot {
     uint64_t abbreviated;
     uint32_t child; /* handle of the child node, or of the row in a leaf */
     uint16_t key_size;
-    uint16_t tail; /* offset in the node of the tail, or of a long tail's handle; 0 if none */
+    /* The offset in the node of the key's tail, which is its bytes after the first 8. A long tail
+     * is allocated separately, and its handle is stored at this offset instead. It is 0 if the key
+     * has no tail. */
+    uint16_t tail;
 };
 static_assert(sizeof(struct ordered_slot) == ORDERED_SLOT_BYTES, "four slots fit in a cache line");
 
 struct ordered_node {
     uint32_t change_count;
     uint16_t slot_count;
-    uint16_t level;          /* 0 for a leaf */
-    uint16_t heap_from;      /* offset at which the heap of tails begins; it grows downward */
-    uint16_t heap_dead;      /* heap bytes of removed tails (ORDERED-NODE-1) */
+    uint16_t level; /* 0 for a leaf */
+    /* The offset of the node's heap, which holds the keys' bytes after the first 8. The heap grows
+     * downward from the node's end. */
+    uint16_t heap_from;
+    uint16_t heap_dead; /* heap bytes of removed keys, which compaction reclaims (ORDERED-NODE-1) */
     uint32_t first_child;    /* in an inner node: the child for keys below the first separator */
     uint32_t next, previous; /* in a leaf: the neighbouring leaves */
     uint32_t unused[2];
@@ -49,7 +54,9 @@ static_assert(ORDERED_ROOM_BYTES / 2 - ORDERED_ENTRY_BYTES_MAX >= ORDERED_ENTRY_
 struct ordered_entry {
     struct slice key;
     uint32_t child;
-    uint32_t long_tail; /* handle of the separately allocated tail, or MEMORY_NONE */
+    /* For a long key, the handle of its separately allocated tail (the bytes after the first 8).
+     * Otherwise MEMORY_NONE. */
+    uint32_t long_tail;
 };
 
 /* Returns the abbreviated key: the first 8 bytes as a big-endian number. A shorter key is padded
@@ -58,7 +65,8 @@ uint64_t ordered_abbreviate(struct slice key, uint8_t filler);
 /* Returns how many bytes of a node's heap a key of this size needs. */
 uint32_t ordered_tail_bytes(size_t key_size);
 bool ordered_tail_is_long(size_t key_size);
-/* Returns the handle of the slot's separately allocated tail, or MEMORY_NONE if it has none. */
+/* Returns the handle of the separate allocation that holds a long key's tail (its bytes after the
+ * first 8), or MEMORY_NONE if the slot's key is short. */
 uint32_t ordered_slot_long_tail(const struct ordered_node *node, const struct ordered_slot *slot);
 struct slice ordered_slot_tail(const struct memory *memory, const struct ordered_node *node,
                                const struct ordered_slot *slot);
@@ -66,8 +74,8 @@ struct slice ordered_slot_tail(const struct memory *memory, const struct ordered
  * returns it. */
 struct slice ordered_slot_copy_key(const struct memory *memory, const struct ordered_node *node,
                                    const struct ordered_slot *slot, uint8_t *bytes);
-/* Returns whether the slot lies before the point, in the case that their abbreviated keys do not
- * decide it. */
+/* Returns whether the slot's key lies before the search position `point`, in the case that their
+ * first 8 bytes (the abbreviated keys) do not decide it. */
 bool ordered_slot_is_left_by_tail(const struct memory *memory, const struct ordered_node *node,
                                   const struct ordered_slot *slot,
                                   const struct ordered_point *point);
@@ -79,14 +87,15 @@ static inline bool ordered_slot_is_left(const struct memory *memory,
     if (slot->abbreviated > point->abbreviated_high) return false;
     return ordered_slot_is_left_by_tail(memory, node, slot, point);
 }
-/* Returns the number of slots that lie before the point. */
+/* Returns the number of slots whose key lies before the search position `point`. */
 uint32_t ordered_node_search(const struct memory *memory, const struct ordered_node *node,
                              const struct ordered_point *point);
 /* Returns the number of the inner node's child that contains the point. Child 0 is first_child. */
 uint32_t ordered_node_search_child(const struct memory *memory, const struct ordered_node *node,
                                    const struct ordered_point *point);
 uint32_t ordered_node_child(const struct ordered_node *node, uint32_t at);
-/* Returns the bytes that slots and live tails use, which is at most ORDERED_ROOM_BYTES. */
+/* Returns the bytes that the node's slots and keys use, not counting removed keys. It is at most
+ * ORDERED_ROOM_BYTES. */
 uint32_t ordered_node_used_bytes(const struct ordered_node *node);
 bool ordered_node_has_room(const struct ordered_node *node, size_t key_size);
 /* Copies bytes onto the node's heap and returns their offset. The node must have that much
@@ -95,12 +104,14 @@ uint16_t ordered_node_push_heap(struct ordered_node *node, const void *bytes, si
 void ordered_node_append_slot(struct ordered_node *to, const struct ordered_node *from,
                               const struct ordered_slot *slot);
 void ordered_node_compact(struct ordered_node *node);
-/* Inserts an entry as slot `at`. The node must have room, and takes ownership of the entry's long
- * tail. */
+/* Inserts an entry as slot `at`. The node must have room. For a long key, the node takes ownership
+ * of the separate allocation in entry->long_tail. */
 void ordered_node_insert(struct ordered_node *node, uint32_t at, const struct ordered_entry *entry);
-/* Removes slot `at`. The caller becomes the owner of its long tail, if it has one. */
+/* Removes slot `at`. If its key is long and has a separate allocation (ordered_slot_long_tail), the
+ * caller becomes the owner of that. */
 void ordered_node_remove_slot(struct ordered_node *node, uint32_t at);
-/* Truncates the node to its first `count` slots. It frees no long tails. */
+/* Truncates the node to its first `count` slots. It does not free the separate allocations of long
+ * keys. */
 void ordered_node_cut(struct ordered_node *node, uint32_t count);
 bool ordered_slot_equals(const struct memory *memory, const struct ordered_node *node,
                          const struct ordered_slot *slot, struct slice key);

@@ -146,7 +146,8 @@ static void outcome_forget_passed(struct outcomes *outcomes, struct outcome_daem
     LIST_EACH(link, &daemon->outcomes) {
         struct outcome_entry *entry = CONTAINER_OF(link, struct outcome_entry, link);
         bool is_kept = !outcome_daemon_passed(daemon, entry->id.txn_number);
-        if (daemon->state == OUTCOME_DAEMON_ENDED) /* only its commits stay (OUTCOME-2) */
+        /* a dead daemon's aborts are presumed, not kept */
+        if (daemon->state == OUTCOME_DAEMON_ENDED)
             is_kept = is_kept && entry->kind == OUTCOME_KIND_COMMITTED;
         if (daemon->state == OUTCOME_DAEMON_FORGOTTEN) is_kept = false;
         if (!is_kept) outcome_remove(outcomes, entry);

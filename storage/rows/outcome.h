@@ -35,12 +35,14 @@ struct outcome_entry {
     enum outcome_kind kind;
     uint64_t timestamp; /* the commit timestamp, for OUTCOME_KIND_COMMITTED */
     uint64_t position;  /* log position of the outcome; inquiries wait until it is confirmed */
-    uint32_t matched, changed; /* row counts of a request that also committed the transaction */
+    /* The matched and changed row counts of a write request that also committed the transaction. A
+     * SQL daemon that lost the reply gets them with the outcome. */
+    uint32_t matched, changed;
 };
 
 enum outcome_daemon_state {
     OUTCOME_DAEMON_LIVE,
-    OUTCOME_DAEMON_ENDED, /* ended by the controller (OUTCOME-2) */
+    OUTCOME_DAEMON_ENDED, /* the controller has declared this SQL daemon process dead (OUTCOME-2) */
     OUTCOME_DAEMON_FORGOTTEN,
 };
 
@@ -85,15 +87,19 @@ MUST_USE enum status outcome_low_watermark(struct outcomes *outcomes, uint32_t i
  * equal with fewer exceptions. */
 bool outcome_low_watermark_is_newer(const struct outcomes *outcomes, uint32_t incarnation,
                                     uint64_t low_watermark, uint32_t exception_count);
-/* Returns whether the table has an entry for this incarnation and the incarnation has not ended. */
+/* Returns whether the table has an entry for this incarnation (one run of a SQL daemon), and the
+ * controller has not declared it dead. */
 bool outcome_knows_daemon(const struct outcomes *outcomes, uint32_t incarnation);
-/* Records that the controller has ended an incarnation that has no transaction left in this shard.
- * Only its commits are kept (OUTCOME-2). */
+/* Records that the controller has declared an incarnation (one run of a SQL daemon) dead, and that
+ * it has no transaction left in this shard. From then on only its commits are kept, and its other
+ * transactions are presumed aborted (OUTCOME-2). */
 void outcome_end_daemon(struct outcomes *outcomes, uint32_t incarnation);
-/* Forgets even the commits of an incarnation, because the controller no longer lists it
- * (OUTCOME-2). */
+/* Forgets even the commits of a dead incarnation (one run of a SQL daemon), because the controller
+ * has dropped it from its list of dead incarnations (OUTCOME-2). */
 void outcome_forget_daemon(struct outcomes *outcomes, uint32_t incarnation);
-/* Drops all OUTCOME_KIND_ENDED entries when a new term begins (OUTCOME-3). */
+/* Drops the entries of unprepared transactions that this primary aborted by itself
+ * (OUTCOME_KIND_ENDED). They are not logged, and are not needed once the shard has a new primary
+ * (OUTCOME-3). */
 void outcome_forget_ended(struct outcomes *outcomes);
 uint64_t outcome_count(const struct outcomes *outcomes);
 

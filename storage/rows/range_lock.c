@@ -18,7 +18,8 @@ struct range_set {
     struct range_place place;
     uint32_t next; /* next set in the same hash list */
     uint32_t root;
-    /* scratch while an owner's ranges are merged (RANGE-LOCK-3) */
+    /* Scratch space for merging one transaction's ranges in this index when it has too many: the
+     * range that starts first, the one that ends last, and the merged range (RANGE-LOCK-3). */
     uint32_t lowest, highest, joined;
     bool joins_covering;     /* one of the ranges that are being merged also locks its rows */
     uint32_t covering_count; /* ranges that also lock their rows (RANGE-LOCK-6) */
@@ -199,7 +200,8 @@ static void ranges_join(struct lock_table *table, uint32_t number) {
         struct range_set *set = set_at(table, range_at(table->memory, at)->set);
         set->lowest = set->highest = set->joined = MEMORY_NONE;
         set->joins_covering = false;
-        /* make it final, because it may replace final ranges */
+        /* Detach the range from the current lock round, so that lock_retract cannot release it. A
+         * merged range may replace ranges that must be held until the transaction ends. */
         range_at(table->memory, at)->lock_round = 0;
     }
     owner->range_max = MAX(2 * owner->range_count, (uint32_t)RANGES_OF_OWNER_MAX);
@@ -207,8 +209,8 @@ static void ranges_join(struct lock_table *table, uint32_t number) {
 
 /* ---- locking a range ---- */
 
-/* Returns the lock name of a gate number. The multiplication spreads consecutive numbers over the
- * hash buckets. */
+/* Returns the lock name of a gate, the lock on which writers wait for one transaction's range
+ * locks. The multiplication spreads consecutive gate numbers over the hash buckets. */
 static struct lock_name gate_name(uint64_t gate) {
     return (struct lock_name){0, gate * 0x9e3779b97f4a7c15u};
 }

@@ -34,8 +34,9 @@ struct range_request {
     struct range_place place;
     struct range_end lower, upper;
     uint32_t owner;
-    enum memory_need need; /* raised to at least MEMORY_SHRINK */
-    bool covers_rows;      /* the range also locks its rows in shared mode (RANGE-LOCK-6) */
+    /* how much of the memory reserve to allow; at least MEMORY_SHRINK is used */
+    enum memory_need need;
+    bool covers_rows; /* the range also locks its rows in shared mode (RANGE-LOCK-6) */
 };
 /* Locks a range, which never waits. Returns FULL if there is no memory. The owner must not be
  * waiting for a lock. */
@@ -49,7 +50,9 @@ bool range_is_in(const struct lock_table *table, struct range_place place);
 /* Returns whether some range in this index also locks its rows (RANGE-LOCK-6). */
 bool range_covers_rows_in(const struct lock_table *table, struct range_place place);
 /* An index entry that a transaction wants to add or lock. range_blocks_entry returns whether
- * another transaction's range blocks it, and if so stores the gate lock to wait for in gate_out. */
+ * another transaction's range lock blocks it. If so, gate_out gets the name of the lock to wait
+ * for: the gate, an exclusive lock that the other transaction holds as long as it has range locks.
+ */
 struct range_entry {
     struct range_place place;
     struct slice key;

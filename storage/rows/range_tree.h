@@ -29,7 +29,9 @@ struct range {
     uint32_t set; /* handle of its range_set; range_lock.c owns this and the owner fields */
     uint32_t owner;
     uint32_t owner_next, owner_previous;
-    uint32_t lock_round; /* the lock round that acquired it, or 0 if it is final */
+    /* The attempt to lock a batch of rows (lock round) that acquired the range and may still give
+     * it back. It is 0 if the range is held until the transaction ends. */
+    uint32_t lock_round;
     uint16_t lower_size, upper_size;
     uint8_t covers_rows;            /* it also locks its rows in shared mode (RANGE-LOCK-6) */
     uint8_t lower_side, upper_side; /* enum ordered_side */

@@ -25,7 +25,9 @@ enum request_wait {
     REQUEST_TRANSACTION, /* waits for an earlier request of its own transaction */
     REQUEST_MEMORY,      /* waits for memory that is being freed */
     REQUEST_ROLE,        /* waits for a failover to finish (X6) */
-    REQUEST_COVER,       /* waits on a backup until that has reached the read index (T11) */
+    /* The request is a read on a backup. It waits until the backup has applied the log up to the
+     * position that the primary has named, the read index (T11). */
+    REQUEST_COVER,
     REQUEST_RUNNING,
 };
 
@@ -37,7 +39,8 @@ struct request {
     enum request_wait wait;
     uint64_t id;          /* unique and ascending; used as the cookie of lock requests */
     uint32_t writer_slot; /* the writer slot of its transaction, or WRITER_NONE */
-    /* its short wait for a lock or for memory timed out; it must not wait again */
+    /* Whether the request's short wait for a lock or for memory has timed out. It runs once more
+     * and must not wait again. */
     bool is_last_try;
     uint64_t since_us;       /* when it first waited for memory */
     struct deadline timeout; /* limits a wait in state REQUEST_OUTCOME */

@@ -147,8 +147,9 @@ enum status schema_use(struct shard_schema *schema, uint32_t table_id, uint32_t 
     return STATUS_OK;
 }
 
-/* Returns whether a request planned with `version` may read the index. That includes an index that
- * was public in the previous version and is now being dropped (ROWS-SCHEMA-3). */
+/* Returns whether a request planned with schema `version` may read the index. That includes an
+ * index that was readable in the previous schema version and is now being dropped (ROWS-SCHEMA-3).
+ */
 static bool index_is_readable(const struct shard_table *table, const struct index_definition *index,
                               uint32_t version) {
     if (index->state == INDEX_PUBLIC) return true;
@@ -231,7 +232,8 @@ static enum status schema_check_definition(const struct shard_schema *schema,
     if (change->schema_change == SCHEMA_CREATE || change->schema_change == SCHEMA_REPLACE)
         has_room = has_room && fragments_have_slots(schema->fragments, need);
     if (has_room) return STATUS_OK;
-    /* a replacing table waits for dropped ones to be freed */
+    /* A change that must not fail, such as the replacement table of a TRUNCATE, gets BUSY and is
+     * retried once dropped tables are freed. */
     return has_to ? STATUS_BUSY : STATUS_FULL;
 }
 
@@ -298,7 +300,8 @@ enum status schema_restore(struct shard_schema *schema, uint32_t table_id, uint3
     struct fragment *fragment = NULL;
     if (status == STATUS_OK) status = definition_keep(schema, definition_bytes, &allocation);
     if (status == STATUS_OK) {
-        /* no layouts: the table starts unloaded */
+        /* Pass only the definition. The row and key layouts are computed when the table is first
+         * looked up. */
         const struct fragment_schema indexes = {.definition = definition};
         status = fragment_open(schema->fragments, &indexes, &fragment);
         if (status == STATUS_OK)

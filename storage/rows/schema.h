@@ -28,7 +28,9 @@
 #include "storage/log/record.h"
 #include "storage/rows/fragment.h"
 
-#define TABLE_PROGRAM_SLOTS 64 /* size of the program cache; a power of two (ROWS-SCHEMA-2) */
+/* The size of a table's cache of pushed-down filters and expressions. It is a power of two
+ * (ROWS-SCHEMA-2). */
+#define TABLE_PROGRAM_SLOTS 64
 
 struct table_program {
     struct arena program_arena;
@@ -50,7 +52,8 @@ struct shard_table {
         definition_bytes; /* handle and size of the encoded definition in row memory */
     const struct fragment_schema *layout; /* NULL while the table is unloaded (ROWS-SCHEMA-5) */
     struct arena layout_arena;
-    /* the program cache in layout_arena, or NULL before first use */
+    /* The cache of pushed-down filters and expressions (programs) for this table, in layout_arena.
+     * It is NULL before the first use. */
     struct table_program *programs;
     struct list_link loaded_link;
     struct list_link work_link;    /* in shard_schema.working during a drop or a backfill */
@@ -97,8 +100,9 @@ MUST_USE enum status schema_use(struct shard_schema *schema, uint32_t table_id, 
  * no such index, or if a request planned with `version` may not read it (ROWS-SCHEMA-3). */
 MUST_USE enum status table_index_ordinal(const struct shard_table *table, uint32_t version,
                                          uint32_t index_id, uint32_t *ordinal_out);
-/* Returns the opened program for `bytes` from the table's cache, and opens it on a miss. Empty
- * bytes give NULL. Returns CORRUPT for malformed bytes. A later call may evict the program. */
+/* Returns the executable form of a filter or expression (a program) that a SQL daemon has pushed
+ * down as `bytes`. It comes from the table's cache, and is decoded on a miss. Empty bytes give
+ * NULL. Returns CORRUPT for malformed bytes. A later call may evict the program. */
 MUST_USE enum status table_program_open(struct shard_schema *schema, struct shard_table *table,
                                         struct slice bytes, const struct program **program_out);
 
@@ -126,9 +130,9 @@ bool schema_work(struct shard_schema *schema, uint32_t budget);
 bool schema_make_room(struct shard_schema *schema, uint32_t budget);
 /* Drops all tables incrementally, about `budget` rows per call. Returns true when none is left. */
 bool schema_empty(struct shard_schema *schema, uint32_t budget);
-/* Unloads tables that were not looked up recently, while too many are loaded (ROWS-SCHEMA-5). It
- * uses the CLOCK (second chance) policy. Call it only between steps, when no request holds a
- * layout. */
+/* Frees the decoded definitions and layouts of tables that were not looked up recently, while too
+ * many are loaded (ROWS-SCHEMA-5). The rows stay. It uses the CLOCK (second chance) policy. Call it
+ * only when no request is running, because requests hold pointers to layouts. */
 void schema_evict(struct shard_schema *schema);
 /* Returns the table with the lowest id at or above `table_id` that is not dropped, or NULL. It does
  * not load the table. */

@@ -251,7 +251,7 @@ void writer_decide_commit(struct writers *writers, uint32_t slot, uint64_t times
                           uint64_t position) {
     struct writer_slot *writer = writer_at(writers, slot);
     CHECK(writer->state == WRITER_ACTIVE || writer->state == WRITER_PREPARED);
-    /* a commit is never below its proposal (T3) */
+    /* The commit timestamp is never below the one that this shard proposed at prepare (T3). */
     CHECK(timestamp >= writer->timestamp && timestamp <= TIMESTAMP_MAX);
     writer->timestamp = timestamp;
     writer->position = position;

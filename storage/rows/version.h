@@ -37,7 +37,8 @@
 #define POSITION_BITS 36 /* bits of its log position that a version keeps (VERSION-5) */
 #define POSITION_MASK (((uint64_t)1 << POSITION_BITS) - 1)
 
-/* Returns the largest number up to `limit` whose bits within `mask` are `low`. */
+/* Reconstructs a number of which only the low bits were stored. Returns the largest number up to
+ * `limit` whose bits within `mask` are `low`. */
 static inline uint64_t version_widen(uint64_t low, uint64_t mask, uint64_t limit) {
     return limit - ((limit - low) & mask);
 }
@@ -54,16 +55,18 @@ struct writer_id {
 enum writer_state {
     WRITER_FREE,
     WRITER_ACTIVE,
-    WRITER_PREPARED,  /* its log record is appended, but the outcome is not final (T6, T7) */
-    WRITER_COMMITTED, /* timestamp and position are final; its versions are being stamped */
-    WRITER_ABORTED,   /* its versions are being removed */
+    WRITER_PREPARED, /* its log record is appended, but the outcome is not final (T6, T7) */
+    /* The commit timestamp and log position are final, and are being written into the transaction's
+     * row versions. */
+    WRITER_COMMITTED,
+    WRITER_ABORTED, /* its versions are being removed */
 };
 
 /* One entry of a transaction's write set, used by commit and rollback. It records that a statement
  * added a pending version to a row. */
 struct writer_entry {
     uint32_t fragment_slot;
-    uint32_t row; /* handle of the anchor */
+    uint32_t row; /* memory handle of the row (struct row_anchor) */
     uint32_t statement;
     uint32_t garbage; /* preallocated garbage queue entry, or MEMORY_NONE if none is needed */
 };
@@ -73,11 +76,11 @@ struct writer_slot {
     struct writer_id id;
     uint64_t timestamp;   /* the proposed timestamp if PREPARED (T3); the final one if COMMITTED */
     uint64_t position;    /* if COMMITTED: log position of the COMMIT or COMPLETE record */
-    uint64_t write_count; /* write set entries that are not yet stamped or undone */
+    uint64_t write_count; /* writes that commit or rollback has not processed yet */
     uint32_t chunk_first; /* handle of the write set's oldest chunk */
     uint32_t chunk_last;
-    uint32_t taken_count; /* if COMMITTED: entries of the oldest chunk that are already stamped */
-    uint64_t bytes;       /* memory of its writes; shrinks as they are stamped or undone */
+    uint32_t taken_count; /* if COMMITTED: entries of the oldest chunk that commit has processed */
+    uint64_t bytes;       /* memory of its writes; shrinks as commit or rollback processes them */
     uint32_t next_free;
 };
 
@@ -122,8 +125,8 @@ void writer_decide_abort(struct writers *writers, uint32_t slot);
 /* Appends an entry to the writer's write set. If this returns FULL, nothing has changed. */
 MUST_USE enum status writer_push_entry(struct writers *writers, uint32_t slot,
                                        struct writer_entry entry, enum memory_need need);
-/* Charges the memory of a write to the writer and to the store's undecided bytes (ROWS-MEMORY-6).
- */
+/* Adds the memory of a write to the transaction's total, and to the store's total of uncommitted
+ * bytes, which limits how much a primary accepts (ROWS-MEMORY-6). */
 void writer_charge(struct writers *writers, uint32_t slot, uint64_t bytes);
 /* Moves the newest entry of the write set into entry_out. Returns NOT_FOUND if the set is empty. */
 MUST_USE enum status writer_pop_entry(struct writers *writers, uint32_t slot,
@@ -154,9 +157,11 @@ static_assert(offsetof(struct version, size) == VERSION_TOMBSTONE_BYTES,
               "it fits the smallest allocation");
 
 struct row_anchor {
-    uint32_t newest;       /* handle of the newest version, which may be the inline one */
-    uint16_t key_size;     /* length of `key`, the primary key */
-    uint16_t inline_units; /* inline space for a version in 16-byte units, plus ROW_ flags */
+    uint32_t newest;   /* memory handle of the row's newest version */
+    uint16_t key_size; /* length of `key`, the primary key */
+    /* The space after the key that can hold one row version, in units of 16 bytes. The top bits
+     * hold the ROW_ flags of fragment_private.h. */
+    uint16_t inline_units;
     uint8_t key[];
 };
 static_assert(sizeof(struct row_anchor) == 8,
@@ -235,7 +240,7 @@ struct version_view {
     /* The reader sees its own versions only from statements below this number, so that a statement
      * does not scan its own changes. UINT32_MAX means all. */
     uint32_t statement_below;
-    bool is_dirty; /* READ UNCOMMITTED (VERSION-6) */
+    bool is_dirty; /* whether the read sees uncommitted versions (READ UNCOMMITTED, VERSION-6) */
 };
 
 static inline struct version_view version_view_newest(void) {
@@ -253,7 +258,8 @@ enum version_found {
 
 struct version_read {
     const struct version *version; /* the visible version, which may be a tombstone, or NULL */
-    /* that version's commit (VERSION-5); 0 for the reader's own write */
+    /* The commit timestamp of the visible version, and the low bits of its log position
+     * (VERSION-5). Both are 0 for the reader's own write. */
     uint64_t timestamp, position;
     uint32_t writer;       /* after VERSION_MUST_WAIT: the writer slot to wait for */
     uint32_t passed_count; /* invisible newer versions that were skipped */

@@ -78,7 +78,8 @@ static uint32_t mark_next(struct lock_table *table) {
 /* Returns false if this search has looked at the holders of the waiter's lock before. */
 static bool search_enter_lock(struct lock_table *table, uint32_t waiter, uint32_t mark) {
     const struct lock_entry *entry = waiting_entry(table, waiter);
-    /* an upgrade is a queue of its own (WAIT-GRAPH-1) */
+    /* Always search from a lock upgrade. It does not wait for its own shared lock, so it waits for
+     * other holders than the lock's other waiters do (WAIT-GRAPH-1). */
     if (entry->upgrades != MEMORY_NONE) return true;
     struct lock_owner *first = owner_at(table, first_waiter(table, entry->lock));
     if (first->lock_mark == mark) return false;
@@ -128,7 +129,7 @@ static uint32_t victim_of_wait(const struct lock_table *table, uint32_t waiter) 
 }
 
 uint32_t lock_find_victim(struct lock_table *table, uint32_t requester) {
-    /* it holds no lock, so it is in no cycle */
+    /* A requester that holds no lock blocks no holder's wait, so it closes no cycle. */
     if (owner_at(table, requester)->count == 0) return LOCK_NO_VICTIM;
     uint32_t member = search_cycle(table, requester);
     if (member == OWNER_NONE) return LOCK_NO_VICTIM;
