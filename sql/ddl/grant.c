@@ -20,7 +20,8 @@ struct grant {
     /* The object of the grant. For a routine, `table` holds the routine's name. */
     struct slice database, table;
     uint8_t kind; /* For a routine, its enum ast_routine_kind. */
-    /* The privileges on the whole object, without those that are named on columns. */
+    /* The privileges that the statement names for the whole object. Those with a column list are
+     * not included. */
     uint64_t privileges;
     bool revokes, everything;
 };
@@ -51,8 +52,8 @@ static enum status level_of(struct grant *grant) {
     UNREACHABLE();
 }
 
-/* Returns whether a list item is ALL in first position, or USAGE. Neither names a single privilege:
- * ALL is in ast->is_all, and USAGE means none. */
+/* Returns whether an item of the statement's privilege list is USAGE, or ALL as the first item.
+ * Neither names a single privilege: ALL is recorded in ast->is_all, and USAGE means none. */
 static bool is_collective(const struct ast_privilege *privilege, uint32_t place) {
     if (privilege->is_role || privilege->columns.count > 0) return false;
     bool is_all = slice_equal(privilege->name, SLICE_LITERAL("ALL")) ||
@@ -447,7 +448,8 @@ static const struct account *holder_of(struct session *session, struct slice dat
     return NULL;
 }
 
-/* Each change rebuilds the list of accounts, so we search again from the start for every holder. */
+/* Each change of an account rebuilds the list of accounts, so the search for the next account with
+ * a grant on the routine starts from the beginning. */
 enum status grant_forget_routine(struct session *session, struct slice database, uint8_t kind,
                                  struct slice name) {
     const struct account *holder;
@@ -458,8 +460,8 @@ enum status grant_forget_routine(struct session *session, struct slice database,
         account_routine_find(account, database, kind, name)->privileges = 0;
         status = user_store(session, account, USER_IS_CHANGED);
     }
-    /* OLD_SCHEMA here means that the last holder changed concurrently and has no such grant any
-     * more. */
+    /* OLD_SCHEMA remains only if another session changed the last such account meanwhile, and no
+     * account has a grant on the routine any more. */
     return status == STATUS_OLD_SCHEMA ? STATUS_OK : status;
 }
 
@@ -739,8 +741,8 @@ enum status grant_show_create_user(struct session *session, const struct ast_sho
     buffer_append_byte(&out, '\'');
     if (account->stored.size > 0) {
         buffer_append(&out, SLICE_LITERAL(" AS "));
-        /* The hash is shown only with SELECT on mysql.user, because it would let a hijacked session
-         * guess its own password offline. */
+        /* The password hash is shown only with SELECT on mysql.user. Otherwise an attacker who has
+         * hijacked a session could read its hash and guess the password offline. */
         uint64_t held = privilege_table(session, SYSTEM_DATABASE, SLICE_LITERAL("user"));
         put_text(&out,
                  (held & PRIVILEGE(SELECT)) != 0 ? account->stored : SLICE_LITERAL("<secret>"));

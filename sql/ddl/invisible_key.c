@@ -70,7 +70,9 @@ bool ddl_invisible_key_is_guarded(const struct ddl_alter *alter) {
     return had_key(alter->old) && alter->sources[0] == 0;
 }
 
-/* Enforces INVISIBLE-KEY-1. */
+/* While sql_generate_invisible_primary_key is on, an ALTER may drop a primary key only if it adds
+ * another. Whatever the setting, a generated key must be dropped together with its column, or stay
+ * unchanged as the first column (INVISIBLE-KEY-1). */
 enum status ddl_invisible_key_check(const struct ddl_alter *alter) {
     const struct ddl_table *table = &alter->table;
     if (table->primary.part_count == 0 && table_row_id_column(alter->old) < 0 &&

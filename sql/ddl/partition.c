@@ -412,11 +412,13 @@ void ddl_partitions_of(struct ddl_table *table, const struct table_definition *d
 
 /* ---- finishing the definition ---- */
 
-/* Finds or adds the hidden column for one level's expression. An existing column with the same
- * expression and type is reused, so that stored rows stay valid. */
+/* Finds or adds the hidden column that holds the expression of a PARTITION BY or SUBPARTITION BY
+ * clause. An existing column with the same expression and type is reused, so that stored rows stay
+ * valid. */
 static enum status add_level_column(struct ddl_table *table, struct ddl_partitioning *own) {
     if (own->expression.size == 0) return STATUS_OK;
-    /* An ALTER may have changed the types of the columns that it reads. */
+    /* The type is computed again, because an ALTER may have changed the columns that the expression
+     * reads. */
     enum status status = type_expression(table, own);
     if (status != STATUS_OK) return status;
     for (uint32_t i = 0; i < table->expression_count; i++) {
@@ -497,9 +499,9 @@ static bool is_referred_to(const struct ddl_table *table) {
                              table->definition.name, table->arena, &child_keys) > 0;
 }
 
-/* Copies the list of partitions. A partition stores the ids of its index tables by index position,
- * so they are cleared if the number of indexes has changed. The controller then assigns them again.
- */
+/* Copies the list of partitions. The entries of each unique index are stored in a table of their
+ * own, and a partition lists the ids of these index tables by index position. So the ids are
+ * cleared if the number of indexes has changed, and the controller assigns them again. */
 static const struct partition_definition *items_of(const struct ddl_table *table,
                                                    const struct table_definition *definition) {
     const struct partitioning *made = &table->partitioning->made;
@@ -524,7 +526,8 @@ static enum status check_columns(struct ddl_table *table, struct ddl_partitionin
     return status == STATUS_OK && has_values ? ddl_partitions_check(table, own) : status;
 }
 
-/* Returns the finished rule of one level, with column positions in place of names. */
+/* Returns the finished form of a PARTITION BY or SUBPARTITION BY clause, with column positions in
+ * place of names. */
 static struct partitioning *finish_level(const struct ddl_table *table,
                                          const struct ddl_partitioning *own) {
     struct partitioning *made = arena_new(table->arena, struct partitioning);

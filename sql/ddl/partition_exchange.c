@@ -182,8 +182,9 @@ static enum status check_rows(const struct exchange *exchange, const struct tabl
     return status == STATUS_END ? STATUS_OK : diagnostics_status(exchange->diagnostics, status);
 }
 
-/* Raises both AUTO_INCREMENT counters (PARTITION-EXCHANGE-2). A counter is keyed by table id, and
- * the unpartitioned table will have the id `successor_id`. */
+/* Raises the AUTO_INCREMENT counters of both tables above every value that either has handed out
+ * (PARTITION-EXCHANGE-2). A counter is keyed by table id, and after the exchange the unpartitioned
+ * table has the id `successor_id`. */
 static enum status raise_counters(const struct exchange *exchange, uint32_t successor_id) {
     struct cluster *cluster = session_cluster(exchange->session);
     struct waiter *waiter = exchange->session->waiter;
@@ -196,7 +197,8 @@ static enum status raise_counters(const struct exchange *exchange, uint32_t succ
     enum status status = STATUS_OK;
     uint64_t used = 0, next;
     for (size_t i = 0; i < ARRAY_COUNT(before) && status == STATUS_OK; i++) {
-        /* Our cached range is dropped, because other SQL daemons may have drawn later ones. */
+        /* This daemon's cached range of AUTO_INCREMENT values is dropped, because other SQL daemons
+         * may have drawn higher ranges. */
         cluster_sequence_forget(cluster, before[i]);
         status = cluster_sequence_peek(cluster, waiter, before[i], &next);
         used = MAX(used, next - 1);
@@ -206,8 +208,9 @@ static enum status raise_counters(const struct exchange *exchange, uint32_t succ
     return status == STATUS_OK ? STATUS_OK : diagnostics_status(exchange->diagnostics, status);
 }
 
-/* Copies both sides into their new tables. The incoming side goes first, because its rows may be
- * refused. */
+/* Copies the unpartitioned table and the partition, each into a new table with the other's row
+ * layout. The rows that enter the partition go first, because they are refused if they do not
+ * belong there. */
 static enum status copy_rows(const struct exchange *exchange, uint32_t successor_id) {
     struct session *session = exchange->session;
     const struct table *outgoing = schema_table_by_id(session->schema, successor_id);
@@ -222,8 +225,9 @@ static enum status copy_rows(const struct exchange *exchange, uint32_t successor
                                  exchange->action->table.object);
 }
 
-/* Does the work between the freeze and the switch. It repeats all checks, because another table may
- * have added a foreign key to one of the two without changing their definitions. */
+/* Checks the rows, and copies them if necessary, after the controller has blocked writes to both
+ * tables and before it swaps them. It repeats all checks of the definitions, because another table
+ * may have added a foreign key to one of the two without changing their definitions. */
 static enum status exchange_prepare(struct exchange *exchange, uint32_t successor_id) {
     enum status status = exchange_find(exchange);
     if (status != STATUS_OK) return status;
@@ -262,8 +266,8 @@ enum status ddl_partition_exchange(struct session *session, const struct ast_nam
     status = table_lock_change(session, &lock, &change);
     if (status == STATUS_OLD_SCHEMA) return status;
     if (status != STATUS_BUSY) return ddl_refused(session, status);
-    /* Pins the session's dictionary version, because a copy may release it while we use its tables.
-     */
+    /* Holds the dictionary version a second time, because copying rows may release the session's
+     * hold while `exchange` still points to tables in that version. */
     struct schema *held = schema_hold(cluster);
     status = exchange_prepare(&exchange, copying.copy_id);
     schema_release(cluster, held);

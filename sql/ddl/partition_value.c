@@ -92,8 +92,8 @@ static enum status take_value(const struct partition_builder *list, const struct
 
 /* ---- the values of a partition ---- */
 
-/* Stores the bound of VALUES LESS THAN. The parser represents MAXVALUE as a NULL item. The bound is
- * cut off there, because later columns cannot affect a comparison. */
+/* Stores the bound of VALUES LESS THAN. The parser represents MAXVALUE as a NULL item. The stored
+ * bound ends before the first MAXVALUE, because later columns cannot affect a comparison. */
 static enum status take_bound(const struct partition_builder *list, const struct ast_exprs *row,
                               struct partition_definition *out) {
     uint32_t column_count = list->partitioning->made.column_count;

@@ -108,7 +108,8 @@ static enum status check_history(struct session *session, const struct account *
                                      ER_CREDENTIALS_CONTRADICT_TO_HISTORY, (int)account->user.size,
                                      (const char *)account->user.data, (int)account->host.size,
                                      (const char *)account->host.data);
-        /* Hashing is slow (PASSWORD-1). */
+        /* Each comparison with a salted hash takes about a millisecond, so the fiber yields to
+         * other sessions (PASSWORD-1). */
         if (waiter_wait(session->waiter, WAIT_YIELD) == WAIT_CANCELLED)
             return diagnostics_status(session->frame->diagnostics, STATUS_CANCELLED);
     }

@@ -153,7 +153,8 @@ static const struct account *holder_of(struct session *session, struct slice use
     return NULL;
 }
 
-/* Each change rebuilds the list of accounts, so we search again from the start for every holder. */
+/* Each change of an account rebuilds the list of accounts, so the search for the next account that
+ * has the role starts from the beginning. */
 enum status role_forget(struct session *session, struct slice user, struct slice host) {
     const struct account *holder;
     enum status status = STATUS_OK;
@@ -163,8 +164,8 @@ enum status role_forget(struct session *session, struct slice user, struct slice
         account_role_find(account, user, host)->flags = 0;
         status = user_store(session, account, USER_IS_CHANGED);
     }
-    /* OLD_SCHEMA here means that the last holder changed concurrently and no longer has the role.
-     */
+    /* OLD_SCHEMA remains only if another session changed the last such account meanwhile, and no
+     * account has the role any more. */
     return status == STATUS_OLD_SCHEMA ? STATUS_OK : status;
 }
 

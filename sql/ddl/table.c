@@ -28,8 +28,9 @@ void ddl_table_open(struct ddl_table *table, struct session *session, struct sli
     table->definition.created_epoch_s = (uint64_t)session->server->wall_us / 1000000;
 }
 
-/* Renumbers the key parts that refer to hidden columns, which follow the `named` visible ones, to
- * EXPRESSION_PLACE + index. */
+/* Renumbers the key parts of a stored index for editing. In a stored definition the hidden columns
+ * of expressions follow the `named` ordinary columns. While it is edited, a key part refers to the
+ * nth hidden column as EXPRESSION_PLACE + n. */
 static void parts_to_expressions(struct ddl_table *table, uint32_t index, uint32_t named) {
     struct index_definition *key = &table->indexes[index];
     struct index_part *parts = arena_array(table->arena, struct index_part, key->part_count);
@@ -322,7 +323,7 @@ enum status ddl_change_locked(struct session *session, enum ddl_lock_kind kind, 
 }
 
 enum status ddl_refused(struct session *session, enum status status) {
-    /* The wait for a table lock has already reported its error. */
+    /* Keep an error that is already reported, such as that of a failed wait for a table lock. */
     if (session->frame->diagnostics->error.number != 0) return status;
     if (status == STATUS_UNAVAILABLE)
         return diagnostics_error_text(

@@ -20,7 +20,8 @@ enum status ddl_triggers_drop(struct session *session, struct slice database, st
                                 .database = arena_copy(arena, database),
                                 .name = routine_key(arena, AST_TRIGGER, table)};
     enum status status = dictionary_change(session, &change);
-    /* OLD_SCHEMA means that the object is gone, or belongs to a new table by now. */
+    /* OLD_SCHEMA means that another session has dropped these triggers, or that the name now holds
+     * those of a new table, which must stay. */
     bool is_gone = status == STATUS_OK || status == STATUS_NOT_FOUND || status == STATUS_OLD_SCHEMA;
     return is_gone ? STATUS_OK : ddl_refused(session, status);
 }

@@ -82,8 +82,8 @@ static enum account_number number_of(enum ast_user_option_kind kind) {
 static enum status put_number(struct session *session, struct account *account,
                               const struct ast_user_option *option) {
     enum account_number number = number_of(option->kind);
-    /* A policy is stored as its value plus one, because 0 means that the global variable applies.
-     */
+    /* A password policy is stored as its value plus one, because 0 means that the global variable
+     * applies. */
     bool is_policy = number >= ACCOUNT_LIFETIME_DAYS;
     bool is_attempts = number == ACCOUNT_FAILED_LOGINS || number == ACCOUNT_LOCK_DAYS;
     uint64_t max = is_policy ? 65535 : is_attempts ? 32767 : UINT32_MAX;
@@ -298,7 +298,8 @@ static enum status create_once(struct session *session, const struct ast_user *a
         return STATUS_OK;
     }
     enum status status = apply(session, &account, ast, spec);
-    /* A GRANT that raced with DROP ROLE may have left this name in other accounts (DDL-ROLE-1). */
+    /* A GRANT that raced with DROP ROLE may have left this name as a role in other accounts. It is
+     * revoked first, or they would get the new account's privileges (DDL-ROLE-1). */
     if (status == STATUS_OK && account_list_has_lost_roles(session->server->accounts))
         status = role_forget(session, account.user, account.host);
     if (status == STATUS_OK) status = apply_roles(session, ast, NULL, &account);
@@ -309,7 +310,8 @@ static enum status create_one(struct session *session, const struct ast_user *as
                               const struct ast_user_spec *spec, enum user_kind kind) {
     enum status status;
     do status = create_once(session, ast, spec, kind);
-    /* Another session created it first. The next try adds the note. */
+    /* Another session has created the account first. With IF NOT EXISTS the next try finds it, and
+     * adds the note that it already exists. */
     while (status == STATUS_OLD_SCHEMA && ast->if_exists);
     if (status != STATUS_OLD_SCHEMA) return status;
     struct buffer names = buffer_of(session->frame->arena);
@@ -339,7 +341,8 @@ static enum status alter_once(struct session *session, const struct ast_user *as
     bool is_changed = status == STATUS_OK && spec->password_kind != AST_PASSWORD_NONE &&
                       user_find(session, &spec->account) == user_find(session, &self);
     if (is_changed) session->must_change_password = 0;
-    /* A session that expires the password of its own account is restricted at once. */
+    /* A session that expires the password of its own account must change that password before it
+     * can run other statements. */
     if (status == STATUS_OK && (empties_password(spec) || has_password_expire(ast)) &&
         user_find(session, &spec->account) == role_client_account(session) &&
         user_find(session, &spec->account) == user_find(session, &self))
@@ -361,7 +364,8 @@ static enum status drop_one(struct session *session, const struct ast_user_spec 
         note_absent(session, &spec->account);
         return STATUS_OK;
     }
-    /* The entry is stored under the account's own spelling of its host. */
+    /* Host names match in any case, so the dictionary entry is removed under the stored spelling
+     * and not under that of the statement. */
     struct slice user = arena_copy(session->frame->arena, found->user);
     struct slice host = arena_copy(session->frame->arena, found->host);
     enum status status = role_forget(session, user, host);

@@ -238,7 +238,8 @@ static enum status create_view(struct session *session, const struct ast_stateme
 enum status ddl_create_view_run(struct session *session, const struct ast_statement *statement) {
     enum status status;
     do status = create_view(session, statement);
-    /* Another session created it first. The next try finds it. */
+    /* OLD_SCHEMA means that another session has created the view first. The next try finds it and
+     * reports that it exists. */
     while (status == STATUS_OLD_SCHEMA);
     return status;
 }
