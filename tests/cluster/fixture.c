@@ -209,9 +209,9 @@ void test_cluster_reconnect(struct test_cluster *test_cluster, uint16_t one, uin
     struct test_cluster_node *a = test_cluster_node(test_cluster, one),
                              *b = test_cluster_node(test_cluster, other);
     CHECK(a->is_up && b->is_up);
+    /* Lose the messages in flight between the two nodes, by addressing them to the generation 0,
+     * which no running node has. */
     for (struct test_cluster_message *posted = test_cluster->first; posted != NULL;
-         /* Lose the messages in flight between the two nodes, by addressing them to the generation
-          * 0, which no running node has. */
          posted = posted->next)
         if ((posted->from == one && posted->to == other) ||
             (posted->from == other && posted->to == one))

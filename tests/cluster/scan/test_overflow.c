@@ -460,9 +460,8 @@ static void write_two(struct test_cluster_fiber *fiber) {
     if (*status == STATUS_OK) *status = write_row(fiber, txn, ROW_UPDATE, 3, 22);
     if (*status == STATUS_OK) {
         *status = test_cluster_commit(txn);
-        /* If a write has failed, undo the statement and commit anyway. That commit must store
-         * nothing. */
     } else if (txn_fail_statement(txn) == STATUS_OK) {
+        /* A write has failed and its statement is undone, so this commit must store nothing. */
         waiter_clear_cancel(&fiber->waiter);
         enum status ended = test_cluster_commit(txn);
         CHECK(ended == STATUS_OK || ended == STATUS_ABORTED);
