@@ -74,7 +74,8 @@ static enum status assign_out(struct call *call, const struct ast_expr *arg,
     struct routine_run *caller = session->frame->run;
     if (arg->kind == AST_EXPR_USER_VARIABLE)
         return user_variable_set(session, arg->variable.name, value);
-    /* The argument is a `?` of the client, and send_outs returns its value. */
+    /* No stored program is calling, so the argument is a `?` of the client's prepared CALL.
+     * send_outs returns its value to the client. */
     if (caller == NULL) return STATUS_OK;
     const struct ast_fragment *fragment = &routine_step_now(caller)->fragment;
     return routine_assign(caller, fragment->variables.items[arg->parameter.ordinal], value);
@@ -206,8 +207,10 @@ enum status routine_call_run(struct session *session, const struct ast_statement
 
 /* ---- SIGNAL, RESIGNAL and GET DIAGNOSTICS outside a program ---- */
 
-/* Runs the statement as a program of one step. GET DIAGNOSTICS reads the conditions of the previous
- * statement and does not clear them. An invalid condition number is appended to them. */
+/* Runs SIGNAL, RESIGNAL or GET DIAGNOSTICS as if it were a stored program with that one statement.
+ * GET DIAGNOSTICS reads the conditions of the previous statement and does not clear them. If it
+ * names a condition that does not exist, ER_DA_INVALID_CONDITION_NUMBER (1758) is appended to them.
+ */
 enum status routine_standalone_run(struct session *session, const struct ast_statement *statement) {
     struct diagnostics *diagnostics = session->frame->diagnostics;
     bool asks = statement->kind == AST_GET_DIAGNOSTICS;

@@ -84,7 +84,8 @@ static void keep(struct routine_cache *cache, struct compiled_routine *routine) 
     struct compiled_routine *old = slice_map_find(&cache->by_key, routine->key);
     if (old != NULL) drop(cache, old);
     if (!make_room(cache, routine->arena.used_bytes)) return;
-    /* From here on the memory is charged to the cache (ROUTINE-COMPILE-3). */
+    /* The program's memory was charged to the session that compiled it. From here on it is charged
+     * to the cache (ROUTINE-COMPILE-3). */
     meter_move_arena(&routine->arena, cache->source);
     void *before = slice_map_put(&cache->by_key, routine->key, routine);
     CHECK(before == NULL);
@@ -94,7 +95,9 @@ static void keep(struct routine_cache *cache, struct compiled_routine *routine) 
     cache->bytes += routine->cached_bytes;
 }
 
-/* Returns the cached program if it is still valid (ROUTINE-COMPILE-1), or else NULL. */
+/* Returns the cached program if it is valid in the session's dictionary version, or else NULL. It
+ * stays valid while its stored bytes are unchanged, except that a trigger is compiled again for
+ * each dictionary version (ROUTINE-COMPILE-1). */
 static struct compiled_routine *find(struct session *session, struct slice key,
                                      struct slice bytes) {
     struct routine_cache *cache = session->server->routines;
@@ -132,8 +135,9 @@ enum status routine_type_of(struct session *session, const struct ast_type *ast,
     return status;
 }
 
-/* Returns the type that a variable has as a parameter of a statement. ENUM and SET become VARCHAR,
- * and TIMESTAMP becomes DATETIME in local time. */
+/* Returns the type that a stored program's variable has when it is passed as a parameter to one of
+ * the program's statements. ENUM and SET become VARCHAR, and TIMESTAMP becomes DATETIME in local
+ * time. */
 static struct column_type plain_type(const struct column_type *type) {
     struct column_type plain = *type;
     if (type->kind == COLUMN_ENUM || type->kind == COLUMN_SET) {

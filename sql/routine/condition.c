@@ -83,7 +83,8 @@ static void enter(struct routine_run *run, uint32_t number) {
     diagnostics_join(&handled->diagnostics, &run->diagnostics);
     handled->resume = step->resume != 0 ? step->resume : run->next;
     if (handler->is_exit) handled->resume = handler->exit;
-    /* The list of conditions stays until a statement clears it. */
+    /* The handler has caught the error, so only the error status is cleared. The list of conditions
+     * stays until a statement clears it. */
     run->diagnostics.error = (struct condition){0};
     run->diagnostics.cause = STATUS_OK;
     run->next = handler->start;
@@ -216,8 +217,9 @@ static enum status begin_condition(struct routine_run *run, struct condition *co
     return STATUS_OK;
 }
 
-/* Restores the caught conditions for RESIGNAL. With a SQLSTATE, RESIGNAL adds a new condition to
- * them. Without one it replaces the last, so that one is left out here. */
+/* Restores, for RESIGNAL, the conditions that the running handler caught. RESIGNAL with a SQLSTATE
+ * adds a new condition after them. RESIGNAL without one replaces the last condition, which is then
+ * not restored. */
 static void keep_handled(struct routine_run *run) {
     struct diagnostics kept = *handled_now(run);
     kept.error = (struct condition){0};

@@ -161,15 +161,16 @@ static enum status create_once(struct session *session, const struct ast_routine
 static enum status create_routine(struct session *session, const struct ast_routine *ast) {
     enum status status;
     do status = create_once(session, ast);
-    /* Another session created it first. The next try finds it. */
+    /* OLD_SCHEMA means that another session has created the routine first. The next try finds it
+     * and reports that it exists. */
     while (status == STATUS_OLD_SCHEMA);
     return status;
 }
 
 /* ---- ALTER and DROP ---- */
 
-/* Finds the routine to alter or drop, and checks that the session may touch objects of its definer.
- * With IF EXISTS, a missing routine returns NOT_FOUND with only a note. */
+/* Finds the routine to alter or drop. If its definer has SYSTEM_USER, the session needs that
+ * privilege too. With IF EXISTS, a missing routine returns NOT_FOUND with only a note. */
 static enum status find_own(struct session *session, const struct ast_routine *ast,
                             struct slice *database_out, struct stored_routine *stored_out) {
     enum status status = catalog_database(session, ast->name.schema, database_out);

@@ -4,8 +4,9 @@
  * program was created. The program's frame holds its account, default database, diagnostics and
  * memory.
  *
- *   (ROUTINE-ENTER-1) A call fails with ER_STACK_OVERRUN_NEED_MORE (1436) while some stack is still
- *       left above the limit of STACK-1, so that the caller's handlers can run their statements.
+ *   (ROUTINE-ENTER-1) A call fails with ER_STACK_OVERRUN_NEED_MORE (1436) some way before the
+ *       fiber's stack reaches the limit at which all recursion stops (STACK-1), so that the
+ *       caller's handlers can still run their statements.
  */
 #include "row/text/collation.h"
 #include "sql/common/stack.h"
@@ -65,7 +66,8 @@ enum status routine_check_depth(struct session *session, const struct stored_rou
     if (depth > limit.u)
         return diagnostics_error(diagnostics, ER_SP_RECURSION_LIMIT, (int)limit.u,
                                  arena_text(session->frame->arena, stored->name));
-    /* Leave stack for the caller's handlers (ROUTINE-ENTER-1). */
+    /* The call fails while STACK_BYTES_MIN of the fiber's stack are still free, so that the
+     * caller's condition handlers can run their statements (ROUTINE-ENTER-1). */
     bool is_short = stack_is_below(stack_floor(session->waiter) + STACK_BYTES_MIN);
     return is_short ? stack_report_overrun(diagnostics) : STATUS_OK;
 }

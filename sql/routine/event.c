@@ -151,7 +151,8 @@ static enum status unknown(struct session *session, struct slice name) {
 /* ---- CREATE ---- */
 
 /* Creates mysql.event_run and mysql.event_attempt if they are missing. The session releases its
- * dictionary version meanwhile, because the change would otherwise wait for it. */
+ * dictionary version meanwhile, because a schema change waits until no session uses an older
+ * version. */
 static enum status make_tables(struct session *session) {
     struct cluster *cluster = session_cluster(session);
     if (system_table_find(session->schema, SYSTEM_EVENT_RUN) != NULL &&
@@ -197,7 +198,8 @@ enum status event_create(struct session *session, const struct ast_routine *ast)
     if (status == STATUS_OK) status = define_check_body(session, ast);
     if (status != STATUS_OK) return status;
     do status = create(session, ast, database);
-    /* Another session created it first. The next try finds it. */
+    /* OLD_SCHEMA means that another session has created the event first. The next try finds it and
+     * reports that it exists. */
     while (status == STATUS_OLD_SCHEMA);
     return status;
 }
@@ -245,7 +247,8 @@ enum status event_drop(struct session *session, const struct ast_routine *ast) {
     if (status != STATUS_OK || runs.table == NULL) return status;
     status = event_run_forget(&runs, stored.schedule.id);
     if (status == STATUS_OK) status = forget_deaths(session, stored.schedule.id);
-    /* The event is dropped. A leftover row is harmless, because no event has its id. */
+    /* The event is dropped, so a failure to delete its rows in the system tables is ignored. A
+     * leftover row is harmless, because no event has its id. */
     return STATUS_OK;
 }
 

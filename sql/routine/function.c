@@ -88,8 +88,9 @@ static enum status call_function(struct session *session, const struct routine_c
     return status;
 }
 
-/* A function that a view calls runs with the privileges of the view. Otherwise the view's author
- * could borrow the privileges of its readers through a function with SQL SECURITY INVOKER. */
+/* A stored function that a view calls runs on the authority of the view, normally its definer's,
+ * and not on that of the account that reads the view. Otherwise the view's author could borrow the
+ * privileges of its readers through a function with SQL SECURITY INVOKER. */
 enum status routine_function(void *context, const struct routine_call *call, struct value *out) {
     struct session *session = context;
     struct principal definer;

@@ -5,14 +5,14 @@
 #include "base/list.h"
 #include "sql/routine/routine.h"
 
-/* A compiled stored program. All sessions of a SQL daemon share it, so a run changes only its cache
- * fields. */
+/* A compiled stored program. All sessions of a SQL daemon share it, so running it changes only the
+ * cache's bookkeeping, such as use_count. */
 struct compiled_routine {
     struct arena arena; /* Holds this struct and everything that it points to. */
     struct list_link link;
     struct slice key;   /* The cache key: the database and the object's name in the dictionary. */
     struct slice bytes; /* The dictionary object that it was compiled from. */
-    /* The latest dictionary version in which the object was found unchanged. */
+    /* The latest dictionary version in which the stored program was found unchanged. */
     uint32_t schema_version;
     uint32_t use_count;
     uint8_t is_kept;
@@ -20,12 +20,15 @@ struct compiled_routine {
     struct stored_routine stored;
     struct slice database;
     const struct ast_routine *ast;
-    /* The declared type of each variable. COLUMN_NULL accepts any value unconverted. */
+    /* The declared type of each variable. A variable of type COLUMN_NULL accepts any value
+     * unconverted. */
     struct column_definition *variables;
     uint32_t *columns; /* For each NEW or OLD variable of a trigger, its column in the table. */
-    struct column_type *types; /* The type of each variable as a parameter of a statement. */
-    /* The prepared query of each step, followed by that of each cursor. A step that needs no query
-     * has an empty text. */
+    /* The type of each variable when it is passed as a parameter to one of the program's
+     * statements. */
+    struct column_type *types;
+    /* The prepared query of each step (a statement or expression of the program's body), followed
+     * by that of each cursor. A step that needs no query has an empty text. */
     struct query *queries;
 };
 
@@ -114,7 +117,8 @@ struct routine_cursor {
 struct routine_handled {
     struct diagnostics diagnostics;
     struct arena *arena; /* Holds the copy of the diagnostics. NULL until the handler first runs. */
-    uint32_t resume;     /* The step at which the program continues after the handler. */
+    /* The index of the program's step (instruction) that runs after the handler. */
+    uint32_t resume;
 };
 
 /* One execution of a stored program. */
@@ -134,14 +138,16 @@ struct routine_run {
     struct diagnostics diagnostics;
     struct arena *diagnostics_arena;
     struct answer answer;
-    /* The current step, and the step that follows it. */
+    /* The indexes of the current step (instruction) of the program, and of the one to run next. */
     uint32_t at, next;
     uint32_t conditions_before; /* How many conditions in `diagnostics` come from earlier steps. */
     /* The program runs inside another statement. It is a function or a trigger, or was called by
      * one. */
     uint8_t is_inner;
     uint8_t is_returned;
-    uint8_t checks_columns; /* The trigger's definer lacks SELECT or UPDATE on the whole table. */
+    /* The trigger's definer lacks SELECT or UPDATE on the whole table, so each use of a column of
+     * NEW or OLD is checked. */
+    uint8_t checks_columns;
     /* A function's or trigger's private copy of LAST_INSERT_ID() and related values. */
     struct recall recall;
     struct kept_value result; /* The return value of a function. */
@@ -156,8 +162,9 @@ MUST_USE enum status routine_assign(struct routine_run *run, uint32_t variable,
 MUST_USE enum status routine_convert(struct session *session,
                                      const struct column_definition *column,
                                      const struct value *value, struct value *out);
-/* Binds the current values of the variables that the fragment uses. They become the parameters of
- * the frame and of the returned copy of `query`. */
+/* Binds the current values of the variables that `fragment`, a statement or expression of the
+ * stored program, uses. They become the parameters of the frame and of the returned copy of
+ * `query`. */
 struct query routine_bind(struct routine_run *run, const struct ast_fragment *fragment,
                           const struct query *query);
 MUST_USE enum status routine_eval(struct routine_run *run, const struct ast_fragment *fragment,
@@ -172,10 +179,12 @@ static inline const struct ast_step *routine_step_now(const struct routine_run *
 
 /* Checks that the program may start, using the privileges that its definer has now. */
 MUST_USE enum status routine_check_rights(struct routine_run *run);
-/* Checks `privilege`, which is SELECT or UPDATE, if the variable is a column of NEW or OLD. */
+/* If the variable is a column of NEW or OLD, checks that the trigger's definer has `privilege`,
+ * which is SELECT or UPDATE, on that column. */
 MUST_USE enum status routine_check_column(struct routine_run *run, uint32_t variable,
                                           uint64_t privilege);
-/* Checks SELECT on the columns of NEW and OLD that the fragment reads. */
+/* Checks that a trigger's definer has SELECT on the columns of NEW and OLD that `fragment`, a
+ * statement or expression of the trigger, reads. */
 MUST_USE enum status routine_check_reads(struct routine_run *run,
                                          const struct ast_fragment *fragment);
 

@@ -58,8 +58,9 @@ enum status routine_check_column(struct routine_run *run, uint32_t variable, uin
                              arena_text(arena, column->name), arena_text(arena, table));
 }
 
-/* Returns whether the parameter is a whole argument of a CALL. It may be an OUT argument, which is
- * not read, so the CALL checks it once it knows the procedure. */
+/* Returns whether the parameter, which stands for a variable of the stored program, is by itself an
+ * argument of a CALL. It may be an OUT argument, which is not read. So the SELECT privilege on it
+ * is checked later by the CALL, which knows the procedure. */
 static bool is_call_argument(const struct ast_fragment *fragment, uint32_t ordinal) {
     if (fragment->statement == NULL || fragment->statement->kind != AST_CALL) return false;
     const struct ast_exprs *args = &fragment->statement->call->args;

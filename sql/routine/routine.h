@@ -24,7 +24,8 @@ struct routine_host {
 struct routine_cache *routine_cache_open(struct arena *arena, struct chunk_source *source,
                                          uint64_t seed);
 void routine_cache_close(struct routine_cache *cache);
-/* Releases the program of a frame whose fiber was abandoned while the program ran. */
+/* Releases the stored program that a frame was running when its session was closed without the
+ * fiber being resumed. */
 void routine_abandon(struct session *session, struct frame *frame);
 
 /* Returns whether the session is running a function or a trigger, or a procedure called by one. Its

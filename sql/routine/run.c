@@ -39,8 +39,8 @@ enum status routine_assign(struct routine_run *run, uint32_t variable, const str
     if (status != STATUS_OK) return status;
     status = routine_convert(run->session, &run->routine->variables[variable], value, &converted);
     if (status != STATUS_OK) return status;
-    /* The check comes before the allocation, because a handler may catch the error and try again.
-     */
+    /* The memory limit is checked before the value is stored, because a handler may catch the error
+     * and try again, which would otherwise grow the memory each time. */
     if (arena_over_budget(run->arena))
         return diagnostics_error_text(
             &run->diagnostics, ER_OUT_OF_SORTMEMORY,
@@ -221,7 +221,8 @@ enum status routine_steps(struct routine_run *run) {
     struct arena *arena = run->session->frame->arena;
     enum status admitted = routine_check_rights(run);
     if (admitted != STATUS_OK) return admitted;
-    /* Nested programs recurse on the fiber's stack (STACK-1). */
+    /* Nested stored programs recurse on the fiber's stack, so fail before it overflows (STACK-1).
+     */
     if (stack_is_below(stack_floor(run->session->waiter)))
         return stack_report_overrun(&run->diagnostics);
     while (run->at < run->ast->steps.count) {
@@ -233,7 +234,8 @@ enum status routine_steps(struct routine_run *run) {
         if (status == STATUS_OK) status = maybe_yield(run);
         if (status != STATUS_OK) return status;
         run->at = run->next;
-        /* Frees the step's memory (ROUTINE-RUN-1). */
+        /* Frees the memory of the statement or expression that just ran, so that a loop does not
+         * accumulate memory (ROUTINE-RUN-1). */
         if (arena->used_bytes > 0) arena_reset(arena);
     }
     return STATUS_OK;

@@ -141,7 +141,8 @@ static const struct frame_triggers *list_of(const struct firing *firing) {
 enum status routine_fire(void *context, const struct trigger_row *row) {
     struct session *session = context;
     const struct firing firing = {session, row, row->table->definition->database};
-    /* Triggers are stored under their table's name, which a temporary table may have too. */
+    /* A temporary table has no triggers. Triggers are looked up by table name, so without this test
+     * it would fire those of the stored table that it hides. */
     if ((row->table->definition->options & TABLE_TEMPORARY) != 0) return STATUS_OK;
     const struct frame_triggers *list = list_of(&firing);
     enum status status = STATUS_OK;
