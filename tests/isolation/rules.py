@@ -216,6 +216,20 @@ def no_index_locks(divergence):
         for wait in divergence.waits)
 
 
+def undone_key_change(divergence):
+    """A statement has removed a unique key and was undone. InnoDB's lock on the removed entry was implicit, so the undo
+    ends it. Tessera keeps that lock, so a duplicate of the restored key waits before it fails."""
+    outcomes, steps = divergence.mysql.outcomes, divergence.case.steps
+    sent = [event.step for event in divergence.mysql.events[:divergence.at]]
+    waiting = {steps[number].connection for number in divergence.late}
+    rolled_back = {steps[number].connection for number in sent if "ROLLBACK TO" in steps[number].sql}
+    has_undone_removal = any(
+        re.match(r"UPDATE t SET (u|id) |DELETE", steps[number].statement) and steps[number].connection not in waiting
+        and (outcomes.get(number) in CONSTRAINT_ERRORS or steps[number].connection in rolled_back) for number in sent)
+    return has_undone_removal and divergence.steps == divergence.late and all(
+        divergence.expected[number] == "error 1062" or "INSERT IGNORE" in steps[number].statement for number in divergence.late)
+
+
 def unwritten_child(divergence):
     """On InnoDB, an insert that waits for its foreign key's parent has already put its row into the primary index,
     so a locking scan waits for that row. Tessera writes the row only after it has locked the parent."""
@@ -388,6 +402,7 @@ RULES = {
     "no-next-key-locks": no_next_key_locks,
     "no-index-locks": no_index_locks,
     "no-deleted-row-locks": no_deleted_row_locks,
+    "undone-key-change": undone_key_change,
     "unwritten-child": unwritten_child,
     "rejected-key-rows": rejected_key_rows,
     "ddl-queue": ddl_queue,
