@@ -189,6 +189,9 @@ enum status plan_index_merge(struct planner *planner, const struct scan_goal *al
     bool is_on = rule_is_on(planner, RULE_INDEX_MERGE) &&
                  (all->table->rules_off & HINT_RULE_INDEX_MERGE) == 0;
     if (!is_large || !is_on) return STATUS_OK;
+    /* A plan cannot read the hidden row id of a table without a primary key. DISTINCT would then
+     * merge different rows that have equal values. */
+    if (table_row_id_column(all->table->base->definition) >= 0) return STATUS_OK;
     const struct access_path *best = NULL;
     for (uint32_t i = 0; i < all->conjunct_count; i++) {
         struct parts parts;

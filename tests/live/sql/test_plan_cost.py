@@ -279,3 +279,11 @@ def test_statistics_include_undecided_rows(cluster, one_shard):
     plan = cluster.mysql("USE d; ANALYZE TABLE loaded; EXPLAIN SELECT symbol, MAX(id) FROM loaded GROUP BY symbol")
     cursor.execute("ROLLBACK")
     assert "Using index for group-by" in plan, plan
+
+
+def test_an_or_over_two_indexes_keeps_equal_rows_of_a_table_without_a_primary_key(one_shard):
+    cursor = one_shard
+    cursor.execute("CREATE TABLE keyless (a INT, b INT, KEY (a), KEY (b))")
+    cursor.execute("INSERT INTO keyless SELECT post, post FROM reply")
+    cursor.execute("ANALYZE TABLE keyless")
+    assert answer(cursor, "SELECT a, b FROM keyless WHERE a = 1 OR b = 1") == "1,1 1,1"
