@@ -7,8 +7,8 @@
  *     DISTINCT > UNION ALL > SCAN by a
  *                            SCAN by b
  *
- *   (INDEX-MERGE-1) DISTINCT compares all columns that are read, and the primary key is added to
- *       them, so that different rows are never merged.
+ *   (INDEX-MERGE-1) The scans also read the primary key, and DISTINCT compares only that key. Under
+ *       READ UNCOMMITTED a row can change between two scans, and it must still appear only once.
  *   (INDEX-MERGE-2) The merge is chosen only if statistics show that it is cheaper. The overlap of
  *       the arms is unknown, so their rows are added up.
  */
@@ -98,6 +98,13 @@ static bool pays(struct planner *planner, const struct scan_goal *all, uint32_t 
 
 /* ---- the operators ---- */
 
+static bool is_in_primary_key(const struct bound_table *table, uint32_t column) {
+    const struct index_definition *primary = table_primary(table->base->definition);
+    for (uint32_t i = 0; i < primary->part_count; i++)
+        if (primary->parts[i].column == column) return true;
+    return false;
+}
+
 /* Adds the primary key's columns to the columns that are read (INDEX-MERGE-1). Returns false if no
  * slot is left for one of them. */
 static bool columns_complete(struct planner *planner, struct bound_table *table) {
@@ -124,16 +131,24 @@ static struct bound_item item_of(struct planner *planner, uint32_t slot,
     return (struct bound_item){.expr = expr, .type = *type, .slot = slot};
 }
 
-/* Makes one item for each slot that the scans fill, and returns their number. */
+/* Makes one item for each slot that the scans fill, and returns their number. The first
+ * *key_count_out items are the columns of the primary key. */
 static uint32_t items_make(struct planner *planner, const struct scan_goal *all,
-                           struct bound_item **items_out) {
+                           struct bound_item **items_out, uint32_t *key_count_out) {
     const struct bound_table *table = all->table;
     struct bound_item *items =
         arena_array(planner->arena, struct bound_item, table->column_count + 1);
     uint32_t count = 0;
     for (uint32_t i = 0; i < table->column_count; i++) {
         const struct bound_column *column = table->columns[i];
-        if (column != NULL) items[count++] = item_of(planner, column->slot, &column->type);
+        if (is_in_primary_key(table, i))
+            items[count++] = item_of(planner, column->slot, &column->type);
+    }
+    *key_count_out = count;
+    for (uint32_t i = 0; i < table->column_count; i++) {
+        const struct bound_column *column = table->columns[i];
+        if (column != NULL && !is_in_primary_key(table, i))
+            items[count++] = item_of(planner, column->slot, &column->type);
     }
     const struct column_type bytes = column_type_varchar(ROW_INLINE_BYTES_MAX, COLLATION_BINARY);
     if (all->row_slot != UINT32_MAX) items[count++] = item_of(planner, all->row_slot, &bytes);
@@ -167,7 +182,8 @@ static enum status merge_make(struct planner *planner, const struct scan_goal *a
     uint64_t *slots = slots_new(planner);
     slots_of_scan(planner, all->table, slots);
     node_set_slots(planner, set, slots);
-    set->set.item_count = items_make(planner, all, &items);
+    uint32_t key_count;
+    set->set.item_count = items_make(planner, all, &items, &key_count);
     set->set.items = items;
     set->set.is_of_one_table = 1;
     set->set.arm_count = parts->count;
@@ -175,7 +191,8 @@ static enum status merge_make(struct planner *planner, const struct scan_goal *a
     enum status status = scans_make(planner, parts, set);
     struct plan_node *distinct = node_new(planner, PLAN_DISTINCT, set);
     distinct->project.items = items;
-    distinct->project.count = set->set.item_count;
+    distinct->project.count = key_count;
+    distinct->project.hidden_count = set->set.item_count - key_count;
     rule_fired(planner, RULE_INDEX_MERGE);
     *out = distinct;
     return status;

@@ -2,12 +2,13 @@
 
 The work is counted on one shard, where reading a table costs a request for each 1,000 rows. The answers are also checked on
 eight shards, and under SERIALIZABLE, where a loose index scan reads the whole index."""
+import concurrent.futures
 import re
 
 import pymysql
 import pytest
 
-from live import Cluster
+from live import Cluster, wait_until
 
 REQUESTS_MAX = 16
 BYTES_MAX = 30000
@@ -279,6 +280,26 @@ def test_statistics_include_undecided_rows(cluster, one_shard):
     plan = cluster.mysql("USE d; ANALYZE TABLE loaded; EXPLAIN SELECT symbol, MAX(id) FROM loaded GROUP BY symbol")
     cursor.execute("ROLLBACK")
     assert "Using index for group-by" in plan, plan
+
+
+def test_an_index_merge_returns_a_row_once_although_it_changes_between_the_scans(cluster, one_shard):
+    """The reader stops at a named lock after its first scan has returned row 1."""
+    writer = one_shard
+    reader = pymysql.connect(host="127.0.0.1", port=cluster.port, user="root", database="d", autocommit=True).cursor()
+    statement = ("SELECT id, score >= 0 FROM reply WHERE (post IN (0, 1) OR usr = 3) AND "
+                 "IF(id = 3, GET_LOCK('stopped', 0) + GET_LOCK('resume', 300), 1)")
+    assert "Union of ranges" in answer(reader, "EXPLAIN FORMAT=TREE " + statement).replace("T", " ")
+    reader.execute("SET SESSION TRANSACTION ISOLATION LEVEL READ UNCOMMITTED")
+    writer.execute("DO GET_LOCK('resume', 0)")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        rows = pool.submit(answer, reader, statement)
+        wait_until(lambda: answer(writer, "SELECT IS_FREE_LOCK('stopped')") == "0")
+        writer.execute("BEGIN")
+        writer.execute("UPDATE reply SET score = -1 WHERE id = 1")
+        writer.execute("DO RELEASE_LOCK('resume')")
+        rows = rows.result()
+    writer.execute("ROLLBACK")
+    assert rows == "0,1 1,1 10001,1 2,1 20001,1 3,1 30001,1"
 
 
 def test_an_or_over_two_indexes_keeps_equal_rows_of_a_table_without_a_primary_key(one_shard):
