@@ -27,6 +27,8 @@
 #include "sql/statement/statement.h"
 
 #define CHUNK_ROWS 4096
+/* A field may be as long as max_allowed_packet, or this long if that variable is lower. */
+#define FIELD_BYTES_ALWAYS_ALLOWED (64 * MIB)
 
 struct load_target {
     struct slice name;
@@ -221,6 +223,9 @@ static enum status next_value(struct load *load, uint32_t place, struct value *o
         status = STATUS_OK;
     }
     if (status != STATUS_OK) return status;
+    if (field.is_too_long)
+        return diagnostics_error_text(load->session->frame->diagnostics, ER_NET_PACKET_TOO_LARGE,
+                                      "A field of the file is longer than 'max_allowed_packet'");
     if (arena_over_budget(&load->row_arena))
         return diagnostics_over_budget(load->session->frame->diagnostics);
     *out = value_of_field(load, &field);
@@ -407,6 +412,8 @@ enum status load_run(struct session *session, const struct ast_statement *statem
                      has_no_escape ? SLICE_EMPTY : SLICE_LITERAL("\\"));
     load.reader.charset = load.charset;
     load.reader.waiter = session->waiter;
+    load.reader.field_bytes_max =
+        MAX(session->settings->packet_bytes_max, FIELD_BYTES_ALWAYS_ALLOWED);
     arena_open(&load.row_arena, session_source(session), frame_budget_bytes(session));
     status = run(&load);
     arena_close(&load.row_arena);

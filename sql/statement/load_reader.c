@@ -14,11 +14,10 @@
  *   (LOAD-READER-4) In character sets such as sjis, the second byte of a character may equal a
  *       backslash. Such a file is decoded as its pieces arrive, before it is searched for escapes.
  *   (LOAD-READER-5) A file that lacks the stated terminators is one huge field. To bound memory,
- *       the bytes of a field beyond FIELD_BYTES_MAX are discarded.
+ *       the reader discards the bytes of a field beyond field_bytes_max, and marks it as too long.
  */
 #include "sql/statement/load_reader.h"
 
-#include "base/limits.h"
 #include "base/wait.h"
 #include "row/text/collation.h"
 
@@ -101,8 +100,7 @@ enum status load_reader_drain(struct load_reader *reader) {
     return reader->status;
 }
 
-#define BYTES_A_TURN    262144
-#define FIELD_BYTES_MAX MESSAGE_BYTES_MAX
+#define BYTES_A_TURN 262144
 
 static void pass_byte(struct load_reader *reader) {
     reader->at++;
@@ -162,13 +160,14 @@ static bool closes(struct load_reader *reader) {
 
 struct field_state {
     struct buffer text;
+    uint64_t bytes_max;
     bool is_enclosed;
     bool is_escaped_null; /* The field so far is \N. */
 };
 
 /* Appends a byte, unless the field is already too long (LOAD-READER-5). */
 static void keep_byte(struct field_state *field, uint8_t byte) {
-    if (field->text.size <= FIELD_BYTES_MAX) buffer_append_byte(&field->text, byte);
+    if (field->text.size <= field->bytes_max) buffer_append_byte(&field->text, byte);
 }
 
 /* Moves the next byte or escape sequence into the field. */
@@ -212,7 +211,7 @@ static void read_plain(struct load_reader *reader, struct field_state *field) {
 
 enum status load_reader_field(struct load_reader *reader, struct arena *arena,
                               struct load_field *field_out) {
-    struct field_state field = {.text = buffer_of(arena)};
+    struct field_state field = {.text = buffer_of(arena), .bytes_max = reader->field_bytes_max};
     if (reader->line_is_over) return STATUS_END;
     field.is_enclosed = take(reader, reader->format.enclosed);
     if (field.is_enclosed)
@@ -220,6 +219,7 @@ enum status load_reader_field(struct load_reader *reader, struct arena *arena,
     else
         read_plain(reader, &field);
     field_out->text = buffer_slice(&field.text);
+    field_out->is_too_long = field.text.size > field.bytes_max;
     bool may_be_bare = reader->format.enclosed.size > 0 && !field.is_enclosed;
     bool is_bare = may_be_bare && slice_equal(field_out->text, SLICE_LITERAL("NULL"));
     /* Both \N and an unquoted NULL mean NULL (LOAD-READER-2). */

@@ -8,6 +8,7 @@
 struct load_field {
     struct slice text;
     uint8_t is_null;
+    uint8_t is_too_long; /* The field exceeds field_bytes_max, and `text` is only its start. */
 };
 
 struct load_reader {
@@ -21,6 +22,7 @@ struct load_reader {
     const uint8_t *at, *end;
     /* The reader yields through it in long lines. If NULL, it never yields. */
     struct waiter *waiter;
+    uint64_t field_bytes_max; /* The caller sets this before it reads a field. */
     uint32_t since_yield;
     uint8_t is_at_end; /* The last piece has arrived. */
     uint8_t line_is_over;

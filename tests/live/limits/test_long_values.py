@@ -93,3 +93,19 @@ def test_delete_frees_the_memory(cluster, connection, long_row):
 
 def test_no_daemon_has_restarted(cluster):
     assert [cluster.pid(node) for node in NODES] == cluster.first_pids
+
+
+def test_load_data_stores_a_long_field_whole_or_fails(cluster, tmp_path):
+    def load(size):
+        path = tmp_path / "long.txt"
+        path.write_bytes(b"1\t" + b"x" * size + b"\n")
+        return cluster.mysql(f"LOAD DATA LOCAL INFILE '{path}' INTO TABLE d.loaded", "--local-infile=1", check=False)
+
+    cluster.mysql("SET GLOBAL local_infile = ON, GLOBAL max_allowed_packet = 120000512;"
+                  "CREATE TABLE d.loaded (id INT PRIMARY KEY, bytes LONGBLOB)")
+    try:
+        assert "ERROR 1153" in load(121_000_000)
+        assert load(70_000_000) == ""
+        assert cluster.mysql("SELECT LENGTH(bytes) FROM d.loaded", "-N") == "70000000\n"
+    finally:
+        cluster.mysql("SET GLOBAL max_allowed_packet = 268435456; DROP TABLE d.loaded")
