@@ -219,6 +219,9 @@ struct routine_call {
     const struct bound_security *security; /* the view that makes the call, or NULL */
 };
 
+/* The bits of a UUID_SHORT() value below the byte that identifies the SQL daemon. */
+#define UUID_SHORT_COUNTER_BITS 56
+
 struct time_zone; /* sql/expr/timezone.h */
 
 struct eval_context {
@@ -244,6 +247,7 @@ struct eval_context {
     struct random *random;       /* the session's generator, for RAND() without a seed */
     /* The generator state of each RAND(n) call: two words, zeroed when an execution starts. */
     uint64_t *rand_states;
+    uint64_t *uuid_short_last; /* the last UUID_SHORT() of any session of this SQL daemon */
     struct diagnostics *diagnostics;
     struct in_sets *in_sets; /* cache of hashed IN lists (sql/expr/in_set.h), or NULL */
     struct regexps *regexps; /* cache of compiled patterns (sql/expr/function.h), or NULL */

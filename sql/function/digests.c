@@ -305,13 +305,16 @@ static enum status resolve_uuid_short(struct function_call *call) {
     return STATUS_OK;
 }
 
-/* Evaluates UUID_SHORT. The high 32 bits are the seconds since 1970 and the low 32 bits are random,
- * so values increase only from one second to the next. */
+/* Evaluates UUID_SHORT. The top byte identifies the SQL daemon. The other 56 bits are a counter
+ * that never lags behind the clock, at 16 counts per microsecond. So a restarted daemon continues
+ * above its earlier values, unless the clock was set back by more than the time it was down. */
 static enum status eval_uuid_short(const struct expr *expr, struct eval_context *context,
                                    struct value *out) {
     (void)expr;
-    uint64_t seconds = (uint64_t)(eval_clock_us(context) / US_PER_SECOND);
-    *out = value_of_uint(seconds << 32 | (uint32_t)random_u64(context->random));
+    uint64_t *last = context->uuid_short_last;
+    uint64_t daemon = *last >> UUID_SHORT_COUNTER_BITS << UUID_SHORT_COUNTER_BITS;
+    *last = MAX(*last + 1, daemon + (uint64_t)eval_clock_us(context) * 16);
+    *out = value_of_uint(*last);
     return STATUS_OK;
 }
 

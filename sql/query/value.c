@@ -65,6 +65,7 @@ void query_context(struct session *session, struct arena *arena, struct eval_con
         .zone = settings->zone,
         .locale = settings->locale,
         .random = &session->random,
+        .uuid_short_last = &session->server->uuid_short_last,
         .diagnostics = session->frame->diagnostics,
         .facts = facts_of(session, arena),
         .group_concat_bytes_max = settings->group_concat_bytes_max,

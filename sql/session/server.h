@@ -50,7 +50,8 @@ struct sql_server {
     uint64_t wall_us;
     struct sql_counters counters;
     struct random random;
-    struct list sessions; /* The oldest session is first. */
+    uint64_t uuid_short_last; /* The last value of UUID_SHORT(). */
+    struct list sessions;     /* The oldest session is first. */
     struct map sessions_by_id;
     uint64_t statement_bytes_max, memory_bytes;
     uint64_t connections_bytes_max; /* global_connection_memory_limit */

@@ -27,6 +27,7 @@
      SQL_MODE_ERROR_FOR_DIVISION_BY_ZERO)
 
 struct bind_world {
+    struct waiter *waiter;       /* Counts the work of evaluations, if it is not NULL. */
     struct bind_catalog catalog; /* Must be first, because the callbacks cast it to the fixture. */
     struct chunks chunks;
     struct arena arena;
@@ -220,6 +221,7 @@ static inline struct eval_context world_context(struct bind_world *world) {
                                  .sysdate_epoch_us = INT64_C(1709210096789012),
                                  .random = &world->random,
                                  .rand_states = states,
+                                 .uuid_short_last = arena_new(&world->arena, uint64_t),
                                  .diagnostics = &world->diagnostics,
                                  .facts = &facts,
                                  .group_concat_bytes_max = 1024,

@@ -69,3 +69,15 @@ def test_concurrent_grants_on_both_daemons_are_all_kept(ports):
               for port, name in ((first, "a"), (second, "b"))]
     assert [grant.wait(60) for grant in grants] == [0, 0], "a GRANT failed"
     same(first, "SELECT COUNT(*) FROM mysql.tables_priv WHERE user = 'bob'", "40")
+
+
+def test_uuid_short_rises_on_each_daemon_and_never_repeats(cluster):
+    def draw():
+        query = "SELECT " + ", ".join(["UUID_SHORT()"] * 100)
+        return [[int(value) for value in run_sql(port, query).split()] for port in cluster.sql_ports()]
+
+    before = draw()
+    cluster.restart()
+    first, second = (old + new for old, new in zip(before, draw()))
+    assert first == sorted(set(first)) and second == sorted(set(second))
+    assert len(first) == len(second) == 200 and first[-1] < second[0]

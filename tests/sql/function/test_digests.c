@@ -43,6 +43,7 @@ Test(function_digests, names_are_unique) {
         {"uuid() = uuid()", "0"},
         {"substr(uuid(), 15, 1)", "1"},
         {"uuid_short() = uuid_short()", "0"},
+        {"uuid_short() + 1 = uuid_short()", "1"},
         {"is_uuid('6ccd780c-baba-1026-9564-5b8c656024db')", "1"},
         {"is_uuid('6CCD780CBABA102695645B8C656024DB')", "1"},
         {"is_uuid('{6ccd780c-baba-1026-9564-5b8c656024db}')", "1"},
