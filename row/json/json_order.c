@@ -306,8 +306,19 @@ static struct slice take_unquoted(struct cursor *cursor) {
 
 static int compare_values(struct cursor *a, struct cursor *b, uint32_t depth);
 
+/* Returns the size that the string at the cursor has once its escapes are resolved. */
+static size_t unescaped_size(struct cursor cursor) {
+    size_t size = 0;
+    skip(&cursor, 1);
+    while (take_byte(&cursor) >= 0) size++;
+    return size;
+}
+
+/* Orders two keys as json_key_compare orders their unescaped forms: by size, and then by bytes. */
 static int compare_keys(struct cursor *a, struct cursor *b) {
-    int order = json_key_compare(take_string(a), take_string(b));
+    size_t left = unescaped_size(*a), right = unescaped_size(*b);
+    if (left != right) return left < right ? -1 : 1;
+    int order = compare_strings(a, b);
     skip(a, 2); /* ": " */
     skip(b, 2);
     return order;
