@@ -104,7 +104,11 @@ void recovery_refuse(struct recovery *recovery, enum status status) {
         recovery->reason =
             "a stored row is larger than this release supports. Run the release that wrote it.";
         break;
-    default: UNREACHABLE(); /* callers pass only a status that recovery_lacks_room accepts */
+    case STATUS_UNSUPPORTED:
+        recovery->reason = "the redo log has a newer format than this release reads. Run the "
+                           "release that wrote it.";
+        break;
+    default: UNREACHABLE(); /* any other status is one that recovery_lacks_room rejects */
     }
     machine_move(&recovery->machine, RECOVERY_REFUSING);
 }

@@ -50,7 +50,8 @@ struct recovery_options {
 enum recovery_outcome {
     RECOVERY_RUNNING,
     RECOVERY_DONE, /* the log accepts records after redo_appended_position */
-    /* The files are intact but exceed a limit of this store. recovery_reason says which. */
+    /* The files are intact but exceed a limit of this store, or have a newer format.
+     * recovery_reason says which. */
     RECOVERY_REFUSED,
     RECOVERY_CORRUPT, /* the files are damaged; recovery_reason says where */
 };

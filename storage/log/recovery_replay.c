@@ -17,6 +17,8 @@
  *       never reported as synced, and are discarded.
  *   (RECOVERY-REPLAY-4) An unreadable sector counts as a batch that is not intact. The search reads
  *       around it.
+ *   (RECOVERY-REPLAY-5) A batch of a newer format past the end is not a torn tail, because it may
+ *       hold commits. Recovery refuses the log and leaves it unchanged.
  */
 #include "storage/log/recovery_private.h"
 
@@ -96,6 +98,17 @@ static bool proves_damage(struct recovery *recovery, struct slice bytes) {
     return false;
 }
 
+/* Returns whether a sector in `bytes` starts a batch of a newer format that lies past the end of
+ * the log (RECOVERY-REPLAY-5). */
+static bool has_newer_format(const struct recovery *recovery, struct slice bytes) {
+    for (size_t at = 0; at + BATCH_HEADER_BYTES <= bytes.size; at += BATCH_SECTOR_BYTES) {
+        struct batch batch;
+        enum status status = batch_read_header(slice_part(bytes, at, bytes.size), &batch);
+        if (status == STATUS_UNSUPPORTED && batch.lsn >= recovery->end_lsn) return true;
+    }
+    return false;
+}
+
 void recovery_on_searched(struct recovery *recovery, const struct disk_done *done,
                           struct effects *out) {
     struct recovery_place *place = &recovery->place;
@@ -104,6 +117,10 @@ void recovery_on_searched(struct recovery *recovery, const struct disk_done *don
         /* Some sector is unreadable, so continue sector by sector (RECOVERY-REPLAY-4). */
         place->size = BATCH_SECTOR_BYTES;
         recovery_read(recovery, out);
+        return;
+    }
+    if (done->status == STATUS_OK && has_newer_format(recovery, done->bytes)) {
+        recovery_refuse(recovery, STATUS_UNSUPPORTED);
         return;
     }
     if (done->status == STATUS_OK && proves_damage(recovery, done->bytes)) {

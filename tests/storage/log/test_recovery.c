@@ -2,6 +2,7 @@
  * record, leave no gap, invent nothing, and never skip damage. */
 #include <criterion/criterion.h>
 
+#include "base/codec/crc32c.h"
 #include "storage/log/redo_private.h"
 #include "tests/storage/log_world.h"
 
@@ -230,4 +231,28 @@ Test(recovery, stale_batches_of_an_earlier_epoch_are_never_replayed) {
         world_kill(world);
     }
     world_close(world);
+}
+
+/* The batch of a newer format is either the first of its file or follows readable ones. */
+Test(recovery, a_batch_of_a_newer_format_is_refused_and_not_discarded) {
+    enum { CHECKSUM_AT = 4, CHECKED_FROM = 8, FORMAT_AT = 52 };
+    for (int is_first = 0; is_first < 2; is_first++) {
+        struct log_world *world = world_open(5, SEGMENT);
+        recover_whole(world, 5);
+        world_settle(world);
+        uint64_t offset = is_first ? 0 : redo_appended_lsn(world->redo) % SEGMENT;
+        world_append(world, 0, 100);
+        world_settle(world);
+        world_kill(world);
+        struct fake_file *file = fake_disk_file(world->disk, DISK_LOG, 1);
+        uint8_t *header = file->now + offset;
+        memset(header + BATCH_SECTOR_BYTES, 0, file->now_bytes - offset - BATCH_SECTOR_BYTES);
+        cr_assert_eq(header[FORMAT_AT], 1);
+        header[FORMAT_AT] = 2;
+        struct slice checked = slice_of(header + CHECKED_FROM, BATCH_HEADER_BYTES - CHECKED_FROM);
+        store_le32(header + CHECKSUM_AT, crc32c(0, checked));
+        cr_assert_eq(world_recover(world), RECOVERY_REFUSED);
+        cr_assert_not_null(strstr(recovery_reason(world->recovery), "newer format"));
+        world_close(world);
+    }
 }
