@@ -113,6 +113,17 @@ static program_operand negated_if(const struct expr *expr, struct program_builde
     return is_negated ? program_emit_unary(builder, PROGRAM_NOT, truth) : truth;
 }
 
+/* Returns whether the node divides by a value that depends on the row. Shards do not report a
+ * division by zero, which must give a warning, or an error in a strict statement. */
+static bool has_varying_divisor(const struct expr *expr, const struct expr_program *program) {
+    if (expr->kind != EXPR_ARITHMETIC) return false;
+    enum arithmetic_op op = (enum arithmetic_op)expr->operation;
+    if (op != ARITHMETIC_DIV && op != ARITHMETIC_INT_DIV && op != ARITHMETIC_MOD) return false;
+    for (uint32_t i = 1; i < expr->arg_count; i++)
+        if (!is_parameter(expr->args[i], program)) return true;
+    return false;
+}
+
 /* Compiles a chain of arithmetic from left to right. The caller has compiled the first two
  * operands. */
 static enum status emit_arithmetic(const struct expr *expr, struct expr_program *program,
@@ -157,6 +168,7 @@ static enum status emit_binary(const struct expr *expr, struct expr_program *pro
     struct program_builder *builder = program->builder;
     program_operand operands[2];
     if (expr->places != PLACES_OF_TYPE) return STATUS_UNSUPPORTED;
+    if (has_varying_divisor(expr, program)) return STATUS_UNSUPPORTED;
     /* Shards need the escape character as a constant. */
     if (expr->kind == EXPR_LIKE && expr->arg_count > 2) return STATUS_UNSUPPORTED;
     if (expr->kind == EXPR_LIKE && !is_like_pushed(expr, program)) return STATUS_UNSUPPORTED;
