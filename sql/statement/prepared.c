@@ -107,6 +107,9 @@ static enum status prepared_parse(struct session *session, struct prepared_state
     prepared->ast = result.statement;
     if (!statement_is_preparable(prepared->ast->kind))
         return diagnostics_error(session->frame->diagnostics, ER_UNSUPPORTED_PS);
+    /* The client protocol has 16 bits for the number of parameters. */
+    if (prepared->ast->parameter_count > UINT16_MAX)
+        return diagnostics_error(session->frame->diagnostics, ER_PS_MANY_PARAM);
     bool makes_view =
         prepared->ast->kind == AST_CREATE_VIEW || prepared->ast->kind == AST_ALTER_VIEW;
     if (makes_view && prepared->ast->parameter_count > 0)
