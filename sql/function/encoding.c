@@ -7,6 +7,8 @@
 #include "sql/expr/base64.h"
 #include "sql/function/private.h"
 
+#include "base/wait.h"
+
 #include <ctype.h>
 
 static const char hex_digits[] = "0123456789ABCDEF";
@@ -230,6 +232,7 @@ static enum status eval_unhex(const struct expr *expr, struct eval_context *cont
         if (digit < 0) return report_invalid_string(expr, context, text);
         size_t at = (i + text.size % 2) / 2;
         bytes[at] = (uint8_t)(bytes[at] << 4 | digit);
+        waiter_count(context->waiter, 1);
     }
     *out = function_text_result(expr, slice_of(bytes, size));
     return STATUS_OK;

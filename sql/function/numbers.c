@@ -303,7 +303,10 @@ static enum status eval_bit_count(const struct expr *expr, struct eval_context *
     int64_t bits;
     if (bits_is_string(expr->args[0])) {
         int64_t count = 0;
-        for (uint32_t i = 0; i < arg.size; i++) count += __builtin_popcount(arg.bytes[i]);
+        for (uint32_t i = 0; i < arg.size; i++) {
+            count += __builtin_popcount(arg.bytes[i]);
+            waiter_count(context->waiter, 1);
+        }
         *out = value_of_int(count);
         return STATUS_OK;
     }

@@ -27,7 +27,6 @@
      SQL_MODE_ERROR_FOR_DIVISION_BY_ZERO)
 
 struct bind_world {
-    struct waiter *waiter;       /* Counts the work of evaluations, if it is not NULL. */
     struct bind_catalog catalog; /* Must be first, because the callbacks cast it to the fixture. */
     struct chunks chunks;
     struct arena arena;
@@ -37,6 +36,7 @@ struct bind_world {
     struct bound_statement *bound;
     struct random random;
     uint32_t eval_mode;
+    struct waiter *waiter; /* Counts the work of evaluations, if it is not NULL. */
 };
 
 static const struct slice world_sizes[] = {
@@ -224,6 +224,7 @@ static inline struct eval_context world_context(struct bind_world *world) {
                                  .uuid_short_last = arena_new(&world->arena, uint64_t),
                                  .diagnostics = &world->diagnostics,
                                  .facts = &facts,
+                                 .waiter = world->waiter,
                                  .group_concat_bytes_max = 1024,
                                  .packet_bytes_max = 1 << 26};
 }

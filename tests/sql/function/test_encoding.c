@@ -127,3 +127,18 @@ Test(function_encoding, wrong_digits_are_a_warning) {
     cr_assert_str_eq(text, "Incorrect string value: 'xy' for function unhex");
     bind_world_close(&world);
 }
+
+/* A fiber yields after a fixed amount of counted work, so a loop that counts none never yields. */
+Test(function_encoding, unhex_and_bit_count_count_each_byte_as_work) {
+    static const char *const calls[] = {"unhex('0123456789ab')",
+                                        "bit_count(_binary'0123456789ab')"};
+    for (size_t i = 0; i < ARRAY_COUNT(calls); i++) {
+        struct waiter waiter = {0};
+        struct bind_world world;
+        bind_world_open(&world);
+        world.waiter = &waiter;
+        cr_assert_str_neq(world_eval(&world, calls[i]), "NULL");
+        cr_expect_geq(waiter.work, 12, "%s", calls[i]);
+        bind_world_close(&world);
+    }
+}
