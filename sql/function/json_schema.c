@@ -9,6 +9,7 @@
  */
 #include <math.h>
 
+#include "base/text.h"
 #include "base/yielding_sort.h"
 #include "sql/expr/json/args.h"
 #include "sql/function/private.h"
@@ -351,6 +352,29 @@ static bool holds_object(struct walk *walk, struct place place) {
 
 /* ---- references and dispatch ---- */
 
+/* Returns the member or element that one token of a JSON Pointer (RFC 6901) names, or NULL. In a
+ * member's name, ~0 stands for a tilde and ~1 for a slash. */
+static const struct json *pointer_step(const struct json *parent, struct slice token,
+                                       struct arena *arena) {
+    if (parent->kind == JSON_ARRAY) {
+        uint64_t index;
+        bool exists = text_parse_u64(token, &index) == STATUS_OK && index < parent->count;
+        return exists ? &parent->items[index] : NULL;
+    }
+    if (token.size == 0 || memchr(token.data, '~', token.size) == NULL)
+        return json_member(parent, token);
+    struct buffer name = buffer_of(arena);
+    for (size_t i = 0; i < token.size; i++) {
+        uint8_t byte = token.data[i], next = i + 1 < token.size ? token.data[i + 1] : 0;
+        if (byte == '~' && (next == '0' || next == '1')) {
+            byte = next == '0' ? '~' : '/';
+            i++;
+        }
+        buffer_append_byte(&name, byte);
+    }
+    return json_member(parent, buffer_slice(&name));
+}
+
 /* Resolves a $ref such as #/definitions/x. Returns NULL if the target does not exist or is in
  * another document. */
 static const struct json *referred(const struct walk *walk, struct slice name) {
@@ -359,7 +383,8 @@ static const struct json *referred(const struct walk *walk, struct slice name) {
     for (size_t from = 1; at != NULL && from < name.size;) {
         size_t end = from + 1;
         while (end < name.size && name.data[end] != '/') end++;
-        at = json_member(at, slice_part(name, from + 1, end - from - 1));
+        at = pointer_step(at, slice_part(name, from + 1, end - from - 1),
+                          walk->items.context->arena);
         from = end;
     }
     return at;
