@@ -56,9 +56,9 @@ enum status info_engines(struct info_row *row) {
     info_literal(row, "InnoDB");
     info_literal(row, "DEFAULT");
     info_literal(row, "Tessera: sharded, replicated rows in memory, with transactions");
-    info_literal(row, "YES");
-    info_literal(row, "NO");
-    info_literal(row, "YES");
+    info_literal(row, "YES"); /* Transactions */
+    info_literal(row, "YES"); /* XA */
+    info_literal(row, "YES"); /* Savepoints */
     return info_emit(row);
 }
 
