@@ -60,6 +60,10 @@ struct store *store_open(const struct store_options *options, uint64_t now_us,
         arena_copy(&store->common.store_arena, options->node_address);
     store->common.options.node_host = arena_copy(&store->common.store_arena, options->node_host);
     uint64_t region_bytes = (uint64_t)options->memory_bytes + options->memory_spare_bytes;
+    if (region_bytes > MEMORY_REGION_BYTES_MAX)
+        effects_log(out, LOG_LEVEL_WARNING,
+                    SLICE_LITERAL("a storage daemon can use only about 42 GiB of --memory, and the "
+                                  "rest stays unused. Run more storage daemons on this host."));
     uint64_t rows_percent = options->memory_bytes * MEMORY_ROWS_PERCENT / MAX(region_bytes, 1u);
     if (memory_open(&store->common.memory, options->memory, region_bytes,
                     100 - (uint32_t)rows_percent) != STATUS_OK) {

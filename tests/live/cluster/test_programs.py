@@ -5,6 +5,7 @@ import os
 import pathlib
 import re
 import signal
+import subprocess
 
 import pytest
 
@@ -118,3 +119,12 @@ def test_each_option_of_the_example_configuration_is_accepted(daemon, tmp_path):
     succeeds(f"{TOOL}-{daemon}", f"--defaults-file={tmp_path}/all.cnf", "--version")
     (tmp_path / "wrong.cnf").write_text(example + "[tessera]\nno-such = 1\n")
     fails(f"{TOOL}-{daemon}", f"--defaults-file={tmp_path}/wrong.cnf", "--version", saying="unknown option no-such")
+
+
+def test_memory_that_a_storage_daemon_cannot_address_is_reported(tmp_path):
+    """The daemon only reserves address space, so the machine does not need that much memory."""
+    command = [f"{BUILD}/server/tessera-sqld", "--embedded", "--data", tmp_path, "--memory", "70G", "--port", "0"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as daemon:
+        first = next((line for line in daemon.stdout if "stays unused" in line or "ready to serve" in line), "")
+        daemon.kill()
+    assert "WARNING" in first
