@@ -266,6 +266,20 @@ static void member_note_stores(struct controller *controller, struct member *mem
     }
 }
 
+/* Logs that a node is refused because it has seen a newer configuration (R6). A storage daemon
+ * repeats its registration every second, so the line is written once for each of its starts. */
+static void registration_log_refusal(struct controller *controller, struct member *member,
+                                     const struct register_node *request) {
+    if (member->refused_nonce == request->nonce) return;
+    member->refused_nonce = request->nonce;
+    const char *text = arena_printf(
+        controller->out->arena,
+        "node %u is refused: it has seen a newer configuration than meta.sqlite holds. That file "
+        "was probably restored from an old copy. Stop the cluster and put back the newest one.",
+        (unsigned)request->node);
+    effects_log(controller->out, LOG_LEVEL_ERROR, slice_of_text(text));
+}
+
 static void registration_answer(struct controller *controller,
                                 const struct pending_request *pending_request) {
     const struct register_node *request = &pending_request->message->register_node;
@@ -284,6 +298,8 @@ static void registration_answer(struct controller *controller,
     };
     struct member *member = member_of(controller, request->node);
     if (member == NULL || pending_request->status == STATUS_DENIED) return;
+    if (pending_request->status == STATUS_INVALID)
+        registration_log_refusal(controller, member, request);
     if (is_current && !member->is_registered)
         controller->is_decision_wanted = true; /* The node can now be chosen as a primary. */
     member->is_registered = is_current;

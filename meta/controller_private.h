@@ -50,6 +50,7 @@ struct member {
     /* The revision of the cluster configuration that the node had logged when it registered. A
      * revision above the controller's shows that the configuration store is an old copy (R6). */
     uint64_t seen_revision;
+    uint64_t refused_nonce; /* The last registration whose refusal was logged. */
     /* The newest dictionary version that a SQL daemon has, and the oldest one that its statements
      * still use. */
     uint32_t learned_version, in_use_version;

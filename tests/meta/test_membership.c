@@ -172,6 +172,7 @@ Test(membership, a_store_that_is_older_than_a_node_is_refused) {
         .node = A, .role = ROLE_STORAGE, .nonce = 900, .seen_revision = 1000};
     meta_world_send(&world, &message);
     cr_assert_eq(world.last[MESSAGE_REGISTERED].registered.status, STATUS_INVALID);
+    cr_assert(meta_world_has_noted(&world, "is refused: it has seen a newer configuration"));
     meta_world_close(&world);
 }
 
