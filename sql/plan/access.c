@@ -116,7 +116,9 @@ struct access_path *access_from_part(const struct access_input *input, uint32_t 
     path->table = table;
     path->index = index;
     path->parts = arena_alloc_zeroed(input->arena, definition->part_count * sizeof *path->parts);
-    double product = first > 0 ? 256 : 1; /* assumed values of the skipped leading parts */
+    /* The number of key combinations so far. If the first index columns are skipped, they are
+     * assumed to have 256 values. */
+    double product = first > 0 ? 256 : 1;
     for (uint32_t i = first; i < definition->part_count; i++) {
         struct access_part *part = &path->parts[i];
         uint64_t covered = path->covered;
@@ -156,8 +158,9 @@ static void array_estimate(struct access_path *path, const struct access_input *
     path->rows = MAX(1.0, left / scale);
 }
 
-/* Finishes a path through a multi-valued index. The path becomes a full scan unless a condition
- * searches the array (ACCESS-6). */
+/* Finishes a path through a multi-valued index. Unless a condition searches the array, the path is
+ * marked ACCESS_FULL and is not used, because a row with an empty array has no entry in the index
+ * (ACCESS-6). */
 static void path_take_array(struct access_path *path, const struct access_input *input,
                             uint32_t part) {
     path->covered = 0;
@@ -185,10 +188,13 @@ static struct access_path *path_of_parts(const struct access_input *input, uint3
 
 /* ---- OR of ANDs ---- */
 
-#define ARM_WORK_MAX (8 * ACCESS_ARMS_MAX) /* conjuncts examined per index (ACCESS-7) */
+/* Most conditions that are examined for the branches of ORs, per index. It bounds the planning time
+ * (ACCESS-7). */
+#define ARM_WORK_MAX (8 * ACCESS_ARMS_MAX)
 
-/* Returns the input for one arm of an OR: the arm's own conjuncts, followed by the other conjuncts.
- * Other ORs are left out, because their arms would multiply with these. */
+/* Returns the conditions under which one branch of an OR is planned: the branch's own conjuncts,
+ * followed by the scan's other conjuncts. Other ORs are left out, because every combination of
+ * branches would have to be tried. */
 static struct access_input arm_input(const struct access_input *input, struct expr *arm,
                                      uint32_t *own_count_out) {
     struct access_input own = *input;
@@ -311,8 +317,8 @@ bool access_allows_index(const struct access_input *input, uint32_t place) {
 
 #define LONG_OR_ARMS 256
 
-/* Returns the factor by which long ORs raise the cost of a row. An OR that the path does not cover
- * is evaluated for each row, which costs more than reading the row. */
+/* Returns the factor by which long ORs raise the cost of a row. An OR that the path's key ranges do
+ * not enforce is evaluated for each row, which can cost more than reading the row. */
 static double filter_factor(const struct access_path *path, const struct access_input *input) {
     double factor = 1;
     for (uint32_t i = 0; i < MIN(input->conjunct_count, 64u); i++) {
@@ -359,8 +365,9 @@ struct access_path *access_best(const struct access_input *input) {
         if (best == NULL || path_cost(path, input) < path_cost(best, input)) best = path;
     }
     if (best != NULL) return best;
-    /* The index hints exclude the primary key. A query that reads no column then counts the entries
-     * of an allowed index, which CHECK TABLE relies on. Other queries scan the table. */
+    /* No path was found, because the index hints exclude the primary key and no allowed index has a
+     * range. A query that reads no column then scans an allowed index in full, which CHECK TABLE
+     * relies on to count its entries. Other queries scan the table. */
     return whole != NULL && !reads_columns(input->table) ? whole : access_of_index(input, 0);
 }
 

@@ -19,10 +19,14 @@
 
 #include "sql/bind/bound.h"
 
-#define ASSUMED_TABLE_ROWS   1000.0 /* assumed size of a table that has no statistics */
-#define ACCESS_INTERVALS_MAX 131072 /* per index part; a longer list stays a filter */
-#define ACCESS_ARMS_MAX      16384  /* arms of an OR of ANDs that can become key ranges */
-#define ACCESS_POSITIONS_MAX 131072 /* a path that would have more keys uses fewer index parts */
+#define ASSUMED_TABLE_ROWS 1000.0 /* assumed size of a table that has no statistics */
+/* most intervals for one index column; a longer IN list is evaluated as a filter instead */
+#define ACCESS_INTERVALS_MAX 131072
+/* most branches that an OR may have to be turned into key ranges */
+#define ACCESS_ARMS_MAX 16384
+/* Most keys or key ranges of one access path. A path that would have more uses fewer columns of the
+ * index. */
+#define ACCESS_POSITIONS_MAX 131072
 
 enum access_interval_flag {
     ACCESS_LOW_OPEN = 1,
@@ -39,11 +43,11 @@ struct access_interval {
     const struct expr *low, *high;
     uint8_t flags;
     uint16_t escape; /* the escape character, with ACCESS_LIKE */
-    /* For the array part of a multi-valued index, the search condition, such as MEMBER OF. The
-     * point is one of its arguments. */
+    /* For the array column of a multi-valued index, the condition that searches the array, such as
+     * MEMBER OF. `low` and `high` are then the argument that it searches for. */
     const struct expr *search;
-    /* If not NULL, the interval is unbounded, and is read only in executions in which this constant
-     * condition is true. */
+    /* If not NULL, the interval covers all values, but is read only in executions in which this
+     * constant condition is true. An example is `? IS NULL` in `? IS NULL OR c = ?`. */
     const struct expr *only_if;
 };
 
@@ -58,8 +62,8 @@ struct access_part {
     struct access_interval *intervals; /* a key must lie in one of these intervals */
     uint32_t interval_count;
     uint8_t is_points; /* every interval is a single value */
-    /* Set for (a, b) IN ((1, 2), ..). The n-th point of this part is combined only with the n-th
-     * point of the previous part, and not with all of them. */
+    /* Set for b in (a, b) IN ((1, 2), ..). The n-th value of this index column is combined only
+     * with the n-th value of the previous column, and not with all of them. */
     uint8_t is_paired;
     const struct expr *rows; /* the row-valued IN that gave the points, or NULL */
 };
@@ -77,19 +81,20 @@ struct access_path {
     uint32_t index;      /* position in definition->indexes */
     uint32_t part_count; /* leading parts that have intervals; only the last may have ranges */
     struct access_part *parts;
-    /* Bit i is set if conjunct i is true of every row in the positions, so that it needs no filter
-     * (ACCESS-1). Only the first 64 conjuncts can be marked. */
+    /* Bit i is set if condition i of the scan is true of every row in the path's key ranges, so
+     * that it needs no filter (ACCESS-1). Only the first 64 conditions can be marked. */
     uint64_t covered;
     uint32_t used_columns; /* number of leading parts that are compared for equality */
-    double rows;           /* estimated rows read for one set of positions */
+    double rows;           /* estimated rows that one execution of the path reads */
     uint8_t skips; /* A skip scan: exec/skip.c enumerates the values of the first index part. */
     /* `rows` was estimated from the actual bounds and a sample of the index's keys. */
     uint8_t is_sampled;
-    /* The estimate scaled up to a table of at least ASSUMED_TABLE_ROWS rows. Paths are compared by
+    /* `rows`, scaled up as if the table had at least ASSUMED_TABLE_ROWS rows. Paths are compared by
      * this figure, because a cached plan stays in use while a small table grows. */
     double weight;
-    /* The slots of outer rows that the bounds read, as a bit set of slot_words words. It lives in
-     * the arena `sets`, so it is valid only during planning. */
+    /* The values of outer rows that the bounds read, as a bit set over the statement's slots (its
+     * array of column values). It lives in the planner's scratch arena, so it is valid only during
+     * planning. */
     uint64_t *slots;
     /* For an OR of ANDs, one path per arm, all through the same index. The path then reads the
      * union of the arms and has no `parts`. */
@@ -107,8 +112,9 @@ static inline bool access_part_is_single(const struct access_path *path, uint32_
            path->parts[part].interval_count == 1;
 }
 
-/* The paths whose estimated size depends on the statement's literals or parameters. The plan cache
- * keeps one plan for each combination of their sizes (plan/range.c). */
+/* The access paths whose estimated number of rows depends on the statement's literals or
+ * parameters. The plan cache keeps one plan for each combination of these estimates, rounded to
+ * coarse classes (plan/range.c). */
 #define ACCESS_RANGES_MAX 4
 struct access_ranges {
     const struct access_path *items[ACCESS_RANGES_MAX];
@@ -123,18 +129,22 @@ struct access_input {
     const struct table *base;
     struct expr **conjuncts;
     uint32_t conjunct_count;
-    /* The slots that outer tables have filled before this table is read. Bounds may read them. */
+    /* The columns of outer tables that have values before this table is read, as a bit set of
+     * slots. The bounds of key ranges may read them. */
     const uint64_t *known_slots;
     uint32_t slot_words;
     const struct table_statistics *statistics; /* NULL if the table has no statistics yet */
     struct eval_context *eval; /* supplies values for bounds; NULL if there are none yet */
-    /* If not NULL, access_best adds the paths whose size it estimated from a sample. */
+    /* If not NULL, access_best adds the paths whose size it estimated from the statement's values
+     * and a sample of keys. The plan is cached only for values that give similar sizes. */
     struct access_ranges *weighed;
     /* Counts the conjuncts examined for the arms of ORs, to bound the planning time (ACCESS-7). It
      * is NULL outside an OR. */
     uint32_t *arm_work;
     uint8_t takes_invisible; /* INVISIBLE indexes may be used */
-    uint8_t has_fixed_zone;  /* the session's time zone has a fixed offset (ACCESS-INTERVAL-5) */
+    /* The session's time zone has a fixed offset, so a local time can be converted into one key of
+     * a TIMESTAMP index (ACCESS-INTERVAL-5). */
+    uint8_t has_fixed_zone;
 };
 
 /* Returns the best path through one index. If no conjunct restricts the index, the path is
@@ -153,12 +163,12 @@ struct access_path *access_from_part(const struct access_input *input, uint32_t 
 /* Returns whether the index is fully built, is not INVISIBLE, and is not excluded by a hint. */
 bool access_allows_index(const struct access_input *input, uint32_t index);
 /* Estimates the fraction of the index's entries that the path reads with the statement's current
- * values (plan/range.c). Returns false if the path depends on outer rows or has too many positions,
- * or if the index has no sample. */
+ * values (plan/range.c). Returns false if the path depends on outer rows or has too many keys or
+ * ranges, or if the index has no sample. */
 bool access_selectivity(const struct access_path *path, const struct access_input *input,
                         double *selectivity_out);
-/* Returns whether each part of the path is a single point. The keys of two outer rows are then
- * equal or disjoint, so one request can carry the keys of many outer rows. */
+/* Returns whether each index column that the path uses equals a single value. The keys of two outer
+ * rows are then equal or disjoint, so one request can carry the keys of many outer rows. */
 bool access_is_batched(const struct access_path *path);
 /* Returns whether the path uses a full-text or multi-valued index. Such an index has several
  * entries per row, so it returns rows in no useful order. */
@@ -172,7 +182,8 @@ struct access_position {
     struct slice lower, upper;
     bool has_no_upper;
 };
-/* The positions of one execution, sorted by key and without overlap (ACCESS-3). */
+/* The keys or key ranges that one execution of an access path reads, sorted by key and without
+ * overlap (ACCESS-3). */
 struct access_list {
     enum access_kind kind;
     struct access_position *items;
@@ -183,17 +194,18 @@ struct access_positions {
     uint32_t count;
     struct slice packed;
 };
-/* Evaluates the path's bounds for the current row of `context` and returns the positions, allocated
- * in `arena`. */
+/* Evaluates the path's bounds for the current row of `context`, and returns the keys or key ranges
+ * to read, allocated in `arena`. */
 MUST_USE enum status access_find(const struct access_path *path, struct eval_context *context,
                                  struct arena *arena, struct access_list *out);
 struct match_query;
 /* Returns the ranges of a full-text index that lead to every row that the query can match. */
 void access_of_search(const struct match_query *query, struct arena *arena,
                       struct access_list *out);
-/* Reverses the positions for a descending scan, because shards read them in the order given. */
+/* Reverses the list of keys or ranges for a descending scan, because shards read them in the order
+ * given. */
 void access_reverse(struct access_list *list);
-/* Encodes the positions in the form that a scan request carries. */
+/* Encodes the keys or key ranges in the form that a scan request carries. */
 void access_pack(const struct access_list *list, struct arena *arena, struct access_positions *out);
 /* Calls access_find and then access_pack. */
 MUST_USE enum status access_positions(const struct access_path *path, struct eval_context *context,

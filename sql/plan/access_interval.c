@@ -86,8 +86,10 @@ static bool is_name_of(const struct expr *comparison, const struct expr *side,
     if (side->kind != EXPR_CAST || !is_column(side->args[0], input, column)) return false;
     const struct column_type *type = &side->args[0]->type;
     if (type->member_count > MEMBERS_SOUGHT_MAX) return false;
+    /* An ENUM's error value, number 0, also has the name ''. An empty member name would thus stand
+     * for two keys. */
     for (uint32_t i = 0; i < type->member_count; i++)
-        if (type->members[i].size == 0) return false; /* '' is also the name of the error value */
+        if (type->members[i].size == 0) return false;
     return type->kind == COLUMN_ENUM && side->operation == CAST_QUIET &&
            column_kind_is_text(side->type.kind) && comparison->collation == type->collation;
 }
@@ -187,8 +189,9 @@ static bool find_opposite(const struct access_input *input, const struct expr *e
            find_compare(input, expr, opposites[expr->operation], column, found);
 }
 
-/* Adds an unbounded interval for a constant arm of an OR, such as `? IS NULL`. The interval is read
- * only if the arm is true (ACCESS-INTERVAL-3). */
+/* Adds an interval of all values for a constant branch of an OR, such as `? IS NULL` in `? IS NULL
+ * OR c = ?`. The interval is read only in executions in which that branch is true
+ * (ACCESS-INTERVAL-3). */
 static bool find_optional(const struct access_input *input, const struct expr *arm,
                           struct found *found) {
     bool is_constant = (arm->flags & EXPR_STATEMENT_CONSTANT) != 0 &&
@@ -212,7 +215,9 @@ static bool find_outside(const struct access_input *input, const struct expr *lo
     found_add(found, input, (struct access_interval){.high = low, .flags = ACCESS_HIGH_OPEN});
     found_add(found, input, (struct access_interval){.low = high, .flags = ACCESS_LOW_OPEN});
     found->is_optional = true;
-    found->is_exact = false; /* a string too long for a key gives no bound */
+    /* The condition stays a filter, because a string that is too long for a key gives no bound, and
+     * the range is then wider than the condition. */
+    found->is_exact = false;
     return true;
 }
 
@@ -275,7 +280,8 @@ static bool find_null(const struct access_input *input, const struct expr *expr,
                       struct found *found) {
     if (!is_column(expr->args[0], input, column)) return false;
     bool is_negated = (expr->flags & EXPR_IS_NEGATED) != 0;
-    if (is_negated) return false; /* IS NOT NULL matches nearly all rows */
+    /* IS NOT NULL usually matches nearly all rows, so an index would not help */
+    if (is_negated) return false;
     found_add(found, input, (struct access_interval){.flags = ACCESS_IS_NULL});
     return true;
 }
@@ -395,7 +401,9 @@ void access_find_part(const struct access_input *input, struct access_path *path
                       struct access_part *part, const struct index_part *definition) {
     uint64_t taken = 0, exact = 0;
     const bool may_be_optional = part == path->parts && (definition->flags & INDEX_PART_ARRAY) == 0;
-    bool is_optional = false; /* the intervals so far yield to any others (ACCESS-INTERVAL-3) */
+    /* The intervals found so far may span most of the index, as those of `? IS NULL OR c = ?` or `c
+     * <> 5` do. Any other condition on the column replaces them (ACCESS-INTERVAL-3). */
+    bool is_optional = false;
     for (uint32_t i = 0; i < input->conjunct_count; i++) {
         struct found found = {.is_exact = true};
         if (!find_intervals(input, input->conjuncts[i], definition->column, &found)) continue;

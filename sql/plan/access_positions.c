@@ -22,7 +22,8 @@
 #define BOUND_TEMPORAL_FLAGS (TEMPORAL_ALLOW_INVALID | TEMPORAL_TRUNCATE_FRACTION)
 
 struct maker {
-    const struct access_path *path; /* the path, or its current arm */
+    /* the access path or, for an OR, the path of the branch that is being evaluated */
+    const struct access_path *path;
     enum access_kind kind;
     struct eval_context *context;
     struct arena *arena;
@@ -75,7 +76,8 @@ static struct bound bound_of_timestamp(int64_t original_us, uint8_t scale) {
 static struct value near_number(const struct value *original, const struct column_type *type) {
     struct value near = column_type_zero(type);
     enum status status = value_to_uint(original, &near.u);
-    (void)status; /* a value out of range is clamped */
+    /* The status is ignored, because value_to_uint clamps a value that is out of range. */
+    (void)status;
     if (type->kind == COLUMN_BIT)
         near.u = MIN(near.u, UINT64_MAX >> (64 - type->length));
     else
@@ -106,12 +108,15 @@ static enum status bound_eval(struct maker *maker, const struct expr *expr, uint
     struct column_type wide = *type;
     /* A string that is too long must not be truncated, because it equals no stored value. */
     if (column_kind_is_string(type->kind)) wide.length = UINT32_MAX;
-    if (type->kind == COLUMN_BINARY) wide.kind = COLUMN_VARBINARY; /* and must not be padded */
+    /* a BINARY bound must not be padded to the column's length */
+    if (type->kind == COLUMN_BINARY) wide.kind = COLUMN_VARBINARY;
     if (type->kind == COLUMN_YEAR || type->kind == COLUMN_BIT)
         out->value = near_number(&original, type);
     else
         status = value_convert(&original, &wide, &options, maker->arena, &out->value);
-    if (type->kind == COLUMN_ENUM) { /* a non-member may equal the empty error value */
+    /* A string that names no member of the ENUM is looked up as the error value 0, whose name is
+     * the empty string. */
+    if (type->kind == COLUMN_ENUM) {
         if (out->value.kind != VALUE_ENUM) out->value = column_type_zero(type);
         return STATUS_OK;
     }
@@ -162,8 +167,9 @@ static enum status add_between(struct maker *maker, uint32_t part,
     return STATUS_OK;
 }
 
-/* Returns whether a lower bound is inclusive. If the conversion moved v down to c0, `c > v` becomes
- * c > c0. If it moved v up, it becomes c >= c0 (ACCESS-2). */
+/* Returns whether a lower bound is inclusive after its conversion to the column's type. If the
+ * conversion rounded it down, `c >= 5.2` becomes c > 5. If it rounded it up, `c > 5.7` becomes c >=
+ * 6 (ACCESS-2). */
 static enum key_bound low_kind(const struct bound *bound, uint8_t flags) {
     if (bound->moved != 0) return bound->moved < 0 ? KEY_BOUND_EXCLUSIVE : KEY_BOUND_INCLUSIVE;
     return (flags & ACCESS_LOW_OPEN) != 0 ? KEY_BOUND_EXCLUSIVE : KEY_BOUND_INCLUSIVE;
@@ -230,7 +236,8 @@ static enum status add_like(struct maker *maker, uint32_t part,
 
 /* ---- the product ---- */
 
-/* Evaluates a point into maker->values[part]. Sets *is_empty_out if no key can equal it. */
+/* Evaluates the value that an index column must equal into maker->values[part]. Sets *is_empty_out
+ * if no key can equal it. */
 static enum status point_value(struct maker *maker, uint32_t part,
                                const struct access_interval *interval, bool *is_empty_out) {
     *is_empty_out = false;
@@ -247,7 +254,8 @@ static enum status point_value(struct maker *maker, uint32_t part,
 
 static enum status make_part(struct maker *maker, uint32_t part, uint32_t place);
 
-/* Adds one point for each element that a search of a JSON array looks for. */
+/* Adds a key for each array element that a condition such as MEMBER OF or JSON_OVERLAPS looks for
+ * in a multi-valued index. */
 static enum status make_elements(struct maker *maker, uint32_t part,
                                  const struct access_interval *interval) {
     uint32_t document = interval->search->args[0] == interval->low ? 1 : 0;
@@ -269,9 +277,9 @@ static enum status make_elements(struct maker *maker, uint32_t part,
     return status;
 }
 
-/* Adds the positions for all intervals of this index part and the parts after it. `place` is the
- * number of the point chosen in the previous part. For (a, b) IN ((1, 2), ..), b takes only its
- * point with the same number. */
+/* Adds the keys and key ranges for all intervals of index column `part` and the columns after it.
+ * `place` is the number of the value chosen for the previous column. For (a, b) IN ((1, 2), ..), b
+ * takes only its value with the same number. */
 static enum status make_part(struct maker *maker, uint32_t part, uint32_t place) {
     const struct access_part *intervals = &maker->path->parts[part];
     bool is_last = part + 1 == maker->path->part_count;
@@ -306,14 +314,16 @@ static enum status make_part(struct maker *maker, uint32_t part, uint32_t place)
 
 /* ---- sorting and packing ---- */
 
-/* Shape fixed by struct full_key_order. */
+/* Compares two key ranges by their lower bounds. The parameters have a shape fixed by struct
+ * full_key_order. */
 static int position_order(const void *a, const void *b, void *of) {
     (void)of;
     const struct access_position *left = a, *right = b;
     return slice_compare(left->lower, right->lower);
 }
 
-/* Returns the positions in key order. The `item` of each returned item points to a position. */
+/* Sorts the keys or key ranges in maker->positions by their lower bounds. Returns an array in that
+ * order, in which each `item` points to one of them. */
 static const struct abbreviated_item *positions_sorted(const struct maker *maker) {
     const size_t count = maker->count;
     struct abbreviated_item *items = arena_alloc(maker->arena, 2 * count * sizeof *items);
@@ -324,7 +334,8 @@ static const struct abbreviated_item *positions_sorted(const struct maker *maker
     return items;
 }
 
-/* Sorts the positions, drops duplicate keys and merges ranges that touch or overlap (ACCESS-3). */
+/* Sorts the keys or key ranges, drops duplicate keys and merges ranges that touch or overlap, so
+ * that no row is read twice (ACCESS-3). */
 static void positions_join(struct maker *maker) {
     if (maker->count < 2) return;
     const struct abbreviated_item *sorted = positions_sorted(maker);
@@ -351,8 +362,9 @@ static void positions_join(struct maker *maker) {
     maker->count = kept + 1;
 }
 
-/* A row that contains several of the words is still returned only once, because the shard removes
- * such duplicates (FRAGMENT-INVERTED-2). */
+/* Builds one key range for each word of a full-text search. A row that contains several of the
+ * words is still returned only once, because the shard removes such duplicates
+ * (FRAGMENT-INVERTED-2). */
 void access_of_search(const struct match_query *query, struct arena *arena,
                       struct access_list *out) {
     struct maker maker = {.kind = ACCESS_RANGE, .arena = arena};

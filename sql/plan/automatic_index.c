@@ -36,7 +36,7 @@ static bool is_eligible(const struct planner *planner, const struct scan_goal *a
            rule_is_on(planner, RULE_AUTOMATIC_INDEX) && rule_is_on(planner, RULE_HASH_TABLES);
 }
 
-/* Returns whether the expression reads only slots in `own`. */
+/* Returns whether the expression reads only values in `own`, the set of the table's columns. */
 static bool is_all_of(struct planner *planner, const struct expr *expr, const uint64_t *own) {
     uint64_t *read = slots_new(planner);
     expr_slots(expr, read);
@@ -98,8 +98,8 @@ static bool pays(struct planner *planner, const struct scan_goal *all, double fo
                              COST_REQUEST + brought * COST_FETCHED;
 }
 
-/* A table's conditions, split into those that read only the table and those that the hash join
- * evaluates. */
+/* A table's conditions, split for an automatic index. Those that read only the table (`alone`)
+ * filter its rows before they are hashed. The hash join evaluates the others. */
 struct division {
     uint64_t *own; /* the table's slots */
     struct conditions alone;

@@ -24,8 +24,9 @@
 
 static struct plan_scan *scan_below(const struct plan_node *node, const struct bound_table *table);
 
-/* Searches the inner side of a lower inner join for the table's scan. That side is read only after
- * the joins above it have built their hash tables, so their filters are ready. */
+/* Searches the inner side of an inner join for the scan of `table`. The join lies below the hash
+ * join that supplies the Bloom filter, so its inner side is read only after that filter has been
+ * built. */
 static struct plan_scan *scan_of_inner(const struct plan_node *node,
                                        const struct bound_table *table) {
     bool is_kept = node->kind == PLAN_HASH || node->kind == PLAN_LOOP;
@@ -33,7 +34,8 @@ static struct plan_scan *scan_of_inner(const struct plan_node *node,
     return is_read_anew && node->join->kind == JOIN_INNER ? scan_below(node->inner, table) : NULL;
 }
 
-/* Returns the table's scan below `node`, or NULL if there is none that may drop rows early
+/* Returns the scan of `table` below `node`. Returns NULL if there is none, or if an operator in
+ * between counts, sorts or limits rows, so that a Bloom filter must not drop any
  * (PLAN-BLOOM-FILTER-1). */
 static struct plan_scan *scan_below(const struct plan_node *node, const struct bound_table *table) {
     while (node != NULL) {
@@ -64,8 +66,9 @@ static double values_of(struct planner *planner, const struct expr *column) {
     return distinct_values(table, statistics, column->column, MAX(rows, 1.0));
 }
 
-/* Returns whether the filter drops enough rows (PLAN-BLOOM-FILTER-2). Of two joined columns, the
- * values of the one with fewer are assumed to occur in the other. */
+/* Returns whether a Bloom filter would drop enough rows: the scan must be large, and the join's
+ * `keys` must be fewer than half of the column's distinct values (PLAN-BLOOM-FILTER-2). Of two
+ * joined columns, the values of the one with fewer are assumed to occur in the other. */
 static bool pays(struct planner *planner, const struct plan_scan *scan, const struct expr *outer,
                  const struct expr *inner, double keys) {
     bool is_column = inner->kind == EXPR_COLUMN && inner->table->kind == BOUND_BASE;
@@ -92,7 +95,8 @@ static struct expr *slot_for_bloom_filter(struct planner *planner,
     slot->type = type;
     slot->collation = COLLATION_BINARY;
     slot->slot = column->slot;
-    /* constant during the scan, so it is sent as a parameter */
+    /* The Bloom filter does not change during the scan. Marking it as constant makes the scan send
+     * it to the shards as a parameter. */
     slot->flags |= EXPR_STATEMENT_CONSTANT;
     return slot;
 }

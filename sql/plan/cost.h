@@ -14,13 +14,17 @@
 #define COST_RUN        10.0  /* one run of a subquery whose rows are already fetched */
 #define COST_HASH_PROBE 1.0   /* probing a hash table with one row */
 #define COST_HASH_BUILD 1.5   /* inserting one row into a hash table */
-#define COST_WIDER      0.3   /* added for each further table that such a row has columns of */
-#define COST_PAIR       0.3   /* comparing two rows in a nested loop */
-#define COST_LOCKED     10.0  /* locking a row that may not be needed, which blocks others */
+/* added to COST_HASH_BUILD for each further table, if the hashed row is itself the result of a join
+ */
+#define COST_WIDER  0.3
+#define COST_PAIR   0.3  /* comparing two rows in a nested loop */
+#define COST_LOCKED 10.0 /* locking a row that may not be needed, which blocks others */
 
 #define SAMPLE_ROWS_FEW 16 /* a sample with fewer rows is ignored */
 
-#define FIRST_MATCH_ROWS  8.0  /* most rows that a semi-join gets per key: one from each shard */
+/* most rows that a semi-join's lookup gets per key, assuming the first match from each of 8 shards
+ */
+#define FIRST_MATCH_ROWS  8.0
 #define GATHERED_ROWS_MAX 64.0 /* most rows per key for which a subquery's lookups are batched */
 
 /* The safety margin for switching between strategies, such as one full read and one lookup per

@@ -20,9 +20,9 @@ static bool has_subquery(const struct planner *planner, const struct bound_from 
     return has_subquery(planner, from->left) || has_subquery(planner, from->right);
 }
 
-/* Returns whether the relation may be planned as a dependent join. It must have no subquery,
- * because planning marks subqueries as placed, and that cannot be undone if the plan is rejected.
- */
+/* Returns whether the nested join on the inner side of a LEFT JOIN may be planned to run once for
+ * each outer row. It must have no subquery, because planning marks subqueries as placed, and that
+ * cannot be undone if this plan is rejected. */
 static bool may_depend(const struct planner *planner, const struct join_relation *relation) {
     return relation->kind == JOIN_LEFT && !relation->reads_outer_row &&
            relation->from->kind == FROM_JOIN && rule_is_on(planner, RULE_DEPENDENT_JOINS) &&
@@ -46,7 +46,8 @@ enum status join_dependent(struct planner *planner, const struct join_relation *
     const uint64_t rules_used = planner->rules_used;
     struct gathering gathering;
     struct plan_node *inner;
-    /* counted as one run, to rule out an automatic index */
+    /* The NULL input makes the planner count one run and not one per outer row. That keeps it from
+     * building an automatic index, a temporary hash table, for the inner tables. */
     plan_repeat_begin(planner, &gathering, NULL);
     enum status status = plan_from(planner, relation->from, &on, have, &inner);
     plan_repeat_end(planner);

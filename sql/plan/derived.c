@@ -9,7 +9,8 @@
  */
 #include "sql/plan/private.h"
 
-/* limits references to correlated CTEs, each of which needs a plan */
+/* Limits the references to correlated CTEs in one statement, because each such reference is planned
+ * separately. */
 #define CORRELATED_PLANS_MAX 1024
 
 static bool query_names(const struct bound_query *query, const struct bound_cte *cte);

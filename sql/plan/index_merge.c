@@ -31,7 +31,8 @@ struct parts {
     uint32_t count;
 };
 
-/* Returns a copy of the scan goal in which the OR at `conjunct` keeps only the given arms. */
+/* Returns a copy of the scan's table and conditions, in which the OR at index `conjunct` keeps only
+ * the given branches (`arms`). */
 static struct scan_goal want_of(struct planner *planner, const struct scan_goal *all,
                                 uint32_t conjunct, struct expr **arms, uint32_t arm_count) {
     struct scan_goal want = *all;
@@ -105,8 +106,9 @@ static bool is_in_primary_key(const struct bound_table *table, uint32_t column) 
     return false;
 }
 
-/* Adds the primary key's columns to the columns that are read (INDEX-MERGE-1). Returns false if no
- * slot is left for one of them. */
+/* Adds the primary key's columns to the columns that are read, so that the DISTINCT above an index
+ * merge never takes two different rows for one (INDEX-MERGE-1). Returns false if the statement has
+ * no slot left to hold one of them. */
 static bool columns_complete(struct planner *planner, struct bound_table *table) {
     const struct table_definition *definition = table->base->definition;
     const struct index_definition *primary = table_primary(definition);

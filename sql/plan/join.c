@@ -162,8 +162,8 @@ struct bound_table *join_relation_table(const struct join_relation *relation) {
 
 /* ---- one table as the inner side ---- */
 
-/* Fills `want` with the unused conditions that read this table and otherwise only `known`. It does
- * not mark them as used. */
+/* Fills `want` with the unused conditions that read this table, and apart from it only values in
+ * `known`, which are available before the table is read. It does not mark them as used. */
 static void conjuncts_about(struct planner *planner, const struct conditions *conditions,
                             const struct bound_table *table, const uint64_t *known,
                             struct scan_goal *want) {
@@ -225,8 +225,8 @@ static struct plan_node *inner_scan_node(struct planner *planner, struct plan_sc
     return node;
 }
 
-/* Counts the conjuncts of `all` that the lookup keys guarantee. Those in `own`, which read no outer
- * row, are not counted. */
+/* Counts the join conditions that a lookup's keys already guarantee. `all` has all conditions on
+ * the inner table. Those that are also in `own` read no outer row, and are not counted. */
 static uint32_t count_decided(const struct access_path *path, const struct scan_goal *all,
                               const struct scan_goal *own) {
     uint32_t count = 0, next = 0;
@@ -258,8 +258,9 @@ static enum status join_lookup(struct planner *planner, struct bound_table *tabl
     conjuncts_about(planner, conditions, table, known, &own);
     node->join->decided_count = count_decided(path, &all, &own);
     path->covered = 0;
-    /* Record the table's own ranges, because with other values it may be better to read this table
-     * first. */
+    /* Record the key ranges that the table's own conditions give, so that the cached plan is used
+     * only for ranges of similar size. With other literals or parameters it may be better to read
+     * this table first. */
     if (own.conjunct_count > 0) (void)plan_path_recorded(planner, &own);
     struct plan_scan *scan;
     enum status status = plan_scan_with(planner, &own, path, &scan);
@@ -400,7 +401,7 @@ static bool takes_no_hash(const struct join_relation *relation) {
            (relation->from->table->rules_off & HINT_RULE_HASH_TABLES) != 0;
 }
 
-/* Gives the join all conditions that can be evaluated once both sides have a row. */
+/* Gives the join all pending conditions that can be evaluated once both sides have a row. */
 static void join_conditions(const struct joining *joining, const struct plan_node *inner,
                             struct conditions *conditions, struct plan_join *join) {
     struct planner *planner = joining->planner;

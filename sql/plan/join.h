@@ -46,7 +46,8 @@ struct join_step {
     uint8_t inner_count;
 };
 /* Chooses the join order and writes one step for each relation to `steps_out`. Sets
- * where->has_leader if the first table was chosen to serve a LIMIT. */
+ * where->has_leader if the first table was chosen because its first rows are enough to fill the
+ * LIMIT. */
 void join_order_find(struct planner *planner, const struct join_relations *relations,
                      struct conditions *where, const uint64_t *known, struct join_step *steps_out);
 /* The estimated number of rows and the cost of the best join of some relations. */
@@ -55,8 +56,9 @@ struct join_estimate {
 };
 struct join_estimate join_estimate(struct planner *planner, const struct join_relations *relations,
                                    const struct conditions *where, const uint64_t *known);
-/* Returns how many rows of the join must pass a filter before the block's LIMIT stops it. Returns
- * INFINITY if all rows are read, because there is no LIMIT or no index has the order. */
+/* Returns how many joined rows a condition would have to be evaluated for before the block's LIMIT
+ * is reached. Returns INFINITY if all rows are read, because there is no LIMIT or no index has the
+ * order. */
 double join_rows_wanted(struct planner *planner, const struct join_relations *relations,
                         const struct conditions *where, const uint64_t *known);
 /* Returns the sum of the sizes of all base tables in `from`. */
@@ -70,7 +72,7 @@ MUST_USE enum status join_dependent(struct planner *planner, const struct join_r
                                     const struct plan_node *outer, const uint64_t *known,
                                     struct plan_node **out);
 
-/* The join that a block's subqueries are added to. */
+/* The join of a query block's tables, to which its subqueries are added as further relations. */
 struct join_outer_side {
     struct conditions *where;
     const uint64_t *known;
@@ -82,8 +84,8 @@ struct join_outer_side {
 MUST_USE enum status join_materialized(struct planner *planner, const struct join_outer_side *side,
                                        const struct bound_subquery *subquery,
                                        enum plan_join_kind kind, bool *is_joined_out);
-/* Sets condition->is_probed if running the IN subquery for each row costs less than `whole`, the
- * plan that computes all of its values (rewrite/in_to_exists.c). */
+/* Sets condition->is_probed if running the IN subquery once for each outer row costs less than
+ * `whole`, the plan that computes all of its values once (rewrite/in_to_exists.c). */
 MUST_USE enum status join_consider_probe(struct planner *planner,
                                          const struct join_outer_side *side,
                                          const struct plan_query *whole,
@@ -95,16 +97,16 @@ const struct bound_select *join_semijoin_block(struct planner *planner,
 /* Turns joins that only filter the rows of a DISTINCT into semi-joins (rewrite/distinct_join.c). */
 void join_for_distinct(struct planner *planner, struct conditions *where, const uint64_t *known,
                        struct join_relations *relations);
-/* Returns the comparison of an IN with the subquery's select expressions substituted for their
- * slots. */
+/* Returns the comparison of `x IN (SELECT ..)` with its references to the subquery's result columns
+ * replaced by the expressions of the select list. */
 struct expr *join_compared(struct planner *planner, const struct bound_select *select,
                            struct expr *expr);
-/* Returns whether a condition of one of the joins of `from` reads one of the slots. */
+/* Returns whether an ON condition inside `from` reads one of the values in the set `slots`. */
 bool join_on_reads(struct planner *planner, const struct bound_from *from, const uint64_t *slots);
 /* Returns the set of relations that the conditions read, or all relations if they read none. */
 uint64_t join_relations_read(const struct planner *planner, const struct join_relations *relations,
                              const struct conditions *on);
-/* Returns a DISTINCT node over the items, whose slots `input` fills. */
+/* Returns a DISTINCT node that removes the rows of `input` that are equal in the given items. */
 struct plan_node *join_distinct_values(struct planner *planner, struct plan_node *input,
                                        const struct bound_item *items, uint32_t count);
 /* Returns whether some join order satisfies the `after` constraints of all relations. */
@@ -121,8 +123,8 @@ void plan_first_rows_relations(struct planner *planner, const struct conditions 
  * only their first rows need to be read. */
 uint64_t plan_first_rows_leaders(struct planner *planner, const struct conditions *where,
                                  const uint64_t *known, const struct join_relations *relations);
-/* Returns whether the join may be run several times, each time with more rows of its driving table
- * (FIRST-ROWS-4). */
+/* Returns whether the join may be run on only the first rows of its driving table, and run again
+ * with more of them if the LIMIT is not filled (FIRST-ROWS-4). */
 bool plan_may_run_trials(const struct planner *planner, const struct conditions *where,
                          const struct join_relations *relations);
 /* Adds the slots of all tables in `from` to `set`. A merged view contributes the slots of its
@@ -151,8 +153,8 @@ void join_propagate_equalities(struct planner *planner, struct conditions *where
 MUST_USE enum status join_decorrelate_aggregates(struct planner *planner, struct conditions *where,
                                                  const uint64_t *known,
                                                  struct join_relations *relations);
-/* Returns whether at most one distinct value of `inner` can equal the operand, so that a join
- * cannot duplicate rows (IN-TO-SEMIJOIN-2). */
+/* Returns whether at most one distinct value of the subquery's column `inner` can equal the left
+ * operand of IN. Only then can the IN become a join without duplicating rows (IN-TO-SEMIJOIN-2). */
 bool join_equals_one(const struct expr *comparison, const struct expr *inner,
                      const struct expr *operand);
 /* Returns whether the condition is = or <=>, the two operators that a hash join supports. */
@@ -161,15 +163,16 @@ static inline bool join_is_equality(const struct expr *condition) {
            (condition->operation == PROGRAM_EQ || condition->operation == PROGRAM_NULL_SAFE_EQ);
 }
 /* Returns a hash join, or a nested loop join if there is no equality, over an inner side that is
- * already planned. The outer keys may also read the slots in `around`, which may be NULL. */
+ * already planned. The outer keys may also read `around`, a set of columns of enclosing queries,
+ * which may be NULL. */
 struct plan_node *join_kept(struct planner *planner, struct plan_node *outer,
                             struct plan_node *inner, struct plan_join *join,
                             const uint64_t *around);
 /* Returns the relation's table if it is a base table, which can be looked up by key. Otherwise
  * returns NULL. */
 struct bound_table *join_relation_table(const struct join_relation *relation);
-/* Returns the best access path to a table, given the conditions that read only this table and the
- * slots in `known`. */
+/* Returns the best access path to a table. It uses the conditions that read only this table and
+ * `known`, the set of values that are available before the table is read. */
 struct access_path *join_access_path(struct planner *planner, const struct conditions *conditions,
                                      struct bound_table *table, const uint64_t *known,
                                      struct scan_goal *want_out);

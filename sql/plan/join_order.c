@@ -36,19 +36,25 @@
 
 #define EXHAUSTIVE_RELATIONS_MAX 10
 #define GREEDY_STARTS_MAX        8
-#define LOOKUPS_MAX              80 /* lookup estimates cached per relation */
-#define NEIGHBOURS_MAX           4  /* most relations that one lookup key may combine */
-#define FOREIGN_KEYS_MAX         16
-#define NO_CLASS                 64
-#define ROWS_OF_UNKNOWN          1000.0
-#define ROWS_FEW                 100.0
-#define LATERAL_ROWS             10.0    /* assumed rows of a LATERAL table per outer row */
-#define ROWS_FIRST               20.0    /* assumed rows under a LIMIT */
-#define LEADER_COST_MIN          10000.0 /* a cheaper join needs no driving table */
-#define LEADER_GAIN_MIN          4 /* a margin, since the matching rows may all be at the far end */
+/* most lookup cost estimates that the search computes and caches for one relation */
+#define LOOKUPS_MAX 80
+/* most relations whose columns may be combined into one lookup key */
+#define NEIGHBOURS_MAX   4
+#define FOREIGN_KEYS_MAX 16
+#define NO_CLASS         64
+#define ROWS_OF_UNKNOWN  1000.0
+#define ROWS_FEW         100.0
+#define LATERAL_ROWS     10.0 /* assumed rows of a LATERAL table per outer row */
+#define ROWS_FIRST       20.0 /* assumed rows under a LIMIT */
+/* Below this cost, the planner does not look for a join order that can stop early at the LIMIT. */
+#define LEADER_COST_MIN 10000.0
+/* A join order that can stop early at the LIMIT must be this many times cheaper, because the
+ * matching rows may all be at the far end of its first table. */
+#define LEADER_GAIN_MIN 4
 
-/* Every step of the search visits all edges, so their number is limited. Further conditions are
- * ignored in the estimates. */
+/* Limits the edges of the join graph, which are the conditions that read several relations, because
+ * the search visits all edges for each plan that it tries. Further conditions are ignored in the
+ * estimates. */
 #define EDGES_MAX 1024
 
 /* An edge of the join graph: a condition that reads several relations. */
@@ -58,8 +64,9 @@ struct edge {
     uint64_t relations, left, right;
     double selectivity;
     uint32_t owner; /* the relation whose ON has the condition; UINT32_MAX for WHERE */
-    /* For an equality of two columns, their slots and their equivalence class. Other conditions
-     * have the class NO_CLASS. */
+    /* For an equality of two columns, the slots that identify the columns, and the number of the
+     * equivalence class of columns that they belong to. Other conditions have the class NO_CLASS.
+     */
     uint32_t left_slot, right_slot, class;
 };
 
@@ -96,8 +103,12 @@ struct search {
     uint32_t edge_count;
     struct foreign_key foreign_keys[FOREIGN_KEYS_MAX];
     uint32_t foreign_key_count;
-    uint64_t leader;   /* the relation that must come first, as a bit, or 0 (JOIN-ORDER-6) */
-    bool needs_leader; /* use a driving table at any cost, to lock fewer rows (FIRST-ROWS-5) */
+    /* The relation that must come first, so that the join can stop early at the LIMIT, as a bit. It
+     * is 0 if any may come first (JOIN-ORDER-6). */
+    uint64_t leader;
+    /* Choose an order that stops early at the LIMIT even if it costs more, because it locks fewer
+     * rows (FIRST-ROWS-5). */
+    bool needs_leader;
 };
 
 /* The cheapest plan found so far for one set of relations. */
@@ -112,8 +123,8 @@ struct join_path {
 
 /* ---- the join graph ---- */
 
-/* Counts planning work, and may yield to other fibers. That is safe, because the search holds no
- * pointer to statistics between its steps. */
+/* Counts planning work, and may yield to other fibers, which may replace table statistics. That is
+ * safe, because the search holds no pointer to statistics at these calls. */
 static void search_count(const struct search *search, uint64_t work_budget) {
     waiter_count(search->planner->input->waiter, work_budget);
 }
@@ -357,9 +368,9 @@ static const struct found_lookup *lookup_by(struct search *search, uint32_t rela
     return found;
 }
 
-/* Returns the best lookup of a relation after the relations in `set` are joined. If more than
- * NEIGHBOURS_MAX of them are its neighbours, each is tried alone, so keys that combine columns of
- * several are missed. */
+/* Returns the cheapest index lookup of a relation with keys from the relations in `set`, which are
+ * already joined. If more than NEIGHBOURS_MAX of those share a condition with it, each is tried
+ * alone, so keys that combine columns of several are missed. */
 static const struct found_lookup *lookup_find(struct search *search, uint32_t relation,
                                               uint64_t set) {
     uint64_t relations = set & search->facts[relation].neighbours;
@@ -396,7 +407,8 @@ static void predicates_add(struct predicates *predicates, double selectivity, ui
 }
 
 /* Estimates the selectivity of the conditions between two sets of relations, and notes whether one
- * of them can be a hash key. Only edges with the given `owner` count. */
+ * of them can be a hash key. Only the conditions in the ON of relation `owner` count, or those of
+ * WHERE if `owner` is UINT32_MAX. */
 static struct pairing pairing_of(const struct search *search, uint64_t outer, uint64_t inner,
                                  uint32_t owner) {
     struct predicates predicates = {1, 1, 0};
@@ -471,8 +483,9 @@ static struct join_path join_path_extend(struct search *search, uint64_t set,
 
 /* ---- the order ---- */
 
-/* Returns the relations that may be joined after those in `set`. Connected relations are preferred
- * (JOIN-ORDER-1), and ordering constraints are obeyed (JOIN-ORDER-2). */
+/* Returns the relations that may be joined after those in `set`. Relations that share a condition
+ * with the set are preferred, to avoid Cartesian products (JOIN-ORDER-1). A relation that must
+ * follow others, such as the inner side of an outer join, waits for them (JOIN-ORDER-2). */
 static uint64_t candidates(const struct search *search, uint64_t set) {
     uint64_t free = 0, connected = 0;
     if (set == 0 && search->leader != 0) return search->leader;
@@ -528,8 +541,8 @@ static void join_paths_of_halves(const struct search *search, uint64_t set, uint
     }
 }
 
-/* Writes the steps of the best plan for `set` backwards, ending just before steps[end]. Returns the
- * index of the first step. */
+/* Writes the join order of the best plan for `set` into `steps`, from the last relation to the
+ * first, ending just before steps[end]. Returns the index of the first step. */
 static uint32_t steps_fill(const struct join_path *join_paths, uint64_t set,
                            struct join_step *steps, uint32_t end) {
     while (set != 0) {
@@ -652,8 +665,9 @@ static struct join_path search_best(struct search *search, struct join_step *ste
                                                                 : search_greedy(search, steps);
 }
 
-/* Searches again with one of `leaders` as the driving table under a LIMIT (JOIN-ORDER-6). Returns
- * true if it replaced `steps` with that plan. */
+/* Searches again with one of the relations in `leaders` in first place, assuming that only enough
+ * of its rows are read to fill the LIMIT (JOIN-ORDER-6). Returns true if it replaced `steps` with
+ * that join order. */
 static bool search_with_leader(struct search *search, uint64_t leaders,
                                const struct join_path *whole, struct join_step *steps) {
     uint32_t leader = (leaders & BIT(steps[0].relation)) != 0 ? steps[0].relation

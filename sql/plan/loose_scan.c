@@ -19,10 +19,12 @@
 #include "sql/plan/private.h"
 
 #define NEEDS_MAX 16
-/* a seek goes to all shards, and seeks are serial */
-#define COST_SEEK  (COST_MARGIN * COST_REQUEST)
-#define SEEKS_MIN  64
-#define ROWS_AHEAD 8.0 /* matching rows returned per range: one from each shard */
+/* The cost of finding one key prefix. Each seek is a request to all shards, and must wait for the
+ * previous one. */
+#define COST_SEEK (COST_MARGIN * COST_REQUEST)
+#define SEEKS_MIN 64
+/* matching rows returned per key range, assuming one from each of 8 shards */
+#define ROWS_AHEAD 8.0
 
 /* A column that the GROUP or DISTINCT above the scan reads. */
 struct need {
@@ -71,7 +73,8 @@ static bool needs_add_aggregate(struct needs *needs, const struct bound_aggregat
         struct need *need = need_of(needs, aggregate->args[0]);
         if (need == NULL) return false;
         uint8_t type = aggregate->args[0]->type.kind;
-        /* compared by name, not in index order */
+        /* MIN and MAX compare ENUM and SET values by name, but the index orders them by number. So
+         * every value is needed, not only the first and last. */
         need->is_key |= type == COLUMN_ENUM || type == COLUMN_SET;
         need->has_min |= kind == AGGREGATE_KIND_MIN;
         need->has_max |= kind == AGGREGATE_KIND_MAX;
@@ -114,8 +117,8 @@ static const struct need *last_need(const struct needs *needs, const struct inde
     return last;
 }
 
-/* Chooses the shortest prefix to enumerate. The first `end` parts are needed, but trailing ones
- * that equal a constant need no seeks. */
+/* Chooses how many leading index columns the loose scan enumerates with seeks. The query needs the
+ * values of the first `end` columns, but trailing ones that equal a constant need no seeks. */
 static void prefix_choose(const struct access_input *input, uint32_t index, uint32_t end,
                           struct plan_loose_scan *loose) {
     loose->prefix_count = end;
@@ -143,8 +146,9 @@ static double prefixes_of(const struct access_input *input, const struct candida
     return keys > 0 ? MIN(prefixes, (double)keys) : prefixes;
 }
 
-/* Chooses which ends of each range are read for the MIN and MAX of the column at `part`. Returns
- * false if the range may contain NULLs that would hide the result. */
+/* Chooses whether the last entry of each group's key range is read as well as the first, for the
+ * MIN and MAX of the index column `part`. Returns false if the range may contain NULLs that would
+ * hide the result. */
 static bool ends_choose(const struct table *table, const struct need *need, uint32_t part,
                         struct plan_loose_scan *loose) {
     const struct access_path *suffix = loose->suffix;
@@ -158,12 +162,13 @@ static bool ends_choose(const struct table *table, const struct need *need, uint
 }
 
 /* Returns whether every condition is either pushed to the shards or has the same value for a whole
- * range (PLAN-LOOSE-SCAN-2). */
+ * key range. A shard returns only the first matching row of a range, so any other condition could
+ * reject that row and lose the group (PLAN-LOOSE-SCAN-2). */
 static bool conditions_fit(struct planner *planner, const struct scan_goal *want,
                            const struct candidate *candidate) {
     const struct table_definition *definition = want->table->base->definition;
-    /* Slots that have one value within a range. String columns do not qualify, because 'a' and 'A'
-     * can share a range. */
+    /* The columns that have a single value within one key range. String columns do not qualify,
+     * because 'a' and 'A' can share a range. */
     uint64_t *fixed = slots_new(planner);
     slots_add(planner, fixed, want->known);
     for (uint32_t i = 0; i < candidate->loose.prefix_count; i++) {
@@ -232,13 +237,16 @@ static bool scan_make_loose(struct planner *planner, struct plan_node *node,
     }
     if (best.path == NULL) return false;
     const struct plan_scan before = *scan;
-    /* the fallback to a full read ignores the suffix, so keep all filters */
+    /* Keep all conditions as filters. If there are too many prefixes, the scan falls back to
+     * reading the rest of the index, without the ranges on the later columns. */
     best.path->covered = 0;
     if (!plan_scan_change(planner, scan, best.path)) return false;
     uint32_t unpushed = 0;
     for (uint32_t i = 0; i < scan->want->conjunct_count; i++)
         unpushed += !plan_is_pushable(planner, scan->bound, scan->want->conjuncts[i]);
-    if (scan->filter_count > unpushed) { /* not all conditions fit into the program */
+    /* Some conditions did not fit into the pushed-down program. The first row that a shard returns
+     * for a range could then be rejected, so the scan must not be loose. */
+    if (scan->filter_count > unpushed) {
         *scan = before;
         return false;
     }

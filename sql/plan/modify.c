@@ -14,7 +14,8 @@
 
 /* ---- the pushed change ---- */
 
-/* Returns whether a shard can assign the column without help from the SQL daemon (MODIFY-1). */
+/* Returns whether a shard can assign the column without help from the SQL daemon. It cannot if the
+ * column is, for example, part of a unique key or of the partitioning (MODIFY-1). */
 static bool column_is_plain(const struct table_definition *table, uint32_t column) {
     const struct column_definition *definition = &table->columns[column];
     if (definition->type.kind == COLUMN_TIMESTAMP || definition->options != 0) return false;
@@ -88,7 +89,9 @@ static enum status emit_assignments(struct expr_program *program,
     for (uint32_t i = 0; i < target->assignment_count; i++) {
         program_operand operand;
         bool is_counted = (int32_t)target->assignments[i].column == counted;
-        if (is_counted) return STATUS_UNSUPPORTED; /* the AUTO_INCREMENT counter must be raised */
+        /* Not pushed down, because the SQL daemon must raise the table's AUTO_INCREMENT counter
+         * above the new value. */
+        if (is_counted) return STATUS_UNSUPPORTED;
         const struct column_definition *column =
             &target->table->base->definition->columns[target->assignments[i].column];
         if (!is_storable(column, target->assignments[i].value)) return STATUS_UNSUPPORTED;
@@ -133,11 +136,13 @@ static enum status change_program(struct planner *planner, const struct bound_mo
     return status;
 }
 
-/* Returns the pushed change, or NULL if the shards cannot run the statement by themselves. */
+/* Returns the plan with which the shards run the whole UPDATE or DELETE by themselves, or NULL if
+ * they cannot. */
 static struct plan_change *plan_change_make(struct planner *planner,
                                             const struct bound_modify *bound) {
     if (!rule_is_on(planner, RULE_CHANGE_PUSHDOWN) || !change_is_simple(bound)) return NULL;
-    /* a change has only one path */
+    /* An index merge reads several indexes, but a pushed-down UPDATE or DELETE can read only one.
+     */
     if ((planner->rules_used >> RULE_INDEX_MERGE & 1) != 0) return NULL;
     struct scan_goal want = {.table = bound->targets[0].table,
                              .conjuncts = bound->source->where,

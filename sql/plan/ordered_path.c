@@ -49,7 +49,8 @@ static bool gives_order(struct planner *planner, const struct scan_goal *want,
            plan_path_has_order(planner, &scan, query, query->arms[0].select, &goes_back);
 }
 
-/* A query without LIMIT is passed only for MIN or MAX, which need one row. */
+/* Returns a path in the query's order that is expected to find the first rows at much less cost
+ * than `best`, or NULL. A query without LIMIT stands for MIN or MAX, which need one row. */
 struct access_path *plan_ordered_path(struct planner *planner, const struct scan_goal *want,
                                       const struct access_path *best,
                                       const struct bound_query *query) {
@@ -68,7 +69,9 @@ struct access_path *plan_ordered_path(struct planner *planner, const struct scan
             selectivity = MIN(1.0, wanted / MAX(1.0, matching));
             planner->depends_on_ranges = true;
         }
-        bool is_exact = decides_all(want, path); /* then no other path reads fewer rows */
+        /* The path's ranges enforce all conditions, so it reads only matching rows and no other
+         * path reads fewer. */
+        bool is_exact = decides_all(want, path);
         double rows = is_exact ? 0 : path->rows * selectivity;
         if (rows * GAIN_MIN + (is_exact ? 0 : COST_REQUEST) > best->rows || rows >= found_rows)
             continue;

@@ -41,7 +41,9 @@ static enum plan_monotone rising_function(const struct table_definition *definit
     if ((chooser->options & COLUMN_HIDDEN) == 0) return MONOTONE_NOT;
     if (parse_expression(arena, &input, &result) != STATUS_OK) return MONOTONE_NOT;
     const struct ast_expr *call = result.expr;
-    if (is_call_of(call, "FLOOR")) call = call->args[0]; /* needed for fractional seconds */
+    /* A TIMESTAMP with fractional seconds is partitioned by FLOOR(UNIX_TIMESTAMP(c)), which is
+     * monotonic too. */
+    if (is_call_of(call, "FLOOR")) call = call->args[0];
     if (call->arg_count != 1 || call->args[0]->kind != AST_EXPR_COLUMN) return MONOTONE_NOT;
     int32_t column = table_find_column(definition, call->args[0]->column.column);
     if (column < 0) return MONOTONE_NOT;
@@ -49,7 +51,8 @@ static enum plan_monotone rising_function(const struct table_definition *definit
     return monotone_of(call, definition->columns[column].type.kind);
 }
 
-/* Returns a copy of the table whose only index has the given key. */
+/* Returns a copy of the table whose only index has the given key. Partition pruning uses this
+ * made-up index to turn conditions into key ranges. */
 static const struct table *index_on(const struct table *base, const struct key_layout *key,
                                     struct arena *arena) {
     struct table *own = arena_new(arena, struct table);

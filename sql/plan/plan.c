@@ -170,8 +170,9 @@ bool plan_locks_rows(const struct planner *planner, const struct bound_from *fro
     return from->table->lock_mode != LOCK_NONE;
 }
 
-/* Each pass of plan_base over tens of thousands of conditions takes tens of milliseconds, so it
- * yields between the passes. An ordinary statement skips the call. */
+/* Yields between the passes that plan_base makes over a table's conditions, because a pass over
+ * tens of thousands of conditions takes tens of milliseconds. It does nothing for fewer than
+ * MANY_CONDITIONS. */
 static enum status yield_after_pass(struct planner *planner, const struct scan_goal *goal) {
     if (goal->conjunct_count < MANY_CONDITIONS) return STATUS_OK;
     planner->work_budget += (uint64_t)goal->conjunct_count * NODE_WORK;
@@ -410,7 +411,9 @@ enum status plan_select(struct planner *planner, const struct bound_select *sele
     enum status status = plan_rows(planner, select, known, &node);
     if (status != STATUS_OK) return status;
     plan_grouping(planner, select, &node);
-    if (select->is_grouped) planner->merged = merged; /* no merged view is visible above GROUP */
+    /* Operators above GROUP read only group keys and aggregates, so the views that were merged into
+     * this block are forgotten. */
+    if (select->is_grouped) planner->merged = merged;
     status = plan_subqueries(planner, select->group_subqueries, select->group_subquery_count, known,
                              &node);
     if (status != STATUS_OK) return status;
@@ -459,8 +462,9 @@ static enum status plan_arm(struct planner *planner, const struct bound_arm *arm
     return STATUS_OK;
 }
 
-/* Plans one arm of a UNION, EXCEPT or INTERSECT, and then frees the slot sets that this needed. A
- * statement may have thousands of arms, and each set has a bit for every slot of all of them. */
+/* Plans one operand of a UNION, EXCEPT or INTERSECT, and then frees the scratch memory that this
+ * needed. A statement may have thousands of operands, and each of the planner's bit sets has a bit
+ * for every column of all of them. */
 static enum status plan_set_arm(struct planner *planner, const struct bound_query *query,
                                 uint32_t place, const uint64_t *known, struct plan_set_arm *arm) {
     const struct arena_mark mark = arena_mark(planner->sets);
@@ -538,9 +542,9 @@ static enum status plan_query_parts(struct planner *planner, const struct bound_
     return STATUS_OK;
 }
 
-/* Code that walks a plan recurses into the plans of inner queries, so their depths are added and
- * limited here. The longest chain counts twice, because a union's arms and the operators above the
- * union are separate chains. */
+/* Plans a query, and fails if its plan is nested more than PLAN_DEPTH_MAX operators deep. Code that
+ * walks a plan recurses into inner queries, so their depth is added. The query's longest chain of
+ * operators counts twice, because a UNION has one chain in an operand and another above it. */
 enum status plan_query_make(struct planner *planner, const struct bound_query *query,
                             const uint64_t *outer_slots, struct plan_query **out) {
     const uint32_t chain_depth = planner->chain_depth, inner_depth = planner->inner_depth;

@@ -49,15 +49,18 @@ enum plan_kind {
  * certainly not among the join's keys. */
 struct plan_bloom_filter {
     uint32_t column;
-    struct expr *bloom_filter; /* the slot that the join fills before the scan begins */
+    /* Refers to the slot (an element of the execution's array of values) in which the join stores
+     * the filter before the scan begins. */
+    struct expr *bloom_filter;
 };
 
 /* The monotonic function by which a table is partitioned, if partition pruning uses conditions on
  * its argument (plan/partition.c). */
 enum plan_monotone {
-    MONOTONE_NOT, /* the pruning path is over the partitioning columns themselves */
-    /* For the following, the path is over a column, and the partitioning expression is this
-     * function of that column. */
+    /* no such function: pruning uses key ranges over the partitioning columns themselves */
+    MONOTONE_NOT,
+    /* For the following values, the table is partitioned by this function of a date column, and
+     * pruning uses key ranges over that column. */
     MONOTONE_YEAR,
     MONOTONE_DAYS,
     MONOTONE_SECONDS,
@@ -77,8 +80,10 @@ struct plan_loose_scan {
     uint32_t prefix_count;
     const struct access_path *suffix; /* the intervals of the parts after the prefix */
     uint64_t seeks_max;               /* after this many prefixes the rest is read in full */
-    uint8_t reads_last;   /* the last entry of each run is needed as well as the first */
-    uint8_t splits_nulls; /* the part after those of `suffix` is aggregated and may be NULL */
+    uint8_t reads_last; /* the last entry of each run is needed as well as the first */
+    /* The column that MIN reads is nullable and has no condition, so its NULLs and its other values
+     * are read as two ranges. */
+    uint8_t splits_nulls;
 };
 
 struct scan_goal;
@@ -88,7 +93,8 @@ struct plan_scan {
     const struct plan_partitions *partitions; /* NULL if all are read or the table has none */
     /* the filter and projection that run in the shards; empty for whole rows */
     struct slice program;
-    struct expr **parameters; /* the program's parameters, evaluated when the scan starts */
+    /* the parameters of the pushed-down program, evaluated when the scan starts */
+    struct expr **parameters;
     uint32_t parameter_count;
     const struct row_layout *output; /* layout of the rows that the shards return */
     const uint32_t *output_slots;    /* the slot of each output column, for row_scatter */
@@ -100,9 +106,11 @@ struct plan_scan {
     uint8_t is_descending;
     struct expr *limit;           /* the LIMIT that is pushed to the shards, or NULL */
     struct expr *offset_in_limit; /* the OFFSET, which is added to `limit`, or NULL */
-    uint8_t is_whole_statement;   /* the statement's only scan (SCAN_WHOLE_STATEMENT) */
-    uint8_t is_one_enough;        /* one row per key is enough, as for a semi-join */
-    uint8_t is_gathered;          /* fetched for many runs of a subquery at once (plan/gather.c) */
+    /* This is the statement's only scan, so under autocommit it is the whole transaction
+     * (SCAN_WHOLE_STATEMENT). */
+    uint8_t is_whole_statement;
+    uint8_t is_one_enough; /* one row per key is enough, as for a semi-join */
+    uint8_t is_gathered;   /* fetched for many runs of a subquery at once (plan/gather.c) */
     /* For UPDATE and DELETE, the slot that receives the whole stored row, so that it passes through
      * sorts and joins like any value. Otherwise UINT32_MAX. */
     uint32_t row_slot;
@@ -115,9 +123,10 @@ struct plan_scan {
      * OFFSET, is the program's last parameter. */
     uint8_t is_top;
     struct expr *top_limit, *top_offset;
-    /* If not NULL, a slot through which the SORT above limits this scan, and raises the limit when
-     * too few rows come out (rewrite/first_rows.c). SQL NULL in the slot means no limit. A scan
-     * that ends before its limit stores SQL NULL there. */
+    /* If not NULL, a slot (an element of the execution's array of values) through which the SORT
+     * above limits this scan. The sort runs the scan again with a higher limit when too few rows
+     * come out (rewrite/first_rows.c). SQL NULL in the slot means no limit. A scan that ends before
+     * its limit stores SQL NULL there. */
     const struct bound_column *trial;
     /* Bloom filters of hash joins above, which the program also tests (sql/plan/bloom_filter.c). */
     struct plan_bloom_filter *bloom_filters;
@@ -158,7 +167,8 @@ struct plan_join {
     uint32_t decided_count;
     struct plan_node *apply; /* subqueries of the conditions, run for each pair, or NULL */
     uint8_t keeps_order;     /* a lookup join must keep the order of its outer rows */
-    /* The hash table is kept between the runs of a subquery, and the outer side is PLAN_ONCE
+    /* The join is an automatic index for a correlated subquery. Its hash table is kept between the
+     * runs of the subquery, and its outer side is a PLAN_ONCE that gives one row per run
      * (plan/automatic_index.c). */
     uint8_t is_automatic_index;
 };
@@ -191,7 +201,7 @@ struct plan_apply {
     /* The subquery's scans that are fetched for many outer rows at once (plan/gather.c). */
     struct plan_node **gathered;
     uint32_t gathered_count;
-    /* It uses user variables, so it runs for each row even if it is not correlated. */
+    /* The subquery uses user variables, so it runs for each row even if it is not correlated. */
     uint8_t uses_variables;
 };
 
@@ -212,16 +222,21 @@ struct plan_gate {
 struct plan_node {
     enum plan_kind kind;
     struct plan_node *input, *inner; /* `inner` is the right side of a join */
-    uint32_t *slots;                 /* the slots that the node and its inputs fill (SQL-PLAN-1) */
+    /* the elements of the execution's array of values that make up a row of this node (SQL-PLAN-1)
+     */
+    uint32_t *slots;
     uint32_t slot_count;
-    double rows, cost;      /* estimates (SQL-PLAN-2) */
+    double rows, cost;      /* estimates, which affect only the choice of a plan (SQL-PLAN-2) */
     uint8_t may_stop_early; /* its consumer may stop early, so it starts with small batches */
     struct plan_gate gate;
     union {
-        struct plan_scan *scan; /* SCAN, and the inner side of LOOKUP */
+        /* for a SCAN node, including the one on the inner side of a lookup join */
+        struct plan_scan *scan;
         struct {
             const struct bound_table *table; /* the table of a VIRTUAL, DERIVED or JSON node */
-            const struct plan_node *above;   /* VIRTUAL: the FILTER on its rows, or NULL */
+            /* for a virtual table, the FILTER above it, whose conditions it uses to skip rows
+             * early; or NULL */
+            const struct plan_node *above;
         };
         struct plan_join *join;
         struct {
@@ -247,10 +262,12 @@ struct plan_node {
             uint32_t order_count;
             struct expr *limit, *offset; /* for a top-N sort; NULL keeps all rows */
             uint8_t is_distinct;         /* keep only the first of rows with equal sort keys */
-            /* the slot that limits a scan below (see plan_scan), or NULL */
+            /* If not NULL, the slot through which this sort limits an ordered scan below it. The
+             * sort raises the limit and runs its input again if too few rows come out
+             * (plan_scan.trial). */
             const struct bound_column *trial;
-            /* The number of leading sort keys by which that limited scan is ordered, or 0 if it is
-             * ordered by all of them (SORT-2). */
+            /* With `trial`, the number of leading sort keys by which the limited scan is ordered.
+             * It is 0 if that scan's order needs no check for a cut between equal keys (SORT-2). */
             uint32_t trial_key_count;
         } sort;
         struct {
@@ -277,8 +294,10 @@ struct plan_node {
     const uint16_t *collations; /* DERIVED: each column's collation, for UNION DISTINCT */
     struct expr *step_limit, *step_offset; /* LIMIT and OFFSET of a recursive CTE, or NULL */
     uint8_t is_distinct;                   /* the recursive CTE uses UNION DISTINCT */
-    uint8_t is_correlated;                 /* DERIVED: reads slots of other tables or blocks */
-    const struct plan_node *owner;         /* for CTE_WORK and CTE_REUSE, the DERIVED node */
+    /* for a DERIVED node, its query reads columns of other tables or of enclosing queries */
+    uint8_t is_correlated;
+    /* for a reference to a CTE (CTE_WORK or CTE_REUSE), the DERIVED node that computes its rows */
+    const struct plan_node *owner;
     uint32_t depth;  /* height of the operator tree below it, within the same query */
     uint32_t number; /* index of the operator's state in an execution */
 };
@@ -302,7 +321,8 @@ struct plan_modify {
     uint32_t *row_slots;
     /* For each target and assignment, the subqueries that the value reads, or NULL. */
     struct plan_node ***applies;
-    struct plan_node ***view_applies; /* the same for the conditions of WITH CHECK OPTION */
+    /* for each target and condition of WITH CHECK OPTION, the subqueries that it reads, or NULL */
+    struct plan_node ***view_applies;
     /* The source could read a changed row again, so all rows are read before any is written. */
     uint8_t moves_rows;
     uint8_t takes_keys;         /* a unique key value may be removed, which can affect child rows */
@@ -316,11 +336,12 @@ struct plan_change {
     struct plan_gate gate;
     const struct bound_table *bound;
     struct access_path *path;
-    const struct plan_partitions *partitions; /* as in plan_scan */
+    /* the partitions to change; NULL if all may be affected or the table has none */
+    const struct plan_partitions *partitions;
     struct slice program;
     struct expr **parameters;
     uint32_t parameter_count;
-    struct expr *limit; /* NULL unless this is a loose index scan */
+    struct expr *limit; /* the statement's LIMIT, or NULL */
 };
 
 /* The size that a table had at planning. The plan is made again when the size has changed a lot
@@ -338,7 +359,8 @@ struct plan_reads {
     uint32_t kept_tables; /* intermediate results that MySQL would count as temporary tables */
 };
 
-/* A table for which the selectivity of these conjuncts decided for or against a skip scan. */
+/* A table's conditions whose selectivity decided for or against a skip scan. The plan cache reuses
+ * the plan only for values that give a similar selectivity. */
 struct plan_skipping {
     struct bound_table *table;
     struct expr **conjuncts;
@@ -358,23 +380,27 @@ struct plan {
     struct plan_node **view_applies;
     uint32_t node_count, slot_count; /* slot_count includes the slots that the planner added */
     uint8_t locks_rows;              /* at least one scan locks rows */
-    /* After a row is read, a later step may lock another row: a join, a subquery, a stored program
-     * or a write. Batches then change the order of the locks (X16). */
+    /* After it has locked one row, the statement may lock a related one, through a join, a
+     * subquery, a stored program or a write. Locking rows in batches then takes the locks in
+     * another order than InnoDB does, so the statement restarts row by row if it meets a lock
+     * (X16). */
     uint8_t has_lock_steps;
     uint64_t rules_used; /* the rules that fired, as bits of enum plan_rule */
     struct plan_reads reads;
-    struct plan_size *sizes; /* empty for a lookup by unique key, whose plan never changes */
+    /* the sizes of the tables at planning; empty for a lookup by unique key, whose plan never
+     * changes */
+    struct plan_size *sizes;
     uint32_t size_count;
-    /* The plan's choices depended on the values in these ranges, LIKE patterns and skip scan
-     * conditions. `classes` holds the size class that each had at planning, in this order
-     * (plan/range.c). */
+    /* The plan's choices depended on the values in these key ranges, LIKE patterns and skip scan
+     * conditions. `classes` holds a coarse estimate for each of them, in this order. The plan is
+     * reused only for values that give the same classes (plan/range.c). */
     const struct access_path **ranges;
     uint32_t range_count;
     struct expr_patterns patterns;
     struct plan_skipping *skippings;
     uint32_t skipping_count;
-    /* If not NULL, the plan also depended on this LIMIT, whose size class is the last one
-     * (FIRST-ROWS-3). */
+    /* If not NULL, the plan also depended on the size of this LIMIT. The last entry of `classes` is
+     * its order of magnitude at planning (FIRST-ROWS-3). */
     const struct expr *limit, *offset;
     uint8_t *classes;
     uint32_t class_count;
@@ -404,8 +430,9 @@ MUST_USE enum status plan_statement(const struct plan_input *input, struct plan 
 /* Returns whether a table has grown or shrunk so much that the statement should be planned again.
  */
 bool plan_is_outgrown(const struct plan *plan, const struct plan_input *input);
-/* Computes the size classes of the plan's ranges, patterns and LIMIT for the values in `input`. If
- * they differ from plan->classes, another plan may be better. */
+/* Computes coarse size classes for the plan's key ranges, LIKE patterns and LIMIT, with the
+ * literals and parameters in `input`. If they differ from plan->classes, another plan may be
+ * better. */
 void plan_classify(const struct plan *plan, const struct plan_input *input,
                    struct slice *classes_out);
 

@@ -13,7 +13,8 @@
 /* The context of a subquery that runs repeatedly. It collects the scans whose lookups can be
  * batched over the outer rows (plan/gather.c). */
 struct gathering {
-    const uint64_t *rows;  /* the slots of the outer rows; NULL if no scan may be batched */
+    /* the columns of the outer rows, as a set of slots; NULL if no scan may be batched */
+    const uint64_t *rows;
     double runs;           /* estimated number of times that the subquery runs */
     const uint64_t *known; /* slots that are filled before the subquery runs */
     struct plan_node **scans;
@@ -21,13 +22,14 @@ struct gathering {
     struct gathering *outer; /* the context of the enclosing subquery */
 };
 
-/* Rules that compare each key with each item take quadratic time, so they skip longer lists of
- * keys. */
+/* Rules that compare each ORDER BY or GROUP BY key with each select item take quadratic time, so
+ * they skip queries with more keys than this. */
 #define PLAN_KEYS_COMPARED_MAX 256
 
 struct planner {
     const struct plan_input *input;
-    struct arena *arena, *sets; /* `sets` is scratch memory, mostly for sets of slots */
+    /* `arena` holds the plan; `sets` is scratch memory, mostly for bit sets of columns */
+    struct arena *arena, *sets;
     uint32_t slot_words;
     uint32_t node_count, scan_count;
     const struct plan_scan *last_scan; /* the scan planned most recently, or NULL */
@@ -36,11 +38,11 @@ struct planner {
      * query inside it. */
     uint32_t chain_depth, inner_depth;
     uint64_t merged_node_count;  /* expression nodes added by substituting the columns of views */
-    struct cte_open *ctes;       /* the recursive CTEs whose step is being planned */
+    struct cte_open *ctes;       /* the recursive CTEs whose recursive part is being planned */
     struct cte_planned *planned; /* the CTEs that are already materialized, newest first */
     uint32_t correlated_count;   /* references to correlated CTEs that were planned */
-    /* For UPDATE and DELETE, the whole stored row of target table n is kept in slot row_slots + n.
-     */
+    /* For UPDATE and DELETE, the whole stored row of table number n is passed between operators in
+     * slot row_slots + n of the execution's array of values. */
     uint32_t row_slots;
     const struct bound_modify *modify;
     const struct merged_table *merged; /* the views and derived tables merged by rewrite/merge.c */
@@ -54,7 +56,9 @@ struct planner {
     const struct bound_query *limited;
     struct first_groups *first_groups; /* set while planning a block that groups under a LIMIT */
     uint32_t alternative_count; /* subqueries and joins that were planned twice to compare costs */
-    bool depends_on_ranges;     /* a path was chosen by comparing it with the size of a range */
+    /* The choice of an access path depended on the estimated size of a key range, so other literals
+     * or parameters may need another plan. */
+    bool depends_on_ranges;
     /* the first LIMIT whose value affected the plan (FIRST-ROWS-3) */
     const struct expr *limit, *offset;
     bool has_choice;                       /* the plan is more than one lookup by unique key */
@@ -66,8 +70,8 @@ struct planner {
     struct expr_patterns patterns;
     struct plan_skipping *skippings;
     uint32_t skipping_count, skipping_capacity;
-    /* Slots of subqueries that run before their block's tables are read. Scans can send their
-     * values to the shards as parameters. */
+    /* The results of the subqueries that run before their block's tables are read, as a set of
+     * slots. Scans can send these values to the shards as parameters. */
     uint64_t *filled;
 };
 /* Returns whether optimizer_switch and tessera_switch allow the rule. */
@@ -84,8 +88,9 @@ static inline void rule_fired(struct planner *planner, enum plan_rule rule) {
 static inline bool plan_may_try_alternative(struct planner *planner) {
     return planner->alternative_count++ < PLAN_ALTERNATIVES_MAX;
 }
-/* The number of slots that the planner may add to the statement's own. When they run out, less work
- * is pushed to the shards. */
+/* The number of slots (elements of the array in which operators pass values) that the planner may
+ * add to the statement's own, for example for partial aggregates. When they run out, less work is
+ * pushed to the shards. */
 #define PLAN_SLOTS_MORE 64
 
 struct cte_open {
@@ -101,20 +106,24 @@ struct cte_planned {
     struct cte_planned *before;
 };
 
-/* A conjunct that waits to be placed at the lowest node that has all of its slots. */
+/* A conjunct of WHERE or ON that waits to be placed at the lowest operator at which all columns
+ * that it reads have values. */
 struct condition_pending {
     struct expr *expr;
     uint64_t *slots;
     bool is_used;
     /* nondeterministic, like RAND(), so it runs once per fully joined row */
     bool is_for_whole_rows;
-    bool is_decided; /* an equality whose sides both equal the same constant */
-    bool is_probed;  /* an IN whose subquery runs for each row (rewrite/in_to_exists.c) */
+    /* an equality whose sides both equal the same constant, so it removes no further rows */
+    bool is_decided;
+    bool is_probed; /* an IN whose subquery runs once for each outer row (rewrite/in_to_exists.c) */
 };
 struct conditions {
     struct condition_pending *items;
     uint32_t count, capacity;
-    bool has_leader;     /* the first table was chosen to serve a LIMIT (rewrite/first_rows.c) */
+    /* The join's first table was chosen because its first rows are enough to fill the LIMIT
+     * (rewrite/first_rows.c). */
+    bool has_leader;
     bool has_whole_rows; /* all tables are joined, so nondeterministic conditions may be placed */
     const struct bound_select *block; /* the block whose WHERE this is; NULL for an ON */
 };
@@ -127,7 +136,8 @@ struct subqueries_pending {
 };
 void subqueries_open(struct subqueries_pending *pending, struct bound_subquery **items,
                      uint32_t count, struct arena *arena);
-/* Adds the subqueries of a merged table to those of the block. */
+/* Adds the subqueries of a view or derived table that was merged into the current block to that
+ * block's pending subqueries. */
 void subqueries_adopt(struct planner *planner, const struct bound_select *merged);
 /* Returns whether the subquery belongs to the current block and has not been placed yet. */
 bool subquery_is_pending(const struct planner *planner, const struct bound_subquery *subquery);
@@ -140,18 +150,20 @@ void slots_of_result(const struct bound_subquery *subquery, uint64_t *set);
 void subquery_place(const struct planner *planner, const struct bound_subquery *subquery);
 enum apply_place {
     APPLY_FIRST, /* once, before the first row of the input is read */
-    APPLY_ROWS, /* for each input row, or without an input whenever the owner of the node runs it */
+    /* for each input row; without an input, whenever the join or assignment that owns the node runs
+     * it */
+    APPLY_ROWS,
 };
 struct apply_want {
     enum apply_place place;
-    struct plan_node *input; /* NULL outside a subquery that runs repeatedly */
+    struct plan_node *input; /* the node whose rows the subqueries run for, or NULL */
     const uint64_t *have;    /* the slots that the subqueries may read; NULL allows all */
-    /* place only subqueries that these read; NULL places all */
+    /* If not NULL, only the subqueries whose results these conditions read are placed. */
     const struct conditions *conditions;
     const struct conditions *where; /* the block's WHERE, if it filters the input; or NULL */
 };
-/* Makes an APPLY node for the pending subqueries that can run at this place. Sets *out to
- * want->input if there are none. */
+/* Makes an APPLY node, the operator that runs subqueries, for those of the block's subqueries that
+ * are not in the plan yet and that `want` allows. Sets *out to want->input if there are none. */
 MUST_USE enum status plan_apply_make(struct planner *planner, const struct apply_want *want,
                                      struct plan_node **out);
 /* Plans the subqueries of a list of assignments. Returns one APPLY node per assignment, or NULL
@@ -177,7 +189,8 @@ static inline void plan_release(const struct planner *planner, const struct plan
  * hold a pointer to any. */
 MUST_USE enum status plan_yield(struct planner *planner);
 
-/* Returns an empty set of slots, allocated in planner->sets. */
+/* Returns an empty bit set of slots, allocated in planner->sets. A slot is the place of one column
+ * or computed value in the array in which operators pass rows. */
 uint64_t *slots_new(struct planner *planner);
 /* Returns whether every slot of `part` is in `set`. */
 bool slots_contain(const struct planner *planner, const uint64_t *set, const uint64_t *part);
@@ -189,14 +202,16 @@ void slots_of_table(const struct bound_table *table, uint64_t *set);
 /* Allocates a node above `input`, which may be NULL. The node inherits the input's slots and
  * estimates. */
 struct plan_node *node_new(struct planner *planner, enum plan_kind kind, struct plan_node *input);
-/* Sets node->slots to the set's slots. */
+/* Sets node->slots, the list of values that make up the node's rows, to the members of the bit set.
+ */
 void node_set_slots(struct planner *planner, struct plan_node *node, const uint64_t *set);
 /* Returns a new set with the slots that the node and its inputs fill. */
 uint64_t *node_slots(struct planner *planner, const struct plan_node *node);
 
 /* Appends a conjunct to the pending conditions, with the columns of merged views replaced. */
 void conditions_add(struct planner *planner, struct conditions *conditions, struct expr *expr);
-/* Returns the unused conditions whose slots are all in `have`, and marks them as used. */
+/* Returns the conditions that are not yet placed and that read only values in the set `have`, and
+ * marks them as used. */
 void conditions_take(struct planner *planner, struct conditions *conditions, const uint64_t *have,
                      struct expr ***list_out, uint32_t *count_out);
 /* Puts a FILTER above the node for the unused conditions that can be evaluated there. Returns the
@@ -221,8 +236,8 @@ bool plan_is_repeatable(const struct expr *expr);
 /* Returns the expression with each column of a merged view replaced by the expression that defines
  * it. */
 struct expr *plan_merged_expr(struct planner *planner, struct expr *expr);
-/* Adds a PROJECT above FROM that fills the slots of the merged views' columns. Returns the node
- * itself if no operator reads these slots. */
+/* Adds a PROJECT above FROM that computes the columns of the block's merged views. Returns the node
+ * itself if no operator reads these columns. */
 struct plan_node *plan_merged_slots(struct planner *planner, const struct bound_select *select,
                                     struct plan_node *node);
 /* Returns whether a column of one of the block's merged tables calls a stored function. */
@@ -251,7 +266,9 @@ bool plan_is_null_with(const struct expr *expr, const uint64_t *slots);
 /* Constant propagation: where a condition says that a column equals a constant, substitutes the
  * constant in the other conditions (rewrite/constant.c). */
 void plan_propagate_constants(struct planner *planner, struct conditions *where);
-/* Moves the conditions that read only `known` from `where` into the one-time filter `gate`. */
+/* Moves the conditions that read none of the block's tables, but only values in `known`, from
+ * `where` into `gate`. That is a one-time filter, which is evaluated once before any row is read.
+ */
 void plan_gate_take(struct planner *planner, struct conditions *where, const uint64_t *known,
                     struct plan_gate *gate);
 /* Attaches the one-time filter to the node. Returns a PLAN_NEVER node instead if a condition is
@@ -272,10 +289,11 @@ MUST_USE enum status plan_table(struct planner *planner, struct bound_table *tab
 /* Plans the rows of a block before any grouping: FROM, WHERE and their subqueries. */
 MUST_USE enum status plan_rows(struct planner *planner, const struct bound_select *select,
                                const uint64_t *known, struct plan_node **out);
-/* Returns the slot for the table's whole stored row, or UINT32_MAX if the statement does not change
- * the table. */
+/* Returns the slot in which UPDATE or DELETE passes the table's whole stored row between operators.
+ * Returns UINT32_MAX if the statement does not change the table. */
 uint32_t plan_row_slot(const struct planner *planner, const struct bound_table *table);
-/* Adds the slots of the table's columns, and its row slot if it has one, to `set`. */
+/* Adds to `set` the slots that a scan of the table fills: its columns and, if the statement changes
+ * the table, its whole stored row. */
 void slots_of_scan(const struct planner *planner, const struct bound_table *table, uint64_t *set);
 
 /* Puts a PROJECT above *node for values that HAVING or a window needs before the select list is
@@ -325,15 +343,16 @@ void plan_first_rows_begin(struct planner *planner, const struct bound_query *qu
  * row. Otherwise returns the node itself. */
 struct plan_node *plan_first_rows(struct planner *planner, struct plan_node *node,
                                   const struct conditions *where);
-/* Returns the size class of LIMIT plus OFFSET. Statements share a plan only if their classes are
- * equal. */
+/* Returns the size class of LIMIT plus OFFSET, a coarse measure of its magnitude. Statements share
+ * a cached plan only if their classes are equal. */
 uint8_t plan_limit_class(const struct expr *limit, const struct expr *offset,
                          struct eval_context *eval);
-/* Returns a typical row count for the size class of the query's LIMIT, or INFINITY for a LIMIT in
- * the thousands. The cached plan is then valid only for that class. */
+/* Returns a typical row count for LIMITs of about the size of the query's, or INFINITY for a LIMIT
+ * in the thousands. It records that the cached plan is valid only for LIMITs in the same size
+ * class. */
 double plan_limit_rows(struct planner *planner, const struct bound_query *query);
-/* Returns the first scan of the joins at `node`, if it can be run with a growing row limit.
- * Otherwise returns NULL. */
+/* Returns the first scan of the joins at `node`, if it can be limited to its first rows and run
+ * again with a higher limit when they do not fill the LIMIT. Otherwise returns NULL. */
 struct plan_node *plan_leading_scan(struct plan_node *node);
 /* Makes the scan `node` return its rows in the query's order, up to a limit that it reads from a
  * new slot. Returns that slot, or NULL if no index has the order. */
@@ -346,7 +365,8 @@ static inline bool index_has_column(const struct index_definition *index, uint32
     return false;
 }
 
-/* These make a statement read its whole source first, if it must (plan/source_buffer.c). */
+/* plan_buffer_insert and plan_buffer_update make a statement read all its source rows before it
+ * writes any, if it could otherwise read its own changes (plan/source_buffer.c). */
 void plan_buffer_insert(struct planner *planner, const struct bound_insert *insert,
                         struct plan_query *query);
 void plan_buffer_update(struct planner *planner, struct plan_modify *plan);
@@ -360,8 +380,10 @@ const struct bound_query *plan_with_implicit_order(struct planner *planner,
 struct first_groups {
     const struct bound_query *query;
     const struct bound_select *select;
-    const struct bound_column *trial; /* the slot that limits the driving scan, or NULL */
-    uint32_t key_count; /* number of leading sort keys by which that scan is ordered */
+    /* the slot through which the sort limits the rows of the join's first scan, or NULL */
+    const struct bound_column *trial;
+    /* the number of leading sort keys by which the join's first scan is ordered */
+    uint32_t key_count;
 };
 /* Starts the planning of a query that has GROUP BY or DISTINCT under a LIMIT. Returns NULL for any
  * other query. */
@@ -369,15 +391,15 @@ struct first_groups *plan_first_groups_begin(struct planner *planner,
                                              const struct bound_query *query);
 /* Returns whether the conditions are the WHERE of the block that planner->first_groups is about. */
 bool plan_wants_first_groups(const struct planner *planner, const struct conditions *where);
-/* Returns whether the first groups can be computed from the first rows of some index of the table.
- */
+/* Returns whether, for GROUP BY or DISTINCT under a LIMIT, the first groups of the result can be
+ * computed from the first rows of some index of the table. */
 bool plan_leads_groups(struct planner *planner, const struct scan_goal *want,
                        const struct access_path *best);
-/* Gives the first scan of the block's FROM a growing row limit, if its first rows determine the
- * first groups. */
+/* For GROUP BY or DISTINCT under a LIMIT, limits the first scan of the block's FROM if its first
+ * rows determine the first groups. The limit grows at execution until enough groups come out. */
 void plan_first_groups_scan(struct planner *planner, struct plan_node *from);
-/* Adds ORDER BY and LIMIT above a block whose scan has a growing row limit. Returns NULL if no scan
- * has one. */
+/* Adds ORDER BY and LIMIT above a block whose first scan plan_first_groups_scan has limited.
+ * Returns NULL if it has limited none. */
 struct plan_node *plan_first_groups_end(struct planner *planner, const struct first_groups *groups,
                                         struct plan_node *root);
 
@@ -440,10 +462,11 @@ bool plan_depends_on_order(const struct planner *planner, const struct bound_sel
 
 struct scan_goal {
     struct bound_table *table;
-    struct expr **conjuncts; /* conditions that read only this table and `known` */
+    struct expr **conjuncts; /* conditions that read only this table and the values in `known` */
     uint32_t conjunct_count;
-    const uint64_t *known; /* slots that the bounds of key ranges may read */
-    uint32_t row_slot;     /* the slot for the whole stored row, or UINT32_MAX */
+    /* the values that are available before the scan, which the bounds of key ranges may read */
+    const uint64_t *known;
+    uint32_t row_slot; /* the slot for the whole stored row, or UINT32_MAX */
 };
 /* Chooses a scan's access path and compiles its program for the shards. Conditions that cannot be
  * pushed down go to scan->filter. */
@@ -464,7 +487,8 @@ struct access_path *plan_path_best(struct planner *planner, const struct scan_go
 /* Returns the best access path like plan_path_best, and also records that the plan depends on the
  * sizes of the ranges that were compared. */
 struct access_path *plan_path_recorded(struct planner *planner, const struct scan_goal *want);
-/* Stores in the plan the values that its choices depended on, and their size classes
+/* Stores in the plan the key ranges, LIKE patterns and LIMIT that its choices depended on, each
+ * with a coarse size class. The plan cache reuses the plan only for the same classes
  * (plan/range.c). */
 void plan_keep_ranges(struct planner *planner, struct plan *plan);
 /* Returns the table's statistics, or NULL if there are none yet. Records the table's size for
@@ -472,7 +496,8 @@ void plan_keep_ranges(struct planner *planner, struct plan *plan);
 const struct table_statistics *plan_statistics(struct planner *planner, const struct table *table);
 /* Returns whether the shards can evaluate the expression on the table's rows. */
 bool plan_is_pushable(struct planner *planner, const struct bound_table *table, struct expr *expr);
-/* Adds a slot for a value that the planner introduces. Returns NULL if no slot is left. */
+/* Adds a slot to the statement's array of values, for a value that the planner introduces, such as
+ * a partial aggregate. Returns NULL if no slot is left. */
 struct bound_column *plan_slot_new(struct planner *planner, const struct bound_table *table,
                                    const struct column_type *type);
 /* Plans an OR as a union of scans of different indexes (plan/index_merge.c). Sets *out to NULL if
@@ -492,8 +517,9 @@ struct plan_node *plan_automatic_index_of_kept(struct planner *planner, struct p
 double plan_selectivity(struct planner *planner, const struct scan_goal *want, uint64_t covered);
 /* The aggregation or top-N sort that a scan's program performs in the shards. */
 struct scan_push {
-    const struct plan_group *group; /* the node below the APPLY, or NULL */
-    /* the top-N sort keys; order_exprs has them in terms of columns */
+    const struct plan_group *group; /* the aggregation, or NULL for a top-N sort */
+    /* The sort keys of a top-N sort. order_exprs has the same keys as expressions over the table's
+     * columns. */
     const struct bound_order *orders;
     struct expr **order_exprs;
     uint32_t order_count;
@@ -523,7 +549,8 @@ bool plan_scan_change(struct planner *planner, struct plan_scan *scan, struct ac
 struct access_path *plan_ordered_path(struct planner *planner, const struct scan_goal *want,
                                       const struct access_path *best,
                                       const struct bound_query *query);
-/* Returns whether plan_scan_in_order would succeed for a scan of `best`. */
+/* Returns whether a scan whose cheapest path is `best` could return its rows in the order of the
+ * query's ORDER BY, through that index or another. It changes no scan. */
 bool plan_has_ordered_path(struct planner *planner, const struct scan_goal *want,
                            const struct access_path *best, const struct bound_query *query);
 
@@ -541,8 +568,8 @@ struct bound_order plan_group_order(struct planner *planner, const struct expr *
 struct plan_node *plan_order_and_limit(struct planner *planner, struct plan_node *root,
                                        const struct bound_query *query,
                                        const struct bound_select *select);
-/* Adds ORDER BY and LIMIT like plan_order_and_limit, but postpones no select items. `late` is the
- * PROJECT that the caller will put on top, or NULL. */
+/* Adds ORDER BY and LIMIT like plan_order_and_limit, but does not move any select items above them.
+ * `late` is a PROJECT that the caller will put on top to compute such items, or NULL. */
 struct plan_node *plan_sort_and_limit(struct planner *planner, struct plan_node *root,
                                       const struct bound_query *query,
                                       const struct bound_select *select,

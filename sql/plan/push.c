@@ -48,7 +48,9 @@ static bool is_named(const struct column_type *type) {
  * discount)). */
 static bool is_number_of(struct planner *planner, struct expr *expr, const struct plan_scan *scan) {
     bool is_real = column_kind_is_real(expr->type.kind);
-    if (is_real && expr->type.scale < SCALE_NOT_FIXED) return false; /* storing it would round it */
+    /* A FLOAT or DOUBLE with a fixed number of decimals would be rounded when the shard encodes it.
+     */
+    if (is_real && expr->type.scale < SCALE_NOT_FIXED) return false;
     return is_summed_exactly(&expr->type) && expr->places == PLACES_OF_TYPE &&
            plan_is_pushable(planner, scan->bound, expr);
 }
@@ -63,8 +65,9 @@ static bool aggregate_may_push(struct planner *planner, const struct bound_aggre
     switch (kind) {
     case AGGREGATE_KIND_COUNT: return true;
     case AGGREGATE_KIND_ANY_VALUE:
-        /* Applications that turn ONLY_FULL_GROUP_BY off expect the group's first row, as MySQL
-         * gives it, and no shard knows whether it has that row. */
+        /* With ONLY_FULL_GROUP_BY off, applications expect an ungrouped column to come from the
+         * group's first row, as in MySQL. No shard knows whether it has that row, so the aggregate
+         * is then not pushed down. */
         return arg->type.kind != COLUMN_TIMESTAMP && !planner->input->bound->has_ungrouped_columns;
     case AGGREGATE_KIND_SUM:
     case AGGREGATE_KIND_AVG: return is_summed_exactly(&arg->type);

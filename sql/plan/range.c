@@ -82,7 +82,8 @@ static bool selectivity_of_positions(const struct access_path *path,
     const double nulls = lacks_null_mark(path) ? null_fraction(path, statistics, arena) : 0;
     *selectivity_out = 0;
     if (lacks_null_mark(path) && path->part_count > 0 && access_part_has_null(&path->parts[0])) {
-        /* Any other value matches at most one row, which is negligible. */
+        /* The index is unique, so each value other than NULL matches at most one row, which is
+         * negligible. */
         *selectivity_out = nulls;
         return path->part_count == 1 && path->parts[0].is_points;
     }
@@ -119,8 +120,8 @@ static uint8_t class_of(double selectivity) {
     return (uint8_t)MIN((double)CLASS_MAX, -log2(selectivity) / 2);
 }
 
-/* Returns the size class of the rows that satisfy the conditions of a possible skip scan (RANGE-3).
- */
+/* Returns the size class (a coarse logarithm of the selectivity) of the conditions that decided for
+ * or against a skip scan (RANGE-3). */
 static uint8_t class_of_skipping(const struct plan *plan, const struct plan_input *input,
                                  const struct plan_skipping *skipping) {
     struct plan_input own = *input;
@@ -140,7 +141,9 @@ static uint8_t class_of_skipping(const struct plan *plan, const struct plan_inpu
 void plan_classify(const struct plan *plan, const struct plan_input *input,
                    struct slice *classes_out) {
     uint8_t *classes = arena_alloc(input->arena, plan->class_count);
-    for (uint32_t i = 0; i < plan->patterns.count; i++) /* one class per LIKE pattern (RANGE-2) */
+    /* The class of a LIKE pattern says whether it may be very slow to match, which decides whether
+     * it is pushed to the shards (RANGE-2). */
+    for (uint32_t i = 0; i < plan->patterns.count; i++)
         classes[plan->range_count + i] = expr_pattern_is_slow(plan->patterns.items[i], input->eval);
     for (uint32_t i = 0; i < plan->skipping_count; i++)
         classes[plan->range_count + plan->patterns.count + i] =
@@ -160,7 +163,8 @@ void plan_classify(const struct plan *plan, const struct plan_input *input,
     *classes_out = slice_of(classes, plan->class_count);
 }
 
-/* Returns whether another size of one of the ranges could lead to a better plan (RANGE-1). */
+/* Returns whether other literals or parameters, by changing the size of a key range, could lead to
+ * a better plan (RANGE-1). */
 static bool has_choice_by_size(const struct planner *planner) {
     const struct access_ranges *ranges = &planner->ranges;
     if (ranges->count != 1 || planner->scan_count > 1 || planner->depends_on_ranges)

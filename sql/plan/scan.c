@@ -42,8 +42,8 @@ static void scan_columns(struct planner *planner, struct plan_scan *scan) {
     }
 }
 
-/* The expression is compiled on a builder of its own, so that a rejected condition leaves no
- * instructions in the scan's real program. */
+/* Returns whether the shards can evaluate the expression. It is compiled into a throwaway program,
+ * so that a rejected condition leaves no instructions in the scan's real one. */
 bool plan_is_pushable(struct planner *planner, const struct bound_table *table, struct expr *expr) {
     if (!rule_is_on(planner, RULE_CONDITION_PUSHDOWN)) return false;
     struct program_builder builder;
@@ -80,7 +80,9 @@ static void scan_split(struct planner *planner, struct plan_scan *scan,
  * rest. */
 struct filter_code {
     struct program_builder *builder;
-    program_operand result; /* is true only if the last condition is reached and is true */
+    /* the register for the AND's result, which is true only if the last condition is reached and is
+     * true */
+    program_operand result;
     uint32_t *jumps;
     uint32_t done, count;
 };
@@ -142,8 +144,8 @@ static void filter_add_some(struct filter_code *code, struct expr_program *progr
         if (weight_of(pushed[i]) == weight) filter_add_expr(code, program, pushed[i]);
 }
 
-/* The cheap conditions come first, then the Bloom filters, and then the other conditions in the
- * order of the SQL text. */
+/* Emits the filter of a scan's pushed-down program. The cheap conditions come first, then the Bloom
+ * filters, and then the other conditions in the order of the SQL text. */
 void plan_emit_filter(struct expr_program *program, const struct plan_scan *scan) {
     uint32_t count = scan->pushed_count + scan->bloom_filter_count;
     if (count == 0) return;

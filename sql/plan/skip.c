@@ -39,8 +39,8 @@ static double cost_skipping(struct planner *planner, const struct scan_goal *wan
     return (values + 1) * COST_REQUEST + values * COST_KEY + path->rows;
 }
 
-/* Records the conditions in the plan, because other values in them may call for another plan
- * (RANGE-3). */
+/* Records the conditions in the plan, because with other literals or parameters the choice for or
+ * against a skip scan may differ, and the plan cache must then not reuse this plan (RANGE-3). */
 static void skipping_keep(struct planner *planner, const struct scan_goal *want) {
     planner->skippings = array_grow(planner->arena, planner->skippings, planner->skipping_count,
                                     &planner->skipping_capacity, sizeof *planner->skippings);
@@ -72,7 +72,9 @@ struct access_path *plan_skip(struct planner *planner, const struct scan_goal *w
     }
     if (is_possible) skipping_keep(planner, want);
     if (found == NULL) return NULL;
-    found->covered = 0; /* keep all filters (PLAN-SKIP-1) */
+    /* Keep all conditions as filters, because the executor reads the rest of the index in full if
+     * the first column has too many values (PLAN-SKIP-1). */
+    found->covered = 0;
     rule_fired(planner, RULE_SKIP_SCAN);
     return found;
 }

@@ -58,9 +58,10 @@ void plan_buffer_insert(struct planner *planner, const struct bound_insert *inse
     node_set_slots(planner, query->root, slots);
 }
 
-/* Buffers the source only if the statement has triggers or stored functions. Otherwise it costs
- * less to defer the writes (DML-MODIFY-2). A join with several targets or with subqueries in SET
- * also defers them, because these must read the old rows. */
+/* Makes an UPDATE that could read its own changes buffer all source rows first, if it has triggers
+ * or stored functions. Without them it costs less to defer the writes until the scan ends
+ * (DML-MODIFY-2). A join with several targets or with subqueries in SET also defers the writes,
+ * because these must read the old rows. */
 void plan_buffer_update(struct planner *planner, struct plan_modify *plan) {
     const struct bound_statement *statement = planner->input->bound;
     const struct bound_modify *bound = plan->bound;

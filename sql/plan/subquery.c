@@ -89,7 +89,8 @@ static uint64_t *slots_awaited(struct planner *planner, const struct conditions 
     planner->work_budget += pending->count + (uint64_t)conditions->count * planner->slot_words;
     for (uint32_t i = 0; i < conditions->count; i++)
         if (!conditions->items[i].is_used) slots_add(planner, awaited, conditions->items[i].slots);
-    /* an inner subquery comes earlier in the list */
+    /* A subquery whose result another one reads comes earlier in the list, so one backward pass
+     * finds all of them. */
     for (uint32_t i = pending->count; i > 0; i--) {
         const struct bound_subquery *subquery = pending->items[i - 1];
         if (has_result(awaited, subquery)) slots_of_reads(subquery, awaited);
@@ -97,8 +98,8 @@ static uint64_t *slots_awaited(struct planner *planner, const struct conditions 
     return awaited;
 }
 
-/* Returns whether the subquery reads only slots in `have`, and whether its result is in `awaited`.
- * A NULL set stands for all slots. */
+/* Returns whether the subquery can and must run here: it reads only values in the set `have`, and
+ * its result is in the set `awaited`. A NULL set stands for all values. */
 static bool is_for(struct planner *planner, const struct bound_subquery *subquery,
                    const uint64_t *have, const uint64_t *awaited) {
     if (awaited != NULL && !has_result(awaited, subquery)) return false;
@@ -177,7 +178,8 @@ enum status plan_apply_make(struct planner *planner, const struct apply_want *wa
         if (status != STATUS_OK) return status;
         apply->cost += cost_of_runs(item, apply->rows);
         slots_of_result(subquery, results);
-        if (have != NULL) slots_add(planner, have, results); /* later subqueries may read it */
+        /* later subqueries may read this one's result */
+        if (have != NULL) slots_add(planner, have, results);
     }
     if (apply == NULL) return STATUS_OK;
     slots_add(planner, results, node_slots(planner, apply));

@@ -165,7 +165,8 @@ static enum status subquery_add(struct planner *planner, struct bound_subquery *
     return plan_apply_item(planner, NULL, have, item);
 }
 
-/* Puts the items above *node one at a time, each after its subqueries. */
+/* Adds operators above *node that compute the select items from left to right, each after the
+ * subqueries that it reads. */
 static enum status items_add(struct planner *planner, const struct bound_select *select,
                              const struct plan_node *items, const uint64_t *known,
                              struct plan_node **node) {
@@ -197,7 +198,9 @@ static bool order_needs_items(const struct bound_query *query, const struct plan
     return false;
 }
 
-#define SEQUENTIAL_SUBQUERIES_MAX 64 /* each one makes the operator tree deeper */
+/* Most subqueries in a select list that is computed item by item for the sake of user variables.
+ * Each one makes the operator tree deeper. */
+#define SEQUENTIAL_SUBQUERIES_MAX 64
 
 enum status plan_sequential_items(struct planner *planner, const struct bound_query *query,
                                   const uint64_t *known, struct plan_query **out) {

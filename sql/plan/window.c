@@ -17,7 +17,9 @@
 /* ---- steps ---- */
 
 struct steps {
-    struct plan_window **items; /* an entry becomes NULL once its step is planned */
+    /* One entry for each set of window functions with the same PARTITION BY and ORDER BY. An entry
+     * becomes NULL once its WINDOW operator is in the plan. */
+    struct plan_window **items;
     uint32_t count;
 };
 
@@ -66,7 +68,9 @@ static struct steps steps_make(struct planner *planner, const struct bound_selec
 struct order_list {
     struct bound_order *items;
     uint32_t count;
-    uint32_t partition_count; /* the leading keys that only partition, in either direction */
+    /* the number of leading keys that come from PARTITION BY, and so may be sorted in either
+     * direction */
+    uint32_t partition_count;
 };
 
 static bool is_constant(const struct expr *expr) {
@@ -87,8 +91,8 @@ static bool is_partitioned_by(const struct plan_window *step, const struct expr 
     return false;
 }
 
-/* Returns whether the sort keys begin with the step's partition keys, in any sequence, and continue
- * with its ORDER BY. */
+/* Returns whether rows sorted by `list` are in the order that the window `step` needs: by its
+ * PARTITION BY keys, in any sequence, and then by its ORDER BY. */
 static bool list_serves(const struct order_list *list, const struct plan_window *step) {
     uint32_t at = 0, wanted = 0;
     while (at < list->count && is_partitioned_by(step, list->items[at].expr)) at++;
@@ -108,8 +112,8 @@ static bool list_serves(const struct order_list *list, const struct plan_window 
     return true;
 }
 
-/* Counts the unplanned steps that are partitioned by `key`. Keys with a higher count are sorted
- * first (PLAN-WINDOW-1). */
+/* Counts the windows that are partitioned by `key` and are not in the plan yet. Keys with a higher
+ * count are sorted first, so that more windows can share the sort (PLAN-WINDOW-1). */
 static uint32_t times_wanted(const struct steps *steps, const struct expr *key) {
     uint32_t times = 0;
     for (uint32_t i = 0; i < steps->count; i++) {
