@@ -48,7 +48,8 @@ static struct arena_chunk *arena_take_chunk(struct arena *arena, size_t size) {
     arena->used_bytes += size;
     if (arena->budget_bytes != 0 && arena->used_bytes > arena->budget_bytes)
         arena->over_budget = true;
-    /* The source's own limit counts as a budget too (ARENA-3). */
+    /* An arena is also over its budget if its chunk source has exceeded the source's own memory
+     * limit (ARENA-3). */
     if (arena->source->is_short && meter_is_exhausted(arena->source)) arena->over_budget = true;
     return chunk;
 }
@@ -78,7 +79,8 @@ void arena_close(struct arena *arena) {
 
 void arena_reset(struct arena *arena) {
     if (arena->used_bytes == ARENA_CHUNK_BYTES && arena->chunks->size == ARENA_CHUNK_BYTES) {
-        /* In the usual case the arena has only the one chunk that it keeps. */
+        /* In the usual case the arena has only the one chunk that a reset keeps, so there is
+         * nothing to free. */
         arena->over_budget = false;
         arena_share_chunk(arena, arena->chunks);
         return;
@@ -129,8 +131,8 @@ void *arena_alloc_slow(struct arena *arena, size_t size) {
 bool arena_has_room(struct arena *arena, size_t size) {
     size_t budget = arena->budget_bytes;
     bool has_room = budget == 0 || (size <= budget && arena->used_bytes <= budget - size);
-    /* Check the source's limit too (ARENA-3). A small size skips this check, because the meter
-     * notices the allocation when it happens. */
+    /* The chunk source may have a memory limit of its own (ARENA-3). A small size skips this check,
+     * because the source's meter notices the allocation when it happens. */
     if (has_room && size >= METER_STEP_BYTES) has_room = meter_has_room(arena->source, size);
     if (!has_room) arena->over_budget = true;
     return has_room;

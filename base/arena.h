@@ -28,7 +28,7 @@ struct chunk_source {
     /* Grows a chunk without copying its bytes and returns it, or returns NULL if that is not
      * possible. This member may itself be NULL. */
     void *(*widen)(struct chunk_source *source, void *chunk, size_t size, size_t new_size);
-    /* The source is near its limit, so a caller that can work with less memory should do so
+    /* The source is near its memory limit, so a caller that can work with less memory should do so
      * (ARENA-3). */
     bool is_short;
 };

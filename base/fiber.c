@@ -69,7 +69,7 @@ static inline __attribute__((always_inline)) void fiber_switch_sides(struct fibe
 }
 
 bool fiber_resume(struct fiber *fiber) {
-    /* This refuses a fiber that is running already (FIBER-2). */
+    /* The state machine fails a CHECK here if the fiber is running already (FIBER-2). */
     machine_move(&fiber->machine, RUNNING);
     fiber->resumer.thread_handle = sanitize_fiber_current();
     fiber_switch_sides(&fiber->resumer, &fiber->own);
@@ -80,8 +80,8 @@ bool fiber_resume(struct fiber *fiber) {
     return false;
 }
 
-/* Completes a switch to this fiber. It records the resumer's stack each time, because the resumer
- * can change. */
+/* Tells AddressSanitizer that a switch to this fiber is complete. It records the bounds of the
+ * resumer's stack each time, because the resumer can change. */
 static void fiber_arrive(struct fiber *self) {
     CHECK(self->machine.state == RUNNING);
     sanitize_stack_finish(self->own.fake_stack, &self->resumer.stack_low,
@@ -120,7 +120,8 @@ void fiber_abandon(struct fiber *fiber) {
     if (fiber->machine.state == SUSPENDED) fiber_drop_fake(fiber);
     machine_move(&fiber->machine, ABANDONED);
     sanitize_fiber_destroy(fiber->own.thread_handle);
-    /* Clear the red zones that the abandoned frames have left. */
+    /* Clear the red zones (poisoned bytes around locals) that AddressSanitizer left in the
+     * abandoned frames, so that the stack can be reused. */
     sanitize_unpoison(fiber->own.stack_low, fiber->own.stack_size);
 }
 

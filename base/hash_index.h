@@ -10,8 +10,8 @@
  *
  * A search first adds the items that were appended since the last one, so the code that appends
  * need not know of the index. The array may move, but an item's hash must not change. A short list
- * is never hashed: all of its positions are candidates. The work is counted (WAIT-7), so a list
- * full of collisions still lets other fibers run.
+ * is never hashed: all of its positions are candidates. A search yields after a certain amount of
+ * work (WAIT-7), so a list full of collisions still lets other fibers run.
  */
 #ifndef BASE_HASH_INDEX_H
 #define BASE_HASH_INDEX_H
@@ -54,8 +54,8 @@ bool hash_search_next(struct hash_search *search, uint32_t *position_out);
 uint64_t hash_of_name(const void *name);
 
 #define HASH_INDEX_NONE UINT32_MAX
-/* For a list whose keys are names; it ignores list->hash. Returns the first position with the name,
- * regardless of case, or HASH_INDEX_NONE. */
+/* Searches a list whose keys are names, and ignores list->hash. Returns the first position with the
+ * name, regardless of case, or HASH_INDEX_NONE. */
 uint32_t hash_index_find_name(struct hash_index *index, struct hashed_list list, struct slice name);
 
 #endif

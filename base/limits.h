@@ -63,17 +63,22 @@
 #define PREPARED_STATEMENTS_MAX  4194304
 
 /* Bounds on the work that is done without letting other work run. */
-/* The work of a pushed-down program in one step of a shard, in the units of base/work_budget.h. */
-#define STEP_WORK_MAX      (512 * KIB)
-#define STEP_ROWS_MAX      1000 /* The rows that a shard processes in one step. */
-#define STEP_US_MAX        200
-#define FIBER_SLICE_US_MAX 1000 /* An operator yields after it has run this long. */
+/* The most work that a pushed-down program (a filter or aggregation that runs on the storage node)
+ * may do in one call of a shard's state machine. The unit is about one byte examined
+ * (base/work_budget.h). */
+#define STEP_WORK_MAX (512 * KIB)
+/* The most rows that a shard processes in one step (one call of its state machine). */
+#define STEP_ROWS_MAX 1000
+#define STEP_US_MAX   200
+/* A query operator lets other fibers run after it has run this long. */
+#define FIBER_SLICE_US_MAX 1000
 /* The depth of a bound expression, including implicit casts and expanded views. */
 #define EXPRESSION_DEPTH_MAX 500
 #define JOIN_TABLES_MAX      61
 
-/* Stacks. sql/common/stack.h explains the reserve. The build refuses a function whose frame is as
- * large as the guard region, so an overrun cannot reach the stack of another fiber. */
+/* The stacks of fibers. sql/common/stack.h explains the reserve, which recursive code must leave
+ * free. The build refuses a function whose frame is as large as the guard region, so an overrun
+ * cannot reach the stack of another fiber. */
 #define FIBER_STACK_BYTES         (SANITIZE_STACK_FACTOR * 1024 * KIB)
 #define FIBER_STACK_RESERVE_BYTES (SANITIZE_STACK_FACTOR * 768 * KIB)
 #define FIBER_STACK_GUARD_BYTES   (SANITIZE_STACK_FACTOR * 128 * KIB)

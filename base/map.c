@@ -71,7 +71,8 @@ void *map_put(struct map *map, uint64_t key, void *value) {
     return before;
 }
 
-/* Moves later members into the freed slot `gap`, so that a probe still reaches them (MAP-1). */
+/* Moves later members into the freed slot `gap`, because a lookup stops at a free slot and would
+ * miss them (MAP-1). */
 static void map_close_gap(struct map *map, uint64_t gap) {
     uint64_t mask = map->slot_count - 1;
     for (uint64_t at = (gap + 1) & mask; map->slots[at].value != NULL; at = (at + 1) & mask) {

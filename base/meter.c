@@ -1,11 +1,11 @@
 /* meter.c: a chunk source that counts the memory drawn through it. */
 #include "base/meter.h"
 
-/* Tells the owner of a change. It is not inlined, so that taking or returning a chunk usually needs
- * no stack frame. */
+/* Tells the meter's owner that the memory use has changed. The function is not inlined, so that
+ * taking or returning a chunk usually needs no stack frame. */
 __attribute__((noinline)) static void meter_report(struct meter *meter, enum meter_change change) {
-    /* Report one step more than is used, so that a statement that allocates and frees a few chunks
-     * causes no further report. */
+    /* Round the reported memory up and add one more METER_STEP_BYTES, so that a statement that
+     * allocates and frees a few chunks causes no further report to the owner. */
     meter->reported_bytes = (meter->used_bytes / METER_STEP_BYTES + 2) * METER_STEP_BYTES;
     if (meter->owner != NULL) meter->owner->on_change(meter->owner, change);
 }

@@ -32,7 +32,8 @@ struct meter {
     struct chunk_source *parent;
     struct meter_owner *owner; /* NULL: the meter has no limit. */
     size_t used_bytes;
-    /* This is at least used_bytes, and exceeds it by less than three steps (METER-2). */
+    /* The memory use that was last reported to the owner. It is at least used_bytes, and exceeds it
+     * by less than 3 * METER_STEP_BYTES (METER-2). */
     size_t reported_bytes;
     /* The limit is exceeded, so any arena that takes another chunk is marked as over its budget.
      * This implies source.is_short. */
@@ -44,8 +45,8 @@ void meter_open(struct meter *meter, struct chunk_source *parent);
 /* Returns the meter whose source this is, or NULL for any other source. */
 struct meter *meter_of(struct chunk_source *source);
 
-/* These functions accept any source. A source that is not a meter counts nothing and always has
- * room. */
+/* These functions accept any chunk source. A source that is not a meter counts no memory and always
+ * has room. */
 
 bool meter_is_exhausted(struct chunk_source *source);
 bool meter_has_room(struct chunk_source *source, size_t size);

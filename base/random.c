@@ -43,7 +43,8 @@ uint64_t random_below(struct random *random, uint64_t bound) {
     CHECK(bound > 0);
     unsigned __int128 product = (unsigned __int128)random_u64(random) * bound;
     if ((uint64_t)product < bound) {
-        /* This is 2^64 mod bound. Rejecting that many of the low halves removes the bias. */
+        /* `rejected` is 2^64 mod bound. Drawing again whenever the low 64 bits of the product are
+         * below it makes all results equally likely. */
         uint64_t rejected = -bound % bound;
         while ((uint64_t)product < rejected)
             product = (unsigned __int128)random_u64(random) * bound;

@@ -103,8 +103,8 @@ void *slice_map_put(struct slice_map *map, struct slice key, void *value) {
     return before;
 }
 
-/* Moves later indexes into the freed slot `gap`, so that a probe still reaches them (SLICE-MAP-1).
- */
+/* Moves later entry indexes into the freed hash slot `gap`, because a lookup stops at a free slot
+ * and would miss them (SLICE-MAP-1). */
 static void slice_map_close_gap(struct slice_map *map, uint32_t gap) {
     uint32_t mask = map->place_count - 1;
     for (uint32_t at = (gap + 1) & mask; map->places[at] != 0; at = (at + 1) & mask) {

@@ -32,7 +32,8 @@ enum { TRACE_LINE_BYTES_MAX = 256 };
 /* Opens a trace that borrows `records` for its whole lifetime. record_count must be a power of two.
  */
 void trace_open(struct trace *trace, struct trace_record *records, uint32_t record_count);
-/* Sets the time of the following records. Call it at the start of each step of a state machine. */
+/* Sets the timestamp of the records that are added next. Call it whenever a state machine begins to
+ * handle an event. */
 void trace_step(struct trace *trace, uint64_t now_us);
 /* Adds a record. `text` must be a string literal, such as "commit txn % at lsn %". A value for
  * which the text has no '%' is not printed, but still enters the hash. */

@@ -32,8 +32,8 @@ enum wait_reason {
     WAIT_CLIENT,   /* The client, to read results or to send LOCAL INFILE data. */
     WAIT_SPILL,    /* The read or write of a block of a spill file. */
     WAIT_DEADLINE, /* The time in deadline_us, for SLEEP or a lock timeout. */
-    WAIT_WORKER,   /* A worker thread, which hashes a password or runs side work. */
-    WAIT_YIELD,    /* Nothing. The fiber lets the others run, and is ready at once. */
+    WAIT_WORKER,   /* A worker thread, which hashes a password or runs a long library call. */
+    WAIT_YIELD,    /* No event. The fiber only lets the others run, and is ready at once. */
 };
 enum wait_result { WAIT_WOKEN, WAIT_CANCELLED };
 enum cancel_cause {
@@ -64,19 +64,25 @@ struct side_thread {
 /* The FIFO queue of waiters that are ready to be resumed. Each driver thread has one. */
 struct wait_queue {
     struct list ready;
-    struct side_thread *side; /* If it is NULL, side work runs on the calling fiber. */
+    /* The helper thread for long library calls (struct side_work). If it is NULL, they run on the
+     * calling fiber. */
+    struct side_thread *side;
 };
 
 struct waiter {
     struct wait_queue *queue;
-    struct fiber *fiber;     /* The fiber that waits. */
-    struct list_link link;   /* The link in queue->ready (WAIT-4). */
+    struct fiber *fiber; /* The fiber that waits. */
+    /* The link in queue->ready. It is linked only while the fiber is ready to be resumed (WAIT-4).
+     */
+    struct list_link link;
     enum wait_reason reason; /* WAIT_NONE while the fiber is running. */
     enum cancel_cause cancel;
     uint64_t deadline_us; /* The driver wakes the fiber at this time. UINT64_MAX means never. */
-    uint64_t limit_us;    /* The statement's time limit (WAIT-5), or UINT64_MAX. */
-    uint64_t now_us;      /* The time of the last resume. Code on a fiber has no other clock. */
-    uint64_t work;        /* The work done since the last wait, in bytes (WAIT-7). */
+    /* The time at which the statement is cancelled as timed out (WAIT-5), or UINT64_MAX. */
+    uint64_t limit_us;
+    uint64_t now_us; /* The time of the last resume. Code on a fiber has no other clock. */
+    /* The bytes processed since the last wait. Too many make the fiber yield (WAIT-7). */
+    uint64_t work;
 };
 
 void wait_queue_open(struct wait_queue *queue);

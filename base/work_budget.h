@@ -21,7 +21,8 @@ struct work_budget {
     uint64_t limit; /* Zero means that there is no limit. */
 };
 
-/* The cost of one small operation, such as an instruction or an aggregate step. */
+/* The cost of one small operation, such as an instruction of a pushed-down program or adding a
+ * value to an aggregate. One unit is the cost of examining one byte. */
 #define WORK_PER_ITEM 8
 /* Returns the cost of bytes that are only copied or compared with memcmp. */
 static inline uint64_t work_of_copy(uint64_t bytes) { return bytes / 16; }
@@ -29,7 +30,7 @@ static inline uint64_t work_of_copy(uint64_t bytes) { return bytes / 16; }
 static inline bool work_budget_is_exhausted(const struct work_budget *work_budget) {
     return work_budget->limit != 0 && work_budget->spent > work_budget->limit;
 }
-/* Counts work that must be done even beyond the limit. */
+/* Counts work that has to be done even if the budget's limit is already exceeded. */
 static inline void work_budget_add(struct work_budget *work_budget, uint64_t bytes) {
     work_budget->spent += bytes;
     waiter_count(work_budget->waiter, bytes);

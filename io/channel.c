@@ -28,7 +28,7 @@
 #define MEMORY_BYTES  (2 * ONE_WAY_BYTES)
 #define SEALS         (F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_SEAL)
 
-/* The order of the passed descriptors. The two doorbells come first, indexed by the enum
+/* The order of the passed descriptors. The two doorbells (eventfds) come first, indexed by the enum
  * channel_origin of the end that they wake, and then the memory file. */
 enum { PASSED_MEMORY = 2, PASSED_COUNT };
 
@@ -64,8 +64,8 @@ static void rings_on_bell(struct loop_watch *bell, enum loop_interest what) {
 
 /* ---- switching to shared memory ---- */
 
-/* Maps the rings' memory file. Returns NULL unless it has the expected size and seals (CHANNEL-1).
- */
+/* Maps the rings' memory file. Returns NULL unless it has the expected size and is sealed, so that
+ * the other process cannot shrink it (CHANNEL-1). */
 static uint8_t *rings_map(const struct socket_fds *passed) {
     struct stat facts;
     if (passed->count != PASSED_COUNT) return NULL;
@@ -76,8 +76,9 @@ static uint8_t *rings_map(const struct socket_fds *passed) {
     return memory == MAP_FAILED ? NULL : memory;
 }
 
-/* Creates the memory file and the doorbells, and returns the mapped memory, or NULL on failure. The
- * caller closes the descriptors after a failure. */
+/* Creates the rings' shared memory file and the two doorbells (eventfds that wake each end).
+ * Returns the mapped memory, or NULL on failure. The caller closes the descriptors after a failure.
+ */
 static uint8_t *rings_create(struct socket_fds *passed_out) {
     int fd = memfd_create("tessera-rings", MFD_CLOEXEC | MFD_ALLOW_SEALING);
     *passed_out = (struct socket_fds){.count = PASSED_COUNT, .fds[PASSED_MEMORY] = fd};
@@ -105,7 +106,8 @@ static void rings_open(struct channel *channel, const struct socket_fds *passed,
     ring_open(&rings->out.ring, RING_WRITER, memory + other * ONE_WAY_BYTES, CHANNEL_RING_BYTES);
     loop_doorbell_open(&rings->bell, loop, passed->fds[own], rings_on_bell);
     loop_ring_watch(&rings->in);
-    /* Detect when the other end has gone (CHANNEL-2). */
+    /* The socket now carries no data, so it becomes readable only when the other end has gone
+     * (CHANNEL-2). */
     loop_watch_want(&channel->socket, LOOP_READ);
 }
 
@@ -190,7 +192,8 @@ enum status channel_receive(struct channel *channel, uint8_t *memory, size_t siz
         return rings_receive(channel->rings, memory, size_out);
     }
     int fd = channel->socket.fd;
-    /* The accepting end takes no descriptors (CHANNEL-3). */
+    /* The accepting end takes no file descriptors, because its peer may be any process and is not
+     * authenticated yet (CHANNEL-3). */
     if (channel->origin == CHANNEL_ACCEPTED) return socket_receive(fd, memory, size, size_out);
     struct socket_fds passed;
     enum status status = socket_receive_fds(fd, memory, size, size_out, &passed);

@@ -188,7 +188,7 @@ static enum status config_refusal(const struct config_store *store) {
 static enum status config_run(struct config_store *store, const char *text) {
     if (sqlite3_exec(store->database, text, NULL, NULL, NULL) == SQLITE_OK) return STATUS_OK;
     int error = sqlite3_extended_errcode(store->database);
-    /* A failed sync is fatal (IO-CONFIG-STORE-3). */
+    /* A failed sync is fatal, because a retry could falsely succeed (IO-CONFIG-STORE-3). */
     if (error == SQLITE_IOERR_FSYNC || error == SQLITE_IOERR_DIR_FSYNC)
         die_unsynced(store->directory, "cannot sync the configuration store");
     return config_refusal(store);
@@ -225,7 +225,8 @@ static void config_change(struct config_store *store, struct config_job *job) {
     enum status status = config_run(store, "BEGIN IMMEDIATE");
     if (status == STATUS_OK) {
         status = config_change_inside(store, job);
-        /* This syncs (IO-CONFIG-STORE-1). */
+        /* COMMIT syncs the database, so the change is durable before it is acknowledged
+         * (IO-CONFIG-STORE-1). */
         if (status == STATUS_OK) status = config_run(store, "COMMIT");
         if (status != STATUS_OK && !sqlite3_get_autocommit(store->database) &&
             config_run(store, "ROLLBACK") != STATUS_OK)
@@ -294,8 +295,9 @@ static enum status config_status(int outcome) {
 }
 
 static enum status config_prepare(struct config_store *store) {
-    /* `pair` has a rowid, so its keys are in an index of their own. Without one, SQLite reads a
-     * whole value to compare its key, and large definitions would slow down every change. */
+    /* The table `pair` is not declared WITHOUT ROWID, so its keys are in an index of their own.
+     * Otherwise SQLite would read a whole value to compare its key, and large table definitions
+     * would slow down every change. */
     int outcome =
         sqlite3_exec(store->database,
                      "PRAGMA locking_mode=EXCLUSIVE; PRAGMA journal_mode=WAL;"

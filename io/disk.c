@@ -47,13 +47,16 @@
 /* Few files stay open, because a removed file keeps its disk space until it is closed. */
 enum { OPEN_FILES_MAX = 3 };
 
-/* The size of the pieces in which a removed file is freed (IO-DISK-5). */
+/* A removed file is truncated by this much at a time, so that freeing it does not delay the syncs
+ * of the redo log (IO-DISK-5). */
 #define REMOVE_BYTES ((off_t)4 << 20)
-/* This much stays cached before the write position, and this much is dropped at a time (IO-DISK-6).
- */
+/* Written data is dropped from the page cache in pieces of this size, and this much stays cached
+ * before the write position (IO-DISK-6). */
 #define CACHED_BYTES ((uint64_t)2 << 20)
 
-/* The limits for writes on the loop's thread (IO-DISK-7). */
+/* The event loop's thread may do a write of up to INLINE_BYTES_MAX itself. If one takes longer than
+ * INLINE_US_MAX, all writes go to the disk thread for INLINE_BACKOFF times that duration
+ * (IO-DISK-7). */
 enum { INLINE_BYTES_MAX = 64 << 10, INLINE_US_MAX = 1000, INLINE_BACKOFF = 20 };
 
 struct open_file {
@@ -98,7 +101,8 @@ static void disk_answer(struct disk *disk, struct disk_job *job) {
 
 static void disk_sync_file(struct disk *disk, struct open_file *file) {
     if (!file->needs_sync) return;
-    /* A failed sync is never retried (IO-DISK-4). */
+    /* A failed sync ends the process, because a retry could succeed although the data is lost
+     * (IO-DISK-4). */
     if (fdatasync(file->fd) != 0)
         die_unsynced(disk->directory, "cannot sync %s/%s", disk->directory, file->name);
     file->needs_sync = false;
@@ -284,7 +288,7 @@ static void disk_unlink(struct disk *disk, const char *name) {
     off_t size = stat_buffer.st_size;
     while (size > REMOVE_BYTES) {
         size -= REMOVE_BYTES;
-        /* The close will free the rest at once. */
+        /* After a failure, closing the file frees the rest of its space at once. */
         if (ftruncate(fd, size) != 0 || fsync(fd) != 0) break;
     }
     close(fd);
@@ -476,8 +480,8 @@ void disk_submit(struct disk *disk, struct disk_job *job) {
     job->entries = NULL;
     job->entry_count = 0;
     disk->inline_writes.thread_writes += job_writes(job);
-    /* Tell the thread how far the loop has written, so that it can drop cached pages (IO-DISK-6).
-     */
+    /* Tell the disk thread how far the event loop has written the file by itself, so that the
+     * thread can drop those pages from the cache (IO-DISK-6). */
     if (job->kind == DISK_JOB_SYNC)
         job->offset =
             strcmp(disk->inline_writes.name, job->name) == 0 ? disk->inline_writes.writing_at : 0;

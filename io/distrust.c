@@ -40,9 +40,12 @@ void die_unsynced(const char *directory, const char *format, ...) {
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
     snprintf(path, sizeof path, "%s/" MARK, directory);
-    /* Unlike ownership_open, this creates the marker even if the directory has become unsafe. */
+    /* The marker file tells the next start that a sync has failed. It is created without
+     * ownership_open, which would refuse a directory that other users can now change. */
     const int flags = O_WRONLY | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC;
-    int fd = open(path, flags, 0600); /* No sync is needed (DISTRUST-1). */
+    /* The marker file needs no sync. Only a reboot can lose it, and that also empties the page
+     * cache (DISTRUST-1). */
+    int fd = open(path, flags, 0600);
     if (fd < 0)
         log_error("cannot create %s: %s. Reboot the host before starting this node, so that it "
                   "does not trust cached pages.",
@@ -88,7 +91,9 @@ static void file_drop_pages(const char *directory, int directory_fd, const char 
         if (fdatasync(fd) != 0) die_unsynced(directory, "cannot sync %s/%s", directory, name);
         posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
         if (!file_is_cached(fd)) break;
-        if (tries == TRIES_MAX) /* Refuse to start (DISTRUST-2). */
+        /* Refuse to start, because the pages that stay cached may not be on the disk (DISTRUST-2).
+         */
+        if (tries == TRIES_MAX)
             die("cannot drop the cached pages of %s/%s after a failed fsync, and they may not be "
                 "on disk. Reboot the host before starting this node.",
                 directory, name);

@@ -43,7 +43,10 @@ struct liveness_page {
     uint64_t magic;
     _Atomic uint32_t count; /* The number of mutexes in use. */
     pthread_mutex_t mutexes[LIVENESS_THREADS_MAX];
-    pthread_mutex_t poster; /* Shows readers whether the notices are still valid (LIVENESS-4). */
+    /* The thread that sets the page's notices (words that other processes read) holds this mutex
+     * for its whole life. Readers check it to see whether that thread is still alive (LIVENESS-4).
+     */
+    pthread_mutex_t poster;
     _Atomic uint64_t notices[LIVENESS_NOTICES_MAX];
 };
 
@@ -88,7 +91,9 @@ struct liveness_page *liveness_hold(const char *path) {
         mmap(NULL, sizeof *liveness_page, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
     if (liveness_page == MAP_FAILED) die_errno("cannot map %s", path);
     struct flock all = {.l_type = F_WRLCK};
-    (void)fcntl(fd, F_OFD_SETLK, &all); /* `fd` stays open to keep this lock (LIVENESS-5). */
+    /* `fd` stays open to keep this lock, which shows readers that the page has a live owner
+     * (LIVENESS-5). */
+    (void)fcntl(fd, F_OFD_SETLK, &all);
     liveness_make_mutexes(liveness_page);
     liveness_join(liveness_page);
     if (pthread_mutex_lock(&liveness_page->poster) != 0)
@@ -128,7 +133,8 @@ static struct liveness_page *page_map(const char *path, enum page_use use) {
     struct liveness_page *liveness_page = MAP_FAILED;
     bool is_whole =
         fstat(fd, &stat_buffer) == 0 && stat_buffer.st_size >= (off_t)sizeof *liveness_page;
-    /* An unlocked page is stale (LIVENESS-5). */
+    /* The page's owner holds a file lock. A file without that lock is a copy, or is left from a
+     * dead process or an earlier boot (LIVENESS-5). */
     if (is_whole && (use == PAGE_TO_WATCH || file_is_locked(fd)))
         liveness_page = mmap(NULL, sizeof *liveness_page, protection, MAP_SHARED, fd, 0);
     close(fd);
@@ -144,7 +150,8 @@ void liveness_unmap(const struct liveness_page *liveness_page) {
     if (liveness_page != NULL) munmap((void *)(uintptr_t)liveness_page, sizeof *liveness_page);
 }
 
-/* The notice is loaded before the owner is checked, so the owner was still alive after the load
+/* Loads the notice (a word that the page's owner has published) first, and checks that the owner is
+ * alive afterwards. The value therefore comes from a process that was alive after the load
  * (LIVENESS-4). */
 uint64_t liveness_notice(const struct liveness_page *liveness_page, uint32_t notice) {
     if (notice >= LIVENESS_NOTICES_MAX) return 0;
@@ -172,7 +179,7 @@ static void *watch_main(void *argument) {
     watch->is_dead = true;
     for (uint32_t i = 0; watch->is_dead && i < MIN(atomic_load(&watch->liveness_page->count),
                                                    (uint32_t)LIVENESS_THREADS_MAX);
-         i++) /* All threads must be dead (LIVENESS-2). */
+         i++) /* The process counts as dead only when all its threads are (LIVENESS-2). */
         watch->is_dead = mutex_await(&watch->liveness_page->mutexes[i]);
     mailbox_post(&watch->watcher->box, &watch->mail);
     return NULL;
@@ -206,7 +213,8 @@ struct liveness_watcher *liveness_watcher_open(struct loop *loop, void *context,
 
 void liveness_watcher_close(struct liveness_watcher *watcher) {
     loop_watch_close(&watcher->watch);
-    if (watcher->waiting > 0) return; /* The threads that still wait may post to the mailbox. */
+    /* Do not free the watcher, because threads that still wait may post to its mailbox. */
+    if (watcher->waiting > 0) return;
     mailbox_close(&watcher->box);
     free(watcher);
 }

@@ -19,14 +19,16 @@ struct liveness_page;
 
 #define LIVENESS_NOTICES_MAX 10240
 
-/* Creates a new page at `path`, replacing that of an earlier process. The calling thread holds its
- * first mutex until the process ends. */
+/* Creates this process's liveness page (a mapped file that shows other processes when it dies) at
+ * `path`, replacing that of an earlier process. The calling thread holds the page's first mutex
+ * until the process ends. */
 struct liveness_page *liveness_hold(const char *path);
-/* Makes the calling thread hold a mutex of the page too. Does nothing if `liveness_page` is NULL.
- */
+/* Makes the calling thread hold a mutex of the liveness page too, so that the process counts as
+ * dead only after this thread has ended. Does nothing if `liveness_page` is NULL. */
 void liveness_join(struct liveness_page *liveness_page);
-/* Sets a notice in this process's own page. Other processes see it when this returns. Does nothing
- * if `liveness_page` is NULL or the index is out of range. */
+/* Sets a notice, which is a 64-bit word that other processes can read, in this process's own
+ * liveness page. They see it when this returns. Does nothing if `liveness_page` is NULL or the
+ * index is out of range. */
 void liveness_post(struct liveness_page *liveness_page, uint32_t notice, uint64_t word);
 
 /* ---- reading notices ---- */
@@ -36,7 +38,8 @@ void liveness_post(struct liveness_page *liveness_page, uint32_t notice, uint64_
 const struct liveness_page *liveness_map(const char *path);
 /* Unmaps a page. Does nothing if `liveness_page` is NULL. */
 void liveness_unmap(const struct liveness_page *liveness_page);
-/* Returns the value of a notice. Returns 0 if it was never set or the page's owner has died. */
+/* Returns a notice, which is a 64-bit word that the page's owner has set with liveness_post.
+ * Returns 0 if it was never set or the owner has died. */
 uint64_t liveness_notice(const struct liveness_page *liveness_page, uint32_t notice);
 
 /* ---- watching for deaths ---- */

@@ -145,8 +145,9 @@ static bool rings_have_work(const struct loop *loop) {
     return false;
 }
 
-/* Asks the other ends of the warm rings for a wakeup, and stops polling rings that have been idle
- * (LOOP-3). Returns false if a ring is ready, so that the loop must not sleep. */
+/* Asks the other end of each recently used (warm) ring for a wakeup, and stops polling rings that
+ * have been idle (LOOP-3). Returns false if a ring is ready, in which case the loop must not sleep.
+ */
 static bool rings_may_sleep(struct loop *loop) {
     LIST_EACH(link, &loop->warm) {
         struct loop_ring *ring = CONTAINER_OF(link, struct loop_ring, link);
@@ -156,8 +157,8 @@ static bool rings_may_sleep(struct loop *loop) {
     return true;
 }
 
-/* Calls each ready warm ring once (LOOP-2). It uses a separate list, because a callback may close
- * any other ring. */
+/* Calls the callback of each recently used (warm) ring that is ready, once (LOOP-2). It uses a
+ * separate list, because a callback may close any other ring. */
 static void rings_serve(struct loop *loop) {
     struct list left;
     list_open(&left);
@@ -173,8 +174,8 @@ static void rings_serve(struct loop *loop) {
 
 /* ---- the turn ---- */
 
-/* Records the end of the wait, and cancels the rings' wakeup requests. It runs before the first
- * callback of a turn, or after the wait if there was none. */
+/* Records the end of the wait, and cancels the shared-memory rings' wakeup requests. It runs before
+ * the first callback of a loop iteration, or after the wait if there was no callback. */
 static void loop_end_wait(struct loop *loop) {
     if (loop->phase == PHASE_WORKING) return;
     if (loop->phase == PHASE_SLEEPING) {
@@ -290,12 +291,12 @@ void loop_doorbell_open(struct loop_watch *watch, struct loop *loop, int fd,
                         void (*ready)(struct loop_watch *watch, enum loop_interest what)) {
     loop_watch_open(watch, loop, fd, ready);
     watch->interest = LOOP_READ;
-    /* Edge-triggered (LOOP-4). */
+    /* The event is edge-triggered, so the eventfd never has to be read to reset it (LOOP-4). */
     loop_watch_set(watch, &watch->read_event, EV_READ | EV_ET, LOOP_READ);
 }
 
 void loop_watch_close(struct loop_watch *watch) {
-    /* This also cancels a pending callback (LOOP-1). */
+    /* Freeing the event also cancels its pending callback in this loop iteration (LOOP-1). */
     if (watch->read_event != NULL) event_free(watch->read_event);
     if (watch->write_event != NULL) event_free(watch->write_event);
     watch->read_event = watch->write_event = NULL;

@@ -56,7 +56,9 @@ static struct mail *mail_reverse(struct mail *mail) {
 
 struct mail *mailbox_take(struct mailbox *box) {
     uint64_t count;
-    ssize_t got = read(box->fd, &count, sizeof count); /* Reset it before taking (MAILBOX-2). */
+    /* Reset the eventfd before taking the items, so that an item posted in between is either taken
+     * or signalled again (MAILBOX-2). */
+    ssize_t got = read(box->fd, &count, sizeof count);
     if (got < 0 && errno != EAGAIN && errno != EINTR) die_errno("cannot read from an eventfd");
     return mail_reverse(atomic_exchange_explicit(&box->newest, NULL, memory_order_acquire));
 }

@@ -165,7 +165,8 @@ void stack_give(struct stack_pool *pool, void *stack) {
         stack_unmap(pool, stack);
         return;
     }
-    /* Release its pages (IO-MEMORY-2). */
+    /* Enough free stacks keep their pages already, so return this one's pages to the kernel
+     * (IO-MEMORY-2). */
     if (pool->free_count >= STACKS_WARM) (void)madvise(stack, FIBER_STACK_BYTES, MADV_DONTNEED);
     *stack_link(stack) = pool->free;
     pool->free = stack;

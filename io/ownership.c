@@ -65,7 +65,8 @@ static bool user_is_trusted(uid_t user) {
     return user == geteuid() || user == 0 || (stat("/", &top) == 0 && user == top.st_uid);
 }
 
-/* Returns whether a directory entry is safe (OWNERSHIP-3). */
+/* Returns whether a directory entry is safe, which means that only this user or root can change it
+ * (OWNERSHIP-3). */
 static bool entry_check(const char *path, const struct stat *facts) {
     mode_t mode = facts->st_mode;
     if (S_ISLNK(mode))
@@ -183,7 +184,7 @@ static bool walk_run(struct walk *walk, const char *path) {
     for (;;) {
         const char *start = walk->rest + strspn(walk->rest, "/");
         size_t size = strcspn(start, "/");
-        /* The final directory must be safe (OWNERSHIP-1). */
+        /* Only this user or root may be able to write to the final directory (OWNERSHIP-1). */
         if (size == 0) return entry_check(walk->reached, &walk->facts);
         memcpy(name, start, size);
         name[size] = '\0';
@@ -201,8 +202,8 @@ int ownership_open_directory(const char *path, enum directory_creation creation)
 
 /* ---- entries ---- */
 
-/* Returns whether a directory entry is safe. An entry that cannot be examined passes, because it
- * cannot be opened either. */
+/* Returns whether only this user or root can change a directory entry. An entry that cannot be
+ * examined passes, because it cannot be opened either. */
 static bool entry_check_at(int directory_fd, const char *directory, const char *name) {
     char path[PATH_MAX];
     struct stat facts;
@@ -305,8 +306,9 @@ static void process_become_owner(const char *directory, const struct stat *facts
     environment_reduce();
 }
 
-/* The path is checked after the change of user. So a link that one user has planted to the
- * directory of a second user is refused, although stat(2) has followed it here. */
+/* The path is checked only after root has switched to the directory's owner. Suppose that one user
+ * plants a symbolic link to the directory of a second user. stat(2) follows it here and the process
+ * becomes the second user, but the check then refuses the first user's link. */
 bool ownership_adopt(const char *directory) {
     struct stat facts;
     umask(S_IRWXG | S_IRWXO);

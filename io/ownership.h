@@ -18,19 +18,23 @@
 bool ownership_adopt(const char *directory);
 
 enum directory_creation { DIRECTORY_MUST_EXIST, DIRECTORY_MAY_BE_CREATED };
-/* Returns an O_PATH descriptor of a safe directory. Missing directories get mode 0700. */
+/* Returns an O_PATH descriptor of a safe directory, which is one that no other user can change or
+ * redirect. Missing directories get mode 0700. */
 int ownership_open_directory(const char *path, enum directory_creation creation);
 
-/* Opens a safe regular file in a safe directory, like open(2). A new file gets mode 0600. `flags`
- * must not contain O_TRUNC, because that would change the file before it is checked. */
+/* Opens a regular file like open(2), but only if no other user can change the file or its
+ * directory. A new file gets mode 0600. `flags` must not contain O_TRUNC, because that would change
+ * the file before it is checked. */
 int ownership_open(const char *path, int flags);
 /* Works like ownership_open in a directory that the caller has checked. `directory` is its path,
  * for messages. */
 int ownership_open_at(int directory_fd, const char *directory, const char *name, int flags);
 
-/* Returns true if `path` lies in a safe directory, and is either missing or a safe entry. */
+/* Returns true if `path` lies in a directory that no other user can change, and is either missing
+ * or cannot be changed by another user either. */
 bool ownership_check_entry(const char *path);
-/* Returns true if the directory and all of its entries are safe. It does not descend. */
+/* Returns true if no other user can change the directory or any of its entries. It does not descend
+ * into subdirectories. */
 bool ownership_check_entries(const char *directory);
 
 #endif

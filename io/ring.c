@@ -94,7 +94,8 @@ bool ring_is_ready(const struct ring *ring) {
            (ring->role == RING_READER && mark >> 32 != ring->checksum);
 }
 
-bool ring_may_sleep(struct ring *ring) { /* Announce the sleep before checking the ring (RING-3). */
+/* Announce the sleep before checking the ring, so that no wakeup is lost (RING-3). */
+bool ring_may_sleep(struct ring *ring) {
     atomic_store(&ring->own->awake, 0);
     return !ring_is_ready(ring);
 }
@@ -103,7 +104,8 @@ void ring_stay_awake(struct ring *ring) {
     atomic_store_explicit(&ring->own->awake, AWAKE, memory_order_relaxed);
 }
 
-/* The caller has advanced before this check (RING-3, RING-4). */
+/* The caller has published its new position before this reads the other end's sleep flag, so no
+ * wakeup is lost (RING-3). A corrupt flag counts as asleep (RING-4). */
 bool ring_must_wake(struct ring *ring) {
     return atomic_load(&ring->other->awake) != AWAKE &&
            atomic_exchange(&ring->other->awake, AWAKE) != AWAKE;

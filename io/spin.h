@@ -23,7 +23,8 @@ static inline uint64_t spin_allowed_us(const struct spin *spin) {
     return spin->credit_us >= SPIN_US_MAX ? SPIN_US_MAX : 0;
 }
 
-/* Updates the credit after a wait. `slept_us` is 0 if the wait ended during the spin. */
+/* Updates the credit, which is the time that future waits may spend spinning, after a wait.
+ * `slept_us` is 0 if the wait ended during the spin. */
 static inline void spin_account(struct spin *spin, uint64_t spun_us, uint64_t slept_us) {
     uint64_t earned_us = slept_us == 0 ? SPIN_GAIN_US : spun_us + slept_us <= SPIN_US_MAX;
     uint64_t credit_us = spin->credit_us + earned_us;

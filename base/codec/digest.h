@@ -26,8 +26,8 @@ void digest_sha256(const struct slice *parts, size_t part_count, uint8_t *out);
 void digest_sha384(const struct slice *parts, size_t part_count, uint8_t *out);
 void digest_sha512(const struct slice *parts, size_t part_count, uint8_t *out);
 
-/* These hash a long string and yield in between, unless the waiter is NULL. A cancellation does not
- * stop them. */
+/* The yielding functions hash a long string in chunks, and let other fibers run between the chunks
+ * unless the waiter is NULL. A cancellation does not stop them. */
 struct waiter;
 void digest_md5_yielding(struct slice bytes, struct waiter *waiter, uint8_t *out);
 void digest_sha1_yielding(struct slice bytes, struct waiter *waiter, uint8_t *out);
