@@ -50,7 +50,7 @@ struct answer {
     uint8_t is_state_tracked;
     /* The statement has changed the dictionary, so KILL no longer stops its remaining changes. */
     uint8_t has_changed_dictionary;
-    /* The time at which its waits for table locks expire, or 0 if it has not waited. */
+    /* The time at which the statement's waits for table locks expire, or 0 if it has not waited. */
     uint64_t lock_wait_until_us;
 };
 
@@ -70,9 +70,11 @@ struct frame {
     struct answer *answer;
     struct recall *recall;
     struct result_sink *sink;
-    struct slice database;          /* The database of unqualified names, or empty. */
-    struct slice selected;          /* The value of DATABASE(). */
-    struct principal *principal;    /* Read it with session_principal (PRINCIPAL-1). */
+    struct slice database; /* The database of unqualified names, or empty. */
+    struct slice selected; /* The value of DATABASE(). */
+    /* The account on whose authority the statement runs. Read it with session_principal
+     * (PRINCIPAL-1). */
+    struct principal *principal;
     const struct value *parameters; /* The values of `?` or of a program's variables (FRAME-1). */
     uint32_t parameter_count;
     /* The declared types of a stored program's variables. If NULL, the values determine the types.
@@ -83,7 +85,7 @@ struct frame {
      * filters or the file that LOAD DATA reads. */
     const struct virtual_table *table;
     const struct ast_name *made; /* The name of the view whose new definition is being checked. */
-    /* The definition refers to that name, although no such view exists yet. */
+    /* The new definition of the view `made` reads that same view, which is an error. */
     uint8_t is_made_read;
     /* The temporary table that CREATE .. SELECT fills. Names in the SELECT do not resolve to it. */
     const struct table *filled;
@@ -101,7 +103,8 @@ struct frame {
 
 /* Pushes a frame for a nested statement and returns it. */
 struct frame *frame_push(struct session *session);
-/* Pushes a frame for a statement that the server has built itself (PRINCIPAL-2). */
+/* Pushes a frame for a statement that the server has built itself. It runs as the system principal,
+ * whose table accesses are not checked for privileges (PRINCIPAL-2). */
 struct frame *frame_push_system(struct session *session);
 /* Pops the current frame and closes its arenas. The frame must have released its plan. */
 void frame_pop(struct session *session);

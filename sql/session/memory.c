@@ -3,10 +3,11 @@
 
 #include "sql/session/session.h"
 
-/* A connection up to this size is never refused (MEMORY-4). An idle one is charged about 100 KiB.
- */
+/* No memory limit applies to a connection up to this size (MEMORY-4). An idle one is charged about
+ * 100 KiB. */
 #define SMALL_CONNECTION_BYTES (160 * KIB)
-/* An account is small if it uses at most this fraction of the total. */
+/* An account that uses at most 1/64 of the total memory is limited only by its own share, even if
+ * other accounts have used up the total (MEMORY-4). */
 #define SMALL_ACCOUNT_DIVISOR 64
 /* A connection that is beyond a limit may grow by this much before it is closed (MEMORY-3). That is
  * enough for the network buffers of statements that free memory again. */
@@ -34,13 +35,14 @@ static enum quota_verdict check_quota(const struct quota_holder *quota, uint64_t
     const struct quota_limits *limits = &quota->quotas->limits[QUOTA_MEMORY_BYTES];
     uint64_t of_account = quota->account->used[QUOTA_MEMORY_BYTES] + size;
     if (!quota->is_administrator && of_account > limits->share) return QUOTA_EXCEEDS_SHARE;
-    /* The total never refuses a small account (MEMORY-4). */
+    /* An account that uses little memory is served even if other accounts have used up the total
+     * (MEMORY-4). */
     if (of_account <= limits->total / SMALL_ACCOUNT_DIVISOR) return QUOTA_FITS;
     return quota_check(quota, QUOTA_MEMORY_BYTES, size);
 }
 
-/* Returns the limit that `size` more bytes would pass, if any. As in MySQL, the two variables do
- * not bind administrators. */
+/* Returns the memory limit that `size` more bytes would exceed, if any. As in MySQL,
+ * connection_memory_limit and global_connection_memory_limit do not bind administrators. */
 static struct memory_refusal check_limits(const struct session *session, uint64_t size) {
     const struct quota_holder *quota = &session->quota;
     uint64_t own = quota->held[QUOTA_MEMORY_BYTES] + size;
@@ -102,8 +104,8 @@ static void on_change(struct meter_owner *owner, enum meter_change change) {
     }
     if (change == METER_SHRANK) return;
     meter->is_exhausted = !request(session, 0);
-    if (session->command->kind != COMMAND_SLEEPS)
-        waiter_cancel(session->waiter, CANCEL_QUERY); /* This stops the statement (MEMORY-2). */
+    /* A statement that exceeds a memory limit is stopped as if by KILL QUERY (MEMORY-2). */
+    if (session->command->kind != COMMAND_SLEEPS) waiter_cancel(session->waiter, CANCEL_QUERY);
 }
 
 static bool temporary_has_room(struct meter_owner *owner, size_t size) {

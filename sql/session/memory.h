@@ -29,9 +29,10 @@ enum memory_limit {
 /* Describes the limit that made an allocation fail. */
 struct memory_refusal {
     enum memory_limit limit;
-    enum quota_resource resource; /* This field and `verdict` are valid with MEMORY_OF_QUOTA. */
+    /* The exhausted resource. This field and `verdict` are valid if `limit` is MEMORY_OF_QUOTA. */
+    enum quota_resource resource;
     enum quota_verdict verdict;
-    /* With the other limits, the total use that the request would have caused. */
+    /* Unless `limit` is MEMORY_OF_QUOTA, the total use that the request would have caused. */
     uint64_t wanted_bytes;
 };
 
@@ -53,8 +54,8 @@ struct session_memory {
 /* Sets the totals of memory, temporary tables and spill files from the server's options. */
 void memory_set_totals(struct sql_server *server);
 
-/* Opens the session's meters. `meter` is the connection's meter, or NULL. Nothing is limited until
- * memory_begin_limits. */
+/* Opens the session's meters, which count the bytes that it allocates. `meter` is the connection's
+ * meter, or NULL. Nothing is limited until memory_begin_limits. */
 void memory_open_meters(struct session *session, struct meter *meter);
 /* Starts to charge and limit the session's memory. The session's quota holder must be open. */
 void memory_begin_limits(struct session *session);
@@ -62,7 +63,8 @@ void memory_begin_limits(struct session *session);
  * rollback. */
 void memory_end_limits(struct session *session);
 
-/* Fails with the limit's error unless `size` more bytes fit (MEMORY-3). */
+/* Fails with the error of the exceeded memory limit unless `size` more bytes fit. A statement calls
+ * it before it allocates memory that outlasts the statement (MEMORY-3). */
 MUST_USE enum status memory_require(struct session *session, size_t size);
 /* Notes that a quota has refused the running statement, for memory_explain_failure. */
 void memory_note_quota(struct session *session, enum quota_resource resource,
@@ -72,8 +74,8 @@ MUST_USE enum status memory_refuse(struct session *session);
 /* Replaces the statement's error by one that names the limit, if a limit caused the failure. The
  * layers below the session only know that they were cancelled or that an allocation was refused. */
 void memory_explain_failure(struct session *session);
-/* Clears the refusal between two statements. Sets must_close if the connection keeps growing beyond
- * a limit (MEMORY-3). */
+/* Is called between two statements, and forgets that a limit refused the last one. Sets must_close
+ * if the connection keeps growing beyond a memory limit (MEMORY-3). */
 void memory_settle(struct session *session);
 
 /* Prepares memory.spill_files, which charges the server's spill files to the session's quota. */

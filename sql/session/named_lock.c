@@ -61,7 +61,8 @@ static enum status call_sleep(struct session *session, const struct waiting_call
     return STATUS_OK;
 }
 
-/* Longer than any legal name, and than an error message shows. */
+/* A lock name is cut to this many bytes before it is checked. That is more than any legal name has,
+ * and more than an error message shows. */
 #define LOCK_NAME_BYTES_SHOWN 1024
 
 static enum status lock_name(struct session *session, const struct value *arg,
@@ -79,9 +80,9 @@ static enum status lock_name(struct session *session, const struct value *arg,
     return STATUS_OK;
 }
 
-/* Takes a named lock and charges it to the account once, however often its holder takes it. The
- * capacity of the system shard is divided evenly among the SQL daemons, so that each can count
- * without messages. */
+/* Takes a named lock and charges it to the account's quota once, however often the session takes
+ * it. The number of named locks that the cluster can hold is divided evenly among the SQL daemons,
+ * so that each can enforce its part without messages. */
 static enum status lock_take(struct session *session, struct slice name, uint32_t wait_ms) {
     struct cluster *cluster = session_cluster(session);
     struct sql_server *server = session->server;

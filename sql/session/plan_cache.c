@@ -126,7 +126,8 @@ static bool make_room(struct plan_cache *cache, uint64_t size) {
 
 void plan_cache_insert(struct plan_cache *cache, struct plan_entry *entry, struct slice key) {
     CHECK(!entry->is_cached && entry->use_count == 1);
-    if (slice_map_find(&cache->entries, key) != NULL) return; /* Another session was faster. */
+    /* Another session has cached a plan for this key meanwhile. */
+    if (slice_map_find(&cache->entries, key) != NULL) return;
     entry->key = arena_copy(&entry->arena, key);
     if (!make_room(cache, entry->arena.used_bytes)) return;
     meter_move_arena(&entry->arena, cache->source);

@@ -25,16 +25,19 @@ struct account_name {
 enum principal_kind {
     PRINCIPAL_CLIENT,  /* The account that logged in, with the session's active roles. */
     PRINCIPAL_DEFINER, /* The definer of a stored program or a view, with its default roles. */
-    PRINCIPAL_SYSTEM,  /* The server itself (PRINCIPAL-2). */
+    /* The server itself, for statements that it builds, such as the row copy of ALTER TABLE
+     * (PRINCIPAL-2). */
+    PRINCIPAL_SYSTEM,
 };
 
 struct principal {
     enum principal_kind kind;
-    /* The system principal carries the account that it works for. That name only appears in
-     * CURRENT_USER() and in messages, and grants nothing. */
+    /* The principal's account. For the system principal, which is the server itself, this is the
+     * account whose statement it works for. That name then only appears in CURRENT_USER() and in
+     * messages, and grants nothing. */
     struct account_name account;
-    /* Set only for the client. It tells its account from a later one of the same name
-     * (PRINCIPAL-4). */
+    /* The random id of the client's account, which tells it from a later account of the same name
+     * (PRINCIPAL-4). It is set only for PRINCIPAL_CLIENT. */
     uint64_t account_id;
     bool is_dropped; /* The client's account was gone when its privileges were last resolved. */
 
@@ -54,16 +57,17 @@ static inline bool principal_is_system(const struct principal *principal) {
     return principal->kind == PRINCIPAL_SYSTEM;
 }
 
-/* Returns whether the principal is the given account. Neither the system principal nor the session
- * of a dropped account is any account. */
+/* Returns whether the principal is the given account. It returns false for every account if the
+ * principal is the server itself, or a session whose account was dropped. */
 static inline bool principal_is_account(const struct principal *principal,
                                         const struct account_name *account) {
     return !principal_is_system(principal) && !principal->is_dropped &&
            account_name_equal(&principal->account, account);
 }
 
-/* Returns the name of the account whose sessions the principal may see and kill. The name is empty,
- * which no account's is, if the principal is no account. */
+/* Returns the name of the account whose sessions the principal may see and kill as its own. For the
+ * server itself, or a session whose account was dropped, the name is empty and matches no account.
+ */
 static inline struct account_name principal_owner(const struct principal *principal) {
     return principal_is_account(principal, &principal->account) ? principal->account
                                                                 : (struct account_name){0};

@@ -9,7 +9,7 @@
 
 #include "sql/session/session.h"
 
-/* The reserve for administrators is this fraction of a total. */
+/* One part in this many of each resource is reserved for administrators. */
 #define RESERVE_DIVISOR 16
 /* Administrators may open this many connections beyond max_connections. MySQL allows one. */
 #define RESERVED_CONNECTIONS 8
@@ -17,8 +17,9 @@
  * limit works as in MySQL. */
 #define UNDIVIDED_MAX 16
 
-/* A prepared branch keeps a transaction slot in its shards. Even if all of these branches are in
- * one shard, it has a slot left for each connection (TXN_COUNT_MAX, CONNECTIONS_MAX). */
+/* The limit on the prepared XA branches of all ordinary accounts. Each branch counts against the
+ * open transactions of its shards (TXN_COUNT_MAX). Even if all these branches are in one shard,
+ * that shard can still open a transaction for each connection (CONNECTIONS_MAX). */
 #define ORDINARY_BRANCHES_MAX 16384
 
 #define SHARE_PREFIX "tessera_account_max_"

@@ -23,7 +23,8 @@
 struct session;
 struct sql_server;
 
-/* The variable tessera_account_max_<name> sets the share of each resource. */
+/* The resources that are divided among accounts. The variable tessera_account_max_<name> sets how
+ * much of each one account may use (its share). */
 enum quota_resource {
     QUOTA_CONNECTIONS,
     QUOTA_MEMORY_BYTES,
@@ -32,7 +33,8 @@ enum quota_resource {
     QUOTA_PREPARED_STATEMENTS,
     QUOTA_NAMED_LOCKS,
     QUOTA_RUNNING_EVENTS,
-    /* The following outlive sessions, so their use is read from the cluster when it is needed. */
+    /* XA branches and dictionary bytes outlive sessions, so their use is read from the cluster when
+     * it is needed. */
     QUOTA_XA_BRANCHES,
     QUOTA_DICTIONARY_BYTES,
     QUOTA_RESOURCE_COUNT,
@@ -47,16 +49,16 @@ struct quota_limits {
     uint64_t total;
 };
 
-/* The resources that one account uses on this SQL daemon. The entry exists while a holder refers to
- * it. */
+/* The resources that one account uses on this SQL daemon. The entry exists while a session or a
+ * running event (struct quota_holder) refers to it. */
 struct quota_account {
     struct arena arena; /* This struct itself is allocated in the arena. */
     struct slice key;
     struct account_name name;
     uint64_t used[QUOTA_DAEMON_RESOURCE_COUNT];
     uint32_t holder_count;
-    /* The state with which sql/catalog/quota.c limits prepared XA branches. */
-    /* The number of XA PREPAREs that may begin before the cluster's branches are counted again. */
+    /* The number of XA PREPAREs that the account may begin before sql/catalog/quota.c counts the
+     * cluster's prepared branches again. */
     uint32_t branch_credit;
     uint64_t branches_begun, branches_ended;
 };
@@ -73,7 +75,8 @@ struct quota_holder {
     struct quotas *quotas;
     struct quota_account *account;
     uint64_t held[QUOTA_DAEMON_RESOURCE_COUNT];
-    /* The holder has no share (QUOTA-2). sql/catalog/role.c keeps this current. */
+    /* No per-account limit applies to an administrator, only the totals (QUOTA-2).
+     * sql/catalog/role.c keeps this current. */
     bool is_administrator;
 };
 
@@ -83,13 +86,14 @@ struct quota_holder {
  * open. */
 void quotas_open(struct sql_server *server);
 void quotas_close(struct quotas *quotas);
-/* Sets how much of a resource exists. quota.c derives the reserve and the default share. */
+/* Sets how much of a resource exists. quota.c derives from it the reserve for administrators and
+ * the default limit of one account. */
 void quota_set_total(struct sql_server *server, enum quota_resource resource, uint64_t total);
 /* Computes the limits again after a global variable has changed. */
 void quotas_renew(struct sql_server *server);
 /* Returns the resource's name, such as "named_locks". */
 const char *quota_resource_name(enum quota_resource resource);
-/* Returns the name of the variable that sets the resource's share. */
+/* Returns the name of the variable that limits one account's use of the resource. */
 const char *quota_share_name(enum quota_resource resource);
 /* Returns the account's key in `arena`: the user, a zero byte, and the host in lower case. The
  * shards and the controller store these keys. */
@@ -101,13 +105,14 @@ struct account_name quota_account_name(struct slice key);
 
 void quota_holder_open(struct quota_holder *holder, struct quotas *quotas,
                        const struct account_name *account);
-/* Returns everything that the holder still holds (QUOTA-3). */
+/* Gives back all resources that the session or event run still holds (QUOTA-3). */
 void quota_holder_close(struct quota_holder *holder);
 
 enum quota_verdict {
     QUOTA_FITS,
     QUOTA_EXCEEDS_SHARE,
-    QUOTA_EXCEEDS_TOTAL, /* For an ordinary account, the total excludes the reserve. */
+    /* For an ordinary account, the total excludes the reserve for administrators. */
+    QUOTA_EXCEEDS_TOTAL,
 };
 /* The amounts that would be in use if a request were granted. */
 struct quota_demand {
@@ -149,7 +154,8 @@ static inline void quota_give(struct quota_holder *holder, enum quota_resource r
 }
 
 /* Puts ER_USER_LIMIT_REACHED (1226) into the session's diagnostics and returns its status. The
- * message names the variable of the share, or the resource if the total is exhausted. */
+ * message names the variable that sets the account's limit, or the resource if all accounts
+ * together have exhausted it. */
 MUST_USE enum status quota_refuse(struct session *session, enum quota_resource resource,
                                   enum quota_verdict verdict);
 /* Charges the session if `amount` fits, and refuses otherwise. */

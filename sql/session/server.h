@@ -29,7 +29,7 @@ struct table_lock_list;
 struct transaction_counts {
     uint64_t commits, rollbacks, prepares, savepoints, savepoint_rollbacks;
     uint64_t tables_passed,
-        tables_waited; /* The tables that statements used at once, and the waits for table locks. */
+        tables_waited; /* Table accesses that needed no wait, and waits for table locks. */
 };
 
 /* The counters of SHOW STATUS. Each session has its own, and the global values are summed on

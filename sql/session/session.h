@@ -105,7 +105,8 @@ struct session {
     uint8_t must_change_password;
     struct named_lock_owner lock_owner; /* The locks of GET_LOCK (named_lock.c). */
     struct user_variables *user_variables;
-    bool has_retired_variables; /* Replaced long values wait to be freed (user_variable.c). */
+    /* Replaced long values of user variables wait to be freed (user_variable.c). */
+    bool has_retired_variables;
     /* The temporary tables, or NULL before the first one (sql/catalog/temporary.c). */
     struct temp_tables *temp_tables;
     uint32_t
@@ -122,7 +123,7 @@ struct session {
     struct tracking *tracking;
     /* The innermost running stored program, or NULL (sql/routine/run.c). */
     struct routine_run *run;
-    /* The steps that stored programs have run since the session last yielded. */
+    /* The steps (instructions) that stored programs have run since the session last yielded. */
     uint32_t run_steps;
     struct work_counts counts; /* The counters of SHOW STATUS, which any file may raise. */
 };
@@ -154,13 +155,14 @@ static inline uint64_t session_auto_is_null_id(const struct session *session) {
 static inline void session_doubt(struct session *session) {
     session->must_close = session->is_in_doubt = 1;
 }
-/* Called before an effect that no rollback undoes, such as setting a user variable. The running
- * statement must not restart after it (X16). */
+/* Is called before an effect that no rollback undoes, such as setting a user variable. After it,
+ * the server must not transparently run the statement again on a lock conflict, because that would
+ * repeat the effect (X16). */
 static inline void session_note_side_effect(struct session *session) {
     if (session->restartable_txn != NULL) txn_forbid_restart(session->restartable_txn);
 }
-/* Returns whether the running statement has met a lock and must restart. A stored program's
- * condition handler must not catch that failure. */
+/* Returns whether the running statement has met another transaction's lock, and must be rolled back
+ * and run again. A stored program's condition handler must not catch that failure. */
 static inline bool session_must_restart(const struct session *session) {
     return session->restartable_txn != NULL && txn_has_conflict(session->restartable_txn);
 }

@@ -175,7 +175,8 @@ static void settings_load(struct session *session) {
     settings->locale = locale_find(value_slice(&locale));
     settings->cte_rounds_max = number_of(session, VARIABLE_cte_max_recursion_depth);
     uint8_t cipher = (uint8_t)word_of(session, VARIABLE_block_encryption_mode);
-    settings->cipher_mode = cipher / 3; /* Each mode has three key sizes. */
+    /* block_encryption_mode lists each cipher mode with three key sizes. */
+    settings->cipher_mode = cipher / 3;
     settings->cipher_key_bytes = (uint8_t)(16 + 8 * (cipher % 3));
     settings->tracks_transaction =
         (uint8_t)word_of(session, VARIABLE_session_track_transaction_info);
@@ -307,8 +308,9 @@ static enum variable partner_of(enum variable variable) {
     return VARIABLE_COUNT;
 }
 
-/* Replaces the name of a character set or collation by its canonical spelling, and returns the
- * matching value of the partner variable. */
+/* Replaces the name of a character set or collation by its canonical spelling. Sets *partner_out to
+ * the value for the variable that changes with it: the default collation of a character set, or the
+ * character set of a collation. */
 static enum status check_charset(struct session *session, enum variable variable,
                                  struct value *value, struct value *partner_out) {
     struct slice name = value_slice(value);
@@ -367,7 +369,8 @@ static enum status put_zone(struct session *session, const struct value *value) 
 
 /* ---- changes ---- */
 
-/* Sets a variable whose value lives outside the stores. Returns false for any other variable. */
+/* Sets last_insert_id, identity or insert_id, whose values are kept in the frame (struct recall)
+ * and not with the other variables. Returns false for any other variable. */
 static bool put_own(struct session *session, enum variable variable, const struct value *value) {
     switch ((int)variable) {
     case VARIABLE_identity:
@@ -426,7 +429,8 @@ static enum status check_scheduler(struct session *session, struct value before,
                                    const struct value *value) {
     const struct slice disabled = SLICE_LITERAL("DISABLED");
     bool is_safe_mode = settings_global(session->server, VARIABLE_persisted_globals_load).i == 0;
-    /* An administrator in safe mode may persist OFF for the next normal start. */
+    /* Safe mode disables the scheduler, but an administrator may still SET PERSIST it to OFF for
+     * the next normal start. */
     if (is_safe_mode && slice_equal(value_slice(value), SLICE_LITERAL("OFF"))) return STATUS_OK;
     if (slice_equal(value_slice(&before), disabled))
         return diagnostics_error(
@@ -508,7 +512,8 @@ enum status settings_put(struct session *session, enum variable variable,
     return STATUS_OK;
 }
 
-/* Copies the current global value into the sessions that still inherit it (SETTINGS-1). */
+/* Is called before a global variable changes. A session must keep the value that it started with,
+ * so this copies the current value into every session that has none of its own (SETTINGS-1). */
 static void keep_old_value(struct sql_server *server, enum variable variable) {
     struct value old = settings_global(server, variable);
     if (variable_info(variable)->scope != VARIABLE_BOTH) return;

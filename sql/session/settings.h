@@ -46,8 +46,8 @@ struct settings {
     const struct locale *locale;  /* lc_time_names */
 };
 
-/* Opens the session's variables in its state arena, with the current global values. `collation_id`
- * is the collation from the client's handshake. */
+/* Opens the session's variables in session->state_arena, with the current global values.
+ * `collation_id` is the collation from the client's handshake. */
 void settings_open(struct session *session, uint16_t collation_id);
 void settings_close(struct session *session);
 struct value settings_global(const struct sql_server *server, enum variable variable);

@@ -4,8 +4,9 @@
 #include "base/grow.h"
 #include "sql/session/session.h"
 
-/* A use identifies its table by id, whereas a lock identifies it by name. The newest dictionary
- * translates between them, because a table keeps both while a transaction uses it. */
+/* Returns whether a transaction's use of a table blocks one of the requested locks. A use
+ * identifies its table by id, whereas a lock identifies it by name. The newest dictionary version
+ * can translate between them, because neither changes while a transaction uses the table. */
 static bool use_conflicts(const struct schema *schema, const struct table_uses *uses,
                           const struct table_use *use, const struct table_use_question *question) {
     const struct table *table = schema_table_by_id(schema, use->table_id);
@@ -29,7 +30,9 @@ bool table_use_exists(const struct sql_server *server, const struct table_use_qu
     LIST_EACH(link, &server->sessions) {
         const struct table_uses *uses = &CONTAINER_OF(link, struct session, link)->table_uses;
         if (uses == question->own) continue;
-        if (uses->incarnation != incarnation) continue; /* That transaction cannot commit (V5). */
+        /* The transaction began before this daemon was declared dead and joined again, so it cannot
+         * commit and blocks nothing (V5). */
+        if (uses->incarnation != incarnation) continue;
         for (uint32_t i = 0; i < uses->count; i++) {
             const struct table_use *use = &uses->items[i];
             if (use->since_version >= question->before_version) break;

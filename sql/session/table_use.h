@@ -31,8 +31,9 @@ static inline bool table_access_overlaps(const struct table_access *a,
 
 struct table_use {
     uint64_t table_id;
-    uint32_t since_version; /* The newest dictionary version when the use began. */
-    uint8_t mode;           /* TABLE_LOCK_READ or TABLE_LOCK_WRITE */
+    /* The newest dictionary version when the transaction began to use the table. */
+    uint32_t since_version;
+    uint8_t mode; /* TABLE_LOCK_READ or TABLE_LOCK_WRITE */
 };
 
 /* The table uses of a transaction, in order. A table that was read and then written appears twice.
@@ -40,22 +41,28 @@ struct table_use {
 struct table_uses {
     struct table_use *items; /* In the session's arena, and reused by the next transaction. */
     uint32_t count, capacity;
-    uint32_t incarnation; /* The SQL daemon's incarnation when the first use began. */
-    uint8_t is_writing;   /* A writing statement, or the commit of writes, is running. */
+    /* The SQL daemon's incarnation (its id since it last joined the cluster) when the transaction
+     * used its first table. */
+    uint32_t incarnation;
+    uint8_t is_writing; /* A writing statement, or the commit of writes, is running. */
 };
 
-/* A search for table uses that conflict with the locks and began before a dictionary version. */
+/* A search for open transactions that block the table locks `locks`. It considers only the tables
+ * that they began to use before the dictionary version `before_version`. */
 struct table_use_question {
     const struct table_access *locks;
     uint32_t lock_count;
     uint32_t before_version;
-    const struct table_uses *own; /* The requesting session's uses, which are ignored, or NULL. */
+    /* The tables that the requesting session uses itself, which are ignored, or NULL. */
+    const struct table_uses *own;
 };
-/* Returns whether any session of this SQL daemon has a use that matches the search. */
+/* Returns whether an open transaction on this SQL daemon uses a table in a way that blocks the
+ * locks in `question`. */
 bool table_use_exists(const struct sql_server *server, const struct table_use_question *question);
 void table_use_encode(const struct table_use_question *question, struct buffer *out);
-/* Runs the encoded search of another SQL daemon. Returns BUSY if a use matches, OK if none does,
- * and CORRUPT if the request is malformed. */
+/* Runs table_use_exists for the encoded request of another SQL daemon. Returns BUSY if a
+ * transaction here blocks the requested table locks, OK if none does, and CORRUPT if the request is
+ * malformed. */
 MUST_USE enum status table_use_answer(const struct sql_server *server, struct reader *question,
                                       struct arena *arena);
 

@@ -27,8 +27,9 @@ struct long_value {
 struct user_variable {
     struct slice name; /* In lower case. */
     struct kept_value kept;
-    struct long_value *long_value; /* If it is NULL, kept.memory is in the state arena. */
-    /* The variable's buffer in the state arena, set aside while it has a long value. */
+    /* The arena of a long value. If it is NULL, kept.memory is in session->state_arena. */
+    struct long_value *long_value;
+    /* The variable's buffer for short values, set aside while it has a long value. */
     struct kept_value short_kept;
     uint64_t shrunk_round;
 };
@@ -36,9 +37,9 @@ struct user_variable {
 struct user_variables {
     struct slice_map by_name;         /* Maps a name to its struct user_variable. */
     struct list long_values, retired; /* Lists of struct long_value. */
-    uint64_t long_bytes;              /* The memory of both lists. */
-    /* Begins at 1, and grows whenever the retired arenas are closed. A variable's memory shrinks at
-     * most once in each round. */
+    uint64_t long_bytes;              /* The memory of all long values, current and replaced. */
+    /* Begins at 1, and grows whenever replaced long values are freed at the end of a client's
+     * statement. A variable's memory shrinks at most once for each value of this counter. */
     uint64_t round;
 };
 
@@ -146,9 +147,10 @@ static void keep_long(struct session *session, struct user_variable *variable,
     session->user_variables->long_bytes += arena.used_bytes;
 }
 
-/* Stores the value, and retires the variable's arena if it is too small or much too large. A
- * variable shrinks at most once in each client statement. Otherwise a loop that alternates between
- * long and short values would retire an arena in every iteration. */
+/* Stores the value. If the arena of the variable's long value is too small or much too large, it is
+ * retired: it is replaced now, and freed when the client's statement ends. A variable shrinks at
+ * most once in each client statement. Otherwise a loop that alternates between long and short
+ * values would retire an arena in every iteration. */
 static void keep(struct session *session, struct user_variable *variable,
                  const struct value *value) {
     size_t size = bytes_of(value), capacity = variable->kept.capacity;

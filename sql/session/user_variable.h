@@ -11,7 +11,8 @@
 struct session;
 
 void user_variables_open(struct session *session);
-/* Closes the arenas of replaced values. No statement of the session may be running. */
+/* Frees the long values that assignments have replaced. They were kept because the statement might
+ * still refer to them, so no statement of the session may be running. */
 void user_variables_free_retired(struct session *session);
 void user_variables_close(struct session *session);
 MUST_USE enum status user_variable_get(void *session, struct slice name, struct value *out);

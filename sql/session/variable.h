@@ -16,7 +16,8 @@
 #include "row/type/value.h"
 #include "sql/common/error.h"
 
-/* A longer string fails with ER_WRONG_VALUE_FOR_VAR (1231). */
+/* The longest string that a system variable accepts. A longer one fails with ER_WRONG_VALUE_FOR_VAR
+ * (1231). */
 #define VARIABLE_SET_BYTES_MAX (64 * KIB)
 
 enum variable_scope { VARIABLE_GLOBAL = 1, VARIABLE_SESSION = 2, VARIABLE_BOTH = 3 };
@@ -31,7 +32,7 @@ enum variable_type {
 enum variable_change {
     VARIABLE_FIXED,        /* Read-only: SET fails with ER_INCORRECT_GLOBAL_LOCAL_VAR (1238). */
     VARIABLE_TAKES,        /* The value has an effect in Tessera. */
-    VARIABLE_DEFAULT_ONLY, /* Any other value fails with ER_NOT_SUPPORTED_YET (1235). */
+    VARIABLE_DEFAULT_ONLY, /* Any value but the default fails with ER_NOT_SUPPORTED_YET (1235). */
     /* Any legal value is accepted, because the feature that it tunes does not exist here. */
     VARIABLE_ALLOWED
 };
