@@ -21,7 +21,9 @@
 #include "sql/plan/cost.h"
 #include "sql/plan/join.h"
 
-#define ROWS_PER_MATCH 8 /* assumed outer rows examined for each one that passes */
+/* Under a LIMIT, this many outer rows are assumed to be examined for each one that passes the
+ * condition. */
+#define ROWS_PER_MATCH 8
 
 struct grouping {
     const struct bound_subquery *subquery;
@@ -140,8 +142,8 @@ static bool grouping_find(struct planner *planner, const struct bound_subquery *
            !aggregates_read_outside(planner, out);
 }
 
-/* Returns the subquery grouped by its correlation columns. Its result goes into the slot that the
- * outer conditions already read. */
+/* Returns the subquery grouped by the columns that it compares with the outer row. Its result is
+ * stored where the original subquery's result was, so the outer conditions need no change. */
 static struct bound_query *grouped_query(struct planner *planner, const struct grouping *grouping) {
     struct bound_select *select = arena_new(planner->arena, struct bound_select);
     struct bound_query *query = arena_new(planner->arena, struct bound_query);
@@ -202,8 +204,9 @@ static enum status grouping_join(struct planner *planner, const struct grouping 
     if (status != STATUS_OK) return status;
     double cost = plan->root->cost + plan->root->rows;
     double each = cost_per_outer_row(planner, grouping);
-    /* Batched runs stay cheap even if the LIMIT is reached late, so only for them is the LIMIT
-     * taken into account. */
+    /* A LIMIT may stop the query after few outer rows, which favours running the subquery for each
+     * row. We rely on that only if those runs are batched, because they then stay cheap even if the
+     * LIMIT is reached late. */
     if (each < COST_REQUEST)
         outer_rows =
             MIN(outer_rows, ROWS_PER_MATCH * join_rows_wanted(planner, relations, where, known));

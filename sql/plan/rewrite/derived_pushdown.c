@@ -20,7 +20,7 @@
 #include "sql/expr/node.h"
 #include "sql/plan/private.h"
 
-#define ARMS_MAX 256 /* no condition is pushed into a UNION with more arms */
+#define ARMS_MAX 256 /* no condition is pushed into a UNION of more SELECTs than this */
 
 static bool takes_conditions(const struct planner *planner, const struct bound_table *table) {
     const struct bound_query *query = table->query;
@@ -136,7 +136,9 @@ static bool block_takes(const struct bound_select *select) {
 struct pushing {
     struct planner *planner;
     const struct pushdown *pushdown;
-    bool merges_equal_rows; /* an enclosing set operation merges equal rows (DERIVED-PUSHDOWN-3) */
+    /* A UNION, EXCEPT or INTERSECT around this block merges rows that compare equal, so a pushed
+     * condition must not distinguish 'a' from 'A' (DERIVED-PUSHDOWN-3). */
+    bool merges_equal_rows;
 };
 
 /* Returns a copy of the block with the conditions added to its WHERE. Sets left[i] for each
@@ -214,8 +216,8 @@ const struct bound_query *plan_pushdown_into_query(struct planner *planner,
 
 /* ---- a filter on the query's output ---- */
 
-/* Returns the condition with each column of the derived table replaced by the slot of the query's
- * select item. */
+/* Returns a copy of the condition that reads the query's select items instead of the derived
+ * table's columns, so that it can filter rows before they are materialized. */
 static struct expr *condition_above(struct planner *planner, const struct bound_query *query,
                                     struct expr *expr) {
     bool is_column = expr->kind == EXPR_COLUMN;

@@ -26,7 +26,8 @@ struct materialization {
     struct expr **correlated;
     uint32_t correlated_count;
     struct plan_node *rows;
-    struct conditions *on; /* the correlated conditions, with views merged */
+    /* the correlated conditions, with the columns of merged views replaced by their expressions */
+    struct conditions *on;
 };
 
 static bool reads(struct planner *planner, const struct expr *expr, const uint64_t *slots) {
@@ -35,8 +36,8 @@ static bool reads(struct planner *planner, const struct expr *expr, const uint64
     return slots_intersect(planner, read, slots);
 }
 
-/* Returns the block joined with the tables and conditions of the EXISTS that is its condition
- * number `place`. */
+/* Flattens a nested EXISTS. Returns a copy of `select` in which the EXISTS at where[place] is
+ * replaced by a join with that subquery's tables and conditions. */
 static const struct bound_select *block_joined(struct planner *planner,
                                                const struct bound_select *select, uint32_t place) {
     struct arena *arena = planner->arena;
@@ -63,8 +64,9 @@ static const struct bound_select *block_joined(struct planner *planner,
             if (block->row_subqueries[i] != nested)
                 both->row_subqueries[both->row_subquery_count++] = block->row_subqueries[i];
     }
-    if (nested->query->limit != NULL) /* LIMIT 0 acts as a false condition */
-        both->where[both->where_count++] = nested->query->limit;
+    /* An EXISTS with LIMIT 0 is false, and any other LIMIT changes nothing. So the LIMIT's value is
+     * added as a condition. */
+    if (nested->query->limit != NULL) both->where[both->where_count++] = nested->query->limit;
     return both;
 }
 
@@ -74,8 +76,9 @@ static bool has_base_tables(const struct bound_select *select) {
     return true;
 }
 
-/* Merges the nested EXISTS conditions that read `outer` into the block. The loop ends, because each
- * merge adds a table and the number of tables is limited. */
+/* Replaces each nested EXISTS that reads the outermost row, whose columns are `outer`, by a join
+ * with its tables. The loop ends, because each replacement adds a table and the number of tables is
+ * limited. */
 static const struct bound_select *
 block_flattened(struct planner *planner, const struct bound_select *select, const uint64_t *outer) {
     for (uint32_t i = 0; i < select->where_count && has_base_tables(select);) {
@@ -123,8 +126,9 @@ static bool conditions_divide(struct planner *planner, const uint64_t *known,
         else
             return false;
     }
-    if (subquery->query->limit != NULL) /* LIMIT 0 acts as a false condition */
-        block->where[block->where_count++] = subquery->query->limit;
+    /* An EXISTS with LIMIT 0 is false, and any other LIMIT changes nothing. So the LIMIT's value is
+     * added as a condition. */
+    if (subquery->query->limit != NULL) block->where[block->where_count++] = subquery->query->limit;
     for (uint32_t i = 0; subquery->kind == SUBQUERY_IN && i < subquery->column_count; i++) {
         if ((written->items[i].expr->flags & (EXPR_HAS_SUBQUERY | EXPR_NOT_DETERMINISTIC)) != 0 ||
             (subquery->comparisons[i]->flags & EXPR_NOT_DETERMINISTIC) != 0)
@@ -148,8 +152,9 @@ static enum status rows_plan(struct planner *planner, const uint64_t *known,
     return status;
 }
 
-/* Returns the inner column of an equality that at most one distinct value of that column can
- * satisfy. Returns NULL for any other condition. */
+/* If the condition equates a column of the subquery with an outer expression, and at most one
+ * distinct value of the column can satisfy it, returns that column. Returns NULL for any other
+ * condition. */
 static struct expr *key_of(struct planner *planner, const struct expr *condition,
                            const uint64_t *inner) {
     if (condition->kind != EXPR_COMPARE || condition->operation != PROGRAM_EQ) return NULL;
@@ -163,8 +168,8 @@ static struct expr *key_of(struct planner *planner, const struct expr *condition
     return NULL;
 }
 
-/* Returns the inner column of each correlated condition, or NULL unless all of them are suitable
- * equalities. */
+/* Returns the subquery's column of each correlated condition, if all of them are equalities that at
+ * most one distinct value can satisfy. Otherwise returns NULL. */
 static struct bound_item *keys_of(struct planner *planner, const struct materialization *own) {
     const uint64_t *inner = node_slots(planner, own->rows);
     struct bound_item *items = arena_array(planner->arena, struct bound_item, own->on->count);
@@ -204,9 +209,10 @@ static bool has_equality(const struct conditions *on) {
     return false;
 }
 
-/* Returns whether the subquery may come first in a statement that locks its outer rows. The
- * statement then locks only the rows that match, as MySQL's semi-join does. Under a LIMIT the outer
- * table must come first instead (FIRST-ROWS-5). */
+/* Returns whether the subquery may come first in the join order of a statement that locks its outer
+ * rows. The statement then locks only the rows that match, as MySQL's semi-join does. Under a LIMIT
+ * the outer table must come first instead, so that no row beyond the LIMIT is locked
+ * (FIRST-ROWS-5). */
 static bool may_lead_locks(const struct planner *planner, const struct bound_select *select) {
     if (planner->has_limit || !has_base_tables(select)) return false;
     for (uint32_t i = 0; i < select->table_count; i++)

@@ -163,8 +163,9 @@ static struct join_relation relation_of(struct planner *planner, const struct ca
         conditions_add(planner, on, select->where[i]);
     for (uint32_t i = 0; subquery->kind == SUBQUERY_IN && i < subquery->column_count; i++)
         conditions_add(planner, on, join_compared(planner, select, subquery->comparisons[i]));
-    if (subquery->query->limit != NULL) /* LIMIT 0 acts as a false condition */
-        conditions_add(planner, on, subquery->query->limit);
+    /* An EXISTS with LIMIT 0 is false, and any other LIMIT changes nothing. So the LIMIT's value is
+     * added as a condition. */
+    if (subquery->query->limit != NULL) conditions_add(planner, on, subquery->query->limit);
     struct join_relation relation = {.kind = candidate->is_negated ? JOIN_ANTI : JOIN_SEMI,
                                      .on = on};
     relation.from = join_from_merged(planner, from_needed(planner, select->from, on), on);
@@ -177,7 +178,8 @@ double join_table_rows(struct planner *planner, const struct bound_from *from) {
         return join_table_rows(planner, from->left) + join_table_rows(planner, from->right);
     const struct bound_select *merged = plan_merged_select(planner, from->table);
     if (merged != NULL) return join_table_rows(planner, merged->from);
-    if (from->table->kind != BOUND_BASE) return 0; /* computed once in either plan */
+    /* A derived table or CTE is computed once whichever plan is chosen, so it does not count. */
+    if (from->table->kind != BOUND_BASE) return 0;
     const struct table_statistics *statistics = plan_statistics(planner, from->table->base);
     return statistics == NULL ? ASSUMED_TABLE_ROWS : (double)statistics->rows;
 }
@@ -201,7 +203,9 @@ static enum status join_first_match(struct planner *planner, const struct join_o
     if (candidate->is_probed && select->from->kind != FROM_TABLE) return STATUS_OK;
     const struct subqueries_pending before = *planner->subqueries;
     const struct join_relation relation = relation_of(planner, candidate, side->relations);
-    bool has_subqueries = planner->subqueries->count > before.count; /* from a merged view */
+    /* A view that was merged into the subquery has brought subqueries of its own, which a semi-join
+     * cannot run. */
+    bool has_subqueries = planner->subqueries->count > before.count;
     if (has_subqueries ||
         !is_worth_reading(planner, &relation, side->where, side->known, side->relations)) {
         *planner->subqueries = before;

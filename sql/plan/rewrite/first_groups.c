@@ -33,8 +33,9 @@ static bool any_varies(struct expr *const *exprs, uint32_t count) {
     return false;
 }
 
-/* Returns whether the block has no side effects or random values, because everything above FROM
- * runs again on each retry (FIRST-ROWS-4). */
+/* Returns whether the block has no side effects or random values. That is required because
+ * everything above FROM runs again when the limited scan is retried with more rows (FIRST-ROWS-4).
+ */
 static bool is_repeatable(const struct bound_select *select) {
     for (uint32_t i = 0; i < select->item_count + select->hidden_item_count; i++)
         if (any_varies(&select->items[i].expr, 1)) return false;
@@ -50,9 +51,9 @@ static bool filters_by_subquery(const struct bound_select *select) {
     return false;
 }
 
-/* Returns whether the rule applies to this kind of block. GROUP BY with a real DISTINCT is
- * excluded, because DISTINCT could drop a complete group in favour of an incomplete one that is
- * equal so far. */
+/* Returns whether the block is of a kind whose first results can be computed from the first rows of
+ * a scan. GROUP BY with a DISTINCT that can remove rows is excluded. The DISTINCT could drop a
+ * complete group because it equals one that has not received all its rows yet. */
 static bool has_shape(struct planner *planner, const struct bound_select *select) {
     if (!select->is_grouped) return select->is_distinct || filters_by_subquery(select);
     return select->group_count > 0 && !select->has_rollup &&
@@ -127,7 +128,7 @@ static uint32_t keys_in_index(struct planner *planner, const struct scan_goal *w
 bool plan_leads_groups(struct planner *planner, const struct scan_goal *want,
                        const struct access_path *best) {
     const struct first_groups *groups = planner->first_groups;
-    /* no sort is needed */
+    /* Without GROUP BY and ORDER BY, any rows may be the first, so no index order is needed. */
     if (!groups->select->is_grouped && groups->query->order_count == 0) return true;
     return keys_in_index(planner, want, best, *groups->query) > 0;
 }

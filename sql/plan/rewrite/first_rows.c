@@ -83,7 +83,9 @@ void plan_first_rows_begin(struct planner *planner, const struct bound_query *qu
     if (query->limit == NULL || select == NULL || planner->modify != NULL) return;
     if (!rule_is_on(planner, RULE_EARLY_LIMIT) || !keeps_rows(select)) return;
     bool is_alone = select->table_count == 1 && select->row_subquery_count == 0;
-    if (is_alone && select->tables[0]->kind == BOUND_BASE) return; /* plan/order.c handles this */
+    /* With one base table and no subquery there is no later step to move the LIMIT below.
+     * plan/order.c pushes it into the scan. */
+    if (is_alone && select->tables[0]->kind == BOUND_BASE) return;
     if (plan_limit_rows(planner, query) < INFINITY) planner->limited = query;
 }
 
@@ -96,7 +98,7 @@ static struct expr *order_in_from(struct planner *planner, const struct bound_se
     return (expr->flags & later) == 0 && expr->kind != EXPR_SLOT ? expr : NULL;
 }
 
-/* Returns whether ORDER BY may read one of the slots. It returns true when in doubt. */
+/* Returns whether ORDER BY may read one of the columns in `set`. It returns true when in doubt. */
 static bool order_reads(struct planner *planner, const uint64_t *set) {
     const struct bound_query *query = planner->limited;
     for (uint32_t i = 0; i < query->order_count; i++) {
@@ -123,8 +125,9 @@ static bool is_awaited(struct planner *planner, const struct join_relation *rela
     return order_reads(planner, relation->slots);
 }
 
-/* A LEFT JOIN can run late if neither WHERE nor ORDER BY reads it, and if no early relation must
- * come after it (FIRST-ROWS-1). */
+/* Marks the LEFT JOINs that can run after ORDER BY .. LIMIT, for the remaining rows only. Such a
+ * join is one whose columns neither WHERE nor ORDER BY reads, and which no join below the LIMIT has
+ * to follow (FIRST-ROWS-1). */
 void plan_first_rows_relations(struct planner *planner, const struct conditions *where,
                                struct join_relations *relations) {
     uint64_t late = 0, all = BIT(relations->count) - 1, before;
@@ -145,8 +148,10 @@ void plan_first_rows_relations(struct planner *planner, const struct conditions 
 
 /* ---- inner joins ---- */
 
-/* Returns whether the conditions can be evaluated again in each trial, below its sort. `later` has
- * the flags of expressions that would be evaluated above that sort. */
+/* Returns whether the conditions allow the join to be run several times, each time on more rows of
+ * its first table. None may call a stored function or wait, and all must be evaluated below the
+ * sort that counts the rows. `later` has the flags of expressions that would be evaluated above
+ * that sort. */
 static bool is_repeatable(const struct conditions *conditions, uint8_t later) {
     for (uint32_t i = 0; conditions != NULL && i < conditions->count; i++) {
         const struct condition_pending *item = &conditions->items[i];
@@ -288,7 +293,9 @@ static bool joins_keep_order(struct planner *planner, struct plan_node *node,
 struct plan_node *plan_first_rows(struct planner *planner, struct plan_node *node,
                                   const struct conditions *where) {
     if (!is_of_limited(planner, where)) return node;
-    for (uint32_t i = 0; i < where->count; i++) /* no condition may remain (FIRST-ROWS-1) */
+    /* The LIMIT can be applied here only if no condition is left that could still remove rows
+     * (FIRST-ROWS-1). */
+    for (uint32_t i = 0; i < where->count; i++)
         if (!where->items[i].is_used) return node;
     const struct bound_query *query = planner->limited;
     uint64_t *others = slots_new(planner), *own = node_slots(planner, node);

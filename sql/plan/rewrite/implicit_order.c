@@ -43,8 +43,8 @@ static enum key_rank rank_of(const struct expr *key) {
     return rank;
 }
 
-/* Fills `order` with the group keys, starting with the one that an index serves best. Returns that
- * key's rank. */
+/* Fills `order` with the group keys, starting with the one that an index serves best. Returns
+ * whether that key is the first column of an index, a later one, or in no index. */
 static enum key_rank order_by_group_keys(struct planner *planner, const struct bound_select *select,
                                          struct bound_order *order) {
     enum key_rank best = RANK_NOT_INDEXED;
@@ -73,7 +73,9 @@ static bool adds_group_order(struct planner *planner, struct bound_query *query)
     query->order = arena_array(planner->arena, struct bound_order, select->group_count);
     query->order_count = select->group_count;
     enum key_rank rank = order_by_group_keys(planner, select, query->order);
-    if (query->limit != NULL) return rank != RANK_NOT_INDEXED; /* the same for all pages */
+    /* With a LIMIT, any indexed group key gives the order. The decision ignores the LIMIT's value,
+     * so that all pages of the query have the same order. */
+    if (query->limit != NULL) return rank != RANK_NOT_INDEXED;
     /* A later part of an index has an order only if WHERE fixes the parts before it. */
     const enum key_rank needed = select->where_count > 0 ? RANK_IN_INDEX : RANK_LEADS_INDEX;
     return rank >= needed && query->order[0].expr->table == select->tables[0];

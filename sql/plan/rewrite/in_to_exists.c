@@ -73,8 +73,8 @@ static enum status probe_plan(struct planner *planner, const struct plan_node *i
     enum status status = plan_apply_item(planner, input, known, probe);
     if (status != STATUS_OK) return status;
     *cost_out = (planner->scan_count - scan_count) * COST_REQUEST + probe->plan->root->cost;
-    /* An automatic index would be built from all rows, and the purpose of this rule is to avoid
-     * reading them all. */
+    /* An automatic index is a temporary hash table of all the table's rows. A plan that builds one
+     * is rejected, because this rule exists to avoid reading all rows. */
     for (const struct plan_node *node = probe->plan->root; node != NULL; node = node->input)
         if (plan_is_automatic_index(node)) *cost_out = INFINITY;
     return STATUS_OK;

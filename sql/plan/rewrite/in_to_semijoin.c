@@ -17,7 +17,9 @@
 #include "sql/plan/cost.h"
 #include "sql/plan/join.h"
 
-#define VALUES_FEW 0.1 /* "few" values, as a fraction of the outer table's rows */
+/* Under ORDER BY .. LIMIT, an IN becomes a join only if its subquery has fewer values than this
+ * fraction of the outer table's rows. */
+#define VALUES_FEW 0.1
 
 static bool is_floating(const struct expr *expr) { return column_kind_is_real(expr->type.kind); }
 
@@ -81,7 +83,8 @@ static bool keeps_order(struct planner *planner, const struct join_relations *re
 
 enum status join_add_in_subqueries(struct planner *planner, struct conditions *where,
                                    const uint64_t *known, struct join_relations *relations) {
-    uint32_t count = where->count; /* the loop appends new conditions */
+    /* the count is taken first, because the loop appends conditions that it need not visit */
+    uint32_t count = where->count;
     if (!rule_is_on(planner, RULE_SEMIJOIN) || !rule_is_on(planner, RULE_MATERIALIZATION))
         return STATUS_OK;
     for (uint32_t i = 0; i < count && relations->count < JOIN_RELATIONS_MAX; i++) {

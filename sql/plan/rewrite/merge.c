@@ -126,8 +126,9 @@ static struct expr *item_never_null(struct planner *planner, const struct bound_
     return NULL;
 }
 
-/* Returns CASE WHEN c IS NOT NULL THEN value END, where c is a NOT NULL column of the block
- * (MERGE-2). Returns NULL if the block selects no such column. */
+/* Returns CASE WHEN c IS NOT NULL THEN value END, where c is a NOT NULL column of the view. This
+ * makes a computed column NULL when an outer join finds no row of the view (MERGE-2). Returns NULL
+ * if the view selects no such column. */
 static struct expr *unless_missing(struct planner *planner, const struct bound_select *select,
                                    struct expr *value) {
     struct expr *non_null_item = item_never_null(planner, select);
@@ -153,8 +154,9 @@ static const struct bound_query *query_of(const struct bound_table *table) {
     return is_named_once ? table->cte->query : NULL;
 }
 
-/* Returns whether the block's subqueries can move into the enclosing block (MERGE-1). They read the
- * slots of the block's own tables, and only base tables are certain to keep their slots. */
+/* Returns whether the block's subqueries can move into the enclosing block when a view is merged
+ * (MERGE-1). They read columns of the block's tables, so those must be base tables. A derived table
+ * might be merged too, and its columns would then have no values where the subqueries run. */
 static bool subqueries_may_move(const struct bound_select *select) {
     if (select->row_subquery_count == 0) return true;
     for (uint32_t i = 0; i < select->row_subquery_count; i++) {
@@ -209,8 +211,9 @@ static void slots_of_laterals(const struct bound_select *select, uint64_t *slots
     }
 }
 
-/* Returns whether a LATERAL table or a subquery in ON may read the table's slots before FROM is
- * complete (MERGE-3). */
+/* Returns whether a LATERAL table or a subquery in ON may read the table's columns. The table
+ * cannot be merged then, because the columns of a merged view are computed only after all of FROM
+ * (MERGE-3). */
 static bool is_read_early(struct planner *planner, const struct bound_select *outer,
                           const struct bound_table *table) {
     uint64_t *own = slots_new(planner), *read = slots_new(planner);
@@ -295,7 +298,8 @@ static void merge_table(struct planner *planner, const struct bound_select *oute
         if (value == NULL) return;
         expr_measure(value);
         node_count += (uint64_t)(value->size - 1) * column->reference_count;
-        /* too large (MERGE-5) */
+        /* The view is not merged if substituting its columns would make the expressions too deep or
+         * too large (MERGE-5). */
         if (value->depth > MERGED_DEPTH_MAX || node_count > MERGED_NODES_MAX) return;
         merged->columns[i] = value;
     }

@@ -54,7 +54,8 @@ static bool path_narrow(struct planner *planner, struct access_path *path, uint3
     uint32_t part = 0;
     if (path->arm_count > 0 || plan_path_order(path, column, &part) == PATH_UNORDERED) return false;
     path->rows = 1;
-    if (part < path->part_count) return !access_part_has_null(&path->parts[part]); /* no NULLs */
+    /* The path already restricts the column, so it is usable if its ranges contain no NULL. */
+    if (part < path->part_count) return !access_part_has_null(&path->parts[part]);
     if (part < path->table->definition->indexes[path->index].part_count)
         path_leave_out_nulls(planner, path, part);
     return true;

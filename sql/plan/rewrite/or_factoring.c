@@ -61,7 +61,8 @@ struct expr *plan_make_logic(struct planner *planner, enum expr_kind kind, struc
     return expr;
 }
 
-/* Returns the AND of the arm's conjuncts that read only these slots, or NULL if there are none. */
+/* Returns the AND of those conjuncts of one OR branch that read only the columns in `slots`, or
+ * NULL if there are none. */
 static struct expr *arm_about(struct planner *planner, const struct arm *arm,
                               const uint64_t *slots) {
     struct expr **parts = arena_array(planner->arena, struct expr *, arm->count);

@@ -16,7 +16,8 @@
 
 struct pruning {
     struct planner *planner;
-    uint64_t *read, *dropped; /* sets of slots */
+    /* bit sets of the columns that some operator reads, and of those removed from scans */
+    uint64_t *read, *dropped;
     struct plan_node **nodes;
     uint32_t node_count, node_capacity;
     bool *is_listed; /* by node number, so that a shared DERIVED node is visited once */
@@ -58,8 +59,8 @@ static void note_query(struct pruning *pruning, const struct plan_query *query) 
     note_node(pruning, query->root);
 }
 
-/* Notes the slots that the bounds of a path read. It cannot use path->slots, because the slot sets
- * of a union's arms have been freed. */
+/* Adds the columns that the bounds of an access path read to pruning->read. It cannot use the set
+ * path->slots, because that may have been freed after its operand of a UNION was planned. */
 static void note_path(struct pruning *pruning, const struct access_path *path) {
     if (path == NULL) return;
     for (uint32_t i = 0; i < path->arm_count; i++) note_path(pruning, path->arms[i]);
@@ -106,7 +107,8 @@ static void note_operator(struct pruning *pruning, const struct plan_node *node)
     switch (node->kind) {
     case PLAN_SCAN: note_scan(pruning, node->scan); return;
     case PLAN_LOOKUP:
-    case PLAN_HASH: /* The join keys also occur in the conditions. */
+    /* A hash join's keys need no visit of their own, because they also occur in its conditions. */
+    case PLAN_HASH:
     case PLAN_LOOP:
     case PLAN_LATERAL:
         note_exprs(pruning, node->join->conditions, node->join->condition_count);
@@ -172,8 +174,8 @@ static void scan_prune(struct pruning *pruning, struct plan_scan *scan) {
     if (plan_scan_push(pruning->planner, &pruned, NULL) == STATUS_OK) *scan = pruned;
 }
 
-/* Removes the dropped slots from a node. It allocates a new list, because nodes share their lists.
- */
+/* Removes the pruned columns from a node's list of slots. It allocates a new list, because nodes
+ * share their lists. */
 static void node_prune(const struct pruning *pruning, struct plan_node *node) {
     uint32_t count = 0;
     for (uint32_t i = 0; i < node->slot_count; i++)
