@@ -22,7 +22,8 @@ static enum status flush_word(struct session *session, struct slice word) {
     static const char *const accepted[] = {
         "PRIVILEGES", "STATUS",      "HOSTS",  "LOGS",  "ERROR LOGS",     "GENERAL LOGS",
         "SLOW LOGS",  "ENGINE LOGS", "TABLES", "TABLE", "USER_RESOURCES", "OPTIMIZER_COSTS"};
-    /* There is nothing to flush (ADMIN-1). */
+    /* These options succeed without any work here, because Tessera has no such cache or log to
+     * flush (ADMIN-1). flush_run handles STATUS and USER_RESOURCES. */
     for (size_t i = 0; i < ARRAY_COUNT(accepted); i++)
         if (slice_equal_nocase(word, slice_of_text(accepted[i]))) return STATUS_OK;
     return diagnostics_unsupported(
@@ -228,8 +229,8 @@ enum status alter_table_run(struct session *session, const struct ast_statement 
 }
 
 /* Runs ANALYZE, CHECK, OPTIMIZE or REPAIR TABLE. OPTIMIZE has nothing to do, because the shards
- * reclaim space continuously. REPAIR only checks: in InnoDB it moves rows out of wrong partitions,
- * and Tessera never stores a row in one. */
+ * reclaim space continuously. REPAIR only checks the table. In InnoDB, REPAIR moves rows that are
+ * in the wrong partition, but Tessera never stores a row in the wrong partition. */
 enum status maintain_run(struct session *session, const struct ast_statement *statement) {
     const struct ast_maintain *maintain = statement->maintain;
     const struct maintenance what = {.op = statement->kind == AST_ANALYZE_TABLE    ? "analyze"

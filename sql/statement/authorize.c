@@ -251,7 +251,9 @@ enum status needs_for_create_trigger(struct session *session,
 
 /* Returns whether the principal holds TRIGGER on the trigger's table, which requires looking the
  * trigger up first. An account with no privilege in the database is refused even if there is no
- * such trigger (AUTHORIZE-2). *table_out receives a name that an error message may reveal. */
+ * such trigger, so that it cannot learn which triggers exist (AUTHORIZE-2). *table_out receives a
+ * name for the error message: the table's if the principal may see that table, and otherwise the
+ * trigger's. */
 static bool may_use_trigger(struct session *session, struct slice database, struct slice name,
                             struct slice *table_out) {
     struct stored_triggers triggers;
@@ -287,8 +289,8 @@ enum status needs_for_describe(struct session *session, const struct ast_stateme
     return for_describe(session, &statement->describe->table);
 }
 
-/* Checks SHOW CREATE TABLE. The handler also requires SHOW VIEW if the name turns out to be a view.
- */
+/* Checks SHOW CREATE TABLE. If the name turns out to be a view, the code that runs the statement
+ * also requires SHOW VIEW. */
 static enum status for_show_create_table(struct session *session, const struct ast_name *name) {
     struct slice database;
     enum status status = catalog_database(session, name->schema, &database);
@@ -342,7 +344,8 @@ enum status needs_for_show(struct session *session, const struct ast_statement *
     case AST_SHOW_BINLOG_EVENTS:
     case AST_SHOW_RELAYLOG_EVENTS:
     case AST_SHOW_REPLICAS: return privilege_check_global(session, PRIVILEGE(REPLICATION_SLAVE));
-    /* These treat an object that the principal may not see as absent. */
+    /* The following need no privilege, because they treat an object that the principal may not see
+     * as absent. */
     case AST_SHOW_DATABASES:
     case AST_SHOW_OPEN_TABLES:
     case AST_SHOW_PROCESSLIST:
@@ -353,7 +356,7 @@ enum status needs_for_show(struct session *session, const struct ast_statement *
     case AST_SHOW_PROCEDURE_CODE:
     case AST_SHOW_FUNCTION_CODE:
         return privilege_check_global(session, PRIVILEGE(SELECT) | PRIVILEGE(SHOW_ROUTINE));
-    /* These show the session's own state, or facts that are public. */
+    /* The following show the session's own state, or facts that any account may see. */
     case AST_SHOW_STATUS:
     case AST_SHOW_VARIABLES:
     case AST_SHOW_WARNINGS:

@@ -24,7 +24,8 @@ typedef enum status statement_authorizer(struct session *session,
 
 /* For statements that concern only the session's own state, and so need no privilege. */
 statement_authorizer needs_nothing;
-/* The binder checks the statement's tables, columns and functions (QUERY-ENTRY-3). */
+/* For queries and DML. It checks nothing, because the binder checks the privileges on the
+ * statement's tables, columns and functions (QUERY-ENTRY-3). */
 statement_authorizer needs_checked_by_binder;
 statement_authorizer needs_for_create_table, needs_for_alter_table, needs_for_index, needs_for_drop,
     needs_for_rename_table, needs_for_view, needs_for_database, needs_for_use, needs_for_load,

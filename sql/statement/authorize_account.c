@@ -118,7 +118,8 @@ static bool sets_own_password(struct session *session, const struct ast_user *as
 enum status needs_for_alter_user(struct session *session, const struct ast_statement *statement) {
     const struct ast_user *ast = statement->user;
     enum status status = STATUS_OK;
-    /* An expired password must be replaced before it gives power over any account. */
+    /* A session with an expired password may run ALTER USER only if the statement replaces that
+     * password. */
     if (session->must_change_password && !sets_own_password(session, ast))
         return diagnostics_error(session->frame->diagnostics, ER_MUST_CHANGE_PASSWORD);
     for (uint32_t i = 0; i < ast->users.count && status == STATUS_OK; i++) {

@@ -13,8 +13,9 @@ static enum status for_persist_only(struct session *session) {
                              "SYSTEM_VARIABLES_ADMIN and PERSIST_RO_VARIABLES_ADMIN");
 }
 
-/* Checks the privileges for setting one system variable. As in MySQL, a variable that cannot be set
- * in this scope passes here, and gets the handler's error instead. */
+/* Checks the privileges for setting one system variable. As in MySQL, a variable that is unknown,
+ * read-only or without this scope passes here, and SET then reports that error instead of an access
+ * error. */
 static enum status for_system_variable(struct session *session, const struct ast_setting *setting) {
     enum variable variable = variable_find(setting->name);
     if (variable == VARIABLE_COUNT || variable_info(variable)->change == VARIABLE_FIXED)
@@ -102,8 +103,8 @@ enum status needs_for_reset(struct session *session, const struct ast_statement 
 
 /* ---- other statements ---- */
 
-/* Checks an XA statement. Only XA RECOVER needs a privilege here. The handler checks who may commit
- * or roll back a prepared branch (XA-2). */
+/* Checks an XA statement. Only XA RECOVER needs a privilege here. xa.c checks that only the account
+ * that prepared a branch, or one with XA_RECOVER_ADMIN, commits it or rolls it back (XA-2). */
 enum status needs_for_xa(struct session *session, const struct ast_statement *statement) {
     switch (statement->xa->kind) {
     case AST_XA_START:

@@ -20,9 +20,11 @@
 
 #include "sql/catalog/system_table.h"
 
-#define DEATHS_MAX    3
-#define TRIES_MAX     3       /* Tries of one transaction on mysql.event_attempt. */
-#define ALONE_US      1000000 /* The longest wait for one other run (EVENT-GUARD-3). */
+#define DEATHS_MAX 3
+#define TRIES_MAX  3 /* Tries of one transaction on mysql.event_attempt. */
+/* An event during which a daemon has died delays the start of the next such event by at most this
+ * long (EVENT-GUARD-3). */
+#define ALONE_US      1000000
 #define ALONE_LOOK_US 10000
 
 static struct cluster *cluster_of(const struct event_guard *guard) {
@@ -31,7 +33,8 @@ static struct cluster *cluster_of(const struct event_guard *guard) {
 
 enum attempt_step { ATTEMPT_COUNT, ATTEMPT_BEGIN, ATTEMPT_END };
 
-/* Runs one step on mysql.event_attempt. A step that keeps failing is skipped. */
+/* Runs one transaction on mysql.event_attempt: it counts the event's crashes, or records that a run
+ * begins or ends. After TRIES_MAX failures it gives up without an error. */
 static void run_step(struct event_guard *guard, enum attempt_step step) {
     enum status status = STATUS_UNAVAILABLE;
     for (uint32_t i = 0; i < TRIES_MAX && status != STATUS_OK; i++) {
@@ -39,7 +42,7 @@ static void run_step(struct event_guard *guard, enum attempt_step step) {
         const struct event_runs runs = {cluster_of(guard), guard->waiter,
                                         system_table_find(schema, SYSTEM_EVENT_ATTEMPT),
                                         guard->arena};
-        /* A KILL applied only to the event's body. */
+        /* A KILL of the event's body must not cancel the record of its end. */
         if (step == ATTEMPT_END) waiter_clear_cancel(guard->waiter);
         if (runs.table == NULL)
             status = STATUS_OK;
@@ -78,8 +81,8 @@ static uint32_t dead_incarnation(const struct event_guard *guard) {
 
 /* ---- a run ---- */
 
-/* Disables the event, unless it was altered meanwhile (EVENT-GUARD-1). If the change fails, the
- * event's next run tries it again. */
+/* Disables an event during whose runs daemons have died too often (EVENT-GUARD-1), unless it was
+ * altered meanwhile. If the change fails, the event's next run tries it again. */
 static void disable(struct event_guard *guard, struct slice database,
                     const struct stored_routine *event) {
     struct schema *schema = schema_hold(cluster_of(guard));
@@ -101,7 +104,9 @@ static void disable(struct event_guard *guard, struct slice database,
     (void)!event_disable(&how, database, &now, reason);
 }
 
-/* Waits until no other suspected event has recently started on this daemon (EVENT-GUARD-3). */
+/* Is called for an event during which a daemon has died before. Waits until no other such event has
+ * just started on this SQL daemon, so that a further crash is blamed on the right one
+ * (EVENT-GUARD-3). */
 static void wait_for_turn(struct event_guard *guard) {
     struct waiter *waiter = guard->waiter;
     enum status status = STATUS_OK;

@@ -4,13 +4,15 @@
 
 #include "sql/catalog/event.h"
 
-/* A short lease that keeps the runs of suspected events on one SQL daemon apart (EVENT-GUARD-3).
- * `token` identifies the run that holds it. */
+/* A short lease that a SQL daemon gives to one run at a time, among the events that were running
+ * when a daemon died. It keeps their runs apart, so that a harmless event is not blamed for the
+ * crashes of another (EVENT-GUARD-3). `token` identifies the run that holds it. */
 struct event_turn {
     uint64_t token, until_us;
 };
 
-/* The guard of one run. The caller sets the first four fields and zeroes the others. */
+/* The state that detects whether a daemon dies during one run of an event. The caller sets the
+ * first four fields and zeroes the others. */
 struct event_guard {
     struct sql_server *server;
     struct waiter *waiter;

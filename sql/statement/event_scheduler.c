@@ -34,10 +34,12 @@
 #include "sql/statement/statement.h"
 
 /* Bounds a sleep, so that the scheduler notices when the wall clock is set. */
-#define SLEEP_US_MAX    60000000
-#define RETRY_US        1000000
-#define SHARE_RETRY_US  250000
-#define SHARE_SPREAD_US 200 /* The random spread of retries, for each scheduled event. */
+#define SLEEP_US_MAX   60000000
+#define RETRY_US       1000000
+#define SHARE_RETRY_US 250000
+/* The retry of a run that exceeded its definer's quota is delayed at random, by up to this much
+ * times the number of scheduled events. */
+#define SHARE_SPREAD_US 200
 #define LOG_LINES_MAX   16
 
 /* ---- the plan ---- */
@@ -52,8 +54,8 @@ struct planned {
     const struct time_zone *zone;
     uint64_t altered_us;
     int64_t due_s; /* The next due time, or EVENT_NEVER if the event has expired. */
-    /* Identifies a claim whose outcome is unknown, so that a retry recognises it. 0 if there is
-     * none. */
+    /* The random token of an attempt to claim the due run in mysql.event_run. It is kept while the
+     * attempt's outcome is unknown, so that a retry recognises its own row. 0 if there is none. */
     uint64_t token;
     /* The incarnation of the SQL daemon that ran the event last, or 0 if that is not known yet. */
     uint32_t owner;
@@ -66,8 +68,9 @@ struct event_scheduler {
     struct map by_id;           /* Maps an event's id to its struct planned. */
     struct deadline_heap due;   /* The due times, in wall clock time. */
     struct list expired;        /* Expired events, which are dropped once no daemon runs them. */
-    struct list taken;          /* The claimed runs (struct sql_event). */
-    uint32_t version;           /* The dictionary version that the due times come from, or 0. */
+    /* The runs that this daemon has claimed and not yet finished (struct sql_event). */
+    struct list taken;
+    uint32_t version; /* The dictionary version that the due times come from, or 0. */
     /* The dictionary version in which the definers of the running events were last checked. */
     uint32_t definers_version;
     /* When the scheduler was turned on. Earlier runs of recurring events are skipped. */
@@ -133,8 +136,8 @@ static void plan_at(struct event_scheduler *scheduler, struct planned *planned, 
 }
 
 /* Schedules an event of a new dictionary version. An unchanged event keeps its due time from
- * `before`. A new or altered one is due from the time of that change. No run is repeated, because
- * each due time can be claimed only once. */
+ * `before`, its entry in the previous schedule. A new or altered one is due from the time of that
+ * change. No run is repeated, because each due time can be claimed only once in mysql.event_run. */
 static void plan_event(struct event_scheduler *scheduler, const struct stored_routine *event,
                        struct slice database, const struct planned *before) {
     struct arena *arena = &scheduler->arena;
@@ -225,7 +228,8 @@ static void kill_runs_without_definer(struct event_scheduler *scheduler,
 static void plan_renew(struct event_scheduler *scheduler) {
     struct sql_server *server = scheduler->server;
     struct schema *schema = schema_hold(server->options.cluster);
-    persisted_renew(server, schema); /* This may change event_scheduler. */
+    /* A new SET PERSIST may change the variable event_scheduler, which is read next. */
+    persisted_renew(server, schema);
     plan_renew_on(scheduler, schema);
     if (scheduler->definers_version != schema_version(schema))
         kill_runs_without_definer(scheduler, schema);
@@ -258,8 +262,8 @@ void sql_event_close(struct sql_event *event) {
     arena_close(&arena);
 }
 
-/* Tries to claim the run `wanted` in mysql.event_run. If its due time is 0, only reads the last
- * run. */
+/* Tries to claim the run `wanted` for this daemon in mysql.event_run. If wanted->due_s is 0, only
+ * reads the event's last run. */
 static enum status query_runs(struct event_scheduler *scheduler, struct waiter *waiter,
                               const struct event_run *wanted, struct event_run *last_out) {
     struct cluster *cluster = scheduler->server->options.cluster;
@@ -295,7 +299,8 @@ static struct sql_event *claim_run(struct event_scheduler *scheduler, struct wai
     }
     struct sql_event *event = status == STATUS_OK ? event_make(scheduler, planned) : NULL;
     int64_t passed_s = MAX(now_s(scheduler), status == STATUS_OK ? planned->due_s : last.due_s);
-    plan_at(scheduler, planned, passed_s + 1); /* Skip missed times (EVENT-SCHEDULER-2). */
+    /* As in MySQL, due times that have already passed are skipped (EVENT-SCHEDULER-2). */
+    plan_at(scheduler, planned, passed_s + 1);
     planned->owner = status == STATUS_OK ? wanted.incarnation : last.incarnation;
     if (event != NULL) event->runs = 1;
     bool is_last = planned->due_s == EVENT_NEVER && !planned->schedule.is_preserved;
@@ -321,10 +326,12 @@ static struct sql_event *claim_within_quota(struct event_scheduler *scheduler,
     holder.is_administrator =
         quota_is_administrator(&(struct holders){.items = &account, .count = account != NULL});
     bool fits = quota_check(&holder, QUOTA_RUNNING_EVENTS, 1) == QUOTA_FITS;
-    /* Closed before the wait, during which the fiber may be abandoned. */
+    /* The quota holder is closed before claim_run waits, because a fiber that is never resumed
+     * would leak it. */
     quota_holder_close(&holder);
     if (!fits) {
-        /* The retries of many events are spread out, so that they take little of the thread. */
+        /* The definer has too many running events, so the run is tried again later. The delay is
+         * random, so that many such events do not keep the thread busy by retrying together. */
         uint64_t spread_us =
             random_below(&server->random, SHARE_SPREAD_US * scheduler->by_id.count);
         deadline_arm(&scheduler->due, &planned->deadline,
@@ -540,7 +547,8 @@ void sql_event_run(struct sql_event *event, struct waiter *waiter, uint64_t conn
                                                 .collation_id = COLLATION_DEFAULT};
         event->session = session_open(event->scheduler->server, &options);
         enum status status = run_body(event, &stored, bytes);
-        waiter_clear_cancel(waiter); /* A KILL applied only to the event's body. */
+        /* A KILL of the event's body must not cancel the cleanup that follows. */
+        waiter_clear_cancel(waiter);
         session_close(event->session);
         event->session = NULL;
         event_guard_end(&guard, status);

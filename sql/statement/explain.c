@@ -46,9 +46,9 @@ static bool may_see(struct session *session, const struct session *other) {
            principal_is_account(session_principal(session), &other->identity->account);
 }
 
-/* Checks that the session may see another session's plan. Being the same account is not enough
- * while the other session runs a routine as its definer, because the plan shows the definer's
- * tables. */
+/* Checks that the session may see another session's plan. Having the same account is not enough
+ * while the other session runs a stored program with its definer's privileges, because the plan
+ * shows the definer's tables. PROCESS is required then. */
 static enum status check_plan(struct session *session, const struct session *other,
                               const struct bound_statement *bound) {
     enum status status = STATUS_OK;

@@ -28,7 +28,9 @@ struct open_table {
     uint64_t table_id, schema_version;
     uint32_t index_id; /* The index that `position` refers to. */
     enum position position;
-    struct value *values; /* With POSITION_AT_ROW, the key of that row (HANDLER-1). */
+    /* With POSITION_AT_ROW, the index and primary key values of the last row that was read
+     * (HANDLER-1). */
+    struct value *values;
 };
 struct open_tables {
     struct list list;
@@ -100,7 +102,9 @@ struct handler_read {
     const struct ast_table_handler *ast;
     const struct table_definition *table;
     const struct index_definition *index;
-    uint16_t *columns; /* The columns of the position (HANDLER-1). */
+    /* The columns that identify a row in the index's order: those of the index, and then those of
+     * the primary key (HANDLER-1). */
+    uint16_t *columns;
     uint32_t column_count;
     bool is_backward;
     struct buffer text;
@@ -127,8 +131,8 @@ static void put_operator(struct handler_read *read, uint32_t place, const char *
     read->types[read->parameter_count++] = read->table->columns[read->columns[place]].type;
 }
 
-/* Appends the condition that one column lies after the position, in the direction of reading. NULL
- * sorts before all values. */
+/* Appends the SQL condition that one column's value comes after its value in the last row that was
+ * read, in the direction of reading. NULL sorts before all values. */
 static void put_after(struct handler_read *read, uint32_t place) {
     bool is_null = value_is_null(&read->open->values[place]);
     if (is_null && read->is_backward) {
@@ -145,7 +149,8 @@ static void put_after(struct handler_read *read, uint32_t place) {
     }
 }
 
-/* Appends the condition that a row lies after the position: (a > ? OR (a <=> ? AND (b > ? ..))). */
+/* Appends the SQL condition that a row comes after the last row that was read: (a > ? OR (a <=> ?
+ * AND (b > ? ..))). */
 static void put_position(struct handler_read *read) {
     bool has_bound = !read->is_backward && !value_is_null(&read->open->values[0]);
     if (has_bound) { /* This bound is redundant, but it gives the planner a range of the index. */
@@ -253,7 +258,8 @@ static enum status put_text(struct handler_read *read) {
     return status;
 }
 
-/* Moves the position to the last row that was read, or beyond an end of the index (HANDLER-3). */
+/* Remembers where the next READ continues: at the last row that was read or, if the rows ran out,
+ * beyond that end of the index (HANDLER-3). */
 static void keep_position(struct handler_read *read, const struct recorder *recorder,
                           uint64_t wanted_count) {
     struct open_table *open = read->open;
@@ -353,7 +359,8 @@ static enum status read_run(struct session *session, const struct ast_table_hand
     bool is_same = table != NULL && table->definition->id == open->table_id &&
                    table->definition->schema_version == open->schema_version;
     if (!is_same) {
-        close_table(session, open); /* The table has changed (HANDLER-2). */
+        /* The table was altered, dropped or created again since HANDLER .. OPEN (HANDLER-2). */
+        close_table(session, open);
         return diagnostics_error(session->frame->diagnostics, ER_UNKNOWN_TABLE,
                                  arena_text(session->frame->arena, ast->table.object), "HANDLER");
     }

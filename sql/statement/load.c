@@ -147,7 +147,8 @@ static enum status listed_target(struct load *load, const struct ast_expr *ast,
     if (ast->kind == AST_EXPR_USER_VARIABLE) {
         *out = (struct load_target){.name = ast->variable.name, .is_variable = true};
         const struct value empty = value_of_string(SLICE_EMPTY, COLLATION_DEFAULT);
-        /* This makes the binder see a string variable. */
+        /* The variable is set to a string now, because the binder takes a user variable's type from
+         * its current value. */
         return user_variable_set(session, out->name, &empty);
     }
     int32_t place = table_find_column(load->definition, ast->column.column);
@@ -161,7 +162,8 @@ static enum status listed_target(struct load *load, const struct ast_expr *ast,
     return STATUS_OK;
 }
 
-/* Resolves the targets: those of the column list, or else all visible columns. */
+/* Resolves the columns and user variables that receive the file's fields: those of the statement's
+ * column list, or else all visible columns. */
 static enum status find_targets(struct load *load) {
     const struct table_definition *definition = load->definition;
     const struct ast_exprs *list = &load->ast->targets;
@@ -377,7 +379,8 @@ static enum status run_chunks(struct load *load) {
     const struct query query = {.ast = insert_of(load),
                                 .parse_mode = session->settings->parse_mode,
                                 .is_lenient = 1,
-                                /* is_lenient gives REPLACE the warnings of IGNORE (LOAD-1). */
+                                /* is_lenient turns errors about bad values into warnings for
+                                 * REPLACE too, as LOCAL requires (LOAD-1). */
                                 .is_own = 1};
     frame_push(session)->table = &load->base;
     frame_take_arena(session);

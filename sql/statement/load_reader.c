@@ -39,8 +39,8 @@ void load_reader_close(struct load_reader *reader) {
 
 /* ---- bytes ---- */
 
-/* Decodes a piece of the file, and keeps an incomplete last character for the next piece
- * (LOAD-READER-4). */
+/* Decodes a piece of a file in a character set such as sjis, whose second bytes may look like a
+ * backslash (LOAD-READER-4). An incomplete last character is kept for the next piece. */
 static struct slice text_of_piece(struct load_reader *reader, struct slice piece,
                                   struct arena *arena) {
     struct buffer bytes = buffer_of(arena);
@@ -75,7 +75,7 @@ static bool take_piece(struct load_reader *reader) {
     return true;
 }
 
-/* Reads ahead until the window has `count` bytes. Returns false if the file ends first
+/* Reads ahead until `count` unread bytes are buffered. Returns false if the file ends first
  * (LOAD-READER-1). */
 static bool need(struct load_reader *reader, size_t count) {
     while ((size_t)(reader->end - reader->at) < count)
@@ -151,7 +151,8 @@ static bool take_terminator(struct load_reader *reader) {
     return ends_line;
 }
 
-/* Consumes a quote, and returns whether it ends the field (LOAD-READER-3). */
+/* Consumes a quote inside a quoted field, and returns whether it closes the field. It does so only
+ * before a terminator or the end of the file (LOAD-READER-3). */
 static bool closes(struct load_reader *reader) {
     reader->at++;
     return is_next(reader, reader->format.field_end) || is_next(reader, reader->format.line_end) ||
@@ -199,7 +200,9 @@ static void read_enclosed(struct load_reader *reader, struct field_state *field)
             return;
         }
         bool is_doubled = take(reader, quote);
-        (void)is_doubled; /* A single quote inside the field stands for itself, too. */
+        /* A doubled quote stands for one quote, and so does a lone quote that does not close the
+         * field. */
+        (void)is_doubled;
         keep_byte(field, quote.data[0]);
     }
     reader->line_is_over = 1;

@@ -17,10 +17,12 @@ struct load_reader {
     struct ast_file_format format;
     struct arena windows[2]; /* The unread bytes are in one of these arenas, which alternate. */
     uint8_t window;
-    uint8_t charset;  /* The file's character set. BINARY means no conversion. */
-    struct slice cut; /* The start of a character that continues in the next piece. */
+    uint8_t charset; /* The file's character set. BINARY means no conversion. */
+    /* The first bytes of a character that the last piece of the file left incomplete. */
+    struct slice cut;
     const uint8_t *at, *end;
-    /* The reader yields through it in long lines. If NULL, it never yields. */
+    /* The waiter with which the reader yields to other fibers in long lines. If NULL, it never
+     * yields. */
     struct waiter *waiter;
     uint64_t field_bytes_max; /* The caller sets this before it reads a field. */
     uint32_t since_yield;
