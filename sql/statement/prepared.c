@@ -25,9 +25,12 @@ struct prepared_statement {
     struct slice name; /* The name given to PREPARE, in lower case. */
     uint32_t id;       /* The id in the binary protocol. */
     struct slice text;
-    struct slice database; /* The default database (PREPARED-3). */
+    /* The default database at the time of PREPARE, which unqualified names keep (PREPARED-3). */
+    struct slice database;
     const struct ast_statement *ast;
-    struct query query; /* The query without the client's values (PREPARED-1). */
+    /* The query's normalised text and the literals that were taken out of it, without the client's
+     * parameter values (PREPARED-1). */
+    struct query query;
     struct arena cursor_arena;
     struct recorder cursor;
     uint64_t cursor_at;
@@ -36,7 +39,8 @@ struct prepared_statement {
 
 /* ---- memory ---- */
 
-/* A cursor may use this many times a statement's budget, within the connection's limits. */
+/* A cursor may use this many times the memory limit of one statement, within the connection's
+ * limits. */
 #define CURSOR_SHARE 8
 
 void prepared_open_all(struct session *session) {
@@ -54,7 +58,8 @@ static void prepared_free(struct prepared_statement *prepared) {
 
 static void prepared_close(struct session *session, struct prepared_statement *prepared) {
     quota_give(&session->quota, QUOTA_PREPARED_STATEMENTS, 1);
-    /* The running statement has closed itself, so prepared_run frees it. */
+    /* A statement can be closed while it executes, for example by a procedure that it calls.
+     * prepared_run then frees it afterwards. */
     if (prepared->is_executing)
         prepared->is_close_pending = 1;
     else
@@ -66,7 +71,8 @@ void prepared_close_all(struct session *session) {
     uint32_t cursor = 0;
     struct prepared_list *list = session->prepared;
     struct prepared_statement *prepared;
-    /* A statement that was executing when its fiber was abandoned is closed like the others. */
+    /* A statement is still marked as executing if the session's fiber was never resumed. It is
+     * closed like the others. */
     while ((prepared = map_next(&list->by_id, &at, NULL)) != NULL) {
         prepared->is_executing = 0;
         prepared_close(session, prepared);
@@ -218,8 +224,8 @@ static enum status prepared_describe(struct session *session, struct prepared_st
 enum status session_prepare(struct session *session, struct slice text, struct result_sink *sink,
                             struct prepared_describe *describe_out) {
     struct prepared_statement *prepared;
-    /* The description must live until the caller has sent it. So this function leaves the arena as
-     * it is when it ends, and resets it here instead. */
+    /* The caller sends *describe_out after this function returns, so the statement's arena is not
+     * reset at the end. The memory of the previous call is freed here instead. */
     arena_reset(session->frame->arena);
     statement_begin(session, sink, text, COMMAND_PREPARE);
     *describe_out = (struct prepared_describe){0};
@@ -467,7 +473,8 @@ enum status execute_run(struct session *session, const struct ast_statement *sta
         if (status != STATUS_OK) return status;
         if (!arena_has_room(arena, value.size))
             return diagnostics_over_budget(session->frame->diagnostics);
-        values[i] = value_copy(&value, arena); /* The statement may change the variable. */
+        /* The value is copied, because the executed statement may change the variable. */
+        values[i] = value_copy(&value, arena);
     }
     return prepared_run(session, prepared, values);
 }

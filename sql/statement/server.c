@@ -18,8 +18,9 @@
 
 #define STATEMENT_BYTES_DEFAULT (256 * MIB)
 
-/* Loaders record server_uuid to resume their work, so it must survive a restart. It is a hash of
- * the daemon's host, directory and node, laid out as a UUID of version 8 (RFC 9562). */
+/* Returns the value of server_uuid. Bulk loading tools record it to resume their work, so it must
+ * survive a restart. It is a hash of the daemon's host, directory and node, laid out as a UUID of
+ * version 8 (RFC 9562). */
 static struct slice server_uuid(struct sql_server *server) {
     const struct value host = settings_global(server, VARIABLE_hostname);
     const struct value directory = settings_global(server, VARIABLE_datadir);
@@ -126,7 +127,8 @@ bool sql_server_has_connection(const struct sql_server *server, uint64_t connect
 static enum status put(struct sql_server *server, struct waiter *waiter,
                        const struct ddl_change *change) {
     enum status status = cluster_ddl(server->options.cluster, waiter, change);
-    /* The change is safe to repeat. */
+    /* The change is safe to repeat, so an unknown outcome is reported as an error that the caller
+     * can retry. */
     if (status == STATUS_UNKNOWN_OUTCOME) return STATUS_UNAVAILABLE;
     return status == STATUS_DUPLICATE ? STATUS_OK : status;
 }
@@ -206,7 +208,7 @@ static bool is_expired(const struct sql_server *server, const struct account *ac
 
 enum status sql_account_find(struct sql_server *server, struct waiter *waiter, struct slice user,
                              struct slice host, struct sql_account *account_out) {
-    (void)waiter; /* The accounts are in memory. */
+    (void)waiter; /* The accounts are in memory, so the lookup never waits. */
     *account_out = (struct sql_account){0};
     accounts_renew(server);
     const struct account *account = account_list_match(server->accounts, user, host);

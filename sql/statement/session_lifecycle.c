@@ -41,7 +41,8 @@ static void state_open(struct session *session) {
 }
 
 static void state_close(struct session *session) {
-    transaction_end_branch(session); /* This also rolls back an ordinary transaction. */
+    /* This ends the session's XA branch, or rolls back an ordinary transaction. */
+    transaction_end_branch(session);
     temporary_close_all(session);
     handler_close_part(session);
     prepared_close_all(session);
@@ -173,7 +174,8 @@ struct slice statement_in_utf8(struct session *session, struct slice text) {
     if (charset_is_recoded(charset)) {
         enum status status = charset_convert_yielding(CHARSET_BINARY, charset, text, work, &text);
         CHECK(status == STATUS_OK);
-        /* The literals are already in the connection's character set. */
+        /* The client's character set is also the connection's, so the text is not converted
+         * further. Its literals are already in the character set that they must have. */
         if (charset == connection) return text;
     }
     enum status status = charset_convert_yielding(charset, CHARSET_UTF8MB4, text, work, &converted);

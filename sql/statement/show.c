@@ -162,9 +162,10 @@ struct projection {
 
 #define NAME_PATTERN_BYTES_MAX 2048
 
-/* Returns a short pattern that matches the same names, because every name is compared with it
- * without yielding. A run of % becomes one. If the pattern is still too long, it needs more
- * characters than any name has, and so does the part that is kept. */
+/* Shortens a very long LIKE pattern without changing which names it matches, because every name is
+ * compared with it without yielding. A run of % becomes one. If the pattern is still too long, it
+ * is cut off. Both the whole and the cut pattern then need more characters than any name has, so
+ * neither matches. */
 static struct slice name_pattern(struct session *session, struct slice pattern) {
     struct buffer kept = buffer_of(session->frame->arena);
     bool is_escaped = false, follows_any = false;

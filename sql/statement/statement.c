@@ -35,7 +35,7 @@ enum rule_flag {
     /* A READ ONLY transaction refuses the statement. Queries and DML lack this flag, because
      * transaction_begin_statement checks them. */
     RULE_CHANGES = 8,
-    /* The PREPARE statement refuses it with ER_UNSUPPORTED_PS (1295), as in MySQL. The binary
+    /* SQL's PREPARE refuses the statement with ER_UNSUPPORTED_PS (1295), as in MySQL. The binary
      * protocol accepts it, so that a driver which prepares all of its statements needs no fallback.
      */
     RULE_NO_SQL_PREPARE = 16,
@@ -156,14 +156,16 @@ bool statement_is_preparable_by_name(const struct ast_statement *statement) {
 
 /* ---- begin and end ---- */
 
-/* The objects that the lowest frame points to. */
+/* The state of the statement that the client sent, as opposed to statements nested in it. The frame
+ * session->lowest points into it. */
 struct client_statement {
     struct command command;
     struct arena arena;
     struct answer answer;
     struct recall recall;
     struct arena diagnostics_arenas[2];
-    /* Those of this statement and of the previous one, which swap places. */
+    /* The diagnostics of this statement and of the previous one. They swap places with each
+     * statement. */
     struct diagnostics diagnostics[2];
     uint8_t place;
 };
@@ -207,7 +209,9 @@ void statement_forget(struct session *session) {
 
 void statement_close(struct session *session) {
     struct client_statement *own = own_of(session);
-    for (;; frame_pop(session)) { /* An abandoned fiber leaves its frames behind (FRAME-2). */
+    /* If the session's fiber was stopped in the middle of a statement, its frames are still here
+     * (FRAME-2). */
+    for (;; frame_pop(session)) {
         struct frame *frame = session->frame;
         if (frame->entry != NULL) plan_cache_release(session->server->plans, frame->entry);
         routine_abandon(session, frame);
@@ -279,7 +283,8 @@ enum status statement_check_password(struct session *session, enum ast_kind kind
 }
 
 enum status statement_admit(struct session *session) {
-    if (session->lock_owner.has_lost) /* The session has lost its named locks (X14). */
+    /* The session has lost its GET_LOCK locks, so it must not go on as if it held them (X14). */
+    if (session->lock_owner.has_lost)
         return diagnostics_status(session->frame->diagnostics, STATUS_CANCELLED);
     /* The connection has kept growing beyond a memory limit (MEMORY-3). */
     if (session->memory.must_close) return memory_refuse(session);
@@ -310,7 +315,8 @@ void statement_end(struct session *session) {
 
 /* ---- one statement ---- */
 
-/* Returns the rule's flags, without RULE_COMMITS for DDL on a temporary table (STATEMENT-3). */
+/* Returns the rule's flags. CREATE and DROP TEMPORARY TABLE lose RULE_COMMITS, because they do not
+ * commit the open transaction (STATEMENT-3). */
 static uint32_t flags_of(const struct statement_rule *rule, const struct ast_statement *statement) {
     bool is_own = (statement->kind == AST_CREATE_TABLE && statement->create_table->is_temporary) ||
                   (statement->kind == AST_DROP_TABLE && statement->drop->is_temporary);
@@ -325,8 +331,8 @@ static bool sets_autocommit(const struct ast_set *set) {
     return false;
 }
 
-/* Refuses statements that a stored function or trigger may not run, because it is itself part of a
- * running statement. */
+/* Refuses statements that a stored function or trigger may not run, because the function or trigger
+ * runs in the middle of another statement. */
 static enum status refuse_inner(struct session *session, const struct ast_statement *statement) {
     struct diagnostics *diagnostics = session->frame->diagnostics;
     bool commits = (flags_of(&rules[statement->kind], statement) & RULE_COMMITS) != 0;

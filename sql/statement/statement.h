@@ -16,8 +16,9 @@ void statement_forget(struct session *session);
 /* Runs a parsed statement: the implicit commit, the privilege check, and then its handler. */
 MUST_USE enum status statement_dispatch(struct session *session,
                                         const struct ast_statement *statement);
-/* Checks the privileges that the statement table declares for the statement. Dispatching does this;
- * protocol commands that stand for a statement call it themselves. */
+/* Checks the privileges that the table `rules` in statement.c requires for the statement.
+ * statement_dispatch does this. Protocol commands that stand for a statement, such as
+ * COM_FIELD_LIST, call it themselves. */
 MUST_USE enum status statement_authorize(struct session *session,
                                          const struct ast_statement *statement);
 /* Returns whether statements of this kind run through query_run. */
@@ -26,8 +27,8 @@ bool statement_is_preparable(enum ast_kind kind);
 /* Returns whether the PREPARE statement accepts the statement. It accepts fewer than the protocol
  * does. */
 bool statement_is_preparable_by_name(const struct ast_statement *statement);
-/* Begins a statement of the client in the lowest frame. It holds the newest dictionary version
- * until statement_end, and its results go to `client`. */
+/* Begins a statement that the client sent, in the session's outermost frame. The session holds the
+ * newest dictionary version until statement_end, and the results go to `client`. */
 void statement_begin(struct session *session, struct result_sink *client, struct slice text,
                      enum command_kind kind);
 enum more_results { LAST_RESULT, MORE_RESULTS };

@@ -73,7 +73,8 @@ static enum status prepare_run_of(struct session *session, struct slice name) {
         return transaction_refuse_phase(session);
     if (!slice_equal(transaction_branch(session), name)) return refuse(session, ER_XAER_NOTA);
     enum status status = quota_branch_begin(session);
-    if (status != STATUS_OK) return status; /* The branch stays idle. */
+    /* If the quota refuses it, the XA branch stays in the state IDLE. */
+    if (status != STATUS_OK) return status;
     status = transaction_prepare(session);
     quota_branch_end(session);
     return status;
@@ -101,8 +102,9 @@ static enum status list_branches(struct session *session, struct slice name,
                                : diagnostics_status(session->frame->diagnostics, status);
 }
 
-/* Returns whether the session may commit or roll back a prepared branch (XA-2). Any account may
- * decide a branch whose record names no owner, as those of earlier releases do. */
+/* Returns whether the session may commit or roll back a prepared XA branch. It must belong to the
+ * account that prepared the branch, or have XA_RECOVER_ADMIN (XA-2). Any account may end a branch
+ * whose record names no owner, as those of earlier releases do. */
 static bool may_decide(struct session *session, const struct prepared_branch *branch) {
     return branch->owner.size == 0 || slice_equal(branch->owner, session->quota.account->key) ||
            (privilege_global(session) & PRIVILEGE(XA_RECOVER_ADMIN)) != 0;
@@ -111,8 +113,9 @@ static bool may_decide(struct session *session, const struct prepared_branch *br
 static enum status end_prepared(struct session *session, const struct ast_xa *xa,
                                 struct slice name) {
     struct prepared_branches list;
+    /* A session with an open transaction cannot end a prepared branch (XA-1). */
     if (session->transaction->branch_phase != BRANCH_IS_NONE || session->transaction->txn != NULL)
-        return transaction_refuse_phase(session); /* A transaction is open (XA-1). */
+        return transaction_refuse_phase(session);
     enum status status = table_lock_pass_decision(session);
     if (status == STATUS_OK) status = list_branches(session, name, &list);
     if (status != STATUS_OK) return status;
