@@ -378,9 +378,9 @@ static enum status run_chunks(struct load *load) {
     struct session *session = load->session;
     const struct query query = {.ast = insert_of(load),
                                 .parse_mode = session->settings->parse_mode,
-                                .is_lenient = 1,
                                 /* is_lenient turns errors about bad values into warnings for
                                  * REPLACE too, as LOCAL requires (LOAD-1). */
+                                .is_lenient = 1,
                                 .is_own = 1};
     frame_push(session)->table = &load->base;
     frame_take_arena(session);
