@@ -50,7 +50,7 @@ enum planted_fault {
      * without a leader check (X13). */
     FAULT_UNCONFIRMED_PROMISE,
     FAULT_FORGET_BRANCH_OWNER, /* a backup does not keep the owner of an XA branch (X13) */
-    /* A restarted controller forgets which SQL daemons own entries of the data dictionary. */
+    /* A restarted controller forgets which account owns each entry of the data dictionary. */
     FAULT_FORGET_ENTRY_OWNERS,
     FAULT_FORGET_NAMED_LOCKS, /* a new system primary starts without named locks (X14) */
     FAULT_UNFENCED_HOLDER,    /* a dead daemon's named locks are freed while it can write (X14) */

@@ -22,5 +22,6 @@ uint64_t store_checkpoint_next(const struct store_common *store) {
 void store_abandon_checkpoint(struct store_common *store, struct effects *out) {
     if (!checkpoint_is_running(store->checkpoint)) return;
     checkpoint_abandon(store->checkpoint, out);
-    store_want_checkpoint(store); /* another shard's copy may be waiting for a checkpoint */
+    /* Another shard may be waiting for a checkpoint to make a copy durable that it has received. */
+    store_want_checkpoint(store);
 }

@@ -20,13 +20,16 @@ struct store_common {
     struct checkpoint *checkpoint;
     struct trace *trace;
     uint32_t incarnation; /* this node's incarnation, or 0 before it has registered */
-    /* owned by the agent; NULL until the first one arrives */
+    /* The current cluster configuration, which the agent (agent.c) owns. It is NULL until the
+     * controller has sent the first one. */
     const struct cluster_configuration *configuration;
     uint64_t now_us;      /* the time of the current step */
     uint32_t step_rows;   /* each shard's share of the rows that one step may process */
     uint8_t busy_percent; /* the load of this daemon, as the driver last reported it */
     bool is_recovered;
-    bool is_turn_end_wanted; /* requests another step after this turn's messages are delivered */
+    /* Requests a call of shard_turn_end once all messages of this iteration of the event loop are
+     * delivered. */
+    bool is_turn_end_wanted;
     bool is_checkpoint_wanted;
     const char *stop_reason; /* if it is set, the current step ends with a STOP effect */
 };
@@ -35,7 +38,8 @@ struct store_common {
 static inline void store_want_turn_end(struct store_common *store) {
     store->is_turn_end_wanted = true;
 }
-/* Requests a checkpoint that begins after this call, even if none is due (BACKUP-4). */
+/* Requests a checkpoint that begins after this call, even if none is due. A replica needs one to
+ * make a received copy of a shard durable (BACKUP-4). */
 static inline void store_want_checkpoint(struct store_common *store) {
     store->is_checkpoint_wanted = true;
     store->is_turn_end_wanted = true;

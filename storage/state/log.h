@@ -58,7 +58,9 @@ struct shard_log {
     uint64_t synced;    /* the last position that is synced to the local disk */
     uint64_t confirmed; /* the last position that all required replicas are known to have stored */
     uint64_t applied;   /* the last position that is applied to the rows */
-    uint64_t reach;     /* the highest position that any row may reflect (STATE-LOG-3) */
+    /* The highest log position whose changes any row may contain. It exceeds `applied` after a
+     * fuzzy checkpoint was loaded, or while a long transaction is partly applied (STATE-LOG-3). */
+    uint64_t reach;
     struct log_tail tail;
     struct shard_term *terms; /* in ascending order */
     uint32_t term_count;

@@ -8,7 +8,8 @@ enum status shard_apply_ops(struct shard *shard, struct slice ops, uint64_t time
     struct reader reader = reader_of(ops);
     struct record_op op;
     while (record_op_next(&reader, &op)) {
-        /* the locks of a decided transaction are not needed */
+        /* Skip the locks that a PREPARE record lists. The transaction is already decided, so they
+         * are not needed. */
         if (record_op_is_lock(&op)) continue;
         struct shard_table *table = schema_find(&shard->schema, op.table_id);
         if (table == NULL) continue; /* the table was dropped later in the log */

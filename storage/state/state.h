@@ -48,7 +48,9 @@ enum shard_role {
     SHARD_EQUALISING, /* new primary; waits until all in-sync replicas have its TERM record (R4) */
     /* new primary; restores the versions and locks of prepared transactions (X6) */
     SHARD_RESTORING,
-    SHARD_FENCING, /* new primary; fetches the snapshot counter and raises the fence (T9) */
+    /* A new primary that fetches the snapshot counter from the system shard and raises the fence,
+     * the cluster's count of failovers (T9). */
+    SHARD_FENCING,
     SHARD_PRIMARY,
 };
 
@@ -72,7 +74,7 @@ struct shard {
     struct lock_table *locks;
     struct outcomes outcomes;
     struct participants *participants;
-    struct chains *chains; /* the PART records of long transactions */
+    struct chains *chains; /* the logged changes (PART records) of undecided long transactions */
     struct failover *failover;
     struct service *service;
     struct replication *replication;
@@ -101,9 +103,9 @@ MUST_USE enum status shard_apply_ops(struct shard *shard, struct slice ops, uint
 /* Returns whether the controller has declared this incarnation of a SQL daemon dead. The shard must
  * then start no transaction for it. */
 bool shard_daemon_is_ended(const struct shard *shard, uint32_t incarnation);
-/* Returns whether this node has the given configuration revision or a later one. The shard has then
- * aborted the unprepared transactions of the SQL daemons that are dead in it, and refuses new ones
- * (V5). */
+/* Returns whether this node has the given configuration revision or a later one. If so, the shard
+ * has already aborted the unprepared transactions of every SQL daemon that this revision lists as
+ * dead, and refuses new ones from them (V5). */
 bool shard_knows_revision(const struct shard *shard, uint64_t revision);
 
 #endif

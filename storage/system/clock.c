@@ -20,7 +20,8 @@
 #define FLOORS_PER_TICK 65536
 #define CLOCK_WAITS_MAX 65536
 
-/* A SNAPSHOT, FETCH or FENCE request that waits until a new range of the counter is confirmed. */
+/* A request for a value of the snapshot counter (SNAPSHOT, FETCH or FENCE). It waits until the log
+ * record that reserves the next range of values is confirmed. */
 struct clock_wait {
     struct list_link link;
     struct message message; /* a shallow copy, because these requests contain no slices */
@@ -84,7 +85,9 @@ uint64_t clock_floor(struct shard *shard, struct effects *out) {
     clock_reserve_ahead(shard, out);
     if (!clock_has_range(clock)) return clock->counter;
     clock->floor_count = 0;
-    clock->counter++; /* rises even without snapshots (CLOCK-1) */
+    /* Raise the counter once in FLOORS_PER_TICK calls even if no snapshot is taken, so that commits
+     * with equal timestamps stay close in the log (CLOCK-1). */
+    clock->counter++;
     horizon_on_time(shard);
     return clock->counter;
 }
@@ -129,7 +132,9 @@ static void clock_on_snapshot(struct shard *shard, const struct message *message
     leader_check_answer(shard, &answer, ANSWER_AFTER_CHECK, out);
 }
 
-/* Answers another shard's FETCH or FENCE with the snapshot counter and the fence. */
+/* Answers another shard with the snapshot counter and the fence, the cluster's count of failovers.
+ * A FETCH wants the counter as a lower bound for commit timestamps. A FENCE comes from a new
+ * primary, and also raises the fence. */
 static void clock_on_fence(struct shard *shard, const struct message *message,
                            struct effects *out) {
     struct system_clock *clock = &shard->system->clock;
@@ -140,8 +145,9 @@ static void clock_on_fence(struct shard *shard, const struct message *message,
     shard_answer_open(shard, message, MESSAGE_FENCED, &answer);
     answer.header.shard = is_fence ? message->fence.from_shard : message->fetch.from_shard;
     answer.header.term = 0; /* the system shard's term means nothing to the receiving shard */
-    /* A new primary uses the value as its max read timestamp, so the counter must move past it as
-     * for a snapshot. A floor may equal the counter. */
+    /* A new primary (FENCE) uses the value as its max read timestamp, so the counter must move past
+     * it, as it does for a snapshot. A lower bound for commit timestamps (FETCH) may equal the
+     * counter, so it needs no increment. */
     uint64_t counter = is_fence ? clock->counter++ : clock_floor(shard, out);
     answer.fenced = (struct fenced){STATUS_OK, counter, clock_fence(shard)};
     times_raise_fence(&shard->times, clock_fence(shard));
@@ -170,7 +176,8 @@ void clock_on_request(struct shard *shard, const struct message *message, struct
         shard_refuse(shard, message, STATUS_BUSY, out);
         return;
     }
-    wait->message = *message; /* SNAPSHOT, FETCH and FENCE have no slices */
+    /* A shallow copy is enough, because SNAPSHOT, FETCH and FENCE contain no slices. */
+    wait->message = *message;
     list_push_last(&clock->waiting, &wait->link);
 }
 
@@ -178,7 +185,8 @@ void clock_begin(struct shard *shard) {
     struct system_clock *clock = &shard->system->clock;
     CHECK(!clock->is_serving);
     clock->is_serving = true;
-    /* the system shard fences off its own predecessor's readers (T9) */
+    /* The previous primary may have served reads at any snapshot up to the counter. Raising the max
+     * read timestamp to it makes all new commits invisible to those snapshots (T9). */
     times_raise_max_read(&shard->times, clock->counter);
     clock->counter = shard->times.max_read_timestamp + 1;
     times_raise_fence(&shard->times, clock_fence(shard));

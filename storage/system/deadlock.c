@@ -24,11 +24,12 @@
 #include "storage/system/wait_edges.h"
 
 #define GROUPS_MAX 65536
-/* for all groups; unreported waits end by their timeout */
+/* The limit for the stored lists of lock waits, of all shards together. A deadlock among waits that
+ * do not fit is ended by the lock wait timeout. */
 #define LIST_BYTES_MAX  ((size_t)16 * MIB)
 #define CYCLE_BYTES_MAX MIB /* enough for a cycle of 30,000 transactions */
 #define LIST_EXPIRY_US  (5 * WAIT_EDGES_REFRESH_US)
-#define REST_US         5000 /* the pause between two passes */
+#define REST_US         5000 /* the pause between two searches for cycles */
 
 enum { PASS_IDLE, PASS_BUILDING, PASS_SEARCHING };
 
@@ -42,7 +43,9 @@ struct wait_group {
     struct list_link link;
     uint64_t key;
     uint16_t shard;
-    uint64_t sent_us, received_us; /* by the sending shard's clock, and by the detector's */
+    /* When the list was sent, by the sending shard's clock, and when it arrived, by this node's
+     * clock. */
+    uint64_t sent_us, received_us;
     uint8_t *list;
     size_t list_bytes;
 };
@@ -52,8 +55,10 @@ enum node_state { NODE_NEW, NODE_ON_PATH, NODE_FINISHED };
 struct graph_node {
     struct graph_arc *arcs;    /* the unfinished outgoing arcs; the search follows the first one */
     struct graph_node *parent; /* the node's predecessor on the search path */
-    struct graph_node *next_root; /* links all queue nodes, because every cycle contains one */
-    struct writer_id name;        /* set only for a transaction node */
+    /* Links all nodes that stand for a lock's wait queue. The search starts from these, because
+     * every cycle contains one. */
+    struct graph_node *next_root;
+    struct writer_id name; /* set only for a transaction node */
     enum node_state state;
     bool is_queue;
 };
@@ -113,9 +118,9 @@ void deadlock_reset(struct system_shard *system) {
     deadlock_open(system);
 }
 
-/* Finds or creates a group and frees its old list. Returns NULL if there are too many groups. A
- * known group keeps its place in the order, so that a pass visits it once however often it changes.
- */
+/* Finds or creates the entry for one group of a shard's lock waits, and frees the group's previous
+ * list of waits. Returns NULL if there are too many groups. A known group keeps its place in the
+ * order, so that one search visits it once however often it changes. */
 static struct wait_group *group_take(struct system_shard *system, uint64_t key) {
     struct system_deadlock *deadlock = &system->deadlock;
     struct wait_group *group = map_find(&deadlock->by_group, key);
@@ -165,9 +170,10 @@ static struct graph_node *node_of(struct system_deadlock *deadlock, uint64_t key
     return node;
 }
 
-/* Returns the node of a transaction. A hash collision can only create a phantom cycle, which the
- * shards reject (DEADLOCK-2). Transaction keys are odd and queue keys are even, so the two kinds
- * never collide. */
+/* Returns the wait-for graph's node for a transaction, which is looked up by a hash of its id. A
+ * hash collision can only create a false cycle, and the shards reject that when they verify its
+ * edges (DEADLOCK-2). The map keys of transactions are odd and those of lock queues are even, so
+ * the two kinds never collide. */
 static struct graph_node *node_of_transaction(struct system_deadlock *deadlock,
                                               struct writer_id name) {
     struct graph_node *node = node_of(deadlock, hash_pair(name.incarnation, name.txn_number) | 1);
@@ -218,7 +224,8 @@ static void build_next(struct shard *shard) {
     }
     struct wait_group *group = CONTAINER_OF(deadlock->next_group, struct wait_group, link);
     deadlock->next_group = list_next(&deadlock->groups, &group->link);
-    /* the shard has stopped repeating this list (DEADLOCK-3) */
+    /* Drop a list of lock waits that its shard has stopped resending, because the list is probably
+     * out of date (DEADLOCK-3). */
     if (shard->store->now_us > group->received_us + LIST_EXPIRY_US)
         group_remove(shard->system, group);
     else
@@ -309,7 +316,8 @@ void deadlock_on_deadline(struct shard *shard, struct effects *out) {
         deadlock->has_new_waits = false;
         deadlock->next_group = list_first(&deadlock->groups);
     }
-    /* if work remains, the deadline stays due */
+    /* Do a bounded amount of work. If the search is not finished, due_us stays in the past, so this
+     * function is called again at once. */
     uint64_t work_end = deadlock->work_count + STEP_ROWS_MAX;
     for (; deadlock->pass.state != PASS_IDLE && deadlock->work_count < work_end;
          deadlock->work_count++) {

@@ -92,7 +92,8 @@ void horizon_on_live(struct shard *shard, const struct message *message, struct 
     struct system_shard *system = shard->system;
     uint32_t count = (uint32_t)(live->snapshots.size / 8);
     shard_answer(shard, message, MESSAGE_DONE, out)->done.status = STATUS_OK;
-    /* an ignored report holds the horizon back */
+    /* Ignore a malformed or oversized report. That is safe, because it only keeps the GC horizon
+     * from advancing. */
     if (live->snapshots.size % 8 != 0 || count > SYSTEM_SNAPSHOTS_MAX) return;
     struct system_daemon *daemon = daemon_find(&system->horizon, live->incarnation);
     if (daemon == NULL)
@@ -100,7 +101,8 @@ void horizon_on_live(struct shard *shard, const struct message *message, struct 
     if (daemon == NULL) return;
     uint64_t id = live->sequence;
     bool is_all = live->complete_below == LIVE_IS_ALL;
-    /* an outdated report */
+    /* Ignore an outdated report: one that is older than the last report, or one that claims to list
+     * all snapshots but predates a snapshot request that was answered since. */
     if (id < daemon->report_id || (is_all && id < daemon->given_id)) return;
     if (daemon->snapshots == NULL)
         daemon->snapshots =

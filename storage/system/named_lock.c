@@ -78,7 +78,7 @@ static struct named_lock_entry *entry_find(const struct named_locks *named, stru
     return lock;
 }
 
-/* Returns NULL if the table is full. */
+/* Adds an entry for a named lock, still without a holder. Returns NULL if the table is full. */
 static struct named_lock_entry *entry_add(struct named_locks *named, struct slice name) {
     struct named_lock_entry *lock = pool_take(&named->locks);
     if (lock == NULL) return NULL;
@@ -190,7 +190,8 @@ static struct named_daemon *daemon_find(const struct named_locks *named, uint32_
     return NULL;
 }
 
-/* Returns NULL if there are too many daemons. */
+/* Finds or creates the record of a SQL daemon's incarnation. Returns NULL if there are too many
+ * daemons. */
 static struct named_daemon *daemon_of(struct named_locks *named, uint32_t incarnation) {
     struct named_daemon *daemon = daemon_find(named, incarnation);
     if (daemon != NULL) return daemon;
@@ -343,7 +344,8 @@ void named_lock_on_request(struct shard *shard, const struct message *message,
     const struct named_lock *ask = &message->named_lock;
     enum status status = request_admit(shard, message);
     if (status == STATUS_END) return;
-    /* Waiters leave half of the pool free, so that there is room for the holder's RELEASE. */
+    /* Requests that may wait can fill only half of the request pool, so that there is always room
+     * for the RELEASE request of a lock's holder. */
     bool has_room = ask->wait_ms == 0 || named->requests.count < NAMED_LOCKS_MAX;
     struct named_request *request =
         status == STATUS_OK && has_room ? pool_take(&named->requests) : NULL;
@@ -393,8 +395,9 @@ void named_lock_on_configuration(struct shard *shard) {
     named_lock_find_abandoned(shard);
 }
 
-/* Refuses all requests and reverts each lock to its applied holder. The unconfirmed records stay in
- * the log, and this replica applies them later if they survive. */
+/* Refuses all requests, and resets each lock's holder to the one that the applied part of the log
+ * names. The unconfirmed records stay in the log, and this replica applies them later if the next
+ * primary keeps them. */
 void named_lock_step_down(struct shard *shard, struct effects *out) {
     struct named_locks *named = &shard->system->named;
     LIST_EACH(link, &named->daemons)

@@ -17,8 +17,9 @@
 #define STEP_LOCKS_MAX  256
 #define UNCONFIRMED_MAX 4096 /* freeing stops while more log records than this are unconfirmed */
 
-/* The configuration lists only the most recently ended incarnations. All incarnations come from one
- * counter, so one that is older than the whole list, and that no node has, has ended too. */
+/* Returns whether this incarnation (one run) of a SQL daemon is dead. The configuration lists only
+ * the most recently ended incarnations. All incarnation numbers come from one counter, so a number
+ * that is older than the whole list, and that no node has, has ended too. */
 bool named_lock_daemon_is_dead(const struct shard *shard, uint32_t incarnation) {
     const struct cluster_configuration *configuration = shard->store->configuration;
     if (configuration_has_ended(configuration, incarnation)) return true;

@@ -18,11 +18,13 @@
 struct system_daemon {
     uint16_t node;
     uint32_t incarnation;
-    bool has_reported;   /* whether the daemon has reported to this primary */
-    uint64_t given_max;  /* the largest snapshot that this primary has given to the daemon */
-    uint64_t given_id;   /* the highest sequence number of an answered SNAPSHOT request */
-    uint64_t report_id;  /* the sequence number of the last report */
-    uint64_t settled_id; /* the last LIVE_IS_ALL report; SNAPSHOT requests before it are ignored */
+    bool has_reported;  /* whether the daemon has reported to this primary */
+    uint64_t given_max; /* the largest snapshot that this primary has given to the daemon */
+    uint64_t given_id;  /* the highest sequence number of an answered SNAPSHOT request */
+    uint64_t report_id; /* the sequence number of the last report */
+    /* The sequence number of the last report that listed all of the daemon's snapshots
+     * (LIVE_IS_ALL). SNAPSHOT requests with a lower number are stale and are ignored. */
+    uint64_t settled_id;
     uint64_t complete_below; /* the last report lists all of the daemon's snapshots below this */
     uint32_t snapshot_count;
     uint64_t *snapshots; /* has SYSTEM_SNAPSHOTS_MAX entries; allocated at the first report */
@@ -31,20 +33,25 @@ struct system_daemon {
 struct system_horizon {
     struct system_daemon daemons[SYSTEM_DAEMONS_MAX];
     uint32_t daemon_count;
-    uint64_t published;       /* the GC horizon that was last published */
-    uint32_t published_count; /* the snapshots published with it; UINT32_MAX forces a repeat */
+    uint64_t published; /* the GC horizon that was last published */
+    /* The number of live snapshots that were published with the horizon. UINT32_MAX forces the next
+     * publication even if nothing has changed. */
+    uint32_t published_count;
     uint64_t publish_us; /* when to recompute the horizon, or UINT64_MAX if nothing has changed */
     bool knows_daemons;  /* whether this primary has read the SQL daemons from a configuration */
 };
 
 struct system_deadlock {
     struct pool pool;
-    struct map by_group; /* shard and group -> struct wait_group */
+    /* Maps a shard and the number of one group of its transactions to the lock waits last reported
+     * for that group (struct wait_group). */
+    struct map by_group;
     struct list groups;
     size_t list_bytes; /* total size of the wait lists of all groups */
     uint64_t due_us;   /* when the next step runs, or UINT64_MAX if there is nothing to do */
     uint64_t rest_until_us;
-    bool has_new_waits;  /* whether a wait list has arrived since the pass began */
+    /* whether a list of lock waits has arrived since the current search began */
+    bool has_new_waits;
     struct machine pass; /* this and the following fields describe the current search pass */
     struct list_link *next_group;
     struct arena graph_arena;
@@ -81,21 +88,28 @@ struct named_locks {
     struct list answers, daemons;
     struct deadline_heap deadlines; /* the timeouts of waiting requests */
     uint64_t position;              /* the position of the last record of any named lock */
-    struct list abandoned;          /* locks whose holder's daemon is dead */
-    uint64_t expel_revision; /* a configuration revision in which all of those daemons are dead */
-    uint64_t expel_at_us;    /* when named_lock_expel runs next; UINT64_MAX: no lock is abandoned */
+    struct list abandoned; /* the locks whose holder's SQL daemon is dead, until they are freed */
+    /* A configuration revision that lists the SQL daemons of all abandoned locks as dead. Every
+     * shard must have it before those locks are freed. */
+    uint64_t expel_revision;
+    /* When named_lock_expel next tries to free the locks of dead SQL daemons, or UINT64_MAX if
+     * there are none. */
+    uint64_t expel_at_us;
     bool has_revision[SHARDS_TOTAL_MAX + 1]; /* whether each shard has confirmed expel_revision */
 };
 
 struct system_clock {
-    uint64_t counter;         /* the snapshot counter (T1) */
-    uint64_t reserved_below;  /* the end of the confirmed range of values */
-    uint64_t requested_below; /* the end of the range in the last appended record */
+    uint64_t counter; /* the snapshot counter (T1) */
+    /* the end of the range of counter values that a confirmed log record reserves */
+    uint64_t reserved_below;
+    uint64_t requested_below; /* the same for the last appended record, which may be unconfirmed */
     uint64_t fence_count;
-    uint32_t floor_count; /* floors handed out since a floor last raised the counter (CLOCK-1) */
+    /* How often the counter was read as a lower bound for commit timestamps since such a read last
+     * raised it (CLOCK-1). */
+    uint32_t floor_count;
     struct log_waiter waiter;
     struct pool waits;
-    struct list waiting; /* requests that wait for a new range */
+    struct list waiting; /* requests that wait until the next range of counter values is reserved */
     /* whether the counter is above all values of earlier primaries (SYSTEM-SHARD-1) */
     bool is_serving;
 };
@@ -127,9 +141,10 @@ void clock_take_over(struct shard *shard, struct effects *out);
 void clock_step_down(struct shard *shard, struct effects *out);
 /* Answers a SNAPSHOT, FETCH or FENCE request, or queues it until a range is reserved. */
 void clock_on_request(struct shard *shard, const struct message *message, struct effects *out);
-/* Returns the snapshot counter for use as a commit timestamp floor (T4). */
+/* Returns the snapshot counter, for use as a lower bound (floor) of a commit timestamp (T4). */
 uint64_t clock_floor(struct shard *shard, struct effects *out);
-/* Starts to serve once this primary's first range is confirmed. */
+/* Starts to hand out snapshots, once this primary's first reservation of counter values is
+ * confirmed by the replicas. */
 void clock_begin(struct shard *shard);
 void clock_serve_waiting(struct shard *shard, struct effects *out);
 
@@ -188,7 +203,9 @@ void named_lock_pass_on(struct shard *shard, struct named_lock_entry *lock, stru
 /* named_lock_expel.c */
 bool named_lock_daemon_is_dead(const struct shard *shard, uint32_t incarnation);
 void named_lock_find_abandoned(struct shard *shard);
-/* Frees some abandoned locks, or asks the shards that may still accept their holders' writes. */
+/* Frees some named locks whose holders' SQL daemons are dead. While some shard may still accept
+ * writes from those daemons, it frees none, and instead asks that shard to confirm that it knows of
+ * their death. */
 void named_lock_expel(struct shard *shard, struct effects *out);
 
 #endif

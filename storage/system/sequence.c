@@ -16,10 +16,13 @@
 
 #define RESERVE_MIN 64
 #define RESERVE_MAX 8192
-/* two for each table, and as many again for dropped tables */
+/* Each table has two counters, for AUTO_INCREMENT and for the hidden row id. The limit allows as
+ * many again for dropped tables. */
 #define SEQUENCES_MAX (4 * FRAGMENTS_MAX)
-#define SWEEP_COUNT   16 /* other counters examined at each drop (SYSTEM-SEQUENCE-2) */
-#define DRAWS_MAX     65536
+/* When a table is dropped, this many other counters are checked for whether their table still
+ * exists (SYSTEM-SEQUENCE-2). */
+#define SWEEP_COUNT 16
+#define DRAWS_MAX   65536
 
 struct number_sequence {
     uint32_t table_id;
@@ -29,7 +32,8 @@ struct number_sequence {
     uint64_t reserve;  /* how many spare values the last record reserved; grows with use */
 };
 
-/* A reply that waits until the counter's confirmed limit covers its values. */
+/* A request for AUTO_INCREMENT values whose reply waits until the log record that reserves those
+ * values is confirmed. */
 struct draw_wait {
     struct list_link link;
     struct log_waiter waiter; /* in use only if this request appended a record */
@@ -73,7 +77,8 @@ void sequence_apply(struct shard *shard, uint32_t table_id, uint64_t next_value)
     }
     sequence->limit = MAX(sequence->limit, next_value);
     sequence->appended = MAX(sequence->appended, sequence->limit);
-    /* A backup assumes that the primary has used the whole range (SYSTEM-SHARD-3). */
+    /* A backup does not know which values the primary has handed out, so it assumes that the whole
+     * reserved range is used (SYSTEM-SHARD-3). */
     if (!system_is_serving(shard)) sequence->next = sequence->limit;
 }
 
@@ -145,12 +150,13 @@ static void sequence_answer(struct shard *shard, const struct message_header *he
     leader_check_answer(shard, &answer, ANSWER_AFTER_CHECK, out);
 }
 
-/* Appends a record that raises the limit. The reserve doubles each time, so that a failover skips
- * few values of a quiet table and a busy table writes few records. */
+/* Appends a record that reserves more values of the counter. The number of spare values doubles
+ * each time, so that a failover skips few values of a quiet table and a busy table writes few
+ * records. */
 static void sequence_reserve(struct shard *shard, struct number_sequence *sequence,
                              struct draw_wait *draw, struct effects *out) {
-    /* An explicitly inserted value reserves no further ones, so a restart leaves no gap after it.
-     */
+    /* A request with count 0 only reports an explicitly inserted value. It reserves no spare
+     * values, so that a restart leaves no gap after that value. */
     uint64_t spare = 0;
     if (draw->count > 0) {
         sequence->reserve = MIN(MAX(2 * sequence->reserve, RESERVE_MIN), RESERVE_MAX);
@@ -193,7 +199,8 @@ void sequence_on_confirmed(struct shard *shard, struct effects *out) {
         struct draw_wait *draw = CONTAINER_OF(link, struct draw_wait, link);
         const struct number_sequence *sequence = map_find(&sequences->by_table, draw->table_id);
         bool is_covered = sequence == NULL || draw->first + draw->count <= sequence->limit;
-        /* a NULL sequence belongs to a dropped table */
+        /* Keep waiting until the values are reserved and the request's own record, if any, is
+         * confirmed. If the table was dropped (sequence is NULL), no reservation is needed. */
         if (!is_covered || list_holds(&draw->waiter.link)) continue;
         sequence_answer(shard, &draw->header, draw->first, draw->count, out);
         list_remove(link);

@@ -31,7 +31,9 @@ void system_shard_close(struct system_shard *system);
  * caller has checked. */
 void system_on_message(struct shard *shard, const struct message *message, struct effects *out);
 void system_on_confirmed(struct shard *shard, struct log_waiter *waiter, struct effects *out);
-/* These two apply the reservation of a range on any replica. They do nothing on other shards. */
+/* These two apply a log record that reserves a range of the snapshot counter or of a table's
+ * AUTO_INCREMENT values. They run on every replica of the system shard, and do nothing on other
+ * shards. */
 void system_apply_counter(struct shard *shard, uint64_t reserved_below, uint64_t fence_count);
 void system_apply_sequence(struct shard *shard, uint32_t table_id, uint64_t next_value);
 /* Removes the counters of a dropped table. Table ids are never reused. */
@@ -44,8 +46,8 @@ MUST_USE enum status system_apply_named_lock(struct shard *shard, struct slice n
 void system_items(const struct shard *shard, struct buffer *items);
 /* Discards the replicated state before another checkpoint or a copy is loaded. */
 void system_forget(struct shard *shard);
-/* Reserves the first counter range of a new primary. The shard serves when that record is confirmed
- * (SYSTEM-SHARD-1, SYSTEM-SHARD-2). */
+/* Makes a new primary of the system shard reserve its first range of snapshot counter values in the
+ * log. The shard serves once that record is confirmed (SYSTEM-SHARD-1, SYSTEM-SHARD-2). */
 void system_take_over(struct shard *shard, struct effects *out);
 bool system_is_serving(const struct shard *shard);
 void system_step_down(struct shard *shard, struct effects *out);
@@ -54,14 +56,16 @@ void system_on_configuration(struct shard *shard,
                              const struct cluster_configuration *configuration);
 void system_on_peer_open(struct shard *shard);
 void system_on_daemon_gone(struct shard *shard, uint32_t incarnation);
-/* Any shard answers AWAIT_REVISION, and the system shard receives the answer (X14). */
+/* Before the system shard frees the named locks of a dead SQL daemon, it sends AWAIT_REVISION to
+ * every shard (X14). With system_on_await_revision, a shard confirms that it has the configuration
+ * in which that daemon is dead. system_on_has_revision receives the confirmation. */
 void system_on_await_revision(struct shard *shard, const struct message *message,
                               struct effects *out);
 void system_on_has_revision(struct shard *shard, const struct has_revision *answer);
 void system_on_deadline(struct shard *shard, struct effects *out);
 uint64_t system_deadline(const struct shard *shard);
-/* Returns the snapshot counter as the timestamp floor of a commit in the system shard itself (T4).
- */
+/* Returns the snapshot counter as the lower bound (floor) for the timestamp of a commit in the
+ * system shard itself (T4). */
 uint64_t system_floor(struct shard *shard, struct effects *out);
 
 #endif

@@ -15,7 +15,8 @@
 #include "storage/state/state.h"
 #include "wire/step.h"
 
-/* A shard sends an unchanged list again after this time, in case it was lost. */
+/* A shard sends its list of lock waits to the deadlock detector again after this time, even if
+ * unchanged, in case it was lost. */
 #define WAIT_EDGES_REFRESH_US 200000
 
 struct listed_wait {
@@ -39,8 +40,9 @@ void wait_edges_put_edge(struct buffer *cycle, const struct cycle_edge *edge);
 bool wait_edges_take_wait(struct reader *list, struct listed_wait *wait_out);
 bool wait_edges_take_edge(struct reader *cycle, struct cycle_edge *edge_out);
 
-/* Sends the cycle to the next shard that has to confirm edges of it. The victim's shard is the
- * last. The bytes must live in out->arena. */
+/* Sends a suspected deadlock cycle to the next shard that must confirm that its waits on the cycle
+ * still exist. The victim's shard is the last, and aborts the victim. The bytes must live in
+ * out->arena. */
 void wait_edges_send_cycle(struct shard *shard, struct slice cycle, struct effects *out);
 
 #endif
