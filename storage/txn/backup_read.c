@@ -37,7 +37,9 @@ struct backup_reads {
     struct machine machine; /* the state of the current batch */
     uint32_t term;          /* the term in which the read index was requested */
     uint64_t request_id, asked_us, snapshot, position;
-    uint64_t snapshot_covered; /* reads up to this snapshot need no read index (BACKUP-READ-2) */
+    /* This backup has applied every commit up to this snapshot, so reads up to it need not ask the
+     * primary (BACKUP-READ-2). */
+    uint64_t snapshot_covered;
     uint64_t count;
 };
 
@@ -99,8 +101,10 @@ static void read_run(struct shard *shard, const struct message *message, struct 
     }
 }
 
-/* Returns whether the read needs no new read index (BACKUP-READ-2). Schema changes have no
- * timestamp, so the backup must also have the schema version that the read names. */
+/* Returns whether the backup may serve the read at once, without asking the primary for a read
+ * index, because it has applied every commit up to the read's snapshot (BACKUP-READ-2). Schema
+ * changes have no timestamp, so the backup must also have the schema version that the read names.
+ */
 static bool read_is_covered(struct shard *shard, const struct message *message) {
     const struct read *read = &message->read;
     if (store_has_fault(shard->store, FAULT_READ_UNCOVERED)) return true;
@@ -187,7 +191,9 @@ void backup_read_on_applied(struct shard *shard) {
     if (shard->backup_reads->machine.state == APPLYING) store_want_turn_end(shard->store);
 }
 
-/* Returns whether the backup has reached the batch's read index (BACKUP-READ-1). */
+/* Returns whether the waiting reads may run. The backup must have applied the log up to the
+ * position that the primary named (the read index), and know the outcome of every transaction
+ * prepared up to there (BACKUP-READ-1). */
 static bool batch_is_covered(const struct shard *shard) {
     const struct backup_reads *reads = shard->backup_reads;
     return reads->machine.state == APPLYING && shard->log.applied >= reads->position &&

@@ -23,7 +23,8 @@ uint64_t backup_read_count(const struct shard *shard);
 /* Serves, queues or refuses a READ with the flag READ_AT_BACKUP. The replica may be in any role. */
 void backup_read_on_request(struct shard *shard, const struct message *message,
                             struct effects *out);
-/* On the primary, answers a backup's request for a read index. */
+/* On the primary, answers a backup's request for a read index, which is the log position that the
+ * backup must apply before it may serve its waiting reads. */
 void backup_read_on_cover(struct shard *shard, const struct message *message, struct effects *out);
 void backup_read_on_covered(struct shard *shard, const struct message *message);
 /* Schedules the waiting reads for another check, because more of the log is applied. */

@@ -74,12 +74,14 @@ void branch_on_list(struct shard *shard, const struct message *message, struct e
     struct slice name = message->branches.name;
     LIST_EACH(link, &shard->participants->transactions) {
         const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
-        /* A failover can still lose a decision that is not confirmed (BRANCH-4). */
+        /* An XA branch whose decision is logged but not yet confirmed (TXN_COMPLETING) is still
+         * listed as prepared, because a failover can lose that decision (BRANCH-4). */
         bool is_prepared =
             txn->machine.state == TXN_PREPARED || txn->machine.state == TXN_COMPLETING;
         bool is_here = is_prepared && branch_is_decided_here(shard, txn);
         if (!is_here || (name.size > 0 && !slice_equal(name, txn->branch))) continue;
-        if (list.size >= LIST_BYTES_MAX) break; /* the rest are listed once these are decided */
+        /* the reply is full; the rest appear when these are decided */
+        if (list.size >= LIST_BYTES_MAX) break;
         pack_u32(&list, txn->id.incarnation);
         pack_u64(&list, txn->id.txn_number);
         buffer_append_byte(&list, (uint8_t)txn->branch.size);
@@ -128,8 +130,8 @@ void branch_on_tables(struct shard *shard, const struct message *message, struct
 
 /* ---- the decision ---- */
 
-/* Answers a DECIDE for a branch that is no longer prepared with its recorded outcome, because the
- * sender may have lost the first reply. */
+/* Answers a DECIDE (XA COMMIT or XA ROLLBACK) for an XA branch that has already ended. The reply
+ * carries the recorded outcome, because the sender may have lost the first reply. */
 static void answer_ended(struct shard *shard, const struct message *message, struct writer_id id,
                          struct effects *out) {
     const struct outcome_entry *outcome = outcome_find(&shard->outcomes, id);
@@ -143,7 +145,8 @@ static void answer_ended(struct shard *shard, const struct message *message, str
 }
 
 static void branch_commit(struct shard *shard, struct shard_txn *txn, struct effects *out) {
-    /* The proposal lies above every snapshot that was allowed to skip the branch (T3). */
+    /* Compute the commit timestamp now. It is above this shard's max read timestamp, and so above
+     * every snapshot that was allowed to skip the XA branch's rows (T3). */
     orphan_resolver_decide(shard, txn, txn_propose_timestamp(shard, txn), out);
 }
 
@@ -169,7 +172,8 @@ void branch_on_decide(struct shard *shard, const struct message *message, struct
     }
     txn->reply = message->header;
     txn->reply_kind = MESSAGE_DONE;
-    /* the SQL daemon supplies the timestamp floor (T4) */
+    /* The SQL daemon sends a fresh snapshot with the decision, as the lower bound for the commit
+     * timestamp (T4). */
     txn->floor = MAX(txn->floor, message->header.timestamp_seen);
     if (decide->is_commit == 0) {
         orphan_resolver_decide(shard, txn, 0, out);
@@ -177,7 +181,8 @@ void branch_on_decide(struct shard *shard, const struct message *message, struct
         branch_commit(shard, txn, out);
     } else {
         txn->branch_state = BRANCH_DECIDED;
-        /* first find out whether all shards have prepared (BRANCH-1) */
+        /* Before the XA branch may commit, ask the other participants whether they have all
+         * prepared (BRANCH-1). */
         orphan_resolver_finish(shard, txn, out);
     }
 }

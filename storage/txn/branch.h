@@ -27,14 +27,14 @@
 #include "storage/txn/participant.h"
 #include "storage/txn/run.h"
 
-/* Handles a BRANCH request, which locks the XID for the transaction. It replies LOCK_NOWAIT if
- * another branch has that XID. */
+/* Handles a BRANCH request, which reserves the XID of an XA transaction by locking it. It replies
+ * LOCK_NOWAIT if another XA transaction has that XID. */
 struct run_end branch_on_enter(struct run *run);
-/* Handles BRANCH_TABLES. It lists the tables that undecided branches use, so that DDL can wait for
- * them (V4). */
+/* Handles BRANCH_TABLES. It lists the tables that undecided XA transactions (branches) use, so that
+ * DDL can wait for them (V4). */
 void branch_on_tables(struct shard *shard, const struct message *message, struct effects *out);
-/* Records that a prepared branch holds a lock in the table, so that DDL waits for the branch even
- * if it has written nothing there (V4). Does nothing for other transactions. */
+/* Records that a prepared XA transaction (branch) holds a lock in the table, so that DDL waits for
+ * it even if it has written nothing there (V4). Does nothing for other transactions. */
 void branch_note_locked(struct shard *shard, struct shard_txn *txn, uint32_t table_id);
 void branch_on_list(struct shard *shard, const struct message *message, struct effects *out);
 void branch_on_decide(struct shard *shard, const struct message *message, struct effects *out);
@@ -42,27 +42,32 @@ void branch_on_decide(struct shard *shard, const struct message *message, struct
 static inline bool transaction_is_branch(const struct shard_txn *txn) {
     return txn->branch.size > 0;
 }
-/* Returns whether the transaction is a branch whose first shard is this one. */
+/* Returns whether the transaction is an XA branch whose first shard, the participant that logs the
+ * transaction manager's decision, is this one. */
 static inline bool branch_is_decided_here(const struct shard *shard, const struct shard_txn *txn) {
     return transaction_is_branch(txn) && txn->first_shard == shard->id;
 }
-/* Returns whether the transaction is a branch that another shard decides. */
+/* Returns whether the transaction is an XA branch for which another shard logs the transaction
+ * manager's decision. */
 static inline bool branch_is_elsewhere(const struct shard *shard, const struct shard_txn *txn) {
     return transaction_is_branch(txn) && txn->first_shard != shard->id;
 }
-/* Copies the XID and the owner from a PREPARE record's operations into the transaction, if it is a
- * branch. */
+/* If the operations of a PREPARE record mark the transaction as an XA branch, copies the XID and
+ * the owning account from them into the transaction. */
 void branch_take_name(struct shard_txn *txn, struct slice ops);
-/* Returns `ops` preceded by an operation that names the branch and its owner. */
+/* Returns `ops` preceded by an operation that holds the XA branch's XID and the account that owns
+ * it. */
 struct slice branch_ops(const struct shard_txn *txn, struct slice ops, struct arena *arena);
-/* Records in the first shard that all participants have prepared. It commits the branch if XA
- * COMMIT is already waiting. */
+/* Records that all participants of an XA branch have prepared. It runs in the branch's first shard,
+ * which logs the decision, and commits the branch if XA COMMIT is already waiting. */
 void branch_on_all_prepared(struct shard *shard, struct shard_txn *txn, struct effects *out);
-/* Lets reads at snapshots below `timestamp` skip the branch's rows, as the first shard has promised
- * (BRANCH-3). */
+/* Lets reads at snapshots below `timestamp` skip the rows of a prepared XA branch instead of
+ * waiting for it. The shard that decides the branch has promised that it will not commit below that
+ * timestamp (BRANCH-3). */
 void branch_pass_readers(struct shard *shard, struct shard_txn *txn, uint64_t timestamp);
-/* In the first shard, promises that the branch will commit above `snapshot`, and wakes the local
- * readers (BRANCH-3). */
+/* Guarantees that a prepared XA branch will commit above `snapshot`, by raising the max read
+ * timestamp. It runs in the shard that decides the branch, and wakes the local readers, which may
+ * now skip the branch's rows (BRANCH-3). */
 void branch_promise(struct shard *shard, struct shard_txn *txn, uint64_t snapshot);
 
 #endif

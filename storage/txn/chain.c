@@ -39,7 +39,8 @@ struct chain *chain_find(const struct chains *chains, uint64_t first) {
 struct chain *chain_of(const struct chains *chains, uint64_t position) {
     LIST_EACH(link, &chains->all) {
         struct chain *chain = CONTAINER_OF(link, struct chain, link);
-        /* A chain belongs to the record directly after it (CHAIN-1). */
+        /* A long transaction's COMMIT or PREPARE record directly follows its last PART record in
+         * the log (CHAIN-1). */
         if (chain->is_closed && chain->last + 1 == position) return chain;
     }
     return NULL;
@@ -81,7 +82,9 @@ void chain_apply_part(struct shard *shard, const struct record *record, struct s
         return;
     }
     if (part->first_position == 0) chain = chain_begin(shard->chains, record->position);
-    if (chain == NULL) return; /* a checkpoint or a copy already has these changes (CHAIN-3) */
+    /* The transaction's first part is unknown, which means that a loaded checkpoint or copy already
+     * contains its changes (CHAIN-3). */
+    if (chain == NULL) return;
     chain_add(chain, bytes);
     chain->last = record->position;
     chain->is_closed = part->state == PART_LAST;
@@ -99,7 +102,8 @@ struct slice chain_part_ops(const struct chain *chain, uint32_t part) {
 enum status chain_apply(struct shard *shard, struct chain *chain, uint64_t timestamp,
                         uint64_t position) {
     if (chain == NULL || chain->applied_count == chain->part_count) return STATUS_OK;
-    /* rows get ahead of `applied` (STATE-LOG-3) */
+    /* The rows now get changes of the record at `position` before that record counts as applied, so
+     * note how far they reach (STATE-LOG-3). */
     shard->log.reach = MAX(shard->log.reach, position);
     enum status status =
         shard_apply_ops(shard, chain_part_ops(chain, chain->applied_count), timestamp, position);

@@ -20,17 +20,19 @@
 
 #include "storage/state/state.h"
 
-/* A part ends at whichever of these limits it reaches first. A replica applies one part in each
- * step. */
-#define CHAIN_PART_BYTES ((size_t)256 << 10) /* a single longer row change exceeds this */
+/* A PART record, which logs some of a long transaction's changes, ends at whichever of these two
+ * limits it reaches first. A replica applies one PART record per event. */
+#define CHAIN_PART_BYTES ((size_t)256 << 10) /* exceeded only by a part with one longer row */
 #define CHAIN_PART_OPS   (STEP_ROWS_MAX / 4)
 
 struct chain {
     struct list_link link; /* in chains->all */
-    uint64_t first, last;  /* the positions of its first and its latest part (CHAIN-1) */
-    bool is_closed;        /* whether the final part has arrived */
-    bool is_claimed;       /* whether a prepared transaction owns the chain */
-    struct slice *parts;   /* the encoded PART records */
+    /* The log positions of the long transaction's first and latest PART record. `first` identifies
+     * the chain (CHAIN-1). */
+    uint64_t first, last;
+    bool is_closed;      /* whether the final part has arrived */
+    bool is_claimed;     /* whether the parts belong to a transaction that is now prepared */
+    struct slice *parts; /* the encoded PART records */
     uint32_t part_count, part_capacity;
     uint32_t applied_count;   /* parts already applied to the rows */
     struct arena chain_arena; /* holds the parts and this struct itself */
@@ -43,26 +45,30 @@ struct chains {
 
 struct chains *chains_open(struct shard *shard);
 void chains_close(struct chains *chains);
-/* Frees all chains. It is called when the shard's rows are discarded. */
+/* Frees the stored PART records of all long transactions. It is called when the shard's rows are
+ * discarded. */
 void chains_forget(struct chains *chains);
-/* Frees the chains that no prepared transaction owns (CHAIN-2). */
+/* Frees the stored PART records of long transactions that are not prepared. Those transactions
+ * ended with the previous primary (CHAIN-2). */
 void chains_begin_term(struct chains *chains);
 
-/* Adds a PART record to its chain, or frees the chain if the part is void. Records must come in log
- * order. */
+/* Adds a PART record to the stored parts (the chain) of its long transaction. A void part means
+ * that the transaction aborted, and frees the chain. Records must come in log order. */
 void chain_apply_part(struct shard *shard, const struct record *record, struct slice bytes);
-/* Returns the chain that belongs to the record at `position`, or NULL if that record has no parts.
- */
+/* Returns the chain of PART records that holds the changes of the COMMIT or PREPARE record at
+ * `position`, or NULL if that transaction was not logged in parts. */
 struct chain *chain_of(const struct chains *chains, uint64_t position);
-/* Returns the chain like chain_of, and marks it as owned by a prepared transaction. */
+/* Like chain_of, returns the PART records of the PREPARE record at `position`, or NULL. It also
+ * marks them as belonging to a prepared transaction, so that they survive a failover. */
 struct chain *chain_claim(const struct chains *chains, uint64_t position);
-/* Returns the chain that begins at position `first`, or NULL if it has been freed. */
+/* Returns the stored PART records of the long transaction whose first part has log position
+ * `first`, or NULL if they have been freed. */
 struct chain *chain_find(const struct chains *chains, uint64_t first);
 /* Frees the chain, which may be NULL. */
 void chain_free(struct chain *chain);
 struct slice chain_part_ops(const struct chain *chain, uint32_t part);
-/* Applies the next part to the rows. Returns OK if none was left, END if the caller must call
- * again, and FULL if it must free memory first. */
+/* Applies the changes in a long transaction's next PART record to the rows. Returns OK if no part
+ * was left, END if the caller must call again, and FULL if it must free memory first. */
 MUST_USE enum status chain_apply(struct shard *shard, struct chain *chain, uint64_t timestamp,
                                  uint64_t position);
 

@@ -95,8 +95,9 @@ void orphan_resolver_step_down(struct shard *shard) {
 
 /* ---- asking ---- */
 
-/* Returns whether the SQL daemon has probably failed, so that a missing PREPARE may be blocked by
- * an abort marker (X4). */
+/* Returns whether the transaction's SQL daemon has probably failed. Only then may an inquiry ask a
+ * participant that has not prepared to log an abort marker, which makes it refuse a late PREPARE
+ * and so aborts the transaction (X4). */
 static bool orphan_may_request_marker(const struct shard *shard, const struct shard_txn *txn) {
     CHECK(txn->machine.state == TXN_PREPARED);
     if (txn->is_daemon_gone) return true;
@@ -107,7 +108,7 @@ static void orphan_inquire(struct shard *shard, const struct shard_txn *txn, uin
                            struct effects *out) {
     CHECK(of_shard != 0);
     uint16_t node = store_primary_of(shard->store, of_shard);
-    if (node == 0) return; /* the next retry may find a primary */
+    if (node == 0) return; /* That shard has no primary now. The inquiry is repeated later. */
     struct message *message = shard_message(shard, MESSAGE_INQUIRE, node, of_shard, out);
     message->inquire = (struct inquire){.incarnation = txn->id.incarnation,
                                         .txn_number = txn->id.txn_number,
@@ -151,8 +152,9 @@ void orphan_resolver_announce(struct shard *shard, const struct shard_txn *txn,
         tell_outcome(shard, txn, load_le16(txn->participant_list.data + at), txn->timestamp, out);
 }
 
-/* Logs the outcome and sends it to the other participants (ORPHAN-RESOLVER-2). It follows from
- * confirmed records, so they may learn it before our record is confirmed. */
+/* Logs the outcome of a prepared transaction and sends it to the other participants
+ * (ORPHAN-RESOLVER-2). The outcome follows from records that are already confirmed, so the
+ * participants may learn it before this shard's own record of it is confirmed. */
 static void orphan_decide(struct shard *shard, struct shard_txn *txn, uint64_t timestamp,
                           struct effects *out) {
     CHECK(txn->orphan != NULL && txn->machine.state == TXN_PREPARED);
@@ -195,7 +197,8 @@ static struct orphan *orphan_of(struct shard *shard, struct shard_txn *txn) {
 
 void orphan_resolver_decide(struct shard *shard, struct shard_txn *txn, uint64_t timestamp,
                             struct effects *out) {
-    /* a committing branch has heard all proposals */
+    /* Commit at the largest timestamp that any participant has proposed. An XA branch commits only
+     * after all of them have answered, so txn->orphan has that value. */
     if (timestamp != 0) timestamp = MAX(timestamp, txn->orphan->timestamp);
     participant_complete(shard, txn, timestamp, out);
 }
@@ -276,8 +279,10 @@ void orphan_resolver_on_inquired(struct shard *shard, const struct message *mess
 
 struct verdict {
     enum outcome_state state;
-    bool must_wait;  /* the deciding record is not confirmed yet (ORPHAN-RESOLVER-3) */
-    bool is_promise; /* the branch will not commit below `timestamp` (BRANCH-3) */
+    bool must_wait; /* the deciding record is not confirmed yet (ORPHAN-RESOLVER-3) */
+    /* Whether the reply promises that a prepared XA branch will not commit below `timestamp`, so
+     * that earlier snapshots may skip its rows (BRANCH-3). */
+    bool is_promise;
     uint64_t timestamp;
     struct slice participants;
     uint32_t matched, changed; /* affected rows of an autocommit write */
@@ -300,7 +305,8 @@ static struct verdict verdict_of_transaction(const struct shard *shard,
     case TXN_AWAIT_TIMESTAMP:
     case TXN_AWAIT_LOG_SPACE:
     case TXN_AWAIT_NEXT_TURN:
-    /* a long transaction that is being logged counts as appended (PARTICIPANT-COMMIT-2) */
+    /* If a long transaction has logged its first PART record, the reply waits for its COMMIT or
+     * PREPARE, as if that were appended already (PARTICIPANT-COMMIT-2). */
     case TXN_AWAIT_BACKUPS: verdict.must_wait = txn->chain_first != 0; return verdict;
     case TXN_ACTIVE:
     case TXN_AWAIT_LEADER_CHECK: return verdict;
@@ -333,9 +339,9 @@ static struct verdict verdict_of(const struct shard *shard, struct writer_id id)
     return (struct verdict){.state = OUTCOME_UNKNOWN};
 }
 
-/* Returns whether a verdict needs a leader check. Most come from confirmed records, so even a
- * deposed primary may give them. The exception is the first shard's promise that a branch will
- * commit above a timestamp (BRANCH-3). */
+/* Returns whether the reply to an inquiry needs a leader check. Most replies come from confirmed
+ * records, so even a deposed primary may give them. The exception is the promise that a prepared XA
+ * branch will commit above a timestamp, which exists only in the primary's memory (BRANCH-3). */
 static enum answer_check verdict_leader_check(const struct shard *shard,
                                               const struct verdict *verdict) {
     bool is_checked =
@@ -410,7 +416,8 @@ static bool verdict_is_missing(const struct verdict *verdict) {
            (verdict->state == OUTCOME_UNKNOWN || verdict->state == OUTCOME_ACTIVE);
 }
 
-/* Whether an inquiry allows an abort marker if the PREPARE is missing (ORPHAN-RESOLVER-1). */
+/* Whether an inquiry lets a shard that has not prepared the transaction abort it, by logging an
+ * abort marker that blocks a late PREPARE (ORPHAN-RESOLVER-1). */
 enum marker_policy { MARKER_NEVER, MARKER_IF_MISSING };
 static enum marker_policy marker_policy_of(uint8_t place_abort_marker) {
     return place_abort_marker != 0 ? MARKER_IF_MISSING : MARKER_NEVER;
@@ -423,9 +430,12 @@ static void orphan_resolver_answer(struct shard *shard, const struct message *me
     struct verdict verdict = verdict_of(shard, id);
     bool is_unknown = !verdict.must_wait && verdict.state == OUTCOME_UNKNOWN;
     if (is_unknown && outcome_is_over(&shard->outcomes, id)) {
-        /* a stale inquiry from below the low watermark (X5) */
+        /* Drop an inquiry about a transaction that its SQL daemon has reported as finished
+         * everywhere (the low watermark has passed it). Such an inquiry is stale (X5). */
         if (!outcome_is_presumed_aborted(&shard->outcomes, id)) return;
-        verdict.state = OUTCOME_ABORTED; /* presumed abort (OUTCOME-2) */
+        /* The SQL daemon is dead and this shard has no commit for the transaction, so it is
+         * presumed aborted (OUTCOME-2). */
+        verdict.state = OUTCOME_ABORTED;
     }
     if (verdict_is_missing(&verdict) && marker_policy == MARKER_IF_MISSING) {
         abort_marker_place(shard, id, out);
@@ -446,7 +456,9 @@ void orphan_resolver_on_inquire(struct shard *shard, const struct message *messa
     struct shard_txn *txn = participant_find(shard, id);
     bool is_held = txn != NULL && txn->machine.state == TXN_PREPARED && txn->slot != WRITER_NONE &&
                    branch_is_decided_here(shard, txn);
-    /* Promise to commit above the inquiring shard's readers (BRANCH-3). */
+    /* This shard decides the prepared XA branch. Promise that it will commit above every snapshot
+     * that the inquiring shard has served, so that the readers there may skip its rows (BRANCH-3).
+     */
     if (is_held) branch_promise(shard, txn, inquire->snapshot);
     orphan_resolver_answer(shard, message, id, marker_policy_of(inquire->place_abort_marker), out);
 }

@@ -27,8 +27,11 @@
 
 struct json_builder;
 
-#define ORPHAN_RESOLVER_QUERY_US 5000 /* a request waits this long before resolution starts (T8) */
-/* age at which a prepared transaction counts as an orphan (X4) */
+/* When a request has waited this long for a prepared transaction, the shard asks the other
+ * participants for that transaction's outcome (T8). */
+#define ORPHAN_RESOLVER_QUERY_US 5000
+/* After this long without an outcome, a prepared transaction counts as abandoned by its SQL daemon
+ * (an orphan), and the shards finish it themselves (X4). */
 #define ORPHAN_RESOLVER_ORPHAN_US 200000
 #define ORPHAN_RESOLVER_RETRY_US  50000
 #define ORPHAN_RESOLVER_REST_US   1000000 /* the longest interval between two inquiries */
@@ -39,13 +42,15 @@ struct orphan_resolver;
 
 struct orphan_resolver *orphan_resolver_open(struct shard *shard);
 void orphan_resolver_close(struct orphan_resolver *orphan_resolver);
-/* Starts to resolve a prepared transaction, or repeats the inquiries that are unanswered. */
+/* Starts to find out the outcome of a prepared transaction by asking its other participants, or
+ * repeats the inquiries that are unanswered. */
 void orphan_resolver_finish(struct shard *shard, struct shard_txn *txn, struct effects *out);
 /* Logs the transaction manager's decision in an XA branch's first shard (X13). A timestamp of 0
  * means abort. */
 void orphan_resolver_decide(struct shard *shard, struct shard_txn *txn, uint64_t timestamp,
                             struct effects *out);
-/* Tells the other participants of a branch its outcome, once that is confirmed here (BRANCH-4). */
+/* Tells the other participants of an XA branch its outcome, once this shard's record of the
+ * decision is confirmed by its replicas (BRANCH-4). */
 void orphan_resolver_announce(struct shard *shard, const struct shard_txn *txn,
                               struct effects *out);
 void orphan_resolver_on_inquire(struct shard *shard, const struct message *message,
@@ -54,7 +59,8 @@ void orphan_resolver_on_inquired(struct shard *shard, const struct message *mess
                                  struct effects *out);
 void orphan_resolver_on_query_outcome(struct shard *shard, const struct message *message,
                                       struct effects *out);
-/* Answers the inquiries that waited for an abort marker, which is now confirmed. */
+/* Answers the inquiries that waited until an abort marker was confirmed. The marker is a log record
+ * that makes this shard refuse a late PREPARE of the transaction. */
 void orphan_resolver_on_confirmed(struct shard *shard, struct log_waiter *waiter,
                                   struct effects *out);
 /* These two answer the inquiries that waited for a transaction's PREPARE or outcome to be

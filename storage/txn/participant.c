@@ -126,10 +126,11 @@ void participant_on_freed(struct shard *shard) {
     request_make_ready(&participants->requests, CONTAINER_OF(link, struct request, link));
 }
 
-/* Returns how long a NOWAIT or SKIP LOCKED request must wait despite its policy. If all blocking
- * transactions are committing, their clients may already have received OK (X3), and would expect
- * the lock to be free. A transaction that is only being stamped or undone ends by this shard's own
- * work, so the request waits for it as long as for any lock. */
+/* Returns how long a NOWAIT or SKIP LOCKED request should wait for a lock despite its policy, or 0
+ * if it should not. If all blocking transactions are committing, their clients may already have
+ * received OK (X3) and would expect the lock to be free, so the request waits up to LOCK_ENDING_US.
+ * If they are all decided and only being cleaned up, they end by this shard's own work, so it waits
+ * for its full lock wait timeout. */
 static uint64_t txn_lock_ending_us(const struct shard *shard, const struct lock_request *request) {
     uint32_t owners[LOCK_BLOCKERS_MAX];
     uint32_t count = lock_blockers(shard->locks, request->name, request->owner, owners);
@@ -203,8 +204,9 @@ enum lock_outcome txn_probe_lock(const struct shard *shard, uint32_t owner,
     return txn_lock_ending_us(shard, &request) != 0 ? LOCK_QUEUED : LOCK_REFUSED;
 }
 
-/* Answers an UNLOCK that asks for confirmation, once the transaction's first request_number
- * requests have run (X15). */
+/* Answers an UNLOCK that has a request id. Such a message releases nothing. With it, the SQL daemon
+ * asks whether the transaction's first request_number requests, including earlier UNLOCKs, have run
+ * (X15). */
 static struct run_end unlock_confirm(struct run *run) {
     const struct unlock *unlock = &run->message->unlock;
     const struct writer_id id = {unlock->incarnation, unlock->txn_number};
@@ -226,7 +228,9 @@ struct run_end participant_on_unlock(struct run *run) {
     if (unlock->txn_number == 0) return run_done();
     enum status status = txn_enter(run, &request);
     if (status == STATUS_END) return (struct run_end){RUN_WAIT_TRANSACTION, run->txn->slot};
-    if (status != STATUS_OK) return run_done(); /* the transaction's next request is refused, too */
+    /* An UNLOCK has no reply. The SQL daemon notices the error when the transaction's next request
+     * is refused too. */
+    if (status != STATUS_OK) return run_done();
     struct lock_table *locks = run->shard->locks;
     uint32_t *left = &run->shard->participants->work_left;
     bool retracts = unlock->table_id == 0 && unlock->lock_round != 0 &&
@@ -306,7 +310,8 @@ static void roll_back_end_waits(struct run *run) {
     txn_run_queued(run->shard, txn);
 }
 
-/* Counts the request (X2) and adds its statements to the undo (PARTICIPANT-5). */
+/* Accepts a ROLL_BACK if its request number is the next one (X2). It marks the writes of the named
+ * statement and of all later ones to be undone (PARTICIPANT-5). */
 static enum status roll_back_enter(struct run *run) {
     const struct roll_back *roll_back = &run->message->roll_back;
     struct shard_txn *txn = run->txn;
@@ -315,7 +320,7 @@ static enum status roll_back_enter(struct run *run) {
     txn->request_count = roll_back->request_number;
     uint32_t kept = txn_statement_search(txn, roll_back->statement_number);
     if (kept == txn->statement_count) return STATUS_OK;
-    /* this extends any undo that is in progress */
+    /* If an undo is already in progress, this extends it to the earlier requests. */
     txn->undo_from = txn->statements[kept].first_request;
     txn->statement_count = kept;
     return STATUS_OK;
@@ -427,7 +432,8 @@ static void run_suspend(struct run *run, const struct run_end *end) {
     case RUN_WAIT_MEMORY:
         if (request->since_us == 0) request->since_us = run->shard->store->now_us;
         request_wait_in(&participants->memory_waiting, request, REQUEST_MEMORY);
-        /* so that the request's own undo does not wake it */
+        /* Free the memory of the request's own undone writes before the used memory is noted.
+         * Otherwise freeing it later would wake the request for nothing. */
         fragments_free_retired(run->shard->fragments);
         participants->memory_used_bytes = run->shard->store->memory.used_bytes;
         return;
@@ -447,7 +453,8 @@ void txn_run_queued(struct shard *shard, struct shard_txn *txn) {
     if (txn->suspended != NULL || link == NULL) return;
     struct request *request = CONTAINER_OF(link, struct request, link);
     request_make_ready(&shard->participants->requests, request);
-    /* otherwise the request will be refused */
+    /* Keep newer requests queued until this one has run. A transaction that is no longer active
+     * needs no such order, because its requests will be refused. */
     if (txn->machine.state == TXN_ACTIVE) txn->suspended = request;
 }
 
@@ -464,7 +471,8 @@ static void run_request(struct shard *shard, const struct message *message, stru
         run_suspend(&run, &end);
     else if (request != NULL)
         request_give(&shard->participants->requests, request);
-    /* A non-locking read that now waits for an outcome must not block its transaction's queue. */
+    /* Start the transaction's next queued request unless this one still blocks it. A non-locking
+     * read that now waits for another transaction's outcome does not block it. */
     txn = request_transaction(shard, slot); /* the request may have ended the transaction */
     if (txn != NULL) txn_run_queued(shard, txn);
 }
@@ -495,8 +503,8 @@ static void participant_take_grants(struct shard *shard) {
     }
 }
 
-/* Continues the decided transactions that need more steps, in round-robin order
- * (PARTICIPANT-END-3). */
+/* Continues the cleanup of committed and aborted transactions that were too large to finish at
+ * once, in round-robin order (PARTICIPANT-END-3). */
 static void run_stamping(struct shard *shard) {
     struct participants *participants = shard->participants;
     uint32_t kept = 0; /* budget reserved for the requests that are ready */

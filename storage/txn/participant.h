@@ -42,17 +42,19 @@ struct chain;
 /* The order matters: a state from TXN_COMMITTING on can no longer be aborted by this shard alone.
  * docs/internals/life-of-a-commit.md describes each wait, its bound, and how to observe it. */
 enum transaction_state {
-    TXN_ACTIVE,             /* runs requests; no COMMIT or PREPARE has been accepted */
-    TXN_AWAIT_TIMESTAMP,    /* waits for a value of the system shard's snapshot counter (T4) */
-    TXN_AWAIT_LOG_SPACE,    /* waits because the redo buffer is full */
-    TXN_AWAIT_NEXT_TURN,    /* is long, and yields between two of its PART records */
-    TXN_AWAIT_BACKUPS,      /* is long, and has logged too far ahead of the replicas */
+    TXN_ACTIVE,          /* runs requests; no COMMIT or PREPARE has been accepted */
+    TXN_AWAIT_TIMESTAMP, /* waits for a value of the system shard's snapshot counter (T4) */
+    TXN_AWAIT_LOG_SPACE, /* waits because the redo buffer is full */
+    TXN_AWAIT_NEXT_TURN, /* a long transaction that yields between two of its PART records */
+    TXN_AWAIT_BACKUPS,   /* a long transaction whose PART records are far ahead of the replicas */
     TXN_AWAIT_LEADER_CHECK, /* wrote nothing, so its commit needs only a leader check (X6) */
     TXN_COMMITTING,         /* waits until the replicas have confirmed its COMMIT record */
     TXN_PREPARING,          /* waits until the replicas have confirmed its PREPARE record */
     TXN_PREPARED,           /* has a confirmed PREPARE record, and waits for the outcome */
     TXN_COMPLETING,         /* waits until the replicas have confirmed its COMPLETE record */
-    TXN_STAMPING,           /* is decided; timestamps or removes its versions, then unlocks */
+    /* The outcome is final. The shard writes the commit timestamp into the transaction's row
+     * versions, or removes them after an abort, and then releases its locks. */
+    TXN_STAMPING,
 };
 
 struct txn_statement {
@@ -63,15 +65,19 @@ struct txn_statement {
 struct awaited_lock {
     struct lock_name name;
     enum lock_mode mode;
-    uint32_t request_number; /* the request that waited, or 0 if the lock must not be given back */
-    bool is_for_ending;      /* whether all holders were already committing or aborting */
+    /* The number of the request that waited. It is 0 once the request may no longer release the
+     * lock early. */
+    uint32_t request_number;
+    bool is_for_ending; /* whether all holders were already committing or aborting */
 };
 struct shard_txn {
     struct machine machine; /* enum transaction_state */
     struct list_link link;  /* in participants->transactions, oldest first */
     struct shard_txn *next_hash;
     struct writer_id id;
-    uint32_t slot; /* index as writer and lock owner; WRITER_NONE on a backup */
+    /* Its index in the shard's tables of writers and of lock owners. It is WRITER_NONE on a backup,
+     * which keeps neither row versions nor locks for it. */
+    uint32_t slot;
     uint16_t daemon_node;
     uint32_t request_count; /* locking and writing requests received so far (PARTICIPANT-1) */
     uint32_t undo_from; /* the first request whose writes are being undone; 0: no undo is running */
@@ -86,13 +92,17 @@ struct shard_txn {
     uint64_t timestamp;
     uint64_t position;           /* the position of its latest PART, COMMIT or PREPARE record */
     struct slice prepare_record; /* a copy of its PREPARE record, in its arena */
-    struct chain *chain;         /* the PART records of a long prepared transaction, or NULL */
+    /* the PART records that hold a long prepared transaction's changes, or NULL */
+    struct chain *chain;
     struct fragment_written_cursor logged; /* how many of its writes are already logged */
     uint32_t locks_logged; /* how many of its locks are logged, as a cursor for lock_held_next */
     /* how many of its range locks are logged, as a cursor for range_held_next */
     uint32_t ranges_logged;
-    uint32_t restored_count; /* parts whose versions and locks a new primary has restored */
-    uint64_t chain_first;    /* the position of its first PART record, or 0 */
+    /* How many of its PART records a new primary has turned back into row versions and locks. */
+    uint32_t restored_count;
+    /* The log position of its first PART record, or 0. Only a transaction that is too long for one
+     * record has such records. */
+    uint64_t chain_first;
     uint16_t first_shard;
     struct slice participant_list; /* all participants as packed u16; only the first shard has it */
     bool is_for_prepare;           /* whether the request was PREPARE and not COMMIT */
@@ -101,42 +111,56 @@ struct shard_txn {
     uint8_t reply_kind;
     struct written reply_written; /* the row counts for a pending WRITTEN reply */
     struct log_waiter waiter;
-    /* The lock on which the transaction last waited for another one's range locks (RANGE-LOCK-2),
-     * or 0. */
+    /* The key of the gate lock that the transaction last requested, or 0. A transaction with range
+     * locks holds one gate lock, and writers that its ranges block wait on it (RANGE-LOCK-2). */
     uint64_t gate;
     uint64_t gate_since_us; /* when the current request first waited for a range lock */
     /* enum met_range: the kind of range lock that the current request last met */
     uint8_t met_range;
     uint64_t lookup_lock_count; /* locks taken by its shared lookups of primary keys */
     struct awaited_lock awaited;
-    struct request *suspended;  /* its request that waits or is ready to run (PARTICIPANT-2) */
-    struct list queued;         /* its later requests, which wait for `suspended` (PARTICIPANT-2) */
-    struct list waiters;        /* requests of other transactions that wait for its outcome */
-    struct list_link work_link; /* in the list of struct participants that its state implies */
+    struct request *suspended; /* its request that waits or is ready to run (PARTICIPANT-2) */
+    struct list queued;        /* its later requests, which wait for `suspended` (PARTICIPANT-2) */
+    struct list waiters;       /* requests of other transactions that wait for its outcome */
+    /* links it into the participants list for its state, such as `stamping` */
+    struct list_link work_link;
     struct leader_check_waiter leader_check; /* queued in TXN_AWAIT_LEADER_CHECK */
-    struct deadline finish_deadline; /* when the orphan resolver next examines it (X4, T8) */
+    /* If the transaction is prepared, when the shard next asks the other participants for its
+     * outcome (X4, T8). */
+    struct deadline finish_deadline;
     uint64_t prepared_us;
-    struct slice branch;       /* the XID if it is a prepared XA branch, and otherwise empty */
-    struct slice branch_owner; /* the account that prepared the branch; in its arena */
+    /* the XID if it is a prepared XA transaction (branch), and otherwise empty */
+    struct slice branch;
+    struct slice branch_owner; /* the account that prepared the XA branch; in transaction_arena */
     uint8_t branch_state;      /* enum branch_state */
     bool is_daemon_gone;       /* whether its SQL daemon is dead or disconnected (X4) */
-    bool is_awaited;           /* whether it was open when the last round of SCHEMA_AWAIT began */
-    struct orphan *orphan;     /* the state of its resolution, or NULL */
+    /* Whether it was open when a schema change last began to wait for the open transactions
+     * (participant_await). */
+    bool is_awaited;
+    /* the state of the inquiries about its outcome (orphan_resolver.c), or NULL */
+    struct orphan *orphan;
     struct arena transaction_arena;
 };
 
-/* The state of an XA branch in its first shard. branch.h shows the transitions. */
+/* The state of a prepared XA branch in its first shard, which logs the decision. DECIDED means that
+ * XA COMMIT has arrived before all participants were known to be prepared. branch.h shows the
+ * transitions. */
 enum branch_state { BRANCH_OPEN, BRANCH_ALL_PREPARED, BRANCH_DECIDED };
 
 /* The progress of this shard's reports to the deadlock detector (wait_report.h). */
 struct wait_report {
     uint64_t at_us;         /* when the next report is due, or UINT64_MAX if no lock wait exists */
-    uint64_t refresh_at_us; /* when unchanged lists are next sent again */
+    uint64_t refresh_at_us; /* when the lists of lock waits are next sent even if unchanged */
     uint32_t refresh_count;
-    bool is_refresh;     /* whether the current round also sends unchanged lists */
-    uint32_t group;      /* the group of slots at which the current round continues */
-    uint32_t sent_count; /* the number of slot groups that last reported lock waits */
-    uint64_t *hashes;    /* the hash of each group's last list, or 0 if it was empty */
+    bool is_refresh; /* whether the report in progress also sends unchanged lists of lock waits */
+    /* Lock waits are reported in groups of transaction slots. This is the group at which the report
+     * in progress continues. */
+    uint32_t group;
+    /* the number of groups of transaction slots whose last report had lock waits */
+    uint32_t sent_count;
+    /* For each group of transaction slots, the hash of the lock waits last reported, or 0 if there
+     * were none. */
+    uint64_t *hashes;
 };
 
 struct participants {
@@ -145,24 +169,30 @@ struct participants {
     struct shard_txn **by_slot;
     uint32_t slot_count_max; /* the limit to which the writer slots may grow */
     struct list transactions;
-    /* Transactions in TXN_AWAIT_TIMESTAMP: those of the FETCH in flight, and those for the next
-     * one. */
+    /* The commits in TXN_AWAIT_TIMESTAMP, which need the system shard's snapshot counter as a lower
+     * bound for their timestamp. floor_requested waits for the FETCH request in flight, and
+     * floor_next for the next one. */
     struct list floor_requested, floor_next;
     /* Transactions in TXN_AWAIT_LOG_SPACE, TXN_AWAIT_NEXT_TURN or TXN_AWAIT_BACKUPS. */
     struct list awaiting_log;
-    struct list stamping;       /* transactions in TXN_STAMPING that need more steps */
+    struct list stamping; /* decided transactions whose row versions and locks need more cleanup */
     struct list memory_waiting; /* requests that wait for memory which is being freed */
-    uint64_t memory_used_bytes; /* those requests retry when the used memory falls below this */
+    /* The requests in memory_waiting are retried when the used memory falls below this. */
+    uint64_t memory_used_bytes;
     struct request_queue requests;
     struct deadline_heap finish_deadlines;
-    /* A former primary's slots that still need cleanup, linked by next_free
-     * (PARTICIPANT-REPLICA-1). */
+    /* After this replica has stepped down as primary, the list of transaction slots whose row
+     * versions and locks still need cleanup. It is linked by next_free (PARTICIPANT-REPLICA-1). */
     uint32_t leaving_first;
-    uint32_t leaving_committed; /* how many of those slots are committed (PARTICIPANT-REPLICA-2) */
-    uint32_t work_left;         /* the rest of this step's work budget, in rows */
-    /* whether further work must wait for the end of the turn */
+    /* How many slots in the leaving_first list belong to committed transactions. No log record is
+     * applied until they are cleaned up (PARTICIPANT-REPLICA-2). */
+    uint32_t leaving_committed;
+    uint32_t work_left; /* the rest of this step's work budget, in rows */
+    /* Whether the work budget is used up, so that further work must wait for the end of the event
+     * loop's turn. */
     bool is_budget_spent;
-    uint64_t floor_requested_us; /* when the outstanding FETCH was sent, or 0 */
+    /* when the outstanding request for the snapshot counter (FETCH) was sent, or 0 */
+    uint64_t floor_requested_us;
     uint64_t floor_request_id;
     struct wait_report report;
     bool is_daemon_over; /* set when a transaction of a dead or disconnected daemon is freed */
@@ -189,8 +219,9 @@ void participant_run(struct shard *shard, struct effects *out);
 void participant_on_freed(struct shard *shard);
 /* Continues the transaction whose COMMIT, PREPARE or COMPLETE record has been confirmed. */
 void participant_on_confirmed(struct shard *shard, struct log_waiter *waiter, struct effects *out);
-/* Handles the system shard's reply to FETCH, and logs the commits that waited for it as their
- * timestamp floor (T4). */
+/* Handles the system shard's reply to FETCH, which carries the snapshot counter. The commits that
+ * waited for it take that value as the lower bound (floor) of their timestamp, and are logged (T4).
+ */
 void participant_on_floor(struct shard *shard, const struct message *message, struct effects *out);
 /* Retries the commits in participants->awaiting_log while the redo buffer has space. */
 void participant_log_waiting(struct shard *shard, struct effects *out);
@@ -207,8 +238,9 @@ void participant_end(struct shard *shard, struct shard_txn *txn, enum status sta
  * versions or locks. Returns BUSY if there are too many transactions. */
 MUST_USE enum status participant_apply_prepare(struct shard *shard, const struct record *record,
                                                struct slice bytes);
-/* Applies the outcome of such a stored PREPARE and frees the transaction. Returns END or FULL if
- * the caller must call again. */
+/* Applies a COMPLETE record on a backup or in recovery. If the transaction committed, the changes
+ * in its stored PREPARE record go into the rows. The transaction is then freed. Returns END or FULL
+ * if the caller must call again. */
 MUST_USE enum status participant_apply_complete(struct shard *shard, struct shard_txn *txn,
                                                 uint64_t timestamp, uint64_t position);
 /* Returns the ids of all undecided prepared transactions, allocated in `arena` (D4). */
@@ -223,8 +255,9 @@ void participant_on_low_watermark(struct shard *shard, const struct low_watermar
 /* Aborts the unprepared transactions of a dead or disconnected SQL daemon (X10), and starts to
  * resolve its prepared ones (X4). */
 void participant_on_daemon_gone(struct shard *shard, uint32_t incarnation, struct effects *out);
-/* Returns and clears is_daemon_over. If it was set, the shard may now be able to log the end of an
- * incarnation (X5). */
+/* Returns whether a transaction of a dead or disconnected SQL daemon was freed since the last call.
+ * If that was the daemon's last one, the shard can now log the daemon's end and forget its outcomes
+ * (X5). */
 bool participant_take_daemon_over(struct shard *shard);
 /* Returns whether this incarnation of a SQL daemon has an open transaction in the shard. */
 bool participant_has_daemon(const struct shard *shard, uint32_t incarnation);
@@ -247,10 +280,11 @@ bool participant_has_left(const struct shard *shard);
 MUST_USE enum status participant_take_over(struct shard *shard);
 uint64_t participant_deadline(const struct shard *shard);
 void participant_on_deadline(struct shard *shard, struct effects *out);
-/* Sends one FETCH to the system shard for all commits that need a timestamp floor, unless one is in
- * flight (T4). */
+/* Sends one FETCH request to the system shard, unless one is in flight. Its reply gives all waiting
+ * commits the snapshot counter as the lower bound of their timestamp (T4). */
 void participant_turn_end(struct shard *shard, struct effects *out);
-/* Makes the orphan resolver examine a prepared transaction no later than `at_us`. */
+/* Makes the shard ask the other participants for a prepared transaction's outcome no later than
+ * `at_us` (orphan_resolver.h). */
 void participant_finish_by(struct shard *shard, struct shard_txn *txn, uint64_t at_us);
 
 #endif

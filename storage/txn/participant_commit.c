@@ -32,8 +32,10 @@
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
 
-#define LOCKS_LOOKED_MAX (16 * STEP_ROWS_MAX) /* locks examined for one part */
-/* limit of the log in memory, of which 8 MiB is normally applied log */
+/* the most locks that are examined while one log record is built */
+#define LOCKS_LOOKED_MAX (16 * STEP_ROWS_MAX)
+/* A long transaction pauses between its PART records when the shard's log in memory exceeds this
+ * size. Normally 8 MiB of that are records that are already applied. */
 #define AHEAD_BYTES_MAX (16 * MIB)
 
 /* ---- building and appending the record ---- */
@@ -56,8 +58,8 @@ static struct part_ops part_ops_open(const struct shard *shard, struct arena *ar
     return (struct part_ops){buffer_of(arena), 0, bytes_max, record_max};
 }
 
-/* Adds an operation. Returns END if the part is full, and TOO_LARGE if the operation fits into no
- * record. */
+/* Adds an operation to the record that is being built. Returns END if that record is full, and
+ * TOO_LARGE if the operation fits into no record. */
 static enum status part_ops_add(struct part_ops *part, const struct record_op *op) {
     size_t size = record_op_size(op);
     if (size > part->record_max) return STATUS_TOO_LARGE;
@@ -166,7 +168,8 @@ uint64_t txn_propose_timestamp(struct shard *shard, const struct shard_txn *txn)
     uint64_t timestamp =
         MAX(MAX(shard->times.max_read_timestamp + 1, shard->times.max_commit_timestamp),
             MAX(txn->floor, (uint64_t)1));
-    /* only a damaged message can exceed the limit (CLOCK-2) */
+    /* Cap the timestamp. Only a damaged message can exceed the limit, because the snapshot counter
+     * stops well below it (CLOCK-2). */
     return MIN(timestamp, TIMESTAMP_MAX);
 }
 
@@ -216,15 +219,16 @@ static void txn_wait_for_log(struct shard *shard, struct shard_txn *txn,
     list_push_last(&shard->participants->awaiting_log, &txn->work_link);
 }
 
-/* Returns whether a long transaction must wait for the replicas (PARTICIPANT-COMMIT-5). It waits
- * only while its own last part is unconfirmed, so other transactions cannot starve it. */
+/* Returns whether a long transaction must pause until the replicas have confirmed more of its PART
+ * records, because too much log is in memory (PARTICIPANT-COMMIT-5). It pauses only while its own
+ * last PART is unconfirmed, so other transactions cannot starve it. */
 static bool txn_is_ahead(const struct shard *shard, const struct shard_txn *txn) {
     return txn->chain_first != 0 && txn->position > shard->log.confirmed &&
            shard->log.tail.bytes > AHEAD_BYTES_MAX;
 }
 
-/* Appends the next record of a commit that has its timestamp floor, or queues the commit if it must
- * wait. With the final record, it also chooses the timestamp. */
+/* Appends the next record of a commit whose lower bound for the timestamp (txn->floor) is known, or
+ * queues the commit if it must wait. With the final record, it also chooses the timestamp. */
 static void txn_log(struct shard *shard, struct shard_txn *txn, struct effects *out) {
     CHECK(txn->slot != WRITER_NONE && txn->suspended == NULL);
     if (shard->log.fed < shard->log.appended) {
@@ -262,8 +266,8 @@ static void txn_log(struct shard *shard, struct shard_txn *txn, struct effects *
     shard_wait_for_log(shard, &txn->waiter, kind);
 }
 
-/* Each waiting commit gets one attempt, and a long transaction then returns to the end of the
- * queue. */
+/* Gives each commit that waits for the log one attempt to append a record. A long transaction that
+ * has more to log then returns to the end of the queue. */
 void participant_log_waiting(struct shard *shard, struct effects *out) {
     struct list *waiting = &shard->participants->awaiting_log;
     const struct list_link *last = list_last(waiting), *link = NULL;
@@ -275,13 +279,14 @@ void participant_log_waiting(struct shard *shard, struct effects *out) {
     }
 }
 
-/* Returns whether this shard must fetch the timestamp floor. One participant's floor is enough,
- * because the transaction commits at the largest proposal (T3). The first shard fetches it, unless
- * the system shard participates and can read its own counter. */
+/* Returns whether this shard must fetch the snapshot counter as a lower bound (floor) for the
+ * commit timestamp. One participant's floor is enough, because the transaction commits at the
+ * largest proposal (T3). The transaction's first shard fetches it, unless the system shard
+ * participates and can read its own counter. */
 static bool txn_must_fetch_floor(const struct shard *shard, const struct shard_txn *txn) {
     if (!txn->is_for_prepare) return true;
     struct slice shards = txn->participant_list;
-    /* the list is sorted */
+    /* The list is sorted, and the system shard has the lowest id, so it can only be the first. */
     bool has_system = shards.size > 0 && load_le16(shards.data) == SHARD_SYSTEM;
     return txn->first_shard == shard->id && !has_system;
 }
@@ -325,7 +330,7 @@ static void txn_on_leader_checked(struct shard *shard, struct shard_txn *txn, st
     CHECK(txn->machine.state == TXN_AWAIT_LEADER_CHECK);
     txn_reply(shard, txn, STATUS_OK, out);
     txn_note_outcome(shard, txn, OUTCOME_KIND_ENDED, 0);
-    /* it has no versions, so aborting only releases its locks */
+    /* The transaction wrote nothing, so treating it as aborted only releases its locks. */
     writer_decide_abort(shard->writers, txn->slot);
     txn_stamp_begin(shard, txn);
 }
@@ -441,7 +446,8 @@ struct run_end participant_on_prepare(struct run *run) {
 void participant_complete(struct shard *shard, struct shard_txn *txn, uint64_t timestamp,
                           struct effects *out) {
     CHECK(txn->machine.state == TXN_PREPARED);
-    /* the commit timestamp is the largest proposal (T3) */
+    /* The commit timestamp is the largest that any participant proposed, so it is never below this
+     * shard's (T3). */
     CHECK(timestamp == 0 || timestamp >= txn->timestamp);
     struct record record = {.kind = RECORD_COMPLETE};
     record.complete = (struct record_complete){txn->id.incarnation, txn->id.txn_number, timestamp};
@@ -491,7 +497,8 @@ struct run_end participant_on_complete(struct run *run) {
 static void on_commit_confirmed(struct shard *shard, struct shard_txn *txn, struct effects *out) {
     CHECK(txn->machine.state == TXN_COMMITTING && txn->timestamp > 0);
     uint64_t position = txn->waiter.position;
-    /* This must precede the release of the locks (PARTICIPANT-END-1). */
+    /* Raise the max commit timestamp before the locks are released, so that the next writer of
+     * these rows cannot commit with a lower timestamp (PARTICIPANT-END-1). */
     times_raise_max_commit(&shard->times, txn->timestamp);
     if (store_has_fault(shard->store, FAULT_RAISE_TO_COMMIT))
         times_raise_max_read(&shard->times, txn->timestamp);

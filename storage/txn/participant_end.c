@@ -53,8 +53,9 @@ static void txn_wake_waiters(struct shard *shard, struct shard_txn *txn) {
     request_make_ready(requests, CONTAINER_OF(link, struct request, link));
 }
 
-/* Stamps or undoes up to `budget` versions, and then releases locks. A version and its lock count
- * as one row of work. Returns true when nothing is left. */
+/* Finishes up to `budget` row versions of a decided transaction, and then releases its locks. After
+ * a commit the versions get the commit timestamp, and after an abort they are removed. A version
+ * and its lock count as one row of work. Returns true when nothing is left. */
 static bool txn_stamp_rows(struct shard *shard, uint32_t slot, uint32_t budget) {
     const struct writer_slot *writer = writer_at(shard->writers, slot);
     uint64_t writes = writer->write_count, locks = lock_count_of(shard->locks, slot);
@@ -139,7 +140,8 @@ void participant_end(struct shard *shard, struct shard_txn *txn, enum status sta
         struct message request = {.header = txn->reply};
         shard_refuse(shard, &request, status, out);
     }
-    /* A delayed request must not start the transaction again (PARTICIPANT-END-2). */
+    /* Remember that the transaction has ended, so that a delayed request cannot start it again
+     * (PARTICIPANT-END-2). */
     txn_note_outcome(shard, txn, OUTCOME_KIND_ENDED, 0);
     writer_decide_abort(shard->writers, txn->slot);
     shard->participants->abort_count++;
@@ -148,7 +150,8 @@ void participant_end(struct shard *shard, struct shard_txn *txn, enum status sta
     if (is_asked_for) txn_void_chain(shard, txn, out);
     txn_stamp_begin(shard, txn);
     if (is_asked_for) orphan_resolver_on_outcome(shard, id, out);
-    /* so that the requests which get its locks run in this turn */
+    /* Request more work in this turn of the event loop, so that the requests which get the aborted
+     * transaction's locks run without delay. */
     store_want_turn_end(shard->store);
 }
 
@@ -160,7 +163,8 @@ struct run_end participant_on_abort(struct run *run) {
     if (id.incarnation == 0) {
         status = STATUS_INVALID; /* no SQL daemon has incarnation 0 */
     } else if (txn == NULL) {
-        /* The ABORT may have overtaken the transaction's first request (PARTICIPANT-END-2). */
+        /* The ABORT may have overtaken the transaction's first request. Record the transaction as
+         * ended, so that this request cannot start it later (PARTICIPANT-END-2). */
         struct outcome_entry ended = {.id = id, .kind = OUTCOME_KIND_ENDED};
         if (!outcome_is_over(&run->shard->outcomes, id) && id.txn_number != 0 &&
             outcome_find(&run->shard->outcomes, id) == NULL)
@@ -168,7 +172,8 @@ struct run_end participant_on_abort(struct run *run) {
     } else if (txn->machine.state == TXN_ACTIVE || txn_awaits_append(txn)) {
         participant_end(run->shard, txn, STATUS_ABORTED, run->out);
     } else {
-        /* once its record is appended, only its outcome can end it (X7) */
+        /* The transaction's COMMIT is under way or its PREPARE record is appended, so an ABORT can
+         * no longer end it (X7). */
         status = STATUS_WRONG_ORDER;
     }
     participant_answer_done(run, id, status, 0);

@@ -24,8 +24,10 @@ static bool has_waited_for(const struct run *run, struct lock_name name) {
            awaited->name.table_id == name.table_id && awaited->name.key_hash == name.key_hash;
 }
 
-/* Releases the lock if this request has waited for it in another mode. An upgraded lock stays, and
- * so does one that an earlier operation of the request has requested again. */
+/* Releases the lock if this request has waited for it in another mode than it needs now, which
+ * happens when the key gained or lost its row during the wait. A lock that the transaction held
+ * before the wait stays, and so does one that an earlier operation of the request has requested
+ * again. */
 static void give_back_awaited(struct run *run, const struct txn_lock *lock) {
     struct awaited_lock *awaited = &run->txn->awaited;
     if (!has_waited_for(run, lock->name) || awaited->mode == lock->mode) return;
@@ -33,9 +35,10 @@ static void give_back_awaited(struct run *run, const struct txn_lock *lock) {
     awaited->request_number = 0;
 }
 
-/* Under READ COMMITTED, InnoDB releases a row that the filter rejects unless the search has waited
- * for it. A wait for a transaction that was already committing or rolling back must not count,
- * because that transaction's client may have had its answer, and InnoDB would not have waited. */
+/* Makes a lock count as granted without a wait, if the request waited only for transactions that
+ * were already committing or rolling back. Under READ COMMITTED, InnoDB unlocks a row that the
+ * filter rejects, unless the search had to wait for it. InnoDB would not have waited here, because
+ * the holder's client may already have had its answer. */
 static void forget_wait_for_ending(struct run *run, struct lock_name name) {
     struct awaited_lock *awaited = &run->txn->awaited;
     if (!has_waited_for(run, name) || !awaited->is_for_ending) return;
@@ -46,21 +49,24 @@ static void forget_wait_for_ending(struct run *run, struct lock_name name) {
 void txn_choose_search_lock(struct run *run, const struct shard_table *table,
                             const struct fragment_key *key, uint8_t read_flags,
                             struct txn_lock *lock_io) {
-    /* Other locking reads look a key up in order to insert it, so they keep their lock mode. */
+    /* Only a search gets a weaker lock on a key without a row. Other locking reads look a key up in
+     * order to insert it, so they keep their lock mode. */
     bool is_search = (read_flags & (READ_LOCK_RANGES | READ_RELEASE_FILTERED)) != 0 ||
                      lock_io->wait_policy == WAIT_SKIP_LOCKED;
     if (!is_search) return;
     if (fragment_key_is_vacant(table->fragment, key))
         lock_io->mode = (read_flags & READ_LOCK_RANGES) != 0 ? LOCK_SHARED : LOCK_NONE;
     if (run->txn == NULL) return;
-    /* Two searches that waited for a vacant key would otherwise both upgrade, and deadlock. */
+    /* Release a lock that was granted in another mode after a wait. Otherwise two searches that
+     * waited in shared mode for a key that has since got a row would both upgrade to exclusive, and
+     * deadlock. */
     give_back_awaited(run, lock_io);
     if ((read_flags & READ_RELEASE_FILTERED) != 0) forget_wait_for_ending(run, lock_io->name);
 }
 
-/* Returns whether a key that the transaction has locked exclusively has a row. It returns false
- * after a DELETE in the same request, because that DELETE is not applied yet and may remove the
- * row. */
+/* Returns whether a key that the transaction has locked exclusively has a row, so that inserting it
+ * is a duplicate. It returns false if the same request contains an earlier DELETE, because that
+ * DELETE is not applied yet and may remove the row. */
 static bool is_own_duplicate(const struct run *run, const struct shard_table *table,
                              const struct fragment_key *key) {
     struct version_view view = version_view_newest();
@@ -84,8 +90,9 @@ bool txn_lock_duplicate(struct run *run, const struct shard_table *table,
         *outcome_out = LOCK_GRANTED;
         return is_own_duplicate(run, table, key);
     }
-    /* A round of tentative locks has only one mode (X15). After this refusal, the SQL daemon
-     * releases the round, writes the earlier rows, and then sends this row alone. */
+    /* A request with a lock_round takes its locks without waiting and may give them all back. All
+     * of them must have the same mode, so it cannot take this shared lock and is refused (X15). The
+     * SQL daemon then releases those locks, writes the earlier rows, and sends this row alone. */
     bool is_tentative = run->message->write.lock_round != 0;
     *outcome_out = is_tentative ? LOCK_REFUSED : txn_lock(run, &shared);
     if (*outcome_out != LOCK_GRANTED) return true;

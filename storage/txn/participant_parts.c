@@ -20,7 +20,8 @@
 static_assert(STUB_ROW_BYTES_MAX + KEY_ENCODED_BYTES_MAX + 8 * KIB <= RECORD_BYTES_MAX,
               "a row that stays whole fits into a record");
 
-/* Returns the stub to which a part belongs if the view's own transaction wrote it, and otherwise an
+/* Looks up the long row to which a separately stored part belongs. Returns the row's stub, the
+ * short form that refers to its parts, if the view's own transaction wrote it. Otherwise returns an
  * empty slice. */
 static struct slice own_stub(const struct shard_table *table, struct slice part_key,
                              const struct version_view *view) {

@@ -6,16 +6,19 @@
 #include "storage/txn/run.h"
 #include "wire/pack.h"
 
-/* Returns OK if the operation inserts a part of a long row that this transaction has written, and
- * otherwise INVALID (PARTICIPANT-PARTS-1). */
+/* Checks an operation that writes a part, which is a separately stored piece of a long row. Returns
+ * OK if it is an insert and this transaction has written the row that refers to the part. Otherwise
+ * returns INVALID (PARTICIPANT-PARTS-1). */
 MUST_USE enum status parts_admit(const struct run *run, const struct shard_table *table,
                                  const struct pack_op *op);
-/* Deletes the parts of a stub that `write` has replaced or deleted, unless the new row still uses
- * them. After FULL, the caller must undo the request. */
+/* Deletes the separately stored parts of a long row that `write` has replaced or deleted, unless
+ * the new row still uses them. `replaced` is the old row's stub, the short form that refers to the
+ * parts. After FULL, the caller must undo the request. */
 MUST_USE enum status parts_follow(struct run *run, struct shard_table *table,
                                   const struct fragment_write *write, struct slice replaced);
-/* Adjusts the view for a read of parts. If the transaction wrote their stub, it must see their
- * newest versions (PARTICIPANT-PARTS-3). */
+/* Adjusts the view for a read of the separately stored parts of a long row. If the transaction has
+ * written that row itself, it must see the newest parts and not those of its snapshot
+ * (PARTICIPANT-PARTS-3). */
 void parts_view(const struct shard_table *table, struct slice points, struct version_view *view_io);
 
 #endif

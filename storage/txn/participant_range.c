@@ -40,7 +40,8 @@ static uint32_t index_id_of(const struct table_definition *definition, uint32_t 
 enum status position_scan_lock_range(struct position_scan *scan, const struct pack_range *range,
                                      enum scan_stop stop) {
     CHECK(scan->lock_mode != LOCK_NONE && scan->run->txn != NULL);
-    /* the request will restart or fail */
+    /* Lock no range if the scan waits for a row lock or has failed, because the request will run
+     * again from its start, or be refused. */
     if (stop == SCAN_STOP_LOCK || stop == SCAN_STOP_FAILED) return STATUS_OK;
     bool is_done = stop == SCAN_STOP_NONE;
     if (!is_done && scan->entry.size == 0) return STATUS_OK;
@@ -85,7 +86,8 @@ static enum lock_outcome txn_wait_for_gate(struct run *run, struct lock_name gat
     const struct txn_lock lock = {gate, LOCK_SHARED, wait_policy,
                                   wait_ms - (uint32_t)MIN(waited_ms, wait_ms - 1)};
     enum lock_outcome outcome = txn_lock(run, &lock);
-    /* A range's owner holds the lock on which writers wait for it (RANGE-LOCK-2). */
+    /* The request cannot be granted at once, because the range's owner holds this lock (its gate)
+     * exclusively for as long as it has range locks (RANGE-LOCK-2). */
     CHECK(outcome != LOCK_GRANTED);
     return outcome;
 }

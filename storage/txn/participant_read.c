@@ -32,10 +32,13 @@
 struct read_answer {
     struct buffer rows;
     uint32_t row_count, byte_limit;
-    size_t arena_bytes_max; /* collecting stops at this arena size (PARTICIPANT-READ-5) */
-    size_t probed_bytes;    /* the reply size that a dry run (READ_PROBE) has counted */
+    /* A pushed-down aggregate or top-n stops and returns its partial result when the arena reaches
+     * this size (PARTICIPANT-READ-5). */
+    size_t arena_bytes_max;
+    size_t probed_bytes; /* the reply size that a dry run (READ_PROBE) has counted */
     bool is_collected, is_keys_only, is_with_keys, has_stubs;
-    bool has_prefixes; /* a key or a lock hash comes before each row */
+    /* whether each row is preceded by its key or by the hash that names its lock */
+    bool has_prefixes;
 };
 
 static void read_refuse(struct run *run, enum status status, uint32_t detail) {
@@ -69,7 +72,8 @@ static enum status read_view_own(const struct run *run, struct version_view *vie
     if (txn->machine.state != TXN_ACTIVE) return STATUS_WRONG_ORDER;
     view_out->writer = txn->slot;
     if (txn->undo_from != 0) return STATUS_END;
-    /* other requests of its scan may still be waiting */
+    /* READ_PART fetches pieces of a long row that a scan has returned. It skips the check of the
+     * request order below, because other requests of that scan may still be waiting. */
     bool is_part = (read->flags & READ_PART) != 0;
     if (read->position_kind == POSITION_RANGES || is_part)
         view_out->statement_below = txn_statement_first(txn, read->statement_number);
@@ -102,8 +106,8 @@ static enum status read_view_plain(struct run *run, struct version_view *view_ou
     return STATUS_OK;
 }
 
-/* Returns the view for a dry run of a locking read (READ_PROBE): the newest versions and the
- * transaction's own writes (PARTICIPANT-READ-8). */
+/* Returns which row versions a dry run of a locking read (READ_PROBE) sees: the newest committed
+ * ones and the transaction's own writes. The dry run takes no locks (PARTICIPANT-READ-8). */
 static struct version_view read_view_probe(const struct run *run) {
     const struct read *read = &run->message->read;
     const struct writer_id id = {read->incarnation, read->txn_number};
@@ -152,8 +156,9 @@ static void read_put_key(struct position_scan *scan, struct slice key, struct sl
     store_le16(rows->data + at, (uint16_t)(rows->size - at - 2));
 }
 
-/* Appends the key and the lock hash that precede a row in the reply. Most requests want neither, so
- * this function is not inlined into the loop over the rows. */
+/* Appends what the request wants before each row of the reply: the index key, and the primary key's
+ * hash, which names the row's lock. Most requests want neither, so this function is not inlined
+ * into the loop over the rows. */
 __attribute__((noinline)) static void read_put_prefixes(struct position_scan *scan,
                                                         struct slice key, struct slice row) {
     struct read_answer *answer = scan->context;
@@ -164,7 +169,8 @@ __attribute__((noinline)) static void read_put_prefixes(struct position_scan *sc
     buffer_append(&answer->rows, slice_of(hash, sizeof hash));
 }
 
-/* Begins a row of the reply, with its key and lock hash if the request asks for them. */
+/* Begins a row of the reply. If the request asks for them, the row is preceded by its index key and
+ * by the hash that names its lock. */
 static inline size_t read_open_row(struct position_scan *scan, struct slice key, struct slice row) {
     struct read_answer *answer = scan->context;
     size_t opened = pack_row_open(&answer->rows, answer->is_collected ? 0 : scan->position);
@@ -172,8 +178,8 @@ static inline size_t read_open_row(struct position_scan *scan, struct slice key,
     return opened;
 }
 
-/* Appends a row, or the program's outputs for it, to the reply. Returns BUSY if the program
- * exceeded its work budget. The reply is unchanged after any failure. */
+/* Appends a row to the reply, or the columns that the pushed-down program computes from it. Returns
+ * BUSY if the program exceeded its work budget. The reply is unchanged after any failure. */
 static inline enum status read_put(struct position_scan *scan, struct slice key, struct slice row) {
     CHECK(!((struct read_answer *)scan->context)->is_collected);
     struct read_answer *answer = scan->context;
@@ -206,8 +212,10 @@ static bool read_needs_parts(const struct position_scan *scan, struct slice stub
     return !answer->is_keys_only && stub_lacks_used_value(stub, scan->program, SECTION_OUTPUT);
 }
 
-/* Appends the row as a stub, the form without complete long values. The SQL daemon fetches those
- * and runs the program itself (PARTICIPANT-READ-6, PARTICIPANT-READ-7). */
+/* Appends a row on which this shard cannot run the pushed-down program, because the program needs a
+ * long value that is stored separately or exceeds its work budget. The row goes out as a stub, the
+ * form that refers to its long values. The SQL daemon fetches those and runs the program itself
+ * (PARTICIPANT-READ-6, PARTICIPANT-READ-7). */
 static enum scan_stop read_put_stub(struct position_scan *scan, struct slice key,
                                     struct slice row) {
     const struct read *read = &scan->run->message->read;
@@ -244,8 +252,8 @@ static enum scan_stop read_accept(struct position_scan *scan, struct slice key, 
     return SCAN_STOP_FAILED;
 }
 
-/* Accepts a row in a dry run (READ_PROBE), which counts the row's bytes and returns at most its
- * key. */
+/* Accepts a row in a dry run of a locking read (READ_PROBE), which takes no locks. It counts the
+ * row's bytes and returns at most its key. */
 static enum scan_stop read_accept_probe(struct position_scan *scan, struct slice key,
                                         struct slice row) {
     struct read_answer *answer = scan->context;
@@ -272,11 +280,18 @@ static enum status read_collected(struct position_scan *scan, struct read_answer
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-/* Returns whether the reply needs a leader check (PARTICIPANT-READ-2, PARTICIPANT-READ-3). */
+/* Returns whether the reply must wait until the backups confirm that this replica is still the
+ * primary. A read without a snapshot always must (PARTICIPANT-READ-2). A snapshot read must only if
+ * some shard has failed over since the last such check, which a higher fence shows
+ * (PARTICIPANT-READ-3). */
 static enum answer_check read_leader_check(const struct run *run) {
     const struct read *read = &run->message->read;
-    if (read->lock_mode != LOCK_NONE) return ANSWER_NOW; /* the commit verifies the term */
-    if (read->flags & READ_AT_BACKUP) return ANSWER_NOW; /* the read index had a leader check */
+    /* A locking read needs no check, because its transaction's commit fails if the primary has
+     * changed. */
+    if (read->lock_mode != LOCK_NONE) return ANSWER_NOW;
+    /* On a backup, the primary has made the check when it named the log position to apply (the read
+     * index). */
+    if (read->flags & READ_AT_BACKUP) return ANSWER_NOW;
     if (read->snapshot == 0) return ANSWER_AFTER_CHECK;
     return run->message->header.fence > run->shard->times.fence_checked ? ANSWER_AFTER_CHECK
                                                                         : ANSWER_NOW;
@@ -287,7 +302,8 @@ static enum rows_more read_more(struct position_scan *scan, enum scan_stop stop)
     if (stop == SCAN_STOP_FULL) return ROWS_MORE_FULL;
     if (!scan->reports_locks) return ROWS_MORE_NONE;
     if (stop != SCAN_STOP_LOCKED) return stop == SCAN_STOP_LIMIT ? ROWS_MORE_FULL : ROWS_MORE_NONE;
-    /* A semi-consistent read always scans the primary key, so the index entry is the row's key. */
+    /* A semi-consistent read also returns the last committed version of the locked row. Such a read
+     * always scans the primary key, so scan->entry is the row's key. */
     bool adds_row = scan->locked_row.size > 0 && (scan->lock_flags & READ_WITH_LOCK_HASH) != 0 &&
                     read_put(scan, buffer_slice(&scan->entry), scan->locked_row) == STATUS_OK;
     return adds_row ? ROWS_MORE_LOCKED_ROW : ROWS_MORE_LOCKED;
@@ -300,7 +316,8 @@ static void read_give(struct run *run, struct position_scan *scan, struct read_a
     struct message answer;
     shard_answer_open(run->shard, run->message, MESSAGE_ROWS, &answer);
     const struct read *read = &run->message->read;
-    /* The reply reveals nothing newer than the snapshot (T4). */
+    /* Report the snapshot instead of the shard's max commit timestamp as the newest timestamp seen,
+     * because the reply reveals no later commit (T4). */
     if (read->snapshot != 0 && read->lock_mode == LOCK_NONE)
         answer.header.timestamp_seen = MAX(read->snapshot, run->message->header.timestamp_seen);
     answer.rows = (struct rows){.status = STATUS_OK,
@@ -327,13 +344,16 @@ static struct run_end read_stopped(struct run *run, struct position_scan *scan,
     case SCAN_STOP_FAILED: return read_failed(run, scan->status, scan->error_detail);
     case SCAN_STOP_LOCK: return (struct run_end){RUN_WAIT_LOCK, WRITER_NONE};
     case SCAN_STOP_OUTCOME:
-        /* a snapshot read can skip the branch (BRANCH-3) */
+        /* A read without a snapshot must not wait for a prepared XA branch, which may stay
+         * undecided for days. TOO_LARGE makes the SQL daemon repeat the read with a snapshot, which
+         * can skip the branch's rows (BRANCH-3). */
         if (is_newest && transaction_is_branch(run->shard->participants->by_slot[scan->waits_for]))
             return read_failed(run, STATUS_TOO_LARGE, 0);
         if (!may_cut) return (struct run_end){RUN_WAIT_OUTCOME, scan->waits_for};
         break;
     case SCAN_STOP_FULL:
-        /* A read without a snapshot must finish in one step (T8). */
+        /* A read without a snapshot must finish in one uninterrupted step (T8). TOO_LARGE makes the
+         * SQL daemon repeat it with a snapshot. */
         if (is_newest) return read_failed(run, STATUS_TOO_LARGE, 0);
         break;
     case SCAN_STOP_NONE:
@@ -403,7 +423,9 @@ struct run_end participant_read(struct run *run) {
     if (status != STATUS_OK) return read_failed(run, status, 0);
     if (read->flags & READ_PART) parts_view(scan.table, read->positions, &scan.view);
     rows.is_collected = scan.program != NULL && program_is_collected(scan.program);
-    if (rows.is_collected) scan.row_limit = 0; /* the program applies the limit to its own output */
+    /* An aggregating or top-n program applies the row limit to its own output, so the scan has
+     * none. */
+    if (rows.is_collected) scan.row_limit = 0;
     scan.only_counts = rows.is_collected && read_only_counts(&scan);
     if (read->lock_mode != LOCK_NONE) status = read_open_locking(&scan, &rows);
     if (status != STATUS_OK) return read_failed(run, status, 0);

@@ -107,8 +107,9 @@ void participant_item(const struct shard *shard, struct writer_id id, struct buf
 
 /* ---- roles ---- */
 
-/* Does one step of cleanup on a former primary's writer slots (PARTICIPANT-REPLICA-1). Returns true
- * if none is left. */
+/* Does a bounded amount of cleanup for the transactions that were open when this replica stepped
+ * down as primary. It finishes or removes their row versions and releases their locks
+ * (PARTICIPANT-REPLICA-1). Returns true if none is left. */
 static bool leaving_work(struct shard *shard) {
     uint32_t *first = &shard->participants->leaving_first;
     uint64_t left = shard->store->step_rows;
@@ -137,7 +138,8 @@ bool participant_has_left(const struct shard *shard) {
     return shard->participants->leaving_first == WRITER_NONE;
 }
 
-/* Detaches the transaction's writer slot and queues it for cleanup (PARTICIPANT-REPLICA-1). */
+/* Detaches the transaction from its slot, which owns its row versions and locks, and queues the
+ * slot for cleanup in later steps (PARTICIPANT-REPLICA-1). */
 static void txn_drop_slot(struct shard *shard, struct shard_txn *txn) {
     CHECK(!list_holds(&txn->waiter.link));
     if (txn->slot == WRITER_NONE) return;
@@ -163,7 +165,8 @@ static void txn_step_down(struct shard *shard, struct shard_txn *txn) {
     deadline_disarm(&shard->participants->finish_deadlines, &txn->finish_deadline);
     orphan_resolver_forget(shard, txn);
     txn->suspended = NULL;
-    /* the outcome is unknown here, so the SQL daemon asks the new primary (X7) */
+    /* Send no reply. A former primary cannot know the outcome, so the SQL daemon asks the new
+     * primary (X7). */
     txn->reply_kind = 0;
     txn->branch_state = BRANCH_OPEN;
     txn_drop_slot(shard, txn);
@@ -229,7 +232,9 @@ static enum status restore_range(struct shard *shard, const struct shard_txn *tx
 
 static enum status restore_op(struct shard *shard, struct shard_txn *txn,
                               const struct record_op *op) {
-    if (op->kind == RECORD_OP_BRANCH) return STATUS_OK; /* participant_apply_prepare has read it */
+    /* This operation holds the XID of an XA branch, which participant_apply_prepare has already
+     * read. */
+    if (op->kind == RECORD_OP_BRANCH) return STATUS_OK;
     branch_note_locked(shard, txn, op->table_id);
     if (record_op_is_range(op)) return restore_range(shard, txn, op);
     if (record_op_is_lock(op)) {
@@ -251,7 +256,7 @@ static enum status restore_op(struct shard *shard, struct shard_txn *txn,
                                    .statement = 1,
                                    .need = MEMORY_APPLY};
     status = fragment_write(table->fragment, &write);
-    /* a DELETE of a row that is already absent */
+    /* NOT_FOUND only means that a DELETE found its row already absent. */
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
@@ -298,7 +303,8 @@ enum status participant_take_over(struct shard *shard) {
         while (!txn_is_restored(shard, txn)) {
             if (memory->touch_count > touched_max) return STATUS_END;
             enum status status = txn_restore_part(shard, txn);
-            /* frees its memory for the other shards */
+            /* If memory ran out, give up the partly restored row versions and locks, so that the
+             * other shards can use that memory until the next attempt. */
             if (status == STATUS_FULL) txn_drop_slot(shard, txn);
             if (status != STATUS_OK) return status;
         }
@@ -310,7 +316,8 @@ enum status participant_take_over(struct shard *shard) {
 
 void participant_forget(struct shard *shard) {
     CHECK(!shard_leads(shard));
-    /* shard_empty spreads this work over several steps beforehand */
+    /* Finish the cleanup after a step down at once. Usually nothing is left, because shard_empty
+     * has waited for it. */
     while (!leaving_work(shard)) {}
     LIST_EACH(link, &shard->participants->transactions) {
         struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
@@ -429,7 +436,8 @@ static void participant_expire_locks(struct shard *shard, struct effects *out) {
         store_want_turn_end(shard->store);
         struct request *request = txn->suspended;
         if (request == NULL || request->wait != REQUEST_LOCK) continue;
-        /* It runs once more, and then fails or skips the row. */
+        /* A NOWAIT or SKIP LOCKED request waited only because the lock's holder was committing. It
+         * runs once more without waiting, and then fails or skips the row. */
         if (request_is_nowait(request->message)) {
             request->is_last_try = true;
             request_make_ready(&participants->requests, request);
@@ -475,7 +483,8 @@ void participant_on_deadline(struct shard *shard, struct effects *out) {
     }
     if (participants->floor_requested_us != 0 &&
         now_us >= participants->floor_requested_us + FLOOR_RETRY_US) {
-        /* resend: the FETCH was lost, or the system shard failed over */
+        /* The request for the snapshot counter (FETCH) was lost, or the system shard failed over.
+         * Send it again. */
         participants->floor_requested_us = 0;
         store_want_turn_end(shard->store);
     }
@@ -495,12 +504,14 @@ uint64_t participant_deadline(const struct shard *shard) {
 void participant_turn_end(struct shard *shard, struct effects *out) {
     struct participants *participants = shard->participants;
     if (participants->floor_requested_us != 0) return; /* only one FETCH is in flight at a time */
-    /* A repeated FETCH keeps its id and its batch, so that a slow reply to the first one still
-     * counts. */
+    /* FETCH asks the system shard for the snapshot counter. A repeated FETCH keeps its request id
+     * and its list of waiting commits, so that a slow reply to the first one still counts. */
     if (list_is_empty(&participants->floor_requested)) {
         if (list_is_empty(&participants->floor_next)) return;
         list_append(&participants->floor_requested, &participants->floor_next);
-        participants->floor_request_id += 2; /* even ids mark a FETCH, and odd ids a FENCE */
+        /* FETCH uses even request ids and a new primary's FENCE an odd one, because both get the
+         * same kind of reply. */
+        participants->floor_request_id += 2;
     }
     CHECK(shard->id != SHARD_SYSTEM);
     uint16_t node = store_primary_of(shard->store, SHARD_SYSTEM);

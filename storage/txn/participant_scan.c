@@ -23,11 +23,14 @@
 #include "row/format/stub.h"
 #include "storage/rows/range_lock.h"
 
-#define SCAN_BATCH_ROWS  64
-#define POINTS_AHEAD     16
-#define ESCALATION_STEPS 4 /* locks escalate at this many steps' worth of rows (RANGE-LOCK-6) */
-/* A transaction's shared key lookups may take one lock in a shard for this many bytes of the
- * store's memory. Those locks then use about 1% of the memory. */
+#define SCAN_BATCH_ROWS 64
+#define POINTS_AHEAD    16
+/* A shared scan switches from row locks to range locks (lock escalation) when its transaction holds
+ * this many times step_rows locks (RANGE-LOCK-6). */
+#define ESCALATION_STEPS 4
+/* In each shard, a transaction's shared lookups of primary keys may take one row lock per this many
+ * bytes of the store's memory, and then lock the whole table instead. The row locks thus use at
+ * most about 1% of the memory. */
 #define MEMORY_BYTES_PER_LOOKUP_LOCK 4096
 
 enum status position_scan_program(struct position_scan *scan, struct slice program_bytes,
@@ -126,7 +129,8 @@ static bool scan_is_spent(struct position_scan *scan) {
     return scan->has_progress;
 }
 
-/* Returns whether the filter needs a long value of which the row's stub has only a prefix. */
+/* Returns whether the filter needs a long value that is stored apart from the row. The row itself
+ * (a stub) then has only a prefix of that value. */
 static inline bool scan_cannot_filter(const struct position_scan *scan, struct slice row) {
     return row_is_stub(row) && stub_lacks_used_value(row, scan->program, SECTION_FILTER);
 }
@@ -165,7 +169,8 @@ enum scan_stop position_scan_locked(struct position_scan *scan, enum lock_outcom
     case LOCK_QUEUED:
         if (!scan->has_progress) return SCAN_STOP_LOCK;
         lock_cancel(scan->run->shard->locks,
-                    /* return the progress now, and let the next request wait (PARTICIPANT-3) */
+                    /* Do not wait. Return the rows found so far, and let the next request wait for
+                     * this lock (PARTICIPANT-3). */
                     scan->run->txn->slot);
         return SCAN_STOP_FULL;
     case LOCK_REFUSED:
@@ -302,8 +307,9 @@ static enum scan_stop scan_locked_key(struct position_scan *scan, struct slice k
         if (!kept) stop = scan_filter_row(scan, key.bytes, row.row, &kept);
         break;
     }
-    /* A row that did not fit into the reply lies after the resume cursor, so its lock must be
-     * released. */
+    /* Release a lock that is not needed. A row that did not fit into the reply is locked again by
+     * the request that resumes the scan. Under READ COMMITTED, a row that the filter rejects keeps
+     * no lock. */
     bool is_unneeded =
         stop == SCAN_STOP_FULL || (!kept && (scan->flags & READ_RELEASE_FILTERED) != 0);
     if (is_unneeded && !scan_is_probe(scan) && !scan->covers_rows)
@@ -487,7 +493,8 @@ static bool scan_narrow_range(struct position_scan *scan, struct pack_range *ran
     bool is_descending = (scan->flags & READ_DESCENDING) != 0;
     bool is_last = scan->position == until->position;
     if (scan->position > until->position || (is_last && until->entry.size == 0)) return false;
-    if (scan->reports_locks && scan->entry.size > 0) { /* earlier rounds have locked the rest */
+    /* earlier requests locked the range up to here */
+    if (scan->reports_locks && scan->entry.size > 0) {
         const struct slice passed = arena_copy(scan->run->out->arena, buffer_slice(&scan->entry));
         if (is_descending)
             range_set_upper(range, passed, RANGE_UPPER_OPEN);
@@ -587,7 +594,8 @@ static enum scan_stop scan_shared_points(struct position_scan *scan) {
     uint64_t count_max = MAX(shard->store->options.memory_bytes / MEMORY_BYTES_PER_LOOKUP_LOCK,
                              ESCALATION_STEPS * (uint64_t)shard->store->step_rows);
     uint64_t count_before = lock_count_of(shard->locks, txn->slot);
-    /* The transaction's count is only an upper bound, because locks are also given back. */
+    /* lookup_lock_count never decreases although locks are also released, so cap it by the number
+     * of locks that the transaction holds now. */
     scan->covers_rows = MIN(txn->lookup_lock_count, count_before) >= count_max;
     if (scan->covers_rows) {
         const struct pack_range all = {.flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE};
@@ -644,7 +652,7 @@ enum scan_stop position_scan_run(struct position_scan *scan) {
     bool has_awaited = scan_take_awaited(scan, &awaited) && !scan->covers_rows;
     enum scan_stop stop = has_awaited ? scan_resume_positions(scan, awaited) : scan_positions(scan);
     uint32_t *left = &scan->run->shard->participants->work_left;
-    if (scan->work_budget != NULL) /* Charge the program's work to the step's row budget. */
+    if (scan->work_budget != NULL) /* Count the pushed-down program's work as rows. */
         *left -= (uint32_t)MIN((uint64_t)*left,
                                scan->work_budget->spent / (STEP_WORK_MAX / STEP_ROWS_MAX));
     return stop;

@@ -15,7 +15,7 @@
 
 enum scan_stop {
     SCAN_STOP_NONE,    /* the scan continues */
-    SCAN_STOP_END,     /* all positions are done */
+    SCAN_STOP_END,     /* all keys or ranges of the request are done */
     SCAN_STOP_FULL,    /* the step's budget or the reply is full; the next request resumes */
     SCAN_STOP_LIMIT,   /* the row limit is reached */
     SCAN_STOP_LOCK,    /* the next row is locked, and the lock request is queued */
@@ -24,7 +24,8 @@ enum scan_stop {
     SCAN_STOP_FAILED,  /* the error is in `status` */
 };
 
-/* A place in a scan's order, as wire/request.h describes it. */
+/* A place in a scan: the number of a key or range in the request, and an index key within that
+ * range. wire/request.h describes its encoding. */
 struct position_cursor {
     uint32_t position;
     struct slice entry;
@@ -45,7 +46,8 @@ struct position_scan {
     struct program_run *program_run;
     const struct work_budget *work_budget; /* the work budget of program_run */
     bool has_filter;
-    bool only_counts; /* rows of ranges go to program_count, not to `accept` */
+    /* The query only counts rows, so the rows of ranges go to program_count and not to `accept`. */
+    bool only_counts;
 
     /* Called for each row that passes the filter: READ returns the row and CHANGE writes it. It is
      * also called, with `is_unfiltered` set, for a row that the filter cannot evaluate. */
@@ -56,13 +58,15 @@ struct position_scan {
     /* the index key after which the current range continues; empty at its start */
     struct buffer entry;
     struct position_cursor until; /* where the scan ends */
-    struct reader reader;         /* reads the positions after the current one */
+    struct reader reader;         /* reads the request's keys or ranges after the current one */
     struct pack_range range;      /* the current range */
     bool is_inverted; /* whether the index has several entries for a row (FRAGMENT-INVERTED-2) */
     uint32_t accepted, examined;
     bool is_unfiltered; /* the filter needs a long value of this row, or exceeded its work budget */
-    bool has_met;    /* whether the current position had a row, even one that the filter rejected */
-    bool has_enough; /* whether READ_ONE_OF_EACH has its row for the current position */
+    /* Whether the current key or range had a row, even one that the filter rejected. */
+    bool has_met;
+    /* With READ_ONE_OF_EACH, whether the current key or range has yielded its one row. */
+    bool has_enough;
     bool has_progress; /* whether the scan has advanced in this request */
     /* Whether the scan skips a locked row without waiting if the filter rejects its last committed
      * version, as in InnoDB's semi-consistent read. */

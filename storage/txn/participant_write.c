@@ -121,8 +121,9 @@ static const struct op_ahead *op_walk_next(struct op_walk *walk) {
     return next;
 }
 
-/* Checks the row's new index entries against range locks (X12). A malformed row passes here and is
- * refused later. Parts of long values are in no range. */
+/* Checks whether the row's new index entries lie in another transaction's locked range, and waits
+ * for that transaction if so (X12). A malformed row passes here and is refused later. The
+ * separately stored pieces of long rows also pass, because they lie in no range. */
 static enum lock_outcome op_pass_ranges(struct run *run, struct shard_table *table,
                                         const struct op_ahead *next) {
     const struct write *write = &run->message->write;
@@ -179,7 +180,8 @@ static bool write_lock_ops(struct run *run, struct shard_table *table, enum stat
         enum lock_outcome outcome = op_lock(run, table, next, &is_duplicate);
         *status_out = write_lock_status(outcome);
         if (outcome == LOCK_QUEUED) return false;
-        /* An insert locks no further key after a duplicate (PARTICIPANT-KEY-2). */
+        /* Stop at an insert that finds a duplicate key. The request will fail there, so it must not
+         * lock any later key (PARTICIPANT-KEY-2). */
         if (*status_out != STATUS_OK || is_duplicate) return true;
     }
     bool is_damaged = walk.reader.failed || *at_out != write->op_count;
@@ -309,7 +311,8 @@ static enum scan_stop change_pass_ranges(struct position_scan *scan,
     return position_scan_locked(scan, txn_pass_ranges(scan->run, &arrival), skip_out);
 }
 
-/* Fails the CHANGE, so that the SQL daemon updates the rows itself (PARTICIPANT-WRITE-5). */
+/* Fails a pushed-down UPDATE or DELETE (CHANGE) that this shard cannot evaluate, so that the SQL
+ * daemon reads and writes the rows itself (PARTICIPANT-WRITE-5). */
 static enum scan_stop change_refuse(struct position_scan *scan) {
     scan->status = STATUS_UNSUPPORTED;
     return SCAN_STOP_FAILED;

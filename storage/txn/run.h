@@ -24,7 +24,9 @@ struct run {
     struct request *request;
     struct effects *out;
     struct shard_txn *txn; /* the request's transaction, once txn_enter has found it */
-    bool has_tombstone;    /* whether this WRITE has locked the key of a DELETE so far */
+    /* Whether the operations that this WRITE has locked so far include a DELETE. A later insert in
+     * the request may then find its key free. */
+    bool has_tombstone;
 };
 
 /* The result of a request handler: either the handler is done with the request, or the request must
@@ -84,7 +86,8 @@ void txn_undo_request(struct shard *shard, struct shard_txn *txn, uint32_t reque
 void participant_commit(struct run *run);
 /* Returns whether a request that ran out of memory should wait, because memory is being freed. */
 bool txn_may_wait_for_memory(const struct run *run);
-/* Creates a transaction without a writer slot. Returns NULL if there are too many. */
+/* Creates a transaction that cannot write or lock rows yet, because it has no slot (txn_give_slot).
+ * Returns NULL if there are too many transactions. */
 struct shard_txn *txn_new(struct shard *shard, struct writer_id id);
 MUST_USE enum status txn_give_slot(struct shard *shard, struct shard_txn *txn);
 /* Returns the size of the longest row change that fits into a log record. */
@@ -135,8 +138,9 @@ enum lock_outcome txn_probe_lock(const struct shard *shard, uint32_t owner,
 void txn_choose_search_lock(struct run *run, const struct shard_table *table,
                             const struct fragment_key *key, uint8_t read_flags,
                             struct txn_lock *lock_io);
-/* Returns false if an insert needs the exclusive lock on its key. Otherwise it has asked for the
- * shared one, and the insert is a duplicate if *outcome_out is GRANTED. */
+/* Handles an insert whose key may already have a row. Returns false if the insert must go on to
+ * lock the key exclusively. Otherwise a shared lock is enough and was requested. The insert is then
+ * a duplicate if *outcome_out is GRANTED, and must wait or fail if it is not. */
 bool txn_lock_duplicate(struct run *run, const struct shard_table *table,
                         const struct fragment_key *key, const struct txn_lock *exclusive,
                         enum lock_outcome *outcome_out);
@@ -157,13 +161,13 @@ struct txn_arrival {
     uint32_t wait_ms;
 };
 enum lock_outcome txn_pass_ranges(struct run *run, const struct txn_arrival *arrival);
-/* Returns whether another transaction's escalated range replaces a shared lock on the row with this
- * primary key (RANGE-LOCK-6). If so, *gate_out is the lock to wait for. `owner` may be WRITER_NONE.
- */
+/* Returns whether another transaction has locked the row with this primary key in shared mode
+ * through a range lock, after lock escalation (RANGE-LOCK-6). If so, *gate_out is the lock on which
+ * to wait for that transaction. `owner` is the requester's slot, and may be WRITER_NONE. */
 bool txn_finds_row_covered(const struct run *run, uint32_t owner, const struct shard_table *table,
                            const struct fragment_key *key, struct lock_name *gate_out);
-/* As txn_lock, for the row with this primary key. An exclusive lock first waits for the ranges that
- * cover the row. */
+/* Locks the row with this primary key, like txn_lock. A request for an exclusive lock first waits
+ * for transactions whose range locks stand for a shared lock on the row (lock escalation). */
 enum lock_outcome txn_lock_row(struct run *run, const struct shard_table *table,
                                const struct fragment_key *key, const struct txn_lock *lock);
 /* Releases the gate lock that the transaction acquired while it waited for a range lock. The owner

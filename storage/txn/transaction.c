@@ -121,7 +121,8 @@ static void txn_unhash(struct participants *participants, struct shard_txn *txn)
     }
 }
 
-/* Returns false if the shard has as many slots as it may have. */
+/* Doubles the number of slots for transactions that write or lock rows. Returns false if that
+ * number is already at its limit. */
 static bool slots_grow(struct shard *shard) {
     uint32_t count = MIN(2 * shard->writers->slot_count, shard->participants->slot_count_max);
     if (count == shard->writers->slot_count) return false;

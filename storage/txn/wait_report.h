@@ -10,7 +10,8 @@
 void wait_report_open(struct wait_report *report, struct arena *arena, uint32_t slot_count);
 /* Schedules a report, because a lock wait has begun. */
 void wait_report_want(struct shard *shard);
-/* Does one step of a round of reports, if one is due. */
+/* Sends the next portion of this shard's lock waits to the deadlock detector, if a report is due.
+ */
 void wait_report_on_deadline(struct shard *shard, struct effects *out);
 uint64_t wait_report_deadline(const struct shard *shard);
 /* Confirms a cycle's edges in this shard. If they all still exist, it forwards the cycle to the
