@@ -133,8 +133,9 @@ static struct bound_item item_of(struct planner *planner, uint32_t slot,
     return (struct bound_item){.expr = expr, .type = *type, .slot = slot};
 }
 
-/* Makes one item for each slot that the scans fill, and returns their number. The first
- * *key_count_out items are the columns of the primary key. */
+/* Builds the column list of an index merge, with one item for each value that its scans return, and
+ * returns the number of items. The first *key_count_out items are the columns of the primary key.
+ */
 static uint32_t items_make(struct planner *planner, const struct scan_goal *all,
                            struct bound_item **items_out, uint32_t *key_count_out) {
     const struct bound_table *table = all->table;

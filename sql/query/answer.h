@@ -7,7 +7,8 @@
 /* Ends the statement's reply: an error if `status` is not OK, otherwise an OK packet or the end of
  * the result set (SQL-QUERY-1). */
 void answer_send(struct session *session, enum status status);
-/* These two send a result set that a statement handler builds itself, without a plan. */
+/* answer_columns and answer_row send a result set that a statement handler builds itself, without a
+ * plan. */
 void answer_columns(struct session *session, const struct result_column *columns, uint32_t count);
 MUST_USE enum status answer_row(struct session *session, const struct value *values,
                                 uint32_t count);
@@ -34,7 +35,8 @@ void track_transaction(struct session *session);
 
 void charset_sink_open(struct session *session);
 void charset_sink_close(struct session *session);
-/* Returns the session's converting sink, which from now on forwards to `client`. */
+/* Returns the session's result sink that converts to the client's character set. From now on it
+ * forwards the converted results to `client`. */
 struct result_sink *charset_sink_for(struct session *session, struct result_sink *client);
 /* Prepares the converting sink for rows of these columns. A cursor needs this call, because it
  * sends rows without describing their columns again. The columns are borrowed. */

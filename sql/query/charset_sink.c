@@ -142,7 +142,8 @@ static enum status sink_row(struct result_sink *sink, const struct value *values
         if (arena_over_budget(&self->row_arena))
             return diagnostics_over_budget(self->session->frame->diagnostics);
         bool is_text = values[i].kind == VALUE_STRING || values[i].kind == VALUE_JSON;
-        if (is_text && values[i].size > 0 && row[i].size == 0) /* too long to convert */
+        /* A nonempty string became empty, which means that it was too long to convert. */
+        if (is_text && values[i].size > 0 && row[i].size == 0)
             return diagnostics_error(self->session->frame->diagnostics, ER_TOO_LONG_STRING);
     }
     return self->client->row(self->client, row, count);

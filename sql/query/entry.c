@@ -40,8 +40,9 @@
 
 /* ---- normalising ---- */
 
-/* Normalises with the caller's small array of literals, which suffices for most statements. If that
- * array fills up, tries again with the largest array that the text could need. */
+/* Replaces the literals of the SQL text by placeholders. It first uses the caller's small array for
+ * the literals, which suffices for most statements. If that array fills up, it tries again with the
+ * largest array that the text could need. */
 static bool text_normalise(struct slice text, uint32_t mode, struct arena *arena,
                            struct normalised *normalised) {
     if (parse_normalise(text, mode, normalised)) return true;
@@ -94,11 +95,13 @@ static void put_types(struct writer *writer, const struct query *query) {
     }
 }
 
-/* All sessions share a plan, unless it uses temporary tables of one session (TEMPORARY-2). */
+/* Whether a plan cache key is shared by all sessions or private to one. A plan that uses temporary
+ * tables gets a key with the session's id (TEMPORARY-2). */
 enum key_owner { KEY_OF_ALL, KEY_OF_SESSION };
 
-/* Returns the disabled planner rules. Key ranges on TIMESTAMP columns are also disabled if the
- * session's time zone has no fixed offset (ACCESS-INTERVAL-5). */
+/* Returns the planner rules that are disabled for this session. If its time zone has no fixed
+ * offset, that includes looking up a TIMESTAMP column by another column's local time, which could
+ * stand for two moments (ACCESS-INTERVAL-5). */
 static uint64_t rules_off_of(const struct session *session) {
     const struct settings *settings = session->settings;
     bool is_fixed = settings->zone == NULL || time_zone_is_fixed(settings->zone);
@@ -260,7 +263,8 @@ static enum status check_privileges(struct session *session, const struct bound_
                                     enum query_purpose purpose) {
     if (bound->definer_view_count + bound->call_count == 0)
         return privilege_check_accesses(session, bound->accesses, bound->access_count);
-    /* An account that may not read a view must not learn anything about its definer. */
+    /* The account's own privileges are checked before the definers of views, because an account
+     * that may not read a view must not learn anything about its definer. */
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < bound->access_count && status == STATUS_OK; i++)
         if (bound->accesses[i].security == NULL)
@@ -277,7 +281,7 @@ static enum status check_privileges(struct session *session, const struct bound_
 }
 
 /* Checks the privileges after binding, even if binding failed (QUERY-ENTRY-3). The binder's error
- * may name a column or a view's table that the principal must not see. A denial therefore replaces
+ * may name a column or a view's table that the account must not see. A denial therefore replaces
  * everything that the binder reported. */
 static enum status check_bound(struct session *session, const struct query *query,
                                struct bind_input input, const struct plan_entry *entry,
@@ -303,7 +307,8 @@ static enum status check_bound(struct session *session, const struct query *quer
 
 static enum status entry_bind(struct session *session, const struct query *query,
                               struct catalog *catalog, struct plan_entry *entry) {
-    /* The server's own statements are not checked again (PRINCIPAL-2). */
+    /* The server builds some statements itself, on behalf of a statement whose privileges were
+     * already checked. They need no check of their own (PRINCIPAL-2). */
     bool is_checked = !principal_is_system(session_principal(session));
     if (is_checked) catalog_require_privileges(catalog);
     const struct bind_input input = query_bind_input(query, &entry->arena, catalog);
@@ -322,7 +327,8 @@ static enum status entry_compile(struct session *session, const struct query *qu
     if (status != STATUS_OK) return status;
     uint32_t warnings = session->frame->diagnostics->warning_count;
     status = entry_bind(session, query, &catalog, entry);
-    /* A cached plan would not repeat the binder's warnings. */
+    /* A plan whose binding raised a warning is not cached, because later executions would not
+     * repeat the warning. */
     bool warns = session->frame->diagnostics->warning_count != warnings;
     if (status == STATUS_OK && entry->bound->kind == BOUND_QUERY)
         status = into_check(session, entry->bound->query);
@@ -349,9 +355,9 @@ static enum status entry_compile(struct session *session, const struct query *qu
     return status;
 }
 
-/* Returns `entry` if it was planned for ranges of the sizes that the current values select.
- * Otherwise releases it, appends the size classes to *key, and returns the plan that is cached
- * under that key, or NULL. */
+/* Checks that a cached plan suits the statement's literals and parameters. Returns `entry` if they
+ * select key ranges of about the sizes that it was planned for. Otherwise releases it, appends the
+ * current size classes to *key, and returns the plan that is cached under that key, or NULL. */
 static struct plan_entry *entry_for_values(struct session *session, const struct query *query,
                                            struct plan_entry *entry, struct slice *key) {
     struct arena *arena = session->frame->arena;
@@ -390,7 +396,8 @@ static enum status entry_acquire(struct session *session, const struct query *qu
     struct plan_entry *entry = plan_entry_new(session_source(session)),
                       *outer = session->frame->entry;
     bool is_cacheable = false;
-    /* The frame holds the entry, so that session_close frees it if the fiber is abandoned. */
+    /* The session's statement frame points to the new entry during planning, so that session_close
+     * frees it if the fiber is discarded meanwhile. */
     session->frame->entry = entry;
     enum status status = entry_compile(session, query, entry, &is_cacheable);
     session->frame->entry = outer;
@@ -412,7 +419,8 @@ static enum status entry_check(struct session *session, const struct query *quer
                                const struct plan_entry *entry) {
     const struct bound_statement *bound = entry->bound;
     enum status status = STATUS_OK;
-    /* The server's own statements are not checked again (PRINCIPAL-2). */
+    /* The server builds some statements itself, on behalf of a statement that has already been
+     * checked. They need no check of their own (PRINCIPAL-2). */
     if (principal_is_system(session_principal(session))) return STATUS_OK;
     status = check_privileges(session, bound, QUERY_TO_RUN);
     if (status == STATUS_OK && (query->is_explained | query->is_analyzed))
@@ -423,7 +431,8 @@ static enum status entry_check(struct session *session, const struct query *quer
     return table_lock_pass_accesses(session, bound);
 }
 
-/* Loops because a wait for a table lock gives the session a newer dictionary, which needs a new
+/* Finds or builds the statement's plan, and checks privileges and table locks. It loops because a
+ * wait for a table lock gives the session a newer version of the dictionary, which needs a new
  * plan. */
 enum status entry_open(struct session *session, const struct query *query,
                        struct plan_entry **entry_out) {

@@ -56,7 +56,9 @@ static enum status into_row(struct result_sink *sink, const struct value *values
 
 struct result_sink *into_open(struct into *into, struct session *session,
                               const struct ast_into *targets) {
-    struct recorder refuser; /* It supplies the sink's other callbacks, which ignore or refuse. */
+    /* This recorder only supplies the sink's other callbacks, which do nothing or refuse the call.
+     */
+    struct recorder refuser;
     recorder_open(&refuser, session->frame->arena, 0);
     *into = (struct into){.sink = refuser.sink, .session = session, .targets = targets};
     into->sink.columns = into_columns;

@@ -20,7 +20,8 @@ struct bind_input query_bind_input(const struct query *query, struct arena *aren
 /* Allocates the zeroed state of `count` RAND(n) calls, two numbers each. Never returns NULL. */
 uint64_t *query_rand_states(struct arena *arena, uint32_t count);
 
-/* Returns a query for the syntax tree, with the parameters of the session's current frame. */
+/* Returns a struct query for the syntax tree. Its parameters are those of the statement that the
+ * session is running (session->frame). */
 struct query query_of_tree(const struct session *session, const struct ast_statement *ast);
 
 #endif

@@ -39,7 +39,9 @@ struct attempt {
     const struct query *query;
     const struct plan_entry *entry;
     struct exec_result result;
-    bool may_restart; /* The statement may lock in batches, because it can restart (SQL-QUERY-5). */
+    /* The statement may lock rows in batches, because it can be undone and restarted row by row if
+     * it meets another transaction's lock (SQL-QUERY-5). */
+    bool may_restart;
 };
 
 /* The state that lasts across all attempts of a statement. */
@@ -47,8 +49,11 @@ struct retry_state {
     uint32_t attempts;
     uint64_t since_us;
     bool is_blocked; /* A trigger or function of the last attempt met a table lock. */
-    bool is_restart; /* The last attempt was undone so that it can restart (SQL-QUERY-5). */
-    /* The generated ids that a restart reuses. NULL until an attempt may restart. */
+    /* The last attempt was undone so that the statement can run again and lock its rows one at a
+     * time (SQL-QUERY-5). */
+    bool is_restart;
+    /* The AUTO_INCREMENT values that the first attempt reserved, which a restart uses again. NULL
+     * until an attempt may restart. */
     struct id_memo *id_memo;
 };
 
@@ -244,8 +249,9 @@ static bool must_restart(const struct attempt *attempt, enum status status) {
            status != STATUS_OK && is_failure_of_row(cause_of(session, status));
 }
 
-/* Runs a statement whose batches would take locks in a different order than InnoDB does. If it must
- * restart, undoes the attempt, sets is_restart and returns LOCK_TIMEOUT. */
+/* Runs a statement that locks rows in batches, and so in another order than InnoDB does. If it
+ * meets another transaction's lock or fails at a row, it must run again and lock row by row. This
+ * function then undoes the attempt, sets retry->is_restart and returns LOCK_TIMEOUT. */
 static enum status attempt_exec_ordered(struct attempt *attempt, struct retry_state *retry) {
     struct session *session = attempt->session;
     if (retry->id_memo == NULL) retry->id_memo = arena_new(session->frame->arena, struct id_memo);
@@ -288,7 +294,9 @@ static enum status query_attempt(struct session *session, const struct query *qu
             transaction_roll_back(session);
         else
             status = transaction_end_statement(session, status);
-    } else { /* The statement did not run, so it releases its table uses. */
+        /* The statement did not run, so it releases the shared metadata locks that it took on its
+     * tables. */
+    } else {
         table_lock_end_uses(session, use_count);
     }
     session->frame->entry = NULL;

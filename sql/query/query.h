@@ -24,8 +24,8 @@ enum query_purpose {
 /* A statement to bind, plan and execute, with its parameters and options. */
 struct query {
     struct slice text; /* The SQL text. */
-    /* The normalised text, which begins the plan cache key. If it is empty, the plan is not cached.
-     */
+    /* The SQL text with its literals replaced by placeholders, which begins the plan cache key. If
+     * it is empty, the plan is not cached. */
     struct slice key;
     const struct ast_statement *ast; /* If it is NULL, `text` is parsed with `parse_mode`. */
     uint32_t parse_mode;
@@ -33,30 +33,34 @@ struct query {
      */
     const struct value *parameters;
     uint32_t literal_count, parameter_count;
-    /* The declared types, as in struct bind_input. May be NULL. */
+    /* The declared type of each parameter, if the parameters are the variables of a stored program.
+     * May be NULL. */
     const struct column_type *parameter_types;
     enum explain_format explain;
     enum query_purpose purpose;
     uint8_t is_explained; /* EXPLAIN: the plan is printed and not executed. */
     /* EXPLAIN ANALYZE: the plan is executed, and printed instead of its rows. */
     uint8_t is_analyzed;
-    /* The server issued the statement, so it is not counted and ignores sql_select_limit. */
+    /* The server built the statement itself, so it does not count in SHOW STATUS and ignores
+     * sql_select_limit. */
     uint8_t is_own;
-    /* The query computes a value for SET, DO, CALL or a step of a stored program. */
+    /* The query computes a value for SET, DO, CALL or a statement of a stored program. */
     uint8_t is_expression;
     /* Strict mode is off, so a value that does not fit is adjusted with a warning. */
     uint8_t is_lenient;
 };
-/* Plans and executes the statement in the session's transaction, and sends its rows to the frame's
- * sink. Retries when that is safe (SQL-QUERY-2). Suspends the fiber while it waits. */
+/* Plans and executes the statement in the session's transaction, and sends its rows to
+ * session->frame->sink. It retries after a schema change or a failover if the client cannot notice
+ * (SQL-QUERY-2). Suspends the fiber while it waits. */
 MUST_USE enum status query_run(struct session *session, const struct query *query);
-/* Like query_run, for a syntax tree that takes its parameters from the current frame. */
+/* Like query_run, for a syntax tree that takes its parameters from the statement that the session
+ * is running (session->frame). */
 MUST_USE enum status query_run_tree(struct session *session, const struct ast_statement *ast);
 /* Runs SQL text through the plan cache and stores the result in *status_out. Returns false, having
  * done nothing, if the text cannot be cached or contains a `?`. */
 bool query_run_text(struct session *session, struct slice text, enum status *status_out);
-/* Splits SQL text into a normalised text and the values of its literals, both in `arena`. Returns
- * false if the statement cannot be cached. */
+/* Splits SQL text into a text with placeholders for its literals and the values of those literals,
+ * both in `arena`. Returns false if the statement cannot be cached. */
 bool query_normalise(struct session *session, struct slice text, struct arena *arena,
                      struct query *query_out);
 /* Returns the result columns of a statement, in the frame's arena, without executing it. */

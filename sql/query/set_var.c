@@ -82,8 +82,8 @@ static struct value value_of_item(const struct hint_item *item) {
     return is_number ? value_of_uint(number) : value_of_string(item->text, COLLATION_DEFAULT);
 }
 
-/* Sets the variable, and turns any error into a warning. Unless `needed` is 0, the principal must
- * hold one of those privileges. */
+/* Sets the variable, and turns any error into a warning. Unless `needed` is 0, the current account
+ * must hold one of those privileges. */
 static enum status put(struct session *session, enum variable variable, const struct value *value,
                        uint64_t needed) {
     struct diagnostics *reported = session->frame->diagnostics, own;

@@ -53,8 +53,8 @@ void table_lock_release(struct session *session) {
     session->table_locks->has_locks = session->table_locks->has_read_lock = false;
 }
 
-/* Releases the session's locks. Fails if they had been lost earlier, because the client relied on
- * them. */
+/* Releases the session's table locks. Fails if they had already been lost because this SQL daemon
+ * was declared dead, since the client relied on them. */
 static enum status release_checked(struct session *session) {
     bool was_kept = table_lock_drop(session);
     table_lock_release(session);
@@ -92,8 +92,8 @@ static void own_list(struct session *session, struct wanted_locks *list) {
     }
 }
 
-/* Adds the new names of a rename to the session's locks, before the rename happens (TABLE-LOCK-1).
- */
+/* Under LOCK TABLES, adds the new names of a rename to the session's locks before the rename
+ * happens, so that the renamed table is never unlocked (TABLE-LOCK-1). */
 static enum status own_widen(struct session *session, const struct ast_names *names) {
     struct wanted_locks list = {0};
     if (!session->table_locks->has_locks) return STATUS_OK;
@@ -225,7 +225,8 @@ enum status table_lock_pass_ddl(struct session *session, const struct ast_statem
     case AST_ANALYZE_TABLE:
     case AST_OPTIMIZE_TABLE:
     case AST_REPAIR_TABLE:
-    /* These pass FLUSH TABLES WITH READ LOCK, because they change nothing that a dump contains. */
+    /* These statements do not wait for FLUSH TABLES WITH READ LOCK, because they change nothing
+     * that a dump contains. */
     case AST_CHECK_TABLE: return STATUS_OK;
     }
     return pass_global(session);
@@ -249,9 +250,9 @@ static bool may_lock(struct session *session, const struct bound_access *access)
     return (privilege_table(session, access->schema, access->table) & needed) == needed;
 }
 
-/* Checks that a table which a view reads may be locked. Either the view's definer or the locking
- * principal must be able to lock it directly. MySQL accepts the latter so that a dump can lock the
- * views of all accounts. */
+/* Checks that LOCK TABLES on a view may lock one of the tables that the view reads. Either the
+ * view's definer or the locking account must be able to lock that table directly. MySQL accepts the
+ * latter so that a dump can lock the views of all accounts. */
 static enum status check_behind_view(struct session *session, const struct bound_access *access) {
     struct principal definer;
     if (access->security == NULL || may_lock(session, access)) return STATUS_OK;

@@ -27,8 +27,8 @@ void table_lock_close(struct session *session);
  */
 MUST_USE enum status table_lock_pass_accesses(struct session *session,
                                               const struct bound_statement *bound);
-/* Returns whether a table lock caused the last OLD_SCHEMA of a nested statement, and clears that
- * flag. */
+/* Returns whether the last OLD_SCHEMA of a statement in a trigger or stored function came from a
+ * wait for a table lock, and not from a schema change. It also clears that flag. */
 bool table_lock_take_blocked(struct session *session);
 /* Waits while another session holds FLUSH TABLES WITH READ LOCK, if the committing transaction has
  * written. */
@@ -40,7 +40,8 @@ MUST_USE enum status table_lock_pass_decision(struct session *session);
 static inline void table_lock_end_statement(struct session *session) {
     session->table_uses.is_writing = 0;
 }
-/* Releases the transaction's table uses, except for the first `count`. */
+/* Releases the transaction's table uses, which are its shared metadata locks, except for the first
+ * `count`. */
 static inline void table_lock_end_uses(struct session *session, uint32_t count) {
     session->table_uses.count = MIN(session->table_uses.count, count);
     session->table_uses.is_writing = 0;
@@ -61,7 +62,8 @@ enum ddl_lock_kind {
 };
 struct ddl_lock {
     enum ddl_lock_kind kind;
-    /* The names must outlive the session's dictionary version. */
+    /* The tables to lock. Their names must not point into the dictionary, because the session's
+     * version of it is replaced during the wait. */
     const struct table_access *tables;
     uint32_t table_count;
 };
@@ -74,8 +76,8 @@ MUST_USE enum status table_lock_change(struct session *session, const struct ddl
  * own locks forbid the statement. */
 MUST_USE enum status table_lock_pass_ddl(struct session *session,
                                          const struct ast_statement *statement);
-/* Runs after a DDL statement, even a failed one. Releases the statement's lock, and the session's
- * LOCK TABLES on tables that no longer exist. */
+/* Runs after a DDL statement, even a failed one. Releases the statement's table lock. If the
+ * session holds LOCK TABLES, releases its locks on tables that no longer exist. */
 void table_lock_follow(struct session *session, const struct ast_statement *statement);
 
 /* ---- locks of a session ---- */

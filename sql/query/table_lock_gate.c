@@ -20,7 +20,8 @@
 #include "sql/query/transaction.h"
 
 #define NEED_CHANGE (NEED_INSERT | NEED_UPDATE | NEED_DELETE)
-/* A nested statement waits this long for a lock. Then the outermost one starts again. */
+/* A statement in a trigger or stored function waits this long for a table lock. Then the outermost
+ * statement starts again. */
 #define INNER_WAIT_US 1000000
 /* The longest wait for the dictionary after this SQL daemon has rejoined the cluster. */
 #define REJOIN_US 10000000
@@ -75,7 +76,8 @@ static enum status check_own_all(struct session *session, const struct bound_sta
 
 /* ---- the locks of other sessions ---- */
 
-/* Returns the strongest mode in which the first `count` uses name the table, or 0 if none does. */
+/* Returns the strongest mode, read or write, in which the transaction has used the table according
+ * to the first `count` entries of `uses`. Returns 0 if none of them names the table. */
 static uint8_t use_mode(const struct table_uses *uses, uint32_t count, uint64_t table_id) {
     for (uint32_t i = count; i > 0; i--)
         if (uses->items[i - 1].table_id == table_id) return uses->items[i - 1].mode;
@@ -105,8 +107,8 @@ static void gate_check(struct gate *gate, const struct table_access *access, uin
         if (lock->has_lapsed || !(lock->is_sealed || holds_nothing)) continue;
         if (!table_accesses_conflict(&lock->access, access) || table_lock_is_own(session, lock))
             continue;
-        /* A lock must not block a transaction that the lock's owner is waiting for
-         * (TABLE-LOCK-GATE-2). */
+        /* The lock's owner is waiting for this transaction to end, because it has already used the
+         * table. Blocking the transaction would be a deadlock (TABLE-LOCK-GATE-2). */
         bool is_awaited =
             lock->access.mode == TABLE_LOCK_ALL_READ
                 ? session->table_uses.is_writing
@@ -161,8 +163,9 @@ static bool action_writes(uint8_t action) {
     return action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL;
 }
 
-/* Records the uses that foreign keys add to a write. The write reads the parent tables, and reads
- * the child tables or, with a cascading action, writes them. */
+/* Records that the transaction uses the tables that a write reaches through foreign keys. The write
+ * reads the parent tables. It reads the child tables, or writes them if the foreign key has CASCADE
+ * or SET NULL. */
 static void gate_use_related(struct gate *gate, const struct table *table, uint32_t changes) {
     const struct schema *schema = gate->session->schema;
     const struct table_definition *definition = table->definition;
@@ -187,8 +190,8 @@ static bool is_in_foreign_key(const struct table *table) {
     return table->definition->foreign_key_count + table->child_key_count > 0;
 }
 
-/* Records a use of each table that foreign key actions can reach. The search is breadth first, with
- * session->table_uses as its queue. */
+/* Records that the transaction uses each table that foreign key actions can reach, so that DDL on
+ * these tables waits for it. The search is breadth first, with session->table_uses as its queue. */
 static void gate_use_cascades(struct gate *gate, const struct bound_access *need) {
     struct session *session = gate->session;
     const struct table_uses *uses = &session->table_uses;
@@ -206,7 +209,9 @@ static void gate_use_all(struct gate *gate, const struct bound_statement *bound)
     for (uint32_t i = 0; i < bound->access_count; i++) {
         const struct bound_access *need = &bound->accesses[i];
         const struct table_access access = access_of(need);
-        if (need->base == NULL) { /* A view has no use, but LOCK TABLES can name it. */
+        /* A view is not recorded as a used table. It is still checked against the locks, because
+         * LOCK TABLES can name it. */
+        if (need->base == NULL) {
             if (gate->locks != NULL && !catalog_is_virtual(need->schema) && gate->kept_count == 0)
                 gate_check(gate, &access, 0);
             continue;
@@ -217,8 +222,9 @@ static void gate_use_all(struct gate *gate, const struct bound_statement *bound)
     }
 }
 
-/* Checks the statement's tables without waiting. Returns OK if their uses are now recorded,
- * OLD_SCHEMA if the plan is outdated, and BUSY if *blocker_out blocks the statement. */
+/* Checks the statement's tables against the table locks, without waiting. Returns OK if the tables
+ * are now recorded as used by the transaction, OLD_SCHEMA if the plan is outdated, and BUSY if the
+ * lock *blocker_out blocks the statement. */
 static enum status gate_pass(struct session *session, const struct bound_statement *bound,
                              const struct table_lock **blocker_out) {
     struct table_uses *uses = &session->table_uses;
@@ -231,7 +237,9 @@ static enum status gate_pass(struct session *session, const struct bound_stateme
         uses->is_writing |= gate.writes;
         return STATUS_OK;
     }
-    uses->count = gate.kept_count; /* A waiting statement records no uses (TABLE-LOCK-GATE-3). */
+    /* Forget the tables that this statement has just recorded as used, so that no lock waits for a
+     * statement that is itself waiting (TABLE-LOCK-GATE-3). */
+    uses->count = gate.kept_count;
     *blocker_out = gate.blocker;
     return gate.is_outdated ? STATUS_OLD_SCHEMA : STATUS_BUSY;
 }
@@ -254,9 +262,9 @@ static enum status check_incarnation(struct session *session) {
     return STATUS_OK;
 }
 
-/* Waits for a table lock on behalf of a nested statement. The outer statements still use the
- * session's dictionary version, so it cannot be released. The wait is short, because the owner of
- * the lock may be waiting for that version to be released. */
+/* Waits for a table lock on behalf of a statement in a trigger or stored function. The calling
+ * statements still use the session's dictionary version, so it cannot be released. The wait is
+ * short, because the owner of the lock may be waiting for that version to be released. */
 static enum status pass_inner(struct session *session, const struct bound_statement *bound,
                               const struct table_lock *blocker) {
     struct table_wait wait = table_wait_open(session);
@@ -274,8 +282,9 @@ static enum status pass_inner(struct session *session, const struct bound_statem
                               status == STATUS_TIMEOUT ? STATUS_OLD_SCHEMA : status);
 }
 
-/* Finds the lock `like` again in the newest dictionary. Returns NULL if its owner has released it
- * or changed its stage. */
+/* Finds the lock `like` again in the newest dictionary. Returns NULL if its owner has released it,
+ * or has switched it between queued (blocks only new transactions) and sealed (blocks nearly all).
+ */
 static const struct table_lock *lock_find(struct session *session, const struct table_lock *like) {
     for (const struct table_lock *lock = table_locks_of(session); lock != NULL; lock = lock->next)
         if (lock->owner.incarnation == like->owner.incarnation &&
@@ -286,8 +295,9 @@ static const struct table_lock *lock_find(struct session *session, const struct 
     return NULL;
 }
 
-/* Waits until the blocker has gone or changed. All waits of one statement share the time limit,
- * which is kept in the answer because the statement is planned again between them. */
+/* Waits until the lock `blocker` has been released or has changed. All waits of one statement share
+ * one lock_wait_timeout. The deadline is kept in session->frame->answer, because the statement is
+ * planned again between the waits. */
 static enum status wait_for_blocker(struct session *session, const struct table_lock *blocker) {
     struct answer *answer = session->frame->answer;
     struct table_wait wait = table_wait_open(session);

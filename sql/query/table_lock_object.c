@@ -23,7 +23,7 @@
 /* The locks in one version of the dictionary, decoded once for all sessions. */
 struct table_lock_list {
     struct arena arena;
-    uint32_t version; /* The version that `first` was decoded from, or 0. */
+    uint32_t version; /* The dictionary version from which the list at `first` was decoded, or 0. */
     const struct table_lock *first;
 };
 
@@ -148,21 +148,24 @@ enum status table_lock_put(struct session *session, const struct table_lock_requ
     change.object = encode(owner, request, &holder->scratch);
     change.wait_s = session->settings->table_lock_wait_s;
     change.holds_lock = request->holds_lock;
-    change.waits_for_controller = 1; /* An abandoned request might still be carried out. */
+    /* Wait for the controller's reply instead of giving up, because an abandoned request might
+     * still store the lock. */
+    change.waits_for_controller = 1;
     change.held = session->schema;
     session->schema = NULL;
     holder->incarnation = owner.incarnation;
     enum status status = cluster_ddl(cluster, session->waiter, &change);
     session->schema = schema_hold(cluster);
     arena_reset(&holder->scratch);
-    if (status == STATUS_UNKNOWN_OUTCOME) return STATUS_UNAVAILABLE; /* The lock was not granted. */
+    /* It is unknown whether the lock was stored, so it counts as not granted. */
+    if (status == STATUS_UNKNOWN_OUTCOME) return STATUS_UNAVAILABLE;
     if (status != STATUS_OK && !had_object) holder->incarnation = 0;
     return status;
 }
 
-/* No other session removes the lock of a live SQL daemon, so this function waits for the controller
- * without a time limit. The controller declares a daemon dead if it stays unreachable, and that
- * ends the wait too. */
+/* Removes the session's table locks from the dictionary. No other session removes the locks of a
+ * live SQL daemon, so this function waits for the controller without a time limit. If the
+ * controller declares this daemon dead, that ends the wait too. */
 bool table_lock_drop(struct session *session) {
     struct table_lock_holder *holder = session->table_locks;
     struct cluster *cluster = session_cluster(session);
@@ -188,8 +191,9 @@ struct table_wait table_wait_open(const struct session *session) {
     return (struct table_wait){session->waiter->now_us + limit_us, SLEEP_US_MIN};
 }
 
-/* The statement releases its dictionary version while it sleeps, because the owner of the lock may
- * be waiting until no statement uses that version. A nested statement has to keep the version. */
+/* Sleeps during a wait for a table lock. The statement releases its dictionary version meanwhile,
+ * because the owner of the lock may be waiting until no statement uses that version. A statement in
+ * a trigger or stored function has to keep the version. */
 enum status table_wait_sleep(struct session *session, struct table_wait *wait, const char *state) {
     struct cluster *cluster = session_cluster(session);
     struct waiter *waiter = session->waiter;
@@ -207,9 +211,9 @@ enum status table_wait_sleep(struct session *session, struct table_wait *wait, c
     return status;
 }
 
-/* Removes the lock of a dead SQL daemon (TABLE-LOCK-OBJECT-1). Querying all shards first makes sure
- * that they refuse that daemon. A failure needs no handling, because the caller finds the lock
- * again. */
+/* Removes the table lock of a dead SQL daemon (TABLE-LOCK-OBJECT-1). That daemon may only be paused
+ * and could still send writes, so all shards are queried first, which makes sure that they refuse
+ * it. A failure needs no handling, because the caller then finds the lock again and retries. */
 static void remove_abandoned(struct session *session, struct table_lock_owner owner) {
     struct cluster *cluster = session_cluster(session);
     struct arena *scratch = &session->table_locks->scratch;

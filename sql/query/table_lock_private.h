@@ -16,14 +16,18 @@
 
 /* How strictly a table lock excludes transactions. The values are stored in the dictionary. */
 enum lock_stage {
-    /* Blocks only transactions that hold nothing yet, so it cannot cause a deadlock. */
+    /* Blocks only transactions that have used no table and hold no lock yet, so it cannot cause a
+     * deadlock. */
     LOCK_QUEUED,
-    LOCK_SEALED, /* Blocks every transaction except those that the owner is waiting for. */
+    /* Blocks every transaction except those that have already used the table, for which the lock's
+     * owner is waiting. */
+    LOCK_SEALED,
     LOCK_SEALED_UNTIL_CHANGE, /* Like LOCK_SEALED, until the definition of a given table changes. */
 };
 
-/* The owner of a lock. A session stores all of its locks in one dictionary object, which is named
- * after the SQL daemon's incarnation and the session's id. */
+/* The owner of a table lock. A session stores all of its locks in one dictionary object, which is
+ * named after the session's id and the SQL daemon's incarnation, the number that identifies this
+ * run of the daemon in the cluster. */
 struct table_lock_owner {
     uint32_t incarnation;
     uint64_t session_id;
@@ -37,9 +41,13 @@ struct table_lock_request {
     /* With LOCK_SEALED_UNTIL_CHANGE, the table to watch and its current schema version. */
     uint64_t changed_table_id;
     uint32_t changed_version;
-    /* New transactions proceed while the request waits, because it skips LOCK_QUEUED. */
+    /* New transactions proceed while the request waits, because it is withdrawn between attempts
+     * instead of staying as LOCK_QUEUED. */
     uint8_t is_online;
-    uint8_t holds_lock; /* Passed on as ddl_change.holds_lock. */
+    /* The session already holds a table lock, for which a schema change may be waiting. The request
+     * then fails with LOCK_NOWAIT instead of queueing for long behind other dictionary changes
+     * (ddl_change.holds_lock). */
+    uint8_t holds_lock;
 };
 
 /* The lock on one table, decoded from a session's dictionary object. */
@@ -48,19 +56,25 @@ struct table_lock {
     struct table_lock_owner owner;
     struct table_access access;
     uint8_t is_sealed;
-    /* The watched table has changed, so the lock blocks other locks but no statement. */
+    /* The lock was LOCK_SEALED_UNTIL_CHANGE and its table's definition has changed. It still blocks
+     * other table locks, but no statement. */
     uint8_t has_lapsed;
 };
 
 /* The table lock state of one session. */
 struct table_lock_holder {
-    struct arena scratch; /* Memory for one round of requests. */
-    /* The incarnation in the name of the session's lock object, or 0 if it has no object. */
+    /* Memory for one request to the controller, or for one poll of the other SQL daemons or the
+     * shards. */
+    struct arena scratch;
+    /* The SQL daemon's incarnation (the number of its current run) under which the session stored
+     * its locks in the dictionary, or 0 if it has stored none. */
     uint32_t incarnation;
     bool has_locks;     /* The session holds LOCK TABLES or FLUSH TABLES WITH READ LOCK. */
     bool has_read_lock; /* The session holds FLUSH TABLES WITH READ LOCK. */
     bool has_waited;    /* The session had to wait for the last lock that it took. */
-    bool was_blocked;   /* A table lock caused the last OLD_SCHEMA of a nested statement. */
+    /* The last OLD_SCHEMA of a statement in a trigger or stored function came from a wait for a
+     * table lock. */
+    bool was_blocked;
 };
 
 /* Returns the locks of all sessions in the newest dictionary. The list is valid until the fiber

@@ -25,8 +25,10 @@
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/sql_peer.h"
 
-#define SEAL_US            50000u
-#define SEAL_SHORT_COUNT   4u /* Failed attempts before the seal's duration starts to double. */
+#define SEAL_US 50000u
+/* A waiting lock blocks new users of its tables for SEAL_US at a time. After this many attempts
+ * have failed, that time starts to double. */
+#define SEAL_SHORT_COUNT   4u
 #define SEAL_DOUBLINGS_MAX 10u
 #define ANSWER_MS          1000
 
@@ -34,7 +36,8 @@ struct acquisition {
     struct session *session;
     const struct table_lock_request *request;
     struct table_wait wait;
-    /* The number of seals that ended while transactions still used the tables. */
+    /* How often the lock has blocked new users of the tables for its allowed time, and older
+     * transactions were still using them at the end. */
     uint32_t failed_count;
     /* The prepared XA branch that last blocked the lock. Its txn_number is 0 if none did. */
     struct branch_table branch;
@@ -59,8 +62,9 @@ static bool owner_is_lower(struct table_lock_owner a, struct table_lock_owner b)
                                           : a.session_id < b.session_id;
 }
 
-/* Returns the conflicting lock whose owner sorts first, or NULL. A session that has stored its own
- * request ignores requests that are only queued. */
+/* Returns the lock of another session that conflicts with the request, or NULL. Of several, it
+ * returns the one whose owner sorts first. Once the session has stored its own request in the
+ * dictionary, it ignores other requests that are only waiting (LOCK_QUEUED). */
 static const struct table_lock *conflicting_lock(const struct acquisition *acquisition) {
     struct session *session = acquisition->session;
     const struct table_lock *conflict = NULL;
@@ -73,8 +77,9 @@ static const struct table_lock *conflicting_lock(const struct acquisition *acqui
     return conflict;
 }
 
-/* Returns OK if no SQL daemon has a conflicting table use that began before the dictionary version.
- * Returns BUSY if one has, or if one did not answer. */
+/* Asks all SQL daemons whether a transaction uses one of the requested tables in a conflicting
+ * mode, and began to use it before the dictionary version `before_version`. Returns OK if none
+ * does, and BUSY if one does or a daemon did not answer. */
 static enum status poll_daemons(struct acquisition *acquisition, uint32_t before_version) {
     struct session *session = acquisition->session;
     struct arena *scratch = &session->table_locks->scratch;
@@ -175,7 +180,8 @@ static enum status seal(struct acquisition *acquisition) {
         const struct table_lock *conflict = conflicting_lock(acquisition);
         if (conflict != NULL && owner_is_lower(conflict->owner, own)) return STATUS_LOCK_NOWAIT;
         status = conflict != NULL ? STATUS_LOCK_NOWAIT : poll_daemons(acquisition, UINT32_MAX);
-        /* The shards are polled last, because XA PREPARE moves a transaction to them
+        /* The shards are polled after the SQL daemons, because XA PREPARE hands a transaction over
+         * from its session to the shards. In the other order both polls could miss it
          * (TABLE-LOCK-TAKE-2). */
         if (status == STATUS_OK) status = poll_shards(acquisition, ANY_BRANCH);
         bool is_in_the_way = status == STATUS_BUSY || status == STATUS_LOCK_NOWAIT;
@@ -185,8 +191,8 @@ static enum status seal(struct acquisition *acquisition) {
     return status;
 }
 
-/* Lets blocked transactions proceed again, and waits for the transactions that outlasted the seal.
- */
+/* After an attempt to take the table lock has run out of time, lets the transactions that it
+ * blocked proceed again. Then waits for the transactions that were still using the tables. */
 static enum status back_off(struct acquisition *acquisition) {
     struct session *session = acquisition->session;
     struct table_lock_request queued = *acquisition->request;
@@ -287,8 +293,9 @@ enum status table_lock_change(struct session *session, const struct ddl_lock *lo
             holder->has_locks ? check_locked(session, lock) : take_for_ddl(session, lock);
         if (status == STATUS_OK) status = dictionary_change(session, change);
         if (status != STATUS_LOCK_NOWAIT) return status;
-        /* Another schema change job blocks this change (DICTIONARY-8). The lock is released, and
-         * the next attempt to take it waits for that job. */
+        /* The controller refused the change because another schema change job is in its way
+         * (DICTIONARY-8). That job may need the table lock, so it is released. The next attempt to
+         * take it waits for the job. */
         if (!holder->has_locks) table_lock_drop(session);
         if (session->waiter->now_us >= until_us) return STATUS_TIMEOUT;
     }

@@ -19,7 +19,8 @@
 
 struct tracking {
     char letters[STATE_LETTERS]; /* The state that the client last received. */
-    size_t characteristics;      /* The length of the characteristics that it last received. */
+    /* The length of the CHARACTERISTICS text that the client last received. */
+    size_t characteristics;
 };
 
 void tracking_open(struct session *session) {

@@ -28,8 +28,12 @@ struct savepoint {
     struct savepoint *next; /* The next older savepoint. */
     struct slice name;
     uint32_t number;
-    uint32_t use_count; /* The number of table uses when the savepoint was set. */
-    bool is_at_start;   /* The transaction had used no table, and had no snapshot and no XA name. */
+    /* The number of entries in session->table_uses, the transaction's shared metadata locks, when
+     * the savepoint was set. */
+    uint32_t use_count;
+    /* When the savepoint was set, the transaction had used no table, and had no snapshot and no XA
+     * name. */
+    bool is_at_start;
 };
 
 static struct transaction *transaction_of(struct session *session) {
@@ -40,7 +44,8 @@ void transaction_open_part(struct session *session) {
     session->transaction = arena_new(&session->arena, struct transaction);
 }
 
-/* Frees the savepoint at `at`, whose name follows it in the same chunk. */
+/* Unlinks and frees the savepoint at `at`, together with its name, which is stored after it in the
+ * same allocation. */
 static void savepoint_remove(struct session *session, struct savepoint **at) {
     struct chunk_source *source = session_source(session);
     struct savepoint *savepoint = *at;
@@ -140,7 +145,8 @@ static enum status transaction_commit(struct session *session) {
     status = txn_commit(transaction->txn, &transaction->floor);
     session->counts.transactions.commits++;
     transaction_forget(session);
-    /* An error would claim that nothing was committed (TRANSACTION-2). */
+    /* The commit may have happened, but an error would tell the client that it did not. So the
+     * connection is closed instead (TRANSACTION-2). */
     if (status == STATUS_UNKNOWN_OUTCOME) session_doubt(session);
     if (status == STATUS_TOO_LARGE)
         return diagnostics_error(session->frame->diagnostics, ER_TRANS_CACHE_FULL);
@@ -245,8 +251,10 @@ static enum status report_aborted(struct session *session) {
 
 static enum status end_failed(struct session *session, enum status status) {
     struct transaction *transaction = transaction_of(session);
+    /* The transaction may have committed, so the connection is closed instead of sending an error
+     * (TRANSACTION-2). */
     if (status == STATUS_UNKNOWN_OUTCOME || txn_may_have_committed(transaction->txn))
-        session_doubt(session); /* The transaction may have committed (TRANSACTION-2). */
+        session_doubt(session);
     if (transaction->is_autocommit || outcome_ends_it(status)) {
         transaction_roll_back(session);
         if (status == STATUS_DEADLOCK) transaction->branch_error = ER_XA_RBDEADLOCK;
@@ -299,7 +307,8 @@ enum status transaction_leave_statement(struct session *session, const struct tx
 bool transaction_may_repeat(const struct session *session, enum status status) {
     if (session->frame->answer->has_rows) return false;
     if (status == STATUS_OLD_SCHEMA) return true;
-    /* Only a first statement is retried (TRANSACTION-3). */
+    /* After an abort, only the first statement of a transaction is retried, because the client may
+     * have acted on the results of earlier ones (TRANSACTION-3). */
     return status == STATUS_ABORTED && session->transaction->retry.is_possible;
 }
 
@@ -307,7 +316,8 @@ void transaction_repeat(struct session *session) {
     struct transaction *transaction = transaction_of(session);
     const struct transaction_retry retry = transaction->retry;
     transaction->retry = (struct transaction_retry){0};
-    /* Only the statement was undone, or no retry is possible. */
+    /* There is nothing to reopen if the transaction is still open, because only the statement was
+     * undone, or if its options were not saved for a retry. */
     if (transaction->txn != NULL || !retry.is_possible) return;
     transaction->next_isolation = retry.isolation;
     transaction->next_access = retry.access;
@@ -326,7 +336,9 @@ enum status transaction_span_begin(struct session *session, struct transaction_s
     }
     span->has_savepoint = 1;
     span->savepoint = txn_savepoint(transaction->txn);
-    transaction->statement_count++; /* A retry would lose the savepoint (TRANSACTION-3). */
+    /* Count this as a statement, so that the next one is not retried in a new transaction, which
+     * would lack the savepoint (TRANSACTION-3). */
+    transaction->statement_count++;
     return STATUS_OK;
 }
 
@@ -389,7 +401,9 @@ enum status begin_run(struct session *session, const struct ast_statement *state
     transaction_open(session, TXN_EXPLICIT, begin->access);
     transaction->is_explicit = transaction->is_begun = 1;
     if (!begin->with_snapshot) return STATUS_OK;
-    transaction->statement_count++; /* A retry would lose the snapshot (TRANSACTION-3). */
+    /* Count this as a statement, so that the next one is not retried in a new transaction, which
+     * would have another snapshot (TRANSACTION-3). */
+    transaction->statement_count++;
     status = txn_take_snapshot(transaction->txn);
     if (status == STATUS_OK) return STATUS_OK;
     transaction_roll_back(session);
@@ -433,7 +447,9 @@ enum status transaction_begin_branch(struct session *session, struct slice name)
     CHECK(transaction->branch_phase == BRANCH_IS_NONE && name.size <= BRANCH_NAME_MAX);
     transaction_open(session, TXN_EXPLICIT, AST_ACCESS_UNSET);
     transaction->is_explicit = transaction->is_begun = 1;
-    transaction->statement_count++; /* A retry would lose the branch (TRANSACTION-3). */
+    /* Count this as a statement, so that the next one is not retried in a new transaction, which
+     * would not be this XA branch (TRANSACTION-3). */
+    transaction->statement_count++;
     enum status status = txn_enter_branch(transaction->txn, name);
     if (status == STATUS_OK) {
         transaction->branch_phase = BRANCH_IS_ACTIVE;
@@ -464,7 +480,8 @@ void transaction_set_branch_phase(struct session *session, enum branch_phase pha
 static enum status report_rolled_back(struct session *session, enum status status) {
     if (status == STATUS_OK) return STATUS_OK;
     if (status == STATUS_UNKNOWN_OUTCOME) {
-        /* The branch may have been prepared or committed (TRANSACTION-2). */
+        /* The branch may have been prepared or committed, so the connection is closed instead of
+         * sending an error (TRANSACTION-2). */
         session_doubt(session);
         return diagnostics_status(session->frame->diagnostics, status);
     }
@@ -542,7 +559,9 @@ enum status savepoint_run(struct session *session, const struct ast_statement *s
         if (room != STATUS_OK) return room;
         if (transaction->txn == NULL) transaction_open(session, TXN_EXPLICIT, AST_ACCESS_UNSET);
         transaction->is_explicit = 1;
-        transaction->statement_count++; /* A retry would lose the savepoint (TRANSACTION-3). */
+        /* Count this as a statement, so that the next one is not retried in a new transaction,
+         * which would lack the savepoint (TRANSACTION-3). */
+        transaction->statement_count++;
         savepoint_set(session, name);
         session->counts.transactions.savepoints++;
         return STATUS_OK;
@@ -558,8 +577,9 @@ enum status savepoint_run(struct session *session, const struct ast_statement *s
     }
     savepoints_remove_after(session, found);
     session->counts.transactions.savepoint_rollbacks++;
-    /* As in InnoDB, row locks outlive the savepoint unless it precedes the transaction's first use
-     * of a table. The tables stay in use with their locks. */
+    /* As in InnoDB, ROLLBACK TO SAVEPOINT keeps the row locks, unless the savepoint was set before
+     * the transaction's first use of a table. The metadata locks taken since the savepoint are
+     * released only if no row lock remains. */
     enum status status = found->is_at_start ? txn_restart(transaction->txn, found->number)
                                             : txn_rollback_to(transaction->txn, found->number);
     if (!txn_has_locks(transaction->txn)) table_lock_end_uses(session, found->use_count);

@@ -27,23 +27,29 @@ struct transaction {
     /* The cluster's handle of the open transaction, or NULL. */
     struct txn *txn;
     struct savepoint *savepoints;
-    /* The session's commit timestamp floor, which orders its next transaction after its last
-     * commit. */
+    /* A lower bound for the timestamp of the session's next commit, which orders its next
+     * transaction after its last commit. */
     uint64_t floor;
     uint64_t started_us;
-    /* BEGIN opened it, or autocommit is off and a statement has used a table. */
+    /* BEGIN opened the transaction, or autocommit is off and a statement has used a table. */
     uint8_t is_explicit;
     uint8_t is_read_only;  /* The open transaction is READ ONLY. */
     uint8_t is_autocommit; /* The open transaction ends with its statement. */
-    /* That statement has no nested ones, so a write request may also carry the commit. */
+    /* The transaction is one autocommit statement without triggers or stored functions, so a write
+     * request may also carry the commit. */
     uint8_t is_single;
     uint8_t is_running; /* A statement is running, so any statement that begins is nested in it. */
-    uint8_t is_begun;   /* START TRANSACTION opened it, as opposed to the first use of a table. */
-    /* These are reported by session tracking (track.c). */
+    /* START TRANSACTION opened the transaction, as opposed to the first use of a table. */
+    uint8_t is_begun;
+    /* Whether the transaction has read a table, written a table, and sent a result set. track.c
+     * reports these to clients that set session_track_transaction_info. */
     uint8_t has_read, has_written, has_sent_rows;
     uint32_t statement_count;
-    enum statement_reads outermost_reads; /* How the outermost running statement reads. */
-    /* The generated ids of that statement, or NULL if it cannot restart. */
+    /* Whether the outermost running statement reads from the snapshot or locks the rows that it
+     * reads. */
+    enum statement_reads outermost_reads;
+    /* The AUTO_INCREMENT values that the outermost running statement has reserved, kept for its
+     * restart after a lock conflict. NULL if it cannot restart. */
     struct id_memo *id_memo;
     /* The options of SET TRANSACTION without a scope, which apply to one transaction only. */
     uint8_t next_isolation, next_access; /* enum ast_isolation, enum ast_access */
@@ -86,22 +92,23 @@ MUST_USE enum status transaction_leave_statement(struct session *session,
 /* Returns whether a statement that failed with `status` can be retried without the client noticing.
  */
 bool transaction_may_repeat(const struct session *session, enum status status);
-/* Prepares for that retry. If the failure ended the transaction, restores its options and reopens
- * it. */
+/* Prepares to retry a statement for which transaction_may_repeat returned true. If the failure
+ * ended the transaction, restores its options and reopens it. */
 void transaction_repeat(struct session *session);
 /* Returns whether the open transaction, or else the next one, is READ ONLY. */
 bool transaction_reads_only(const struct session *session);
 /* Notes for session tracking that the open transaction has sent a result set. */
 void transaction_note_sent_rows(struct session *session);
 /* Makes the session's next transactions see a commit that was made on its behalf outside its own
- * transaction. `floor` is that commit's timestamp floor. */
+ * transaction, as by ALTER TABLE. `floor` is the lower bound for later commit timestamps that this
+ * commit returned. */
 void transaction_raise_floor(struct session *session, uint64_t floor);
 /* Commits the open transaction, as DDL does before it starts. Fails inside a stored function, a
  * trigger or an XA branch. */
 MUST_USE enum status transaction_commit_implicitly(struct session *session);
 /* Rolls the transaction back and waits for its shards. It must run on the session's fiber. */
 void transaction_roll_back(struct session *session);
-/* Rolls the transaction back between two statements. The caller must fail the second statement,
+/* Rolls the transaction back just before a statement starts. The caller must fail that statement,
  * which is not retried. */
 void transaction_abort(struct session *session);
 /* Returns the RESULT_* status flags that describe autocommit and the open transaction. */
@@ -126,14 +133,17 @@ void transaction_end_branch(struct session *session);
 /* Fails with ER_XAER_RMFAIL (1399), whose message names the state of the XA branch. */
 MUST_USE enum status transaction_refuse_phase(struct session *session);
 
-/* The queries between these two calls read one snapshot and lock nothing, whatever the session's
- * isolation level is. No transaction may be open at the first call. */
+/* The queries between transaction_begin_reading and transaction_end_reading read one snapshot and
+ * lock nothing, whatever the session's isolation level is. No transaction may be open at the first
+ * call. */
 void transaction_begin_reading(struct session *session);
 void transaction_end_reading(struct session *session);
 
 /* A group of internal statements that the client sees as one. If one fails, all are undone. */
 struct transaction_span {
-    uint8_t is_own; /* The span opened the transaction under autocommit, and ends it. */
+    /* Autocommit is on and transaction_span_begin opened the transaction, so transaction_span_end
+     * ends it. */
+    uint8_t is_own;
     uint8_t has_savepoint;
     uint32_t savepoint;
 };
