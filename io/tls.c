@@ -36,7 +36,7 @@ struct tls_context {
 
 struct tls {
     SSL *ssl;
-    BIO *in, *out; /* `ssl` owns both. */
+    BIO *in, *out; /* The memory buffers for received bytes and bytes to send. `ssl` owns both. */
 };
 
 enum { CERTIFICATE_DAYS = 3650, LOCK_TIMEOUT_MS = 10000 };
@@ -238,7 +238,9 @@ enum status tls_read(struct tls *tls, void *memory, size_t size, size_t *size_ou
 void tls_write(struct tls *tls, struct slice bytes) {
     while (bytes.size > 0) {
         int written = SSL_write(tls->ssl, bytes.data, (int)MIN(bytes.size, (size_t)INT_MAX));
-        if (written <= 0) { /* A memory BIO never blocks, so the session is broken. */
+        /* A write to a memory buffer never has to wait, so a failure means that the TLS session is
+         * broken. */
+        if (written <= 0) {
             ERR_clear_error();
             return;
         }

@@ -79,7 +79,7 @@ static enum status topology_load(const char *description, struct topology *topol
     if (allowed != NULL &&
         (description == NULL || hwloc_topology_set_synthetic(hwloc, description) == 0) &&
         hwloc_topology_load(hwloc) == 0) {
-        /* The affinity mask is unknown, so allow all (IO-TOPOLOGY-1). */
+        /* The affinity mask is unknown, so allow all processors (IO-TOPOLOGY-1). */
         if (description == NULL && hwloc_get_cpubind(hwloc, allowed, HWLOC_CPUBIND_THREAD) != 0)
             hwloc_bitmap_fill(allowed);
         processors_add(topology, hwloc, allowed);
@@ -96,7 +96,7 @@ void topology_read(struct topology *topology_out) {
     cgroup_read("", &bounds);
     *topology_out = (struct topology){0};
     if (topology_load(NULL, topology_out) != STATUS_OK) {
-        /* Assume a single core (IO-TOPOLOGY-2). */
+        /* Discovering the hardware has failed, so assume a single core (IO-TOPOLOGY-2). */
         topology_out->core_count = topology_out->processor_count = 1;
         topology_out->cores[0].processor_count = 1;
     }

@@ -87,7 +87,8 @@ void protocol_close(struct protocol *protocol) {
 static void connection_close(struct protocol *protocol) {
     if (protocol->machine.state == CLOSED) return;
     machine_move(&protocol->machine, CLOSED);
-    /* Without an exchange, late answers to the login's effects are ignored. */
+    /* Freeing the login's state makes the connection ignore a late result of the account lookup,
+     * the decryption or the password check. */
     login_close(protocol);
     protocol->due = PROTOCOL_CLOSE;
 }
@@ -210,7 +211,8 @@ static void on_greeting_packet(struct protocol *protocol, struct slice payload) 
                         SLICE_EMPTY);
         return;
     }
-    input_pin(&protocol->input); /* Decoded fields point into the packet (PROTOCOL-CONNECTION-2). */
+    /* The packet must not move, because decoded fields point into it (PROTOCOL-CONNECTION-2). */
+    input_pin(&protocol->input);
     machine_move(&protocol->machine, LOGIN);
     login_begin(protocol);
 }
@@ -231,7 +233,8 @@ static void on_change_user(struct protocol *protocol, struct slice payload) {
         connection_fail(protocol, ER_MALFORMED_PACKET, SLICE_EMPTY);
         return;
     }
-    input_pin(&protocol->input); /* Decoded fields point into the packet (PROTOCOL-CONNECTION-2). */
+    /* The packet must not move, because decoded fields point into it (PROTOCOL-CONNECTION-2). */
+    input_pin(&protocol->input);
     machine_move(&protocol->machine, LOGIN);
     login_begin(protocol);
 }
@@ -250,7 +253,8 @@ static void on_command_packet(struct protocol *protocol, struct slice payload) {
     } else if (protocol->command.kind == COMMAND_CHANGE_USER) {
         on_change_user(protocol, slice_part(payload, 1, payload.size - 1));
     } else {
-        /* Decoded fields point into the packet (PROTOCOL-CONNECTION-2). */
+        /* The packet must not move, because decoded fields point into it (PROTOCOL-CONNECTION-2).
+         */
         input_pin(&protocol->input);
         machine_move(&protocol->machine, EXECUTING);
         protocol->due = PROTOCOL_COMMAND;
@@ -327,7 +331,8 @@ void protocol_next(struct protocol *protocol, struct protocol_effect *effect_out
     struct slice payload;
     if (protocol->machine.state == DROPPING) connection_drop_packet(protocol);
     while (protocol->due == PROTOCOL_NOTHING && connection_wants_packet(protocol)) {
-        /* A packet is consumed only while no effect is pending (PROTOCOL-CONNECTION-1). */
+        /* The next packet is consumed only after the driver has answered the previous effect, such
+         * as a command to run (PROTOCOL-CONNECTION-1). */
         protocol->lacks_packet = connection_packet(protocol, &payload) != STATUS_OK;
         if (protocol->lacks_packet) break;
         on_packet(protocol, payload);
@@ -346,9 +351,9 @@ void protocol_tls_started(struct protocol *protocol) {
     machine_move(&protocol->machine, GREETING);
 }
 
-/* Turns compression on. The existing buffers become those of the compressed stream, so the unsent
- * OK leaves uncompressed, and input that has already arrived is decompressed
- * (PROTOCOL-CONNECTION-5). */
+/* Turns compression on after the login. The existing buffers become those of the compressed stream.
+ * The login's OK packet, which is still unsent, is therefore sent uncompressed, and input that has
+ * already arrived is decompressed (PROTOCOL-CONNECTION-5). */
 static void compression_begin(struct protocol *protocol) {
     CHECK(protocol->input.joined == 0);
     CHECK(input_size(&protocol->compressed) == 0);

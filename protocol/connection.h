@@ -23,7 +23,8 @@ enum compression { COMPRESSION_NONE, COMPRESSION_ZLIB, COMPRESSION_ZSTD };
  * its end. */
 struct exchange {
     struct machine machine; /* login.c defines the states. */
-    struct login login;     /* Its slices point into the login packet, which stays pinned. */
+    /* Its slices point into the login packet, which is kept in place in the input buffer. */
+    struct login login;
     struct slice response, plugin;
     enum scramble_plugin account_plugin;
     uint8_t found; /* The account exists. */
@@ -33,8 +34,8 @@ struct exchange {
     uint8_t stored[SCRAMBLE_STORED_BYTES_MAX], second[SCRAMBLE_STORED_BYTES_MAX];
     uint16_t denial, denial_size;
     char denial_text[MYSQL_ERROR_TEXT_MAX];
-    /* The account's entry in the fast-path cache. After a full authentication, it is the new entry.
-     */
+    /* The account's entry in the fast-path cache of caching_sha2_password, which is a quick hash of
+     * the password. After a full authentication, it is the new entry. */
     uint8_t cache_digest[SCRAMBLE_CACHE_BYTES];
     uint8_t cache_digest_size;
     uint8_t nonce[PROTOCOL_NONCE_BYTES];
@@ -45,8 +46,10 @@ struct exchange {
 struct protocol {
     struct machine machine; /* connection.c defines the states. */
     struct chunk_source *source;
-    uint8_t due;      /* The enum protocol_effect_kind that protocol_next will return next. */
-    uint8_t sequence; /* The sequence number of the next packet, in either direction. */
+    /* The kind of the next effect (a request to the driver) that protocol_next will return. It is
+     * an enum protocol_effect_kind. */
+    uint8_t due;
+    uint8_t sequence;             /* The sequence number of the next packet, in either direction. */
     uint8_t compression_sequence; /* The sequence number of the next compressed packet. */
     uint8_t compression;          /* The enum compression that is in effect. */
     uint8_t zstd_level;

@@ -55,7 +55,7 @@ void login_open(struct protocol *protocol, enum login_cause cause) {
 
 void login_close(struct protocol *protocol) {
     if (protocol->exchange == NULL) return;
-    /* The exchange may hold the password (LOGIN-4). */
+    /* Wipe the login's state, because it may hold the password (LOGIN-4). */
     explicit_bzero(protocol->exchange, sizeof *protocol->exchange);
     protocol->source->give(protocol->source, protocol->exchange, sizeof *protocol->exchange);
     protocol->exchange = NULL;
@@ -255,8 +255,8 @@ static void login_verify(struct protocol *protocol) {
         return;
     }
     exchange->secret_size = (uint16_t)(size - 1);
-    /* The account has no password, so the one that was sent is wrong. Verify it against the decoy,
-     * so that the refusal takes the usual time. */
+    /* The account has no password, so the one that was sent is wrong. Verify it against a decoy
+     * hash that matches nothing, so that the refusal takes the usual time. */
     if (exchange->stored_size == 0) {
         struct slice decoy = scramble_decoy();
         memcpy(exchange->stored, decoy.data, decoy.size);
@@ -274,8 +274,9 @@ static bool secret_keep(struct exchange *exchange, struct slice bytes) {
     return true;
 }
 
-/* Returns whether the payload is a clear-text password. On a loopback connection this is a guess:
- * the password ends with its only NUL, whereas about one ciphertext in several hundred does. */
+/* Returns whether the payload is a clear-text password and not an RSA-encrypted one. On a loopback
+ * connection both are allowed, so this guesses: a clear-text password has exactly one NUL, at its
+ * end, which is true of only about one ciphertext in several hundred. */
 static bool is_clear(const struct protocol *protocol, struct slice payload) {
     if (protocol->transport == TRANSPORT_SECURE) return true;
     /* A clear-text password is not accepted over an unencrypted remote connection (LOGIN-2). */

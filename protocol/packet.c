@@ -26,7 +26,7 @@
 
 #define INPUT_BYTES_MIN  ((size_t)1024)
 #define OUTPUT_BYTES_MIN ((size_t)2048)
-/* Up to this size the buffer grows fourfold, and then twofold. */
+/* Up to this size the output buffer grows fourfold, and beyond it twofold. */
 #define OUTPUT_BYTES_FEW ((size_t)32768)
 
 void input_open(struct input *input, struct chunk_source *source) {
@@ -64,7 +64,7 @@ static bool input_widen(struct input *input, size_t capacity) {
 }
 
 /* Moves the unconsumed bytes to a larger buffer. The old buffer is kept if it contains a pinned
- * payload (PACKET-1). */
+ * payload, which the running command still points into (PACKET-1). */
 static void input_move(struct input *input, size_t needed) {
     size_t live = input_size(input);
     /* Grow by the bytes that arrive, never by the size that a header claims (PACKET-3). */
@@ -87,7 +87,8 @@ static void input_move(struct input *input, size_t needed) {
 uint8_t *input_room(struct input *input, size_t more) {
     if (input->capacity - input->end >= more) return input->data + input->end;
     size_t needed = input_size(input) + more;
-    /* A pinned payload in this buffer must not move (PACKET-1). */
+    /* A pinned payload in this buffer must not move, because the running command points into it
+     * (PACKET-1). */
     bool is_fixed = input->is_pinned && input->kept == NULL;
     bool is_cheap = input_size(input) <= PACKET_PIECE_BYTES_MAX;
     if (!is_fixed && is_cheap && needed <= input->capacity) {
@@ -251,7 +252,8 @@ static void header_write(uint8_t *header, size_t size, uint8_t sequence) {
     header[3] = sequence;
 }
 
-/* Piece i moves up by i headers. The last piece moves first, so that none is overwritten. */
+/* Splits a long payload into pieces of 16 MiB. To make room for their headers, piece i moves up by
+ * i header sizes. The last piece moves first, so that none is overwritten. */
 void packet_cut(struct output *output, uint8_t *sequence) {
     CHECK(output->packet_at != PACKET_NONE);
     size_t size = output->size - output->packet_at - PACKET_HEADER_BYTES;

@@ -21,11 +21,14 @@ struct input {
     uint8_t *data;
     size_t capacity;
     size_t start, end; /* The range of bytes that have not been consumed. */
-    /* The payload bytes at `start` whose packet headers have already been removed. */
+    /* For a packet that arrives in pieces of 16 MiB: the payload bytes at `start` whose piece
+     * headers have already been removed. */
     size_t joined;
-    uint8_t *kept; /* An earlier buffer that still contains the pinned payload. */
+    /* An earlier buffer that is kept because the running command still points into it. */
+    uint8_t *kept;
     size_t kept_capacity;
-    uint8_t is_pinned;     /* A consumed payload is pinned, because a command refers to it. */
+    /* A consumed payload must not move, because the running command points into it. */
+    uint8_t is_pinned;
     bool drops_last_piece; /* packet_drop is discarding the last piece of a packet. */
     size_t drop_bytes;     /* The bytes of the current piece that packet_drop has yet to discard. */
 };
@@ -69,7 +72,8 @@ struct output {
     size_t packet_at;   /* The offset of the unfinished packet's header, or PACKET_NONE. */
     size_t null_map_at; /* The offset of the NULL bitmap of the unfinished binary row. */
     size_t column_index;
-    size_t value_at; /* The bytes of that column's long value that have been written. */
+    /* The bytes of the long value in column column_index that have been written so far. */
+    size_t value_at;
 };
 #define PACKET_NONE SIZE_MAX
 

@@ -183,7 +183,8 @@ static bool skip_value(struct reader *reader, uint8_t type) {
         (void)reader_u8(reader);
     } else if (type < ARRAY_COUNT(sizes) && sizes[type] != 0) {
         (void)reader_take(reader, sizes[type]);
-        /* Dates and times can be skipped like strings, because their size is one byte below 251. */
+        /* Dates and times can be skipped like length-encoded strings, because they start with a
+         * size byte whose value is below 251. */
     } else {
         (void)reader_lenenc_slice(reader);
     }
@@ -246,7 +247,7 @@ enum status protocol_decode_attributes(const struct command_query *query, uint16
     struct parameter_reader from = {&reader, arena, collation};
     *list_out = (struct parameter_list){.count = query->attribute_count};
     if (query->attribute_count == 0) return STATUS_OK;
-    /* The decoder has bounded this count (PARAMETER-1). */
+    /* The command decoder has already refused a larger count from the client (PARAMETER-1). */
     CHECK(query->attribute_count <= STATEMENT_PARAMETERS_MAX);
     list_out->items = arena_array(arena, struct parameter, list_out->count);
     memset(list_out->items, 0, list_out->count * sizeof *list_out->items);

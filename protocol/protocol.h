@@ -138,7 +138,7 @@ enum client_command_kind {
 enum transport {
     TRANSPORT_PLAIN, /* TCP without TLS. A clear-text password is never accepted over it. */
     /* TCP within this machine. Over it libmariadb sends the password in clear text, whereas other
-     * clients request the RSA key. Both are accepted. */
+     * clients encrypt it with the server's RSA key. Both are accepted. */
     TRANSPORT_LOOPBACK,
     TRANSPORT_SECURE, /* A Unix socket, or a TLS connection. */
 };
@@ -152,7 +152,8 @@ struct protocol_options {
     uint16_t collation_id; /* The collation in the greeting, such as 255 for utf8mb4_0900_ai_ci. */
     uint32_t packet_bytes_max;   /* The value of max_allowed_packet. */
     struct slice server_version; /* Borrowed for the lifetime of the connection. */
-    /* The address or "localhost", for error messages. It is borrowed too. */
+    /* The client's address or "localhost", for error messages. It is borrowed for the lifetime of
+     * the connection. */
     struct slice client_host;
     /* The thread's shared compressor. It is required if COMPRESS or ZSTD is offered. */
     struct compressor *compressor;
@@ -210,8 +211,9 @@ struct login {
     struct slice user, database; /* The database may be empty. */
     struct attributes attributes;
     uint16_t collation_id;
-    /* After a full authentication, the driver stores this in the fast-path cache for the account.
-     * Otherwise it is empty. */
+    /* After a full authentication, this is a quick hash of the password. The driver caches it for
+     * the account, so that later logins can take the fast path of caching_sha2_password. Otherwise
+     * it is empty. */
     struct slice cache_digest;
 };
 
@@ -256,8 +258,10 @@ struct client_command {
             struct slice bytes;
         } long_data; /* This command gets no reply, not even an error. */
         struct {
-            bool is_long_data;     /* The client expects no reply to long data. */
-            uint32_t statement_id; /* It is valid only for long data. */
+            /* The dropped command was COM_STMT_SEND_LONG_DATA, to which the client expects no
+             * reply. */
+            bool is_long_data;
+            uint32_t statement_id; /* The prepared statement, if is_long_data is set. */
         } dropped;
         struct {
             uint32_t statement_id, row_count;
@@ -292,14 +296,16 @@ struct credential {
     uint8_t found;
     /* mysql_native_password or caching_sha2_password. Any other plugin is refused. */
     struct slice plugin;
-    struct slice stored;       /* The password's hash, or empty if the account has no password. */
-    struct slice second;       /* The hash of a second valid password, or empty. */
-    struct slice cache_digest; /* The account's 32 bytes in the fast-path cache, or empty. */
+    struct slice stored; /* The password's hash, or empty if the account has no password. */
+    struct slice second; /* The hash of a second valid password, or empty. */
+    /* The cached 32-byte password hash for the fast path of caching_sha2_password, or empty. */
+    struct slice cache_digest;
     /* The error for a wrong password, with denial_text as its message. ER_NONE selects
      * ER_ACCESS_DENIED_ERROR (1045). */
     enum mysql_error denial;
     struct slice denial_text;
-    /* New random bytes, for an authentication switch. */
+    /* New random bytes for the nonce, in case the client is asked to switch its authentication
+     * plugin. */
     uint8_t nonce_random[PROTOCOL_NONCE_BYTES];
 };
 
@@ -339,9 +345,10 @@ void protocol_set_multi_statements(struct protocol *protocol, enum multi_stateme
 /* ---- Parameters ---- */
 
 struct parameter {
-    struct value value; /* VALUE_NULL if the value came as long data, which the caller holds. */
-    struct slice name;  /* The name of a query attribute, or empty for a placeholder. */
-    uint8_t type;       /* The enum mysql_type that the client sent. */
+    /* VALUE_NULL if the value came by COM_STMT_SEND_LONG_DATA. The caller holds that data. */
+    struct value value;
+    struct slice name; /* The name of a query attribute, or empty for a placeholder. */
+    uint8_t type;      /* The enum mysql_type that the client sent. */
     uint8_t is_unsigned, is_long_data;
 };
 
@@ -356,7 +363,8 @@ struct parameter_binding {
     uint32_t count;    /* The number of placeholders. */
     uint8_t has_types; /* The client has sent the types in an earlier execution. */
     uint16_t *types;   /* For each placeholder, its enum mysql_type, plus 0x8000 if unsigned. */
-    /* For each placeholder, whether long data came for it. The pointer may be NULL. */
+    /* For each placeholder, whether its value came by COM_STMT_SEND_LONG_DATA. The pointer may be
+     * NULL. */
     const uint8_t *long_data;
     uint16_t collation; /* The collation of string values, which is collation_connection. */
 };
@@ -381,7 +389,7 @@ MUST_USE enum status protocol_decode_attributes(const struct command_query *quer
 enum session_change_kind {
     CHANGE_SYSTEM_VARIABLE = 0,
     CHANGE_SCHEMA = 1,
-    CHANGE_STATE = 2, /* Its value is "1". */
+    CHANGE_STATE = 2, /* The session's state has changed. The value is always "1". */
     CHANGE_GTIDS = 3,
     CHANGE_TRANSACTION_CHARACTERISTICS = 4,
     CHANGE_TRANSACTION_STATE = 5,

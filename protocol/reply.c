@@ -24,7 +24,7 @@ static void packet_finish(struct protocol *protocol) {
 /* Returns the payload size of a session change, which is encoded as | kind | payload size | payload
  * |. */
 static size_t change_size(const struct session_change *change) {
-    /* This kind has one byte, without a length prefix. */
+    /* The value of a CHANGE_STATE is one byte, without a length prefix. */
     if (change->kind == CHANGE_STATE) return change->value.size;
     size_t size = lenenc_size(change->value.size) + change->value.size;
     if (change->kind == CHANGE_SYSTEM_VARIABLE) {

@@ -260,7 +260,8 @@ static void binary_present(struct output *output, const struct column_type *type
 
 static void binary_null(struct output *output, size_t column) {
     size_t bit = column + 2;
-    /* If the bitmap has been sent already, row_cut has set this bit before. */
+    /* In a long row the NULL bitmap may have been sent already. row_cut has then set this column's
+     * bit before sending it. */
     if (output->null_map_at != PACKET_NONE)
         output->data[output->null_map_at + bit / 8] |= (uint8_t)(1 << (bit % 8));
 }

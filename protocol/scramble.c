@@ -136,7 +136,7 @@ void scramble_unmask(uint8_t *bytes, size_t size, const uint8_t *nonce) {
 struct crypt {
     struct slice password, salt;
     uint8_t mixed[CRYPT_BYTES]; /* The digest of the previous round. */
-    /* A derived sequence of the password's length. */
+    /* SHA-crypt's sequence P, which is derived from the password and has the same length. */
     uint8_t password_bytes[PROTOCOL_PASSWORD_BYTES_MAX];
     uint8_t salt_bytes[SCRAMBLE_SALT_BYTES];
 };

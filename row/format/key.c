@@ -297,7 +297,8 @@ enum status key_range_between(const struct key_layout *layout, const struct key_
     const struct row_column *column = &layout->row->columns[part->column];
     struct range_part range = {column, part, equal, arena};
     bool descending = (part->flags & INDEX_PART_DESCENDING) != 0;
-    /* In a prefix index one key also stands for longer values, so both bounds must be inclusive. */
+    /* In a prefix index one key also stands for all longer values with that prefix, so both bounds
+     * of the range must be inclusive. */
     bool is_cut = part->prefix_chars != 0;
     bool low_inclusive = bounds->low_kind == KEY_BOUND_INCLUSIVE || is_cut;
     bool high_inclusive = bounds->high_kind == KEY_BOUND_INCLUSIVE || is_cut;

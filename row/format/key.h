@@ -61,13 +61,13 @@ bool key_row_has_null(const struct key_layout *layout, struct slice row);
 MUST_USE enum status key_append_value(const struct column_type *type, const struct value *value,
                                       uint16_t part_flags, struct buffer *out);
 
-/* Returns whether key_drop_null_markers works for this layout. It does not if a nullable part
- * follows a string, because the variable length of the string hides the position of the NULL marker
- * byte. */
+/* Returns whether key_drop_null_markers can remove the NULL marker bytes from keys of this layout.
+ * It cannot if a nullable column follows a string, because the string's variable length hides the
+ * position of that column's marker. */
 bool key_can_drop_null_markers(const struct key_layout *layout);
 /* Appends a complete key, which must contain no NULL, without its NULL marker bytes. The result is
- * the key that the same columns have when they are NOT NULL, as in the index table of a unique
- * index. */
+ * the key that the same columns have when they are NOT NULL, as in the internal table that holds
+ * the entries of a unique index. */
 void key_drop_null_markers(const struct key_layout *layout, struct slice key, struct buffer *out);
 
 /* --- ranges --- */

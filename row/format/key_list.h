@@ -18,8 +18,9 @@
 #include "base/limits.h"
 #include "row/format/key.h"
 
-/* The first byte of an inverted index entry. The key and the row's primary key follow it. A row
- * with an empty list has a single entry with KEY_LIST_MARK_EMPTY and no key. */
+/* The first byte of an entry of an inverted (full-text or multi-valued) index. The indexed key,
+ * such as a word, and the row's primary key follow it. A row without keys has a single entry with
+ * KEY_LIST_MARK_EMPTY and no indexed key. */
 enum { KEY_LIST_MARK_EMPTY = 0 /* a row without keys */, KEY_LIST_MARK_KEY = 1 };
 
 /* The longest key in a list. An index entry needs one more byte before the key. */

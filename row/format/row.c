@@ -114,7 +114,8 @@ static void layout_finish(struct row_layout *layout, struct row_column *columns)
         column[1].variable_before = (uint16_t)(column->variable_before + is_variable);
         column[1].fixed_before = column->fixed_before + (is_variable ? 0u : column->width);
         bool must_store = !column->is_nullable && column->absent_value.kind == VALUE_NULL;
-        if (must_store) layout->stored_count_min = i + 1; /* see ROW-2 */
+        /* This column and all before it are stored in every row (ROW-2). */
+        if (must_store) layout->stored_count_min = i + 1;
     }
     layout->null_count = column->null_before;
     layout->variable_count = column->variable_before;
@@ -272,7 +273,8 @@ struct value row_fixed_value(const struct row_column *column, const uint8_t *at,
         if (small_coefficient(at, column->width, &value.i)) return value;
         struct decimal decimal;
         enum status status = decimal_load(at, column->width, column->scale, &decimal);
-        CHECK(status == STATUS_OK); /* the row is trusted (ROW-3) */
+        /* The row was encoded or verified earlier, so this cannot fail (ROW-3). */
+        CHECK(status == STATUS_OK);
         return value_of_decimal(&decimal, arena);
     }
     case READ_BINARY: return value_of_string(slice_of(at, column->width), column->collation);
@@ -398,7 +400,8 @@ static bool row_shape_legal(const struct row_layout *layout, struct slice row, u
     if (row.size < head) return false;
     *parts = row_open(layout, row.data);
     size_t variable_size = row.size - head;
-    /* The wide flag must be set exactly when it is needed (ROW-1). */
+    /* The wide flag selects 32-bit end offsets. It must be set exactly when 16 bits are too few, so
+     * that each row has only one encoding (ROW-1). */
     if (parts->wide != (variable_size > ROW_NARROW_BYTES_MAX)) return false;
     uint32_t before = 0;
     for (uint32_t i = 0; i < sums->variable_before; i++) {
@@ -481,14 +484,14 @@ size_t row_size_max(const struct row_layout *layout, const struct value *values)
 }
 
 /* Returns whether a value has a size but no bytes. The encoder reserves space for such a value, and
- * the caller fills it in later (stub.h). */
+ * the caller later copies a long value into it from overflow storage (stub.h). */
 static bool is_hole(const struct row_column *column, const struct value *value) {
     return row_read_is_variable(column->read) && value->kind != VALUE_NULL && value->size > 0 &&
            value->bytes == NULL;
 }
 
-/* Returns how many columns the row stores. Trailing columns that equal their absent_value are
- * omitted (ROW-1). */
+/* Returns how many columns the row stores. Trailing columns are omitted if they equal their
+ * absent_value, which is what a reader gets for a column that is not stored (ROW-1). */
 static uint32_t stored_count(const struct row_layout *layout, const struct value *values) {
     uint32_t count = layout->column_count;
     while (count > layout->stored_count_min) {
@@ -524,7 +527,8 @@ struct slice row_encode_fitting(const struct row_layout *layout, const struct va
     size_t size_max = row_size_max(layout, values);
     buffer_reserve(out, size_max);
     uint8_t *data = out->data + out->size;
-    /* An upper bound, which spares short rows the exact sum below. */
+    /* The size of the whole row is an upper bound on its variable part. A short row therefore needs
+     * no exact sum to know that 16-bit offsets suffice. */
     size_t variable_max = size_max;
     bool wide = false;
     if (variable_max > ROW_NARROW_BYTES_MAX) {

@@ -30,8 +30,9 @@
 #include "row/table/table.h"
 
 #define ROW_HEADER_BYTES 2
-/* These header flags identify the stub and the parts into which a very long row is split (stub.h).
- * row_verify rejects both. */
+/* These header flags mark the two kinds of records into which a very long row is split (stub.h).
+ * The stub is the row with its long values truncated, and the parts hold those values. row_verify
+ * rejects both. */
 #define ROW_STUB 0x4000u
 #define ROW_PART 0x2000u
 /* The size limit of a row, beyond which row_encode returns TOO_LARGE. It leaves space for other
@@ -50,7 +51,8 @@ struct row_column {
     uint16_t variable_before; /* number of variable-width columns before this one */
     uint32_t fixed_before;    /* this column's offset in the fixed part */
     struct column_type type;
-    /* The column's value in a row that ends before this column. */
+    /* The column's value in a row that does not store it, such as a row from before the column was
+     * added. */
     struct value absent_value;
 };
 /* Describes where each column is in a row. It is built from a table definition or a list of types,
@@ -65,8 +67,9 @@ struct row_layout {
 };
 
 struct row_layout *row_layout_of_table(const struct table_definition *table, struct arena *arena);
-/* Builds the layout of computed rows, such as projections or partial aggregates. Every absent_value
- * is NULL. The types are copied, but their ENUM and SET member names are borrowed. */
+/* Builds the layout of computed rows, such as projections or partial aggregates. A trailing column
+ * that a row does not store reads as NULL. The types are copied, but their ENUM and SET member
+ * names are borrowed. */
 struct row_layout *row_layout_of_types(const struct column_type *types, uint32_t count,
                                        struct arena *arena);
 /* Builds the layout of a projection onto the given columns of `layout`. */

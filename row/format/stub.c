@@ -11,10 +11,12 @@
 
 #include "row/format/row_parts.h"
 
-#define CUT_BYTES  6
-#define TAIL_BYTES 14 /* the tag, the part size and the number of truncated values */
-/* The most full-size parts into which a row's long values may be split. Each column may also have
- * one shorter last part. */
+#define CUT_BYTES 6
+/* The fixed fields at the end of a stub: the tag that is in the keys of its parts (8 bytes), the
+ * part size (4) and the number of truncated values (2). */
+#define TAIL_BYTES 14
+/* The most full-size parts (chunks) into which a row's long values may be split. Each column may
+ * also have one shorter last part. */
 #define FULL_PARTS_MAX (STUB_PARTS_MAX - TABLE_COLUMN_COUNT_MAX)
 
 static_assert(STUB_PARTS_MAX <= UINT16_MAX, "numbers of parts are 16 bits");
@@ -49,8 +51,8 @@ static bool is_key_list(const struct table_definition *table, uint32_t column) {
     return false;
 }
 
-/* Turns the row in the last `size` bytes of the buffer into a stub: appends the trailer and sets
- * ROW_STUB in the header. */
+/* Turns the row in the last `size` bytes of the buffer into a stub. It appends the trailer, which
+ * lists the truncated values, and sets ROW_STUB in the header. */
 static struct slice mark_stub(struct buffer *bytes, size_t size, struct slice trailer) {
     buffer_append(bytes, trailer);
     uint8_t *stub = bytes->data + bytes->size - trailer.size - size;
@@ -68,7 +70,8 @@ struct slice stub_of_row(const struct stub_options *options, struct slice row,
     uint16_t count = 0;
     row_values(layout, row, arena, values);
     for (uint32_t i = 0; i < stored_count; i++) {
-        /* Indexes need the whole key list (STUB-1). */
+        /* A column that lists the row's keys for a full-text or multi-valued index is never
+         * truncated, because the index needs all of them (STUB-1). */
         if (!is_long(&values[i]) || is_key_list(options->table, i)) continue;
         writer_u16(&trailer, (uint16_t)i);
         writer_u32(&trailer, values[i].size);

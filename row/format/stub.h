@@ -23,16 +23,19 @@
 
 #include "row/program/program.h"
 
-/* The bytes that a stub keeps of a long value: the longest index prefix at 4 bytes per character
- * (STUB-1). */
+/* The bytes of a long value that stay in the stub, which is the truncated form of a long row. They
+ * cover the longest index prefix at 4 bytes per character (STUB-1). */
 #define STUB_KEPT_BYTES (4 * INDEX_KEY_BYTES_MAX)
-/* The most parts of one row. A shard deletes all of them in a single step. */
+/* The most parts (chunks of long values) of one row. The count is limited because a shard deletes
+ * all of them at once. */
 #define STUB_PARTS_MAX        8192
 #define STUB_KEY_SUFFIX_BYTES 12
-/* A longer row is stored as a stub. The margin below 32 MiB leaves space in a log record for the
- * key and the record header. */
+/* A longer row is stored as a stub (the row with its long values truncated) plus separate chunks of
+ * those values. The margin below 32 MiB leaves space in a log record for the key and the record
+ * header. */
 #define STUB_ROW_BYTES_MAX ((size_t)(32 * MIB - 16 * KIB))
-/* With its headers, a part then fills whole memory pages. */
+/* The size of one stored chunk (part) of a long value. It is a little below 1 MiB, so that the part
+ * and its headers together fill whole memory pages. */
 #define STUB_PART_BYTES ((uint32_t)(MIB - 64))
 
 static inline bool row_has_mark(struct slice row, uint32_t mark) {
@@ -42,7 +45,7 @@ static inline bool row_is_stub(struct slice row) { return row_has_mark(row, ROW_
 static inline bool row_is_part(struct slice row) { return row_has_mark(row, ROW_PART); }
 
 struct stub {
-    struct slice row; /* the truncated row, without the trailer */
+    struct slice row; /* the row with its long values truncated, without the stub's trailer */
     struct slice cuts;
     uint64_t tag;
     uint32_t part_bytes;
@@ -54,35 +57,43 @@ struct stub_options {
     const struct table_definition *table;
     const struct row_layout *layout;
     uint64_t tag;
-    uint32_t part_bytes; /* the minimum part size; it grows if the row would have too many parts */
+    /* The minimum size of the chunks (parts) in which long values are stored. The size grows if the
+     * row would have too many parts. */
+    uint32_t part_bytes;
 };
-/* Builds the stub of a row in `arena`. Returns the row itself if it has no value that can be
- * truncated. */
+/* Builds the stub of a row, which is the row with its long values truncated, in `arena`. Returns
+ * the row itself if it has no value that can be truncated. */
 struct slice stub_of_row(const struct stub_options *options, struct slice row, struct arena *arena);
-/* Appends a complete row marked as a stub with no truncated values, or copies an existing stub. A
- * shard returns a row in this form to make the SQL daemon run the pushed-down program on it. The
- * form is never stored. */
+/* Appends a complete row marked as a stub (the truncated form of a long row) although no value is
+ * truncated, or copies an existing stub. A shard returns a row in this form to make the SQL daemon
+ * evaluate the pushed-down filter or projection on it instead. The form is never stored. */
 void stub_append_uncut(struct slice row, struct buffer *out);
-/* Works like row_project, but truncates long values as a stub does. A row and its stub therefore
- * give the same result, which index entries rely on. */
+/* Works like row_project, but truncates long values in the same way as a stub, which is the stored
+ * form of a long row. A row and its stub therefore give the same result, which index entries rely
+ * on. */
 void stub_project(const struct row_layout *layout, struct slice row, const uint16_t *columns,
                   const struct row_layout *projected, struct buffer *out);
-/* Turns an updated row back into a stub that shares the parts of `stub`. The row *row_io must be at
- * the end of `bytes`, and the update must not have changed a truncated value. */
+/* Finishes an UPDATE that ran on `stub`, the stored form of a long row with its long values
+ * truncated. It marks the updated row as a stub that refers to the same stored chunks (parts) of
+ * those values. The row *row_io must be at the end of `bytes`, and the update must not have changed
+ * a truncated value. */
 void stub_inherit_parts(struct slice stub, struct buffer *bytes, struct slice *row_io);
 
 /* --- reading: these functions trust the stub, so verify untrusted bytes first --- */
 
-/* Works like row_verify, but accepts a row or a stub. */
+/* Works like row_verify, but also accepts a stub, which is a row with its long values truncated. */
 MUST_USE enum status stub_verify(const struct row_layout *layout, struct slice bytes);
-/* Splits the bytes of a stub into the truncated row and the trailer's fields. */
+/* Splits the bytes of a stub (the stored form of a long row) into the row with its truncated values
+ * and the fields of the trailer that describes them. */
 struct stub stub_open(struct slice bytes);
-/* Returns whether a section of the program uses a truncated value, so that running it on the stub
- * could give a wrong result. */
+/* Returns whether a section of a pushed-down program uses a value that is truncated in this stub
+ * (the stored form of a long row). Running the section on the stub could then give a wrong result.
+ */
 bool stub_lacks_used_value(struct slice stub, const struct program *program,
                            enum program_section section);
-/* stub_expand builds a row in which each truncated value that `program` reads has its full size.
- * If `program` is NULL, all values do. The caller then copies the parts into that space
+/* stub_expand starts to rebuild a long row from its stub, in which the long values are truncated.
+ * It reserves the full size for each such value that the pushed-down `program` reads, or for all of
+ * them if `program` is NULL. The caller then copies the stored chunks (parts) into that space
  * (stub_part_place). stub_whole_bytes returns an upper bound on the size of this row. */
 size_t stub_whole_bytes(const struct stub *stub, const struct program *program);
 struct slice stub_expand(const struct stub *stub, const struct row_layout *layout,
@@ -95,22 +106,25 @@ struct stub_part {
     uint16_t column, number;
     uint32_t offset, size; /* the part's byte range within the value */
 };
-/* Advances *part_io to the stub's next part. Start with a zeroed struct. Returns false after the
- * last part. */
+/* Advances *part_io to the next part (stored chunk) of the long values that are truncated in the
+ * stub. Start with a zeroed struct. Returns false after the last part. */
 bool stub_next_part(const struct stub *stub, struct stub_part *part_io);
-/* Appends the key under which a part is stored. `row_key` is the primary key of the stub's row. */
+/* Appends the key under which a part (one chunk of a row's long value) is stored. `row_key` is the
+ * primary key of that row. */
 void stub_part_key(const struct stub *stub, struct slice row_key, const struct stub_part *part,
                    struct buffer *out);
-/* Returns the primary key of the row to which a part's key belongs, or an empty slice if the key is
- * too short to be a part's. */
+/* Takes the key of a part (one chunk of a long value), and returns the primary key of the row that
+ * owns it. Returns an empty slice if the key is too short to be a part's. */
 struct slice stub_row_key(struct slice part_key);
-/* Returns whether `part_key` names one of the stub's parts and `part` has that part's size. */
+/* Returns whether `part_key` names one of the parts (chunks of long values) that the stub refers
+ * to, and `part` has that part's size. */
 bool stub_has_part(const struct stub *stub, struct slice part_key, struct slice part);
-/* Returns the bytes that a part covers in a complete row, or in a row from stub_expand. Returns
- * an empty slice if the value is still truncated in that row. */
+/* Returns the bytes that a part (one chunk of a long value) covers in a complete row, or in a row
+ * from stub_expand. Returns an empty slice if the value is still truncated in that row. */
 struct slice stub_part_place(const struct row_layout *layout, struct slice row,
                              const struct stub_part *part);
-/* Appends the stored form of a part: the ROW_PART header, then `bytes`. */
+/* Appends the stored form of a part (one chunk of a long value): the ROW_PART header, then `bytes`.
+ */
 void stub_part_encode(struct slice bytes, struct buffer *out);
 static inline struct slice stub_part_bytes(struct slice part) {
     return slice_part(part, ROW_HEADER_BYTES, part.size);

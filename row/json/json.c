@@ -21,7 +21,7 @@ struct json_parser {
     const uint8_t *yielded_at;
     struct arena *arena;
     struct json_reading *reading;
-    struct slice tags;          /* the type tags of the values from `at` on */
+    struct slice tags;          /* the type tags (recorded SQL types) of the values from `at` on */
     struct json *scratch_nodes; /* When only validating: one reused node for each nesting depth. */
     uint32_t depth;
 };
@@ -192,7 +192,7 @@ static enum status read_digits(struct json_parser *p, bool *is_integer_out) {
 
 /* Returns whether a number with a point must have been printed from a DECIMAL. A double prints
  * without trailing zeros and with the fewest digits that identify it. This recognises decimals in
- * stored documents that have no type tags. */
+ * stored documents that do not record the SQL types of their values. */
 static bool looks_like_decimal(struct slice text, double d) {
     const uint8_t *last = text.data + text.size - 1;
     if (*last == '0' && last[-1] != '.') return true;

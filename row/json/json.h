@@ -71,7 +71,8 @@ struct json_fault {
 /* The options of json_read, and its error report. */
 struct json_reading {
     struct waiter *waiter; /* if not NULL, the fiber yields during a long document */
-    /* The input is a stored VALUE_JSON, so it may contain decimals and type tags. */
+    /* The input is a stored VALUE_JSON, so it may contain decimals and type tags, which record the
+     * SQL type of values such as dates (json_tags.h). */
     bool is_normal;
     bool is_validation_only; /* only validate the syntax and build no tree */
     struct json_fault fault; /* set when json_read returns INVALID */
@@ -104,7 +105,8 @@ uint32_t json_opaque_type(const struct json *json, struct slice *digits_out);
 /* Returns the name by which ER_INVALID_JSON_VALUE_FOR_CAST (3156) calls a numeric or temporal type.
  */
 const char *json_cast_target_name(const struct column_type *type);
-/* Returns the kind of a quoted JSON value that has this type tag. */
+/* Returns the kind, such as JSON_DATE, of a value that prints as a string and has this type tag
+ * (its recorded SQL type). */
 enum json_kind json_quoted_kind(enum json_tag tag);
 /* Returns the kind of a stored document's root without parsing it. Every number except a decimal is
  * reported as JSON_DOUBLE. */
@@ -115,7 +117,8 @@ enum json_kind json_root_kind(struct slice stored);
 enum json_layout { JSON_NORMAL, JSON_PRETTY };
 struct json_writer {
     struct buffer *text;
-    /* receives the type tags for json_tags_seal; NULL if only the text is needed */
+    /* Receives the type tags, which record the SQL type of values such as dates, for
+     * json_tags_seal. It is NULL if only the text is needed. */
     struct buffer *tags;
     size_t bytes_max;
     struct waiter *waiter; /* if not NULL, the fiber yields during a long document */
@@ -131,7 +134,8 @@ void json_write(const struct json *json, struct json_writer *writer);
 /* Returns the stored form (VALUE_JSON) of a document. It never yields, so use it for short
  * documents. */
 struct value json_value(const struct json *json, struct arena *arena);
-/* Wraps a normalised text and its type tags as a VALUE_JSON. The value borrows the bytes. */
+/* Wraps a stored document as a VALUE_JSON. That is the text as MySQL prints it, followed by any
+ * type tags (json_tags.h). The value borrows the bytes. */
 static inline struct value json_value_of_text(struct slice text) {
     CHECK(text.size <= UINT32_MAX);
     return (struct value){.kind = VALUE_JSON, .size = (uint32_t)text.size, .bytes = text.data};

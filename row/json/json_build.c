@@ -44,8 +44,8 @@ struct slice json_build_text(const struct json_builder *builder) {
     struct buffer text = buffer_of(builder->arena);
     struct json_writer writer = {.text = &text, .bytes_max = SIZE_MAX};
     json_write(&builder->value, &writer);
-    /* Only a nesting deeper than JSON_DEPTH_MAX can fail. The text is then incomplete, and a
-     * parser rejects it. */
+    /* The writer's status is not checked. Only a nesting deeper than JSON_DEPTH_MAX can fail, and
+     * the text is then incomplete, so a parser rejects it. */
     return buffer_slice(&text);
 }
 

@@ -129,9 +129,9 @@ static int64_t microseconds_of(const struct json *time) {
     return temporal_parse_time(time->text, FSP_MAX, 0, &us) == STATUS_OK ? us : 0;
 }
 
-/* Returns the sort rank of a Base64 character. Comparing digits by value gives the order of the
- * encoded bytes, and padding ranks lowest. Line breaks, escaped or not, do not affect the order,
- * because they are at the same offsets in all texts. */
+/* Returns the sort rank of a Base64 character, which is its 6-bit value. Comparing two Base64 texts
+ * by rank gives the order of the bytes that they encode. Padding ranks lowest. Line breaks, escaped
+ * or not, do not affect the order, because they are at the same offsets in all texts. */
 static int digit_rank(uint8_t digit) {
     static const char order[] =
         "\n\\ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
@@ -194,7 +194,7 @@ int json_compare(const struct json *a, const struct json *b) {
 
 struct cursor {
     const uint8_t *start, *at, *end;
-    struct slice tags;     /* the type tags of the values from `at` on */
+    struct slice tags;     /* the type tags (recorded SQL types) of the values from `at` on */
     struct waiter *waiter; /* if not NULL, the fiber yields during a long comparison */
 };
 
@@ -290,8 +290,8 @@ static int compare_strings(struct cursor *a, struct cursor *b) {
     return 0;
 }
 
-/* Returns the kind that the type tag gives to the quoted value at the cursor. Returns JSON_STRING
- * if the value has no tag or is not quoted. */
+/* Returns the kind, such as JSON_DATE, of the quoted value at the cursor. The value's type tag
+ * records it. Returns JSON_STRING if the value has no tag or is not quoted. */
 static uint8_t take_quoted_kind(struct cursor *cursor) {
     if (cursor->tags.size == 0 || byte_at(cursor) != '"') return JSON_STRING;
     size_t offset = (size_t)(cursor->at - cursor->start);
@@ -319,7 +319,7 @@ static int compare_keys(struct cursor *a, struct cursor *b) {
     size_t left = unescaped_size(*a), right = unescaped_size(*b);
     if (left != right) return left < right ? -1 : 1;
     int order = compare_strings(a, b);
-    skip(a, 2); /* ": " */
+    skip(a, 2); /* Skip the ": " after the key. */
     skip(b, 2);
     return order;
 }
@@ -342,7 +342,7 @@ static int compare_lists(struct cursor *a, struct cursor *b, uint32_t depth) {
         int order = is_object ? compare_keys(a, b) : 0;
         if (order == 0) order = compare_values(a, b, depth);
         if (order != 0) return order;
-        if (byte_at(a) != close) skip(a, 2); /* ", " */
+        if (byte_at(a) != close) skip(a, 2); /* Skip the ", " between two items. */
         if (byte_at(b) != close) skip(b, 2);
     }
 }
@@ -402,7 +402,7 @@ uint64_t json_text_hash(struct slice text, uint64_t seed) {
                 cursor_of(slice_of(cursor.at, MIN(left, (size_t)(cursor.end - cursor.at))));
             left -= take_string(&some).size - 1;
             cursor.at = some.at;
-            /* Numbers are hashed by value (JSON-ORDER-1). */
+            /* Numbers are hashed by value, because 1, 1.0 and 1.00 are equal (JSON-ORDER-1). */
         } else if (byte == '-' || (byte >= '0' && byte <= '9')) {
             if (cursor.at > start)
                 seed = hash_bytes_seeded(slice_of(start, (size_t)(cursor.at - start)), seed);

@@ -17,7 +17,8 @@
 
 #include "base/arena.h"
 
-/* The type tags of JSON values. These numbers are stored in rows, so they never change. */
+/* The type tags of JSON values. A tag records a SQL type that the JSON text does not show, such as
+ * DATE. These numbers are stored in rows, so they never change. */
 enum json_tag {
     JSON_TAG_NONE = 0,
     JSON_TAG_SIGNED = 1,

@@ -16,7 +16,7 @@
 #include "row/type/value.h"
 
 #define BLOOM_FILTER_BYTES_MIN 64
-/* kept small because every request of a scan carries the filter */
+/* The largest filter. It is kept small because every request of a scan carries the filter. */
 #define BLOOM_FILTER_BYTES_MAX 16384
 #define BLOOM_FILTER_KEYS_MAX  (BLOOM_FILTER_BYTES_MAX * 2u)
 

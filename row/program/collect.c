@@ -55,14 +55,15 @@ struct collected {
     struct group **slots;
     uint32_t slot_count, group_count;
     struct group *first, **last;
-    /* A cache of recent groups by fingerprint. A hit avoids building the group key. */
+    /* A cache of recently used groups, indexed by a cheap hash (fingerprint) of the grouping
+     * values. A hit avoids building the group key. */
     struct group *recent[VALUE_FINGERPRINTS];
     struct kept_row **rows;
     uint64_t row_count, row_capacity;
     uint64_t next; /* the index of the row that program_next returns next */
     bool is_heap;
-    /* The run has a single row, so no key is built. The key of a long string would be even longer
-     * than the string. */
+    /* Only one row is collected, so no group key is built. The key of a long string would be even
+     * longer than the string. */
     bool is_alone;
     struct buffer scratch_key, scratch_row; /* reused for each row; in the run's arena */
 };
@@ -104,7 +105,8 @@ static struct group *group_new(struct program_run *run, struct slice key, uint64
     group->key = arena_copy(run->arena, key);
     group->keys = arena_array(run->arena, struct value, program->group_count);
     for (uint32_t i = 0; i < program->group_count; i++) {
-        /* The copy outlives the scratch arena (PROGRAM-COLLECT-1). */
+        /* Copy the value, because the scratch arena may be reset after this row
+         * (PROGRAM-COLLECT-1). */
         group->keys[i] = value_keep(run, &run->output_values[i]);
     }
     group->accumulators =
@@ -279,8 +281,9 @@ static enum status group_of_row(struct program_run *run, struct group **out) {
     return status;
 }
 
-/* Returns the work of reading the current row's group keys and aggregate arguments, which is
- * charged in advance (PROGRAM-COLLECT-4). */
+/* Returns the CPU cost of reading the current row's group keys and aggregate arguments. It is
+ * charged in advance, so that a row that exceeds the work budget changes no group
+ * (PROGRAM-COLLECT-4). */
 static uint64_t group_work(struct program_run *run) {
     const struct program *program = run->program;
     struct value place;
@@ -371,7 +374,8 @@ static void kept_fill(struct kept_row *kept, struct slice key, struct slice row,
                       const struct program_run *run) {
     size_t size = key.size + row.size;
     CHECK(size <= UINT32_MAX);
-    if (size > kept->capacity) { /* Otherwise reuse the old row's memory (PROGRAM-COLLECT-2). */
+    /* A row that fits reuses the memory of the row that it replaces (PROGRAM-COLLECT-2). */
+    if (size > kept->capacity) {
         kept->capacity = (uint32_t)size;
         kept->data = arena_alloc(run->arena, size);
     }
@@ -459,8 +463,8 @@ static void rows_sort(struct collected *c, struct arena *arena) {
 
 /* --- entry points --- */
 
-/* Returns the work of building an output row's sort key, which is charged in advance
- * (PROGRAM-COLLECT-4). */
+/* Returns the CPU cost of building an output row's sort key. It is charged in advance, so that a
+ * row that exceeds the work budget changes nothing (PROGRAM-COLLECT-4). */
 static uint64_t order_work(struct program_run *run, struct slice output) {
     const struct key_layout *order = run->program->order;
     uint64_t work_budget = 0;

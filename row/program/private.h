@@ -52,15 +52,17 @@ struct program {
     uint16_t code_count, type_count, output_count, group_count, aggregate_count, order_count;
     const struct program_code *code;
     const struct column_type *types;
-    /* the outputs or the group keys; a program never has both */
+    /* The output expressions, or the GROUP BY keys. A program never has both. */
     const struct program_output_item *outputs;
     const struct program_aggregate *aggregates;
     const struct key_layout *order; /* the sort key of output rows, or NULL */
-    /* If every output just copies a column, these are the columns. Otherwise NULL. */
+    /* If every output expression just copies an input column, these are those columns. Otherwise
+     * NULL. */
     const uint16_t *plain_columns;
     const uint16_t *assigned;
     uint32_t assigned_count;
-    /* The fixed work per row of each section. Strings and IN lists are charged separately. */
+    /* The fixed CPU cost per row of each section (filter, output, assignments), for the work
+     * budget. Strings and IN lists are charged separately. */
     uint32_t work_costs[SECTION_COUNT];
     bool collects_long_texts; /* whether a group key or aggregate argument can be a long string */
 };
@@ -86,7 +88,8 @@ struct program_run {
     uint16_t bad_column; /* the column of the latest STORE, for reporting its failure */
 };
 
-/* Runs one section of the program on a row and leaves the results in the registers. */
+/* Runs one section of the pushed-down program (its filter, outputs or assignments) on a row, and
+ * leaves the results in the registers. */
 MUST_USE enum status program_run_section(struct program_run *run, enum program_section section,
                                          struct slice row);
 const struct value *program_column_value(struct program_run *run, uint32_t column,

@@ -153,7 +153,7 @@ static bool code_legal(const struct program *program, uint32_t place,
     case PROGRAM_JUMP_IF_NULL:
     case PROGRAM_JUMP_IF_NOT_NULL: /* Jumps go forward within the section (PROGRAM-2). */
         return a_legal && code->d > place && code->d <= program->sections[section].end;
-    case PROGRAM_STORE: /* see PROGRAM-3 */
+    case PROGRAM_STORE: /* Only the section for UPDATE's assignments may store (PROGRAM-3). */
         return a_legal && section == SECTION_ASSIGN && code->d < program->input->column_count;
     }
     return false;
@@ -197,7 +197,8 @@ static bool aggregate_legal(const struct program *program, const struct program_
 
 static bool lists_legal(const struct program *program) {
     bool has_groups = program->group_count > 0 || program->aggregate_count > 0;
-    if (program->output_count > 0 && has_groups) return false; /* see PROGRAM-4 */
+    /* A program has output expressions or groups, never both (PROGRAM-4). */
+    if (program->output_count > 0 && has_groups) return false;
     uint32_t items = MAX(program->output_count, program->group_count);
     for (uint32_t i = 0; i < items; i++) {
         const struct program_output_item *item = &program->outputs[i];
@@ -342,8 +343,9 @@ const uint16_t *program_assigned_columns(const struct program *program, uint32_t
     return program->assigned;
 }
 
-/* Returns whether an instruction reads or assigns a column's value. A field that is not an operand
- * may look like one, which errs on the safe side. */
+/* Returns whether an instruction reads or assigns a column's value. An instruction field that is
+ * not an operand may happen to look like that column. The result is then true, which is the safe
+ * answer. */
 static bool code_uses_value(const struct program_code *code, uint32_t column) {
     const program_operand operand = operand_column(column);
     bool tests_null = code->op == PROGRAM_IS_NULL || code->op == PROGRAM_IS_NOT_NULL ||

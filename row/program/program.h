@@ -32,7 +32,8 @@
 #define PROGRAM_REGISTER_COUNT_MAX 1024
 #define PROGRAM_PARAM_COUNT_MAX    16384
 #define PROGRAM_CODE_COUNT_MAX     32768
-/* the limit for each list: outputs, groups, aggregates, orders, types */
+/* The most items in each list of a program: outputs, group keys, aggregates, sort columns and
+ * types. */
 #define PROGRAM_LIST_COUNT_MAX 4096
 
 /* An instruction's operand. The top two bits select a register, a parameter or a column, and the
@@ -100,7 +101,8 @@ enum program_op { PROGRAM_OP_LIST(PROGRAM_OP_ENUM) };
 #undef PROGRAM_OP_ENUM
 #define PROGRAM_OP_COUNT 40
 
-/* The sections of a program. Each has its own range of instructions and runs separately. */
+/* The sections of a pushed-down program. Each has its own range of instructions and runs
+ * separately. */
 enum program_section {
     SECTION_FILTER = 0,
     SECTION_OUTPUT = 1, /* computes the outputs, or the group keys and aggregate arguments */
@@ -233,8 +235,8 @@ const struct row_layout *program_output_layout(const struct program *program);
 /* Returns the columns that the program assigns, in ascending order, and stores their number in
  * *count_out. */
 const uint16_t *program_assigned_columns(const struct program *program, uint32_t *count_out);
-/* Returns whether the section may read, output or assign the value of a column. Testing the column
- * for NULL does not count. */
+/* Returns whether a section of the program (its filter, outputs or assignments) may read, output or
+ * assign the value of a column. Testing the column for NULL does not count. */
 bool program_uses_value(const struct program *program, enum program_section section,
                         uint32_t column);
 /* Prints a program for EXPLAIN and traces. Columns get their names from `table`, or print as c0, c1
@@ -256,8 +258,9 @@ MUST_USE enum status program_start(const struct program *program, const struct v
  * reset it between rows. By default the run's own arena is used. */
 void program_set_scratch(struct program_run *run, struct arena *scratch);
 struct work_budget;
-/* Returns the run's work budget, which accumulates over all rows. A shard sets its limit. A caller
- * on a fiber sets its waiter instead, so that the run yields. */
+/* Returns the run's work budget, which counts CPU work over all rows. A shard sets a limit in it,
+ * because a shard cannot suspend. A caller on a fiber sets the budget's waiter instead, so that the
+ * run yields to other fibers. */
 struct work_budget *program_work(struct program_run *run);
 /* Returns the run's row limit, or UINT64_MAX if it has none. */
 uint64_t program_limit(const struct program_run *run);

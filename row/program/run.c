@@ -323,8 +323,9 @@ static bool jumps(uint8_t op, const struct value *a) {
     }
 }
 
-/* Returns the work to charge in advance for an instruction's string operand `a` (PROGRAM-RUN-1). It
- * is 0 for instructions that do not read the bytes or that charge as they read. */
+/* Returns the CPU cost of reading an instruction's string operand `a`, which is charged to the work
+ * budget in advance (PROGRAM-RUN-1). It is 0 for instructions that do not read the bytes or that
+ * charge as they read. */
 static uint64_t text_work(struct program_run *run, const struct program_code *code,
                           const struct value *a) {
     struct value place;

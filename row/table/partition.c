@@ -81,9 +81,9 @@ static const struct value *values_of(const struct key_layout *key,
     return values;
 }
 
-/* Returns the bound for a number outside the column's range (TABLE-PARTITION-1). A negative number
- * sorts below all values but above NULL (TABLE-PARTITION-2), and any other number sorts above all
- * values. */
+/* Returns a key for a RANGE bound that the partitioning column cannot hold (TABLE-PARTITION-1). A
+ * negative bound sorts below all values but above NULL (TABLE-PARTITION-2), and any other bound
+ * sorts above all values. */
 static struct partition_bound bound_out_of_range(const struct row_column *column,
                                                  const struct value *value) {
     if (!is_negative(value)) return (struct partition_bound){.is_above_all = true};
@@ -343,7 +343,7 @@ void partition_mark(const struct partition_rule *rule, const struct slice lower,
     bool is_range = rule->partitioning->kind == PARTITION_BY_RANGE;
     uint32_t at = bound_find(rule, lower, is_range ? BOUND_ABOVE : BOUND_AT_LEAST);
     uint32_t end = upper->size == 0 ? rule->bound_count : bound_find(rule, *upper, BOUND_AT_LEAST);
-    /* The partition with bound `end` also holds keys below that bound. */
+    /* A RANGE bound is an upper bound, so partition `end` may also hold keys below *upper. */
     if (is_range) end = MIN(end + 1, rule->bound_count);
     for (; at < end; at++) marks[rule->bounds[at].place] = 1;
 }

@@ -171,8 +171,9 @@ static bool contains_column(const uint16_t *columns, uint16_t count, uint16_t co
     return false;
 }
 
-/* Lists the base columns of a unique index's index table and returns their count. The index's
- * columns come first, then the remaining primary key columns. */
+/* A unique index keeps its entries in an internal table. This function lists the base table's
+ * columns that the internal table has, and returns their count. The index's columns come first,
+ * then the remaining primary key columns. */
 static uint16_t unique_columns(const struct table_definition *table, uint32_t index,
                                uint16_t *columns) {
     if (index_is_multi_valued(&table->indexes[index])) {
@@ -190,8 +191,8 @@ static uint16_t unique_columns(const struct table_definition *table, uint32_t in
     return count;
 }
 
-/* Builds the primary key of a unique index's index table. `base` is the column list from
- * unique_columns. */
+/* Builds the primary key of the internal table that holds a unique index's entries. `base` is the
+ * column list from unique_columns. */
 static struct index_definition *unique_primary(const struct index_definition *unique,
                                                const uint16_t *base, uint16_t count,
                                                struct arena *arena) {
@@ -259,8 +260,9 @@ static bool text_legal(struct slice text) {
     return charset_check(CHARSET_UTF8MB4, text) == text.size;
 }
 
-/* Returns whether a default or absent value is legal for the column. NULL always is, because in a
- * NOT NULL column it means that there is no such value. */
+/* Returns whether a value is legal as the column's default, or as its absent_value (its value in
+ * rows that do not store it). NULL always is, because in a NOT NULL column it means that there is
+ * no such value. */
 static bool column_value_legal(const struct column_definition *column, const struct value *value) {
     return value->kind == VALUE_NULL || value_fits(value, &column->type);
 }
@@ -319,8 +321,8 @@ static bool index_legal(const struct table_definition *table, uint32_t place) {
     return text_legal(index->comment);
 }
 
-/* Validates a SPATIAL key. Its id must not be 0, or table_with_spatial_keys would put it before the
- * primary key. */
+/* Validates a SPATIAL key. Its id is the count of indexes declared before it, so the id 0 is
+ * illegal: table_with_spatial_keys would put that key before the primary key. */
 static bool spatial_key_legal(const struct table_definition *table,
                               const struct index_definition *key) {
     if (key->kind != INDEX_SPATIAL || key->id == 0 || key->part_count != 1) return false;

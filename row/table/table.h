@@ -22,14 +22,16 @@
 
 #define TABLE_COLUMN_COUNT_MAX 4096
 #define TABLE_INDEX_COUNT_MAX  65 /* the primary key and 64 secondary indexes */
-/* MySQL's 16 parts, plus the key list column of an inverted index */
+/* MySQL's 16 columns, plus the hidden column that lists a row's keys for an inverted index such as
+ * FULLTEXT. */
 #define INDEX_PART_COUNT_MAX  17
 #define TABLE_CHECK_COUNT_MAX 4096
 #define TABLE_FOREIGN_KEY_MAX 4096
 /* A longer key fails with ER_TOO_LONG_KEY (1071), as in MySQL. */
 #define INDEX_KEY_BYTES_MAX 3072
 #define PARTITION_COUNT_MAX 1024 /* counts subpartitions, if the table has them */
-/* the most physical tables of one definition (struct stored_table) */
+/* The most physical tables that the shards store for one table: one for its rows and one for each
+ * unique index, repeated for each partition (struct stored_table). */
 #define TABLE_STORED_MAX 8192
 
 enum default_kind {
@@ -56,7 +58,7 @@ struct column_definition {
     uint8_t default_kind; /* enum default_kind */
     uint8_t options;      /* enum column_option */
     struct value default_value;
-    /* The column's value in rows that end before it. For a column from ADD COLUMN this is the
+    /* The column's value in rows that do not store it. For a column from ADD COLUMN this is the
      * default at that time, and it never changes afterwards. For a column from CREATE TABLE it is
      * NULL, so such a column is always stored if it is NOT NULL. */
     struct value absent_value;
@@ -66,18 +68,21 @@ struct column_definition {
 
 enum index_kind {
     INDEX_PRIMARY = 0,
-    INDEX_UNIQUE = 1,  /* enforced by an index table whose primary key is the index's columns */
+    /* enforced by an internal table (the index table) whose primary key is the index's columns */
+    INDEX_UNIQUE = 1,
     INDEX_ORDERED = 2, /* a B+tree in each shard, over that shard's rows */
     /* A B+tree with one entry for each key in a row's key list (key_list.h), as for FULLTEXT. A row
      * with an empty list also has one entry. The first index part is the list's column, and the
      * other parts are the columns from which the keys are derived. */
     INDEX_INVERTED = 3,
-    /* A SPATIAL key has no entries, so it is in spatial_keys and not in the indexes of a table. */
+    /* A SPATIAL key is only recorded in the definition, and no index entries are stored for it. So
+     * it is in a table's spatial_keys and not in its indexes. */
     INDEX_SPATIAL = 4,
 };
 /* The states that an index passes during an online schema change: delete-only, write-only,
- * backfill, public. At most two adjacent schema versions are in use at a time (V3). The states are
- * those of Rae et al., "Online, Asynchronous Schema Change in F1", VLDB 2013. */
+ * backfill, and public (complete and usable by queries). At most two adjacent schema versions are
+ * in use at a time (V3). The states are those of Rae et al., "Online, Asynchronous Schema Change in
+ * F1", VLDB 2013. */
 enum index_state {
     INDEX_PUBLIC = 0,
     INDEX_DELETE_ONLY = 1,
@@ -108,7 +113,8 @@ struct index_definition {
     uint8_t names_btree; /* declared with USING BTREE, which SHOW CREATE TABLE repeats */
     uint16_t part_count;
     const struct index_part *parts;
-    uint64_t index_table_id; /* UNIQUE: the id of the index table with its entries; otherwise 0 */
+    /* For a UNIQUE index: the id of the internal table that holds its entries. Otherwise 0. */
+    uint64_t index_table_id;
     struct slice comment;
 };
 
@@ -133,14 +139,15 @@ static inline uint16_t index_list_column(const struct index_definition *index) {
 }
 
 /* A CHECK or FOREIGN KEY constraint that ALTER TABLE adds to an existing table is pending until it
- * becomes public. A pending constraint is not shown to users and may still be rolled back. */
+ * becomes public, which means fully in force. A pending constraint is not shown to users and may
+ * still be rolled back. */
 enum constraint_state {
     CONSTRAINT_PUBLIC = 0,
     /* Existing rows are not validated yet. The constraint rejects new violations, but performs no
      * CASCADE or SET NULL. */
     CONSTRAINT_UNVALIDATED = 1,
-    /* A foreign key on a new column that is NULL in all rows. A statement that sets the column
-     * waits until the key is public. */
+    /* A foreign key that is being added on a new column, which is NULL in all rows. A statement
+     * that sets the column waits until the key is fully in force (CONSTRAINT_PUBLIC). */
     CONSTRAINT_UNUSED = 2,
     /* A foreign key added with foreign_key_checks = 0. It needs no validation and only waits for
      * its index. */
@@ -152,12 +159,13 @@ struct check_definition {
     struct slice name; /* the declared name, or <table>_chk_<ordinal> with the current table name */
     uint32_t ordinal;  /* the number in a generated name; 0 if the name was declared */
     uint8_t is_enforced;
-    /* An enum constraint_state. A pending constraint with is_enforced = 0 is changing from NOT
-     * ENFORCED to ENFORCED. */
+    /* An enum constraint_state. A constraint that is not CONSTRAINT_PUBLIC and has is_enforced = 0
+     * is being changed from NOT ENFORCED to ENFORCED. */
     uint8_t state;
     struct slice text; /* the condition as SQL text, printed from the parse tree */
 };
-/* Returns whether writes must satisfy the CHECK, which holds if it is enforced or pending. */
+/* Returns whether writes must satisfy the CHECK. They must if it is enforced, or if an ALTER TABLE
+ * is in the middle of adding or enforcing it. */
 static inline bool check_refuses(const struct check_definition *check) {
     return check->is_enforced || check->state != CONSTRAINT_PUBLIC;
 }
@@ -200,15 +208,16 @@ enum partitioning_flag {
     PARTITIONING_COUNT_OMITTED = 16, /* declared without a count, so there is one partition */
 };
 /* A partition or subpartition. The shards store its rows as a separate table, and it has its own
- * index table for each unique index. That enforces uniqueness across partitions, because every
- * unique key includes all partitioning columns. */
+ * internal table for the entries of each unique index. That is enough for uniqueness across
+ * partitions, because every unique key includes all partitioning columns, so equal keys fall into
+ * the same partition. */
 struct partition_definition {
     struct slice name;
     struct slice sub_name; /* the name of this subpartition of `name`, or empty */
     struct slice comment;
     uint64_t table_id; /* 0 for a new partition, until the controller assigns an id */
-    /* The ids of the partition's index tables, in the order of the table's indexes. NULL for a new
-     * partition. */
+    /* The ids of the internal tables that hold the partition's unique index entries, in the order
+     * of the table's indexes. NULL for a new partition. */
     const uint64_t *index_table_ids;
     /* For RANGE, the values are the upper bound, one per column, and missing trailing values mean
      * MAXVALUE. For LIST, they are the listed tuples in sequence, with one value per column. */
@@ -230,7 +239,8 @@ struct partitioning {
     const struct partition_definition *items;
     const struct partitioning *sub; /* SUBPARTITION BY HASH or KEY, or NULL; it has no items */
 };
-/* Returns the number of items that each partition has: its count of subpartitions, or 1. */
+/* Returns the number of entries in `items` that each partition has: its count of subpartitions, or
+ * 1. */
 static inline uint32_t partitioning_width(const struct partitioning *partitioning) {
     return partitioning->sub == NULL ? 1 : partitioning->sub->count;
 }
@@ -240,8 +250,8 @@ bool partitioning_has_column(const struct partitioning *partitioning, uint32_t c
 
 /* The flags of a table. */
 enum table_option {
-    /* An internal table that users do not see: an index table, a partition, or a copy that ALTER
-     * TABLE is building. */
+    /* An internal table that users do not see: the entries of a unique index, a partition, or a
+     * copy that ALTER TABLE is building. */
     TABLE_HIDDEN = 1,
     TABLE_FROZEN = 2,     /* read-only, because ALTER TABLE is copying its rows */
     TABLE_VIEW = 4,       /* describes the columns of a view; never stored */
@@ -256,7 +266,8 @@ struct table_definition {
     uint64_t creation_version;
     /* This number is stored with the definition, but no code assigns it a value other than 0. */
     uint64_t bucket_map_version;
-    uint64_t base_table_id; /* for an index table or a partition: the owning table; else 0 */
+    /* For a partition or the internal table of a unique index: the owning table. Otherwise 0. */
+    uint64_t base_table_id;
     struct slice database, name;
     struct slice comment;
     struct slice storage_options; /* ROW_FORMAT and similar: sql/catalog/storage_option.h */
@@ -277,7 +288,8 @@ struct table_definition {
     const struct column_definition *columns;
     const struct index_definition *indexes; /* indexes[0] is the primary key */
     /* The SPATIAL keys, which only DDL, SHOW and index hints use. The id of a SPATIAL key is the
-     * number of `indexes` that were declared before it. */
+     * count of ordinary indexes that were declared before it, which preserves the declared order.
+     */
     const struct index_definition *spatial_keys;
     uint16_t spatial_key_count;
     uint16_t check_count, foreign_key_count;
@@ -295,12 +307,13 @@ struct slice table_foreign_key_name(struct slice table, uint32_t ordinal, struct
 const struct check_definition **table_checks_by_name(const struct table_definition *table,
                                                      struct arena *arena);
 
-/* These two return whether the table has a constraint in the given state, or in any state other
- * than public (table_constraint.c). */
+/* The first returns whether the table has a constraint in the given state. The second returns
+ * whether it has a pending one, which an ALTER TABLE is still adding (table_constraint.c). */
 bool table_has_constraint(const struct table_definition *table, enum constraint_state state);
 bool table_has_pending_constraints(const struct table_definition *table);
-/* These two return the definition with its pending constraints rolled back, or made public. If
- * there are any, the result has new constraint lists in `arena`. */
+/* Pending constraints are those that an ALTER TABLE is still adding. These two return the
+ * definition with them rolled back, or fully in force. If there are any, the result has new
+ * constraint lists in `arena`. */
 struct table_definition table_without_pending(const struct table_definition *table,
                                               struct arena *arena);
 struct table_definition table_with_pending(const struct table_definition *table,

@@ -350,7 +350,7 @@ enum status table_read_head(struct slice bytes, struct table_head *head_out) {
     head_out->database = reader_slice(&reader);
     head_out->name = reader_slice(&reader);
     (void)reader_slice(&reader);                  /* skip the table's comment */
-    if (format >= 5) (void)reader_slice(&reader); /* and its storage options */
+    if (format >= 5) (void)reader_slice(&reader); /* skip the table's storage options */
     (void)reader_varint(&reader);
     (void)reader_varint(&reader);
     head_out->options = (uint32_t)reader_varint(&reader);

@@ -1,9 +1,9 @@
 /* charset.c: character sets: their names, string lengths, validation, conversion and case mapping.
  *
  * There are three groups of character sets. binary, ascii, utf8mb3 and utf8mb4 need no tables. The
- * single-byte sets have the code points of their upper halves in single_byte.def. The recoded sets,
- * such as utf16, gbk and sjis, are held as UTF-8 internally (charset_codes.c), and converting them
- * to or from binary produces or reads their native bytes.
+ * single-byte sets have the code points of their upper halves in single_byte.def. The remaining
+ * ("recoded") sets, such as utf16, gbk and sjis, are held as UTF-8 internally (charset_codes.c),
+ * and converting them to or from binary produces or reads their native bytes.
  *
  * Conversion goes through Unicode code points. It returns the input unchanged where the bytes would
  * be the same, as for pure ASCII or from utf8mb3 to utf8mb4.

@@ -214,8 +214,8 @@ static bool is_japanese_euc(uint8_t charset) {
     return charset == CHARSET_UJIS || charset == CHARSET_EUCJPMS;
 }
 
-/* Returns the native code of the non-ASCII character at `at` and stores its size in *size_out.
- * Returns 0 if the bytes are ill-formed. */
+/* Returns the native code (the bytes as a 16-bit number) of the non-ASCII character at `at`, and
+ * stores its size in *size_out. Returns 0 if the bytes are ill-formed. */
 static uint32_t code_at(uint8_t charset, const uint8_t *at, const uint8_t *end,
                         uint32_t *size_out) {
     const struct form *form = &forms[charset];
@@ -249,8 +249,8 @@ static uint32_t put_code(uint8_t charset, uint32_t code, uint8_t *to) {
     return size + 2;
 }
 
-/* Returns the native code for a code point. Returns 0 if the set lacks the character or encodes it
- * in four bytes. */
+/* Returns the native code (the character's bytes in this set, as a 16-bit number) for a code point.
+ * Returns 0 if the set lacks the character or encodes it in four bytes. */
 static uint32_t code_of_point(uint8_t charset, uint32_t point) {
     return point < 0x10000 ? number_at(tables[charset].codes, point) : 0;
 }
@@ -298,8 +298,9 @@ uint32_t native_char_put(uint8_t charset, uint32_t internal, uint8_t *to) {
     return put_code(charset, code == 0 ? '?' : code, to);
 }
 
-/* Returns whether an internal code point has the form U+F0000 + native code. Only character sets
- * that are limited to the Basic Multilingual Plane use that form. */
+/* Returns whether an internal code point has the form U+F0000 + native code, which stands for a
+ * character without a reversible Unicode mapping. Only character sets that are limited to the Basic
+ * Multilingual Plane use that form. */
 static bool is_code(uint8_t charset, uint32_t internal) {
     bool has_codes =
         charset == CHARSET_UCS2 || (tables[charset].points != NULL && charset != CHARSET_GB18030);

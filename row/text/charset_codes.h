@@ -1,4 +1,4 @@
-/* charset_codes.h: the native encodings of the recoded character sets.
+/* charset_codes.h: the native encodings of the character sets that are held as UTF-8 internally.
  *
  * Strings in ucs2, utf16, utf32, swe7 and the East Asian sets (charset_is_recoded) are held as
  * UTF-8 internally. These functions convert one character between its native bytes and its internal
@@ -14,18 +14,22 @@
 #define NATIVE_BYTES_MAX 4 /* the longest native encoding of a character */
 #define POINT_NONE       UINT32_MAX
 
-/* Decodes the native character at `at`, which must be before `end`. Returns its internal code point
- * and stores its size in *size_out. */
+/* Decodes the character at `at`, which is in the set's own (native) encoding and must be before
+ * `end`. Returns the code point under which Tessera holds it in UTF-8, and stores its size in
+ * *size_out. */
 uint32_t native_char_at(uint8_t charset, const uint8_t *at, const uint8_t *end, uint32_t *size_out);
-/* Writes the native bytes of an internal code point and returns their count. */
+/* Writes a character in the set's own (native) encoding and returns the number of bytes. `internal`
+ * is the code point under which Tessera holds the character in UTF-8. */
 uint32_t native_char_put(uint8_t charset, uint32_t internal, uint8_t *to);
-/* Returns the Unicode code point for an internal code point, or POINT_NONE if Unicode lacks the
- * character. */
+/* Returns the Unicode code point for the code point under which Tessera holds a character
+ * internally. The two differ only for characters without a reversible Unicode mapping. Returns
+ * POINT_NONE if Unicode lacks the character. */
 uint32_t point_of_internal(uint8_t charset, uint32_t internal);
 /* Returns whether an internal code point stands for a character of this character set. */
 bool charset_has(uint8_t charset, uint32_t internal);
 
-/* Returns the 16-bit native code of an internal code point. Returns 0 if the set lacks the
+/* Returns a character's bytes in the set's own (native) encoding, as a 16-bit number. `internal` is
+ * the code point under which Tessera holds the character in UTF-8. Returns 0 if the set lacks the
  * character or encodes it in four bytes. */
 uint32_t native_code_of(uint8_t charset, uint32_t internal);
 
@@ -54,7 +58,8 @@ uint32_t internal_point_at(const uint8_t *at, const uint8_t *end, uint32_t *size
 CODE_TABLES(CODE_TABLE_DECLARE)
 #undef CODE_TABLE_DECLARE
 extern const uint16_t code_pages[];
-/* Each range of four-byte codes has the index of its first code, then that code's code point. */
+/* The ranges of gb18030's four-byte codes. Each has the index of its first code, and then that
+ * code's Unicode code point. */
 extern const uint16_t gb18030_ranges[GB18030_RANGE_COUNT][2];
 
 #endif

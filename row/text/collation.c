@@ -37,7 +37,8 @@
 
 #define WEIGHT_END (-1)
 enum { RUN_LESS = 1, RUN_END = 2, RUN_GREATER = 3 };
-#define RUN_COUNT_LONG 255 /* marks a run whose length follows in four bytes */
+/* In a sort key, this count marks a long run of spaces, whose length follows in four bytes. */
+#define RUN_COUNT_LONG 255
 #define ALIKE_BYTES    256
 #define HASH_CHUNK     128
 #define WEIGHTS_BYTES  262144 /* the input that is processed in one piece */
@@ -172,8 +173,8 @@ static uint32_t weight_bytes(const struct collation *collation) {
                : 1;
 }
 
-/* Returns whether the collation uses Unicode weights without a tailoring. A character's weights
- * then do not depend on its neighbours. */
+/* Returns whether the collation uses the default Unicode weights, without a language's changes (a
+ * tailoring). A character's weights then do not depend on its neighbours. */
 static bool is_plain_ducet(const struct collation *collation) {
     return collation->order == COLLATION_ORDER_DUCET && collation->tailoring == NULL;
 }
@@ -245,7 +246,7 @@ static size_t back_to_character(struct slice text, size_t at) {
 }
 
 /* Returns whether the byte at `at` is an ASCII character that does not begin a contraction in this
- * string. */
+ * string. A contraction is a sequence that sorts as one letter, such as Czech "ch". */
 static bool begins_no_contraction(const struct collation *collation, struct slice text, size_t at) {
     const uint8_t *next = text.data + at + 1, *after = next;
     const uint32_t *elements;
@@ -254,9 +255,10 @@ static bool begins_no_contraction(const struct collation *collation, struct slic
     return after == next;
 }
 
-/* Shortens a common prefix of `at` bytes so that no contraction crosses its end (COLLATION-4). A
- * contraction has at most four characters, so the prefix may end after three that begin none.
- * Returns 0 if there is no such point within 64 bytes. */
+/* Shortens a common prefix of `at` bytes so that no contraction (a sequence that sorts as one
+ * letter, such as Czech "ch") crosses its end (COLLATION-4). A contraction has at most four
+ * characters, so the prefix may end after three characters that begin none. Returns 0 if there is
+ * no such point within 64 bytes. */
 static size_t back_to_contraction_boundary(const struct collation *collation, struct slice a,
                                            struct slice b, size_t at) {
     const size_t enough = ARRAY_COUNT(collation->tailoring->entries->points) - 1, looks_max = 64;
@@ -377,7 +379,8 @@ uint64_t collation_abbreviated_key(uint16_t id, struct slice text,
                (uint64_t)weights[text.data[2]] << 16 | weights[text.data[3]];
     }
     const uint32_t bits = 8 * weight_bytes(collation);
-    /* Pad a short string as the comparison does (COLLATION-1). */
+    /* Under PAD SPACE, pad a short string with the weight of a space, as the comparison does
+     * (COLLATION-1). */
     const int32_t after = MAX(pad_weight(collation), 0);
     struct cursor cursor;
     cursor_open(&cursor, collation, text, 1);
@@ -557,7 +560,8 @@ static size_t key_of_ascii(const uint16_t *weights, struct slice text, struct bu
     for (; at < text.size && text.data[at] < 0x80; at++) {
         uint16_t weight = weights[text.data[at]];
         store_be16(to, weight);
-        to += weight == 0 ? 0 : 2; /* A zero weight is overwritten by the next one (COLLATION-3). */
+        /* A character with weight 0 is ignored, so the next weight overwrites it (COLLATION-3). */
+        to += weight == 0 ? 0 : 2;
     }
     out->size = (size_t)(to - out->data);
     return at;
@@ -629,8 +633,8 @@ bool collation_weights(struct weights_reader *reader, struct buffer *out) {
     return ++reader->level < collation->levels;
 }
 
-/* Removes the trailing characters of a LIKE prefix that could begin a contraction, because their
- * weights depend on the characters that follow (COLLATION-4). */
+/* Removes the trailing characters of a LIKE prefix that could begin a contraction, such as the c of
+ * Czech "ch", because their weights depend on the characters that follow (COLLATION-4). */
 static struct slice prefix_before_contraction(const struct collation *collation,
                                               struct slice prefix) {
     const struct tailoring *tailoring = collation->tailoring;

@@ -1,8 +1,8 @@
 /* collation.h: character sets and collations: comparison, hashing, sort keys, LIKE and search.
  *
  * Ids and names are MySQL's, because clients send and receive them. A string is stored in its
- * column's character set, except that the recoded sets (charset_is_recoded) are held as UTF-8.
- * Strings are validated on input by charset_check, but these functions tolerate any bytes.
+ * column's character set, except that sets such as utf16 and gbk (charset_is_recoded) are held as
+ * UTF-8. Strings are validated on input by charset_check, but these functions tolerate any bytes.
  *
  * DUCET is the default weight table of the Unicode Collation Algorithm (Unicode Technical Standard
  * #10). The collations order strings as follows; see also docs/reference/mysql-compatibility.md.
@@ -56,7 +56,7 @@ enum charset_id {
     CHARSET_LATIN1,
     CHARSET_UTF8MB3,
     CHARSET_UTF8MB4,
-    /* These sets, up to swe7, are recoded: they are held as UTF-8 (charset_codes.c). */
+    /* Strings in these sets, up to swe7, are held as UTF-8 internally (charset_codes.c). */
     CHARSET_UCS2,
     CHARSET_UTF16,
     CHARSET_UTF16LE,
@@ -140,10 +140,11 @@ struct collation {
     bool is_default; /* the default collation of its character set */
     bool is_binary;  /* binary or a *_bin collation */
     const char *name;
-    const uint8_t *table8;             /* for COLLATION_ORDER_TABLE8: 256 weights */
-    const struct ducet *ducet;         /* for COLLATION_ORDER_DUCET: the weight table */
-    const struct tailoring *tailoring; /* a language's changes to `ducet`, or NULL */
-    uint8_t codes;                     /* for COLLATION_ORDER_CODES: enum collation_codes */
+    const uint8_t *table8;     /* for COLLATION_ORDER_TABLE8: 256 weights */
+    const struct ducet *ducet; /* for COLLATION_ORDER_DUCET: the weight table */
+    /* a language's changes to the default Unicode weights in `ducet`, or NULL */
+    const struct tailoring *tailoring;
+    uint8_t codes; /* for COLLATION_ORDER_CODES: enum collation_codes */
 };
 struct charset {
     uint8_t id;
@@ -216,8 +217,8 @@ bool collation_like_long(uint16_t id, struct slice text, struct slice pattern, u
 struct like_search;
 struct like_search *collation_like_open(uint16_t id, struct slice text, struct slice pattern,
                                         uint32_t escape, struct arena *arena);
-/* Lets the match also yield within a step. One step may read an arbitrarily long part of the
- * pattern. */
+/* Lets the LIKE match also yield to other fibers within one collation_like_step, because one step
+ * may read an arbitrarily long part of the pattern. */
 void collation_like_set_waiter(struct like_search *search, struct waiter *waiter);
 MUST_USE enum status collation_like_step(struct like_search *search, bool *matches_out);
 /* Returns whether matching may take time proportional to the text length times the pattern length.
@@ -236,11 +237,12 @@ struct collation_search {
     uint16_t id;
     struct slice text, needle;
     struct rolling_hash whole, from, to;
-    /* `read` is the number of hashed bytes of the search string. The other two are the start and
-     * end of the current window in `text`. */
+    /* `read` is the number of hashed bytes of the search string. `at` and `window_end` are the
+     * start and end of the current window in `text`. */
     size_t read, at, window_end;
 };
-/* The longest search string for memmem, whose setup cannot yield and grows with that length. */
+/* The longest search string that is passed to memmem. The time of memmem's setup grows with that
+ * length, and it cannot yield to other fibers. */
 #define SEARCH_BYTES_SHORT 262144
 void collation_search_open(struct collation_search *search, uint16_t id, struct slice text,
                            struct slice needle);
@@ -274,11 +276,12 @@ size_t charset_check(uint8_t charset, struct slice text);
 /* Converts a string between character sets. *out is the input itself if no byte changes, and is
  * otherwise allocated in `arena`. Returns TRUNCATED if the target set lacks a character, and
  * INVALID for ill-formed input. In both cases the character becomes '?'. Ill-formed bytes that go
- * into a recoded set may be preserved instead, so that charset_check finds them. */
+ * into a set that is held as UTF-8 internally, such as UCS-2, may be preserved instead, so that
+ * charset_check finds them. */
 MUST_USE enum status charset_convert(uint8_t from, uint8_t to, struct slice text,
                                      struct arena *arena, struct slice *out);
-/* The context for the two functions below. They work like charset_check and charset_convert, but
- * process a long string in pieces and yield between them. */
+/* The context for charset_check_yielding and charset_convert_yielding. They work like charset_check
+ * and charset_convert, but process a long string in pieces and yield between them. */
 struct waiter;
 struct charset_work {
     struct arena *arena;

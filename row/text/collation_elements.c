@@ -47,12 +47,13 @@ static uint32_t implicit_elements(uint32_t c, uint32_t *made) {
         second = (c - 0x18b00) | 0x8000;
     }
     made[0] = first << 14 | ELEMENT_COMMON;
-    made[1] = second << 14; /* has only a primary weight */
+    made[1] = second << 14; /* the second element has only a primary weight */
     return 2;
 }
 
-/* Computes implicit elements for DUCET 4 and 5.2 as MySQL does. Hangul syllables get no special
- * treatment, and in version 4 all characters above U+FFFF share one weight. */
+/* Computes the collation elements of a code point that the Unicode weight table (DUCET) of version
+ * 4 or 5.2 lacks, as MySQL does. Hangul syllables get no special treatment, and in version 4 all
+ * characters above U+FFFF share one weight. */
 static uint32_t old_implicit_elements(const struct ducet *ducet, uint32_t c, uint32_t *made) {
     bool is_core = c >= 0x4e00 && c <= 0x9fa5, is_other = c >= 0x3400 && c <= 0x4db5;
     uint32_t base = is_core ? 0xfb40 : is_other ? 0xfb80 : 0xfbc0;
@@ -100,8 +101,8 @@ uint32_t tailored_first(const struct tailoring *tailoring, uint32_t code_point) 
     return is_there ? low : tailoring->count;
 }
 
-/* Returns whether the remaining characters of a contraction follow at `at`. If so, it stores the
- * position after them. */
+/* Returns whether the remaining characters of a contraction (a sequence that sorts as one letter,
+ * such as Czech "ch") follow at `at`. If so, it stores the position after them. */
 static bool tailored_follows(const struct tailored *entry, uint8_t charset, const uint8_t *at,
                              const uint8_t *end, const uint8_t **end_out) {
     for (uint32_t i = 1; i < ARRAY_COUNT(entry->points) && entry->points[i] != 0; i++) {

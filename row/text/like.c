@@ -163,8 +163,8 @@ static struct segment segment_at(const struct like *like, const uint8_t *at, con
     return segment;
 }
 
-/* Matches a segment at the text position `t`. Returns the end of the match, or NULL if there is
- * none. */
+/* Matches a segment (a piece of the pattern without %) at the text position `t`. Returns the end of
+ * the match, or NULL if there is none. */
 static const uint8_t *match_at(const struct like *like, const struct segment *segment,
                                const uint8_t *t, const uint8_t *t_end) {
     for (const uint8_t *p = segment->start; p < segment->end;) {
@@ -181,9 +181,10 @@ static const uint8_t *match_at(const struct like *like, const struct segment *se
 struct like_search {
     struct like like;
     const uint8_t *t, *t_end, *p_end;
-    struct segment segment; /* the segment that is being searched for, from `t` on */
-    /* The rolling hashes for a long segment: of the segment itself, and of the text up to the start
-     * and the end of the current window. */
+    /* the piece of the pattern between two % that is being searched for, from `t` on */
+    struct segment segment;
+    /* The rolling hashes for a long segment (a piece of the pattern between two %): of the segment
+     * itself, and of the text up to the start and the end of the current window. */
     struct rolling_hash whole, from, to;
     const uint8_t *match_end;
     uint64_t taken; /* the characters examined in the current step */
@@ -196,8 +197,8 @@ static bool is_long(const struct segment *segment) {
     return segment->char_count >= SEGMENT_CHARS_LONG && !segment->has_one;
 }
 
-/* Prepares the search for the current segment, starting at search->t. For a long segment, it hashes
- * the segment and the first window of the text. */
+/* Prepares the search for the current segment (a piece of the pattern between two %), starting at
+ * search->t. For a long segment, it hashes the segment and the first window of the text. */
 static void segment_begin(struct like_search *search) {
     const struct segment *segment = &search->segment;
     const struct like *like = &search->like;
@@ -221,8 +222,8 @@ static void segment_begin(struct like_search *search) {
     }
 }
 
-/* Advances to the next text character that matches the segment's first one, but by at most
- * SEARCH_CHARS_A_STEP. Returns the number of characters skipped. */
+/* Advances to the next text character that matches the first character of the pattern segment being
+ * searched for, but by at most SEARCH_CHARS_A_STEP. Returns the number of characters skipped. */
 static uint64_t skip_others(struct like_search *search) {
     const struct like *like = &search->like;
     uint64_t skipped = 0;
@@ -250,11 +251,12 @@ static bool segment_advance(struct like_search *search) {
     return true;
 }
 
-/* Searches for the leftmost match of the current segment. Returns OK and stores the end of the
- * match, END if there is no match, or BUSY if this step has examined enough characters. */
+/* Searches for the leftmost match of the current segment (a piece of the pattern between two %).
+ * Returns OK and stores the end of the match, END if there is no match, or BUSY if this call has
+ * examined enough characters and the caller may yield. */
 static enum status segment_find(struct like_search *search, const uint8_t **end_out) {
     const struct segment *segment = &search->segment;
-    /* the most work that one position can take */
+    /* The most characters that are compared at one position of the text. */
     uint64_t each = is_long(segment) ? 1 : segment->char_count + 1;
     for (; search->taken < SEARCH_CHARS_A_STEP; search->taken += each) {
         if (!is_long(segment)) search->taken += skip_others(search);
@@ -358,7 +360,7 @@ struct like_search *collation_like_open(uint16_t id, struct slice text, struct s
 
 bool collation_like_long(uint16_t id, struct slice text, struct slice pattern, uint32_t escape,
                          struct work_budget *work_budget) {
-    /* Not zeroed, to save time. Each field is set before its first use. */
+    /* The struct is not zeroed, to save time. Each field is set before its first use. */
     struct like_search search;
     bool matches = false, goes_on = work_budget_spend(work_budget, pattern.size);
     search.like = like_of(id, escape);
@@ -381,7 +383,8 @@ bool collation_like_is_slow(uint16_t id, struct slice pattern, uint32_t escape) 
     struct like like = like_of(id, escape);
     const uint8_t *end = pattern.data + pattern.size;
     if (pattern.size > PATTERN_BYTES_LOOKED) return true;
-    /* The first segment is anchored, so it is never searched for. */
+    /* The pattern before the first % must match at the start of the text, so it is never searched
+     * for. */
     struct segment segment = segment_at(&like, pattern.data, end);
     while (!segment.is_last) {
         segment = segment_at(&like, segment.end + 1, end);

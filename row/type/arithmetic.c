@@ -229,7 +229,8 @@ static bool is_bit_op(enum arithmetic_op op) {
     return op >= ARITHMETIC_BIT_AND && op <= ARITHMETIC_SHIFT_RIGHT;
 }
 
-/* Returns whether an integer result is unsigned. A remainder follows its dividend only. */
+/* Returns whether an integer result is unsigned. A remainder is unsigned only if its dividend is.
+ */
 static bool is_unsigned_result(enum arithmetic_op op, enum number_class a, enum number_class b) {
     if (op == ARITHMETIC_SUB_SIGNED) return false;
     return a == CLASS_UINT || (b == CLASS_UINT && op != ARITHMETIC_MOD);

@@ -309,7 +309,8 @@ static enum status to_set(const struct conversion *c, struct value *out) {
         struct slice text;
         status = text_of(c, &text);
         enum status members = set_of_text(c, text, &bits);
-        /* If no member is named '3', then '3' is a bit mask that selects the first two members. */
+        /* In a SET, a numeric string that names no member is a bit mask. For example, '3' selects
+         * the first two members. */
         uint64_t number;
         if (bits == 0 && text_parse_u64(text, &number) == STATUS_OK && (number & ~known) == 0)
             bits = number;
@@ -643,6 +644,6 @@ bool value_fits(const struct value *value, const struct column_type *type) {
     case COLUMN_BIT: return value->u <= UINT64_MAX >> (64 - type->length);
     case COLUMN_ENUM: return value->u <= type->member_count;
     case COLUMN_SET: return value->u <= UINT64_MAX >> (64 - type->member_count);
-    default: return true; /* JSON */
+    default: return true; /* the column is of type JSON */
     }
 }

@@ -28,10 +28,11 @@ struct convert_options {
     struct waiter *waiter;
 };
 
-/* Converts `value` to `type` and returns one of the statuses above. `options` may be NULL. NULL
- * stays NULL, so the caller must enforce NOT NULL. The caller also applies the session's time zone:
- * a value for a TIMESTAMP column must be a TIMESTAMP, NULL or a DATETIME in UTC. The result either
- * borrows the bytes of `value` or is allocated in `arena`. */
+/* Converts `value` to `type` and returns OK, TRUNCATED, TOO_LARGE, OUT_OF_RANGE, INVALID or
+ * UNSUPPORTED, as the top of this file explains. `options` may be NULL. NULL stays NULL, so the
+ * caller must enforce NOT NULL. The caller also applies the session's time zone: a value for a
+ * TIMESTAMP column must be a TIMESTAMP, NULL or a DATETIME in UTC. The result either borrows the
+ * bytes of `value` or is allocated in `arena`. */
 MUST_USE enum status value_convert(const struct value *value, const struct column_type *type,
                                    const struct convert_options *options, struct arena *arena,
                                    struct value *out);

@@ -21,8 +21,9 @@
 
 static_assert(sizeof(mp_limb_t) == sizeof(uint64_t), "limbs are shared with GMP");
 
-#define WIDE_LIMBS        8
-#define POW10_LIMB_DIGITS 19 /* 10^19 < 2^64 */
+#define WIDE_LIMBS 8
+/* the most decimal digits that fit into one 64-bit limb, since 10^19 < 2^64 */
+#define POW10_LIMB_DIGITS 19
 
 enum sign { SIGN_PLUS, SIGN_MINUS };
 #define SIGN_IF(is_negative) ((is_negative) ? SIGN_MINUS : SIGN_PLUS)
@@ -510,7 +511,8 @@ enum status decimal_div(const struct decimal *a, const struct decimal *b, uint32
     if (y.size == 0) return STATUS_DIVISION_BY_ZERO;
     uint32_t scale = quotient_scale(a->scale, b->scale, increment);
     enum sign sign = SIGN_IF(a->negative != b->negative);
-    /* x / 10^sa / (y / 10^sb) = q / 10^scale, so q = x * 10^(scale + sb - sa) / y */
+    /* With coefficients x and y and scales sa and sb, the quotient's coefficient q satisfies (x /
+     * 10^sa) / (y / 10^sb) = q / 10^scale. So q = x * 10^(scale + sb - sa) / y. */
     CHECK(scale >= a->scale);
     wide_scale_up(&x, scale + b->scale - a->scale);
     struct wide quotient = wide_divide(&x, &y, &rest);
@@ -568,7 +570,7 @@ enum status decimal_fit(const struct decimal *decimal, uint8_t precision, uint8_
 /* --- the stored form --- */
 
 uint32_t decimal_bytes(uint8_t precision) {
-    /* log2(10) bits per digit, rounded up, and a sign bit */
+    /* The coefficient needs log2(10) bits per digit, rounded up, and a sign bit. */
     uint32_t bits = (uint32_t)precision * 33220 / 10000 + 2;
     return (bits + 7) / 8;
 }
