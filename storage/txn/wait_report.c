@@ -11,8 +11,9 @@
 #include "storage/system/wait_edges.h"
 
 #define GROUP_SLOTS 64
-/* Once a list has this many lock holders, its remaining waits are sent without their holders. Each
- * refresh begins at another slot, so every lock's holders are reported eventually. */
+/* Lock waits are reported in one list per group of transaction slots. Once a list has this many
+ * lock holders, its remaining waits are sent without their holders. Each periodic resend begins at
+ * another slot of the group, so every lock's holders are reported eventually. */
 #define GROUP_HOLDERS_MAX 16384
 
 static uint32_t group_count_of(uint32_t slot_count) {
@@ -36,14 +37,16 @@ uint64_t wait_report_deadline(const struct shard *shard) {
 
 /* ---- reports ---- */
 
-/* Appends the lock holders that could be waiting themselves. Returns how many holders it examined.
- */
+/* Appends the ids of the transactions that hold the lock for which `waiter` waits. It omits those
+ * that are no longer active, because they cannot wait and so are in no deadlock. Returns how many
+ * holders it examined. */
 static uint32_t list_holders(struct shard *shard, uint32_t waiter, struct buffer *names,
                              uint32_t *count_out) {
     uint32_t cursor = 0, slot, looked = 0;
     for (; lock_holder_next(shard->locks, waiter, &cursor, &slot); looked++) {
         struct shard_txn *holder = shard->participants->by_slot[slot];
-        /* A prepared holder has blocked a request long enough to be resolved (T8). */
+        /* A prepared holder has now blocked a request for a while, so ask its other participants
+         * for its outcome at once (T8). */
         if (holder->machine.state == TXN_PREPARED)
             participant_finish_by(shard, holder, shard->store->now_us);
         if (holder->machine.state != TXN_ACTIVE) continue;
@@ -53,7 +56,8 @@ static uint32_t list_holders(struct shard *shard, uint32_t waiter, struct buffer
     return looked;
 }
 
-/* Lists the old waits of the current group. Returns the work done, in waits and holders. */
+/* Lists the lock waits of the current group of transaction slots that have lasted at least
+ * WAIT_REPORT_US. Returns the work done, in waits and holders. */
 static uint32_t list_group(struct shard *shard, struct buffer *list, struct buffer *names) {
     const struct wait_report *report = &shard->participants->report;
     uint32_t work = 0;
@@ -107,7 +111,8 @@ void wait_report_on_deadline(struct shard *shard, struct effects *out) {
     uint32_t group_count = group_count_of(shard->writers->slot_count), work = 0;
     for (; report->group < group_count; report->group++) {
         if (lock_wait_count(shard->locks) == 0 && report->sent_count == 0) break;
-        /* The timer stays due, so the next step continues the round. */
+        /* Stop after a bounded amount of work. The timer stays due, so the next call continues the
+         * report at this group. */
         if (work >= STEP_ROWS_MAX) return;
         list.size = 0;
         work += list_group(shard, &list, &names);
@@ -144,10 +149,10 @@ void wait_report_on_victim(struct shard *shard, const struct message *message,
     struct cycle_edge victim, edge;
     if (!shard_is_primary(shard) || !wait_edges_take_edge(&first, &victim)) return;
     while (wait_edges_take_edge(&cycle, &edge)) {
-        if (edge.shard != shard->id)
-            wait_edges_put_edge(&rest, &edge);
+        if (edge.shard != shard->id) wait_edges_put_edge(&rest, &edge);
+        /* This wait has ended since it was reported, so the cycle is no deadlock (DEADLOCK-2). */
         else if (!edge_exists(shard, &edge))
-            return; /* the cycle was a phantom (DEADLOCK-2) */
+            return;
     }
     if (victim.shard != shard->id)
         wait_edges_send_cycle(shard, buffer_slice(&rest), out);

@@ -22,7 +22,8 @@
 struct fake_file {
     struct disk_file file;
     bool is_there; /* whether the file exists in the simulated page cache */
-    /* whether LIST shows it; a log is visible at once, other files when published */
+    /* Whether DISK_LIST shows the file. A log file is visible at once, and any other file once it
+     * is published (synced and renamed). */
     bool is_visible;
     uint8_t *now;     /* the contents that a read returns */
     uint8_t *durable; /* the contents at the last sync */

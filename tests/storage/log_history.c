@@ -31,7 +31,7 @@ uint32_t history_term(const struct world_history *history, uint64_t position) {
 
 void history_apply(struct world_row *rows, const struct world_record *record, uint64_t position) {
     struct world_row *row = &rows[record->key];
-    if (row->position >= position) return; /* the later position wins (D4) */
+    if (row->position >= position) return; /* skip a record that the row already includes (D4) */
     *row = (struct world_row){position, record->value, record->size};
     if (record->deletes) *row = (struct world_row){0};
 }

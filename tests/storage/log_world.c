@@ -53,8 +53,8 @@ static enum status sink_item(void *context, uint16_t shard, const struct item *i
     return STATUS_OK;
 }
 
-/* Applies the tail up to `position`. Applied records stay in the tail for the comparison with the
- * model. */
+/* Applies the recovered log records up to `position` to the recovered rows. Applied records stay in
+ * sunk->tail for the comparison with the model. */
 static void sunk_confirm(struct world_recovered *sunk, uint64_t position) {
     for (uint64_t at = sunk->confirmed + 1; at <= position; at++) {
         if (at <= sunk->tail_base) continue;
@@ -218,15 +218,16 @@ static bool prefix_matches(const struct world_recovered *sunk, const struct worl
     return memcmp(rows, sunk->rows, sizeof(rows)) == 0;
 }
 
-/* Cuts the model back to the recovered prefix. Histories from before a truncation stay valid until
- * the next sync, because a power loss may follow a kill. */
+/* Shortens the model's history to the prefix that recovery restored. The saved histories from
+ * before a log truncation remain acceptable until the next sync, because a power loss may follow
+ * the process kill and undo that truncation. */
 static void shard_go_on(struct log_world *world, struct world_shard *shard,
                         const struct world_recovered *sunk, uint64_t appended) {
     shard->history.count = appended - shard->history.base_position;
     shard->applied = sunk->confirmed;
     shard->synced = 0;
     memcpy(shard->rows, sunk->rows, sizeof(shard->rows));
-    /* as if a new primary had taken over */
+    /* Continue in a new term, as if a new primary had taken over. */
     shard->term = history_term(&shard->history, appended) + 1;
     shard->is_whole = sunk->is_whole;
     shard->whole_after = 0;
@@ -322,7 +323,7 @@ bool world_verify(struct log_world *world) {
         enum status status = redo_shard_add(world->redo, WORLD_SHARD(i));
         CHECK(status == STATUS_OK);
     }
-    /* the log must not report more than it recovered */
+    /* Also check that the log reports no position as synced that recovery did not restore. */
     if (world->failure[0] == 0) note_synced(world);
     return world->failure[0] == 0;
 }
@@ -360,7 +361,8 @@ static void shard_apply(struct log_world *world, uint32_t index, uint64_t positi
 
 static void shard_keep_old(struct log_world *world, struct world_shard *shard) {
     CHECK(shard->old_count < WORLD_OLD_MAX);
-    /* the CUT or RESET record comes after this LSN, and after OPENED */
+    /* Note the LSN at which the truncation (CUT) or RESET record will be written. Right after
+     * recovery, the one-sector batch with the OPENED record comes first. */
     uint64_t floor_lsn = redo_appended_lsn(world->redo);
     if (world->redo->writer.state == REDO_SETTLING) floor_lsn += BATCH_SECTOR_BYTES;
     shard->old[shard->old_count++] = (struct world_old){.history = history_copy(&shard->history),
@@ -446,7 +448,7 @@ static enum status scan_next(void *context, struct buffer *items, size_t bytes) 
     }
     const struct world_shard *shard = &world->shards[world->scan_shard];
     uint16_t id = WORLD_SHARD(world->scan_shard);
-    if (!shard->is_whole && shard->whole_after == 0) { /* the shard has no copy to save yet */
+    if (!shard->is_whole && shard->whole_after == 0) { /* skip a shard whose copy was lost */
         world->scan_shard++;
         return STATUS_OK;
     }

@@ -30,12 +30,15 @@ struct world_shard {
     struct world_row rows[WORLD_KEYS]; /* the rows at position `applied` */
     uint64_t applied, synced;
     uint32_t term;
-    bool is_whole;        /* false from a reset until a checkpoint has saved the new rows */
+    /* False from the moment when a full copy replaces the shard's rows (a reset) until a checkpoint
+     * has saved the new rows. */
+    bool is_whole;
     uint64_t whole_after; /* the number of the first checkpoint begun after the reset, or 0 */
     struct world_old old[WORLD_OLD_MAX];
     uint32_t old_count;
 };
-/* The state of one shard that recovery has delivered to its sink. */
+/* The state of one shard, as rebuilt from the checkpoint items and log records that recovery has
+ * delivered. */
 struct world_recovered {
     bool is_known, is_whole;
     uint64_t confirmed;

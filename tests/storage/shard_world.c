@@ -189,7 +189,7 @@ static bool world_run_message(struct shard_world *world) {
         return true;
     }
     struct world_node *node = world_node(world, item->message->header.to_node);
-    if (node != NULL && node->is_paused) { /* as the kernel would buffer them */
+    if (node != NULL && node->is_paused) { /* queue its messages, as a socket would */
         *node->held_last = item;
         node->held_last = &item->next;
         return true;

@@ -58,7 +58,7 @@ struct shard_world {
     struct configuration_shard shards[WORLD_SHARDS_MAX];
     enum durability durability;
     bool is_formed, daemon_is_ended, is_verbose;
-    /* returns true to drop a message */
+    /* An optional filter that sees each message. It returns true to drop the message. */
     bool (*drops)(struct shard_world *world, const struct message *message);
     void *drops_argument;
     enum planted_fault fault;
@@ -71,7 +71,7 @@ struct shard_world {
     uint64_t fresh_txn_count; /* transaction numbers that world_fresh_txn has returned */
 };
 
-/* with sync durability */
+/* Opens a cluster with the `sync` durability mode. */
 struct shard_world *world_open(uint32_t node_count, uint32_t shard_count);
 struct shard_world *world_open_durable(uint32_t node_count, uint32_t shard_count,
                                        enum durability durability);

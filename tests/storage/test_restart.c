@@ -238,8 +238,8 @@ Test(restart, rows_accepted_by_two_primaries_at_once_fit_both_and_can_be_deleted
     world_close(world);
 }
 
-/* Each allocation size class takes a whole page, so a replica needs a reserve to apply one row of
- * each size. */
+/* Each allocation size class takes a whole page even for one row. So even a full, small store needs
+ * enough reserve to apply one replicated row of each size. */
 Test(restart, a_small_memory_fits_one_allocation_of_each_size_beside_its_rows) {
     struct shard_world *world = world_open(1, 1);
     world->memory_bytes = MIB;

@@ -111,8 +111,8 @@ Test(checkpoint, a_checkpoint_is_due_when_the_log_has_grown) {
     world_close(world);
 }
 
-/* A completed block write must not produce another block, because only deadlines do (CHECKPOINT-5).
- */
+/* The completion of a block's write must not produce another block. Only deadline events do, so
+ * that waiting requests are not delayed (CHECKPOINT-5). */
 Test(checkpoint, a_completed_write_starts_no_more_work_in_the_same_turn) {
     struct log_world *world = world_open(5, 1 * MIB);
     world->block_bytes = 64;

@@ -233,7 +233,8 @@ Test(recovery, stale_batches_of_an_earlier_epoch_are_never_replayed) {
     world_close(world);
 }
 
-/* The batch of a newer format is either the first of its file or follows readable ones. */
+/* Recovery must refuse a log batch that a newer release wrote, and not discard it as an incomplete
+ * write. The test covers such a batch at the start of a file and after readable batches. */
 Test(recovery, a_batch_of_a_newer_format_is_refused_and_not_discarded) {
     enum { CHECKSUM_AT = 4, CHECKED_FROM = 8, FORMAT_AT = 52 };
     for (int is_first = 0; is_first < 2; is_first++) {

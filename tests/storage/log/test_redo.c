@@ -169,7 +169,9 @@ Test(redo, checkpoints_let_segments_be_used_again) {
         }
         uint64_t kept = redo_kept_position(world->redo, WORLD_SHARD(0));
         redo_applied(world->redo, WORLD_SHARD(0), kept);
-        world->shards[0].applied = kept; /* rows do not matter here */
+        /* Advance the model's position without updating its rows, which this test does not check.
+         */
+        world->shards[0].applied = kept;
         world_checkpoint(world);
     }
     world_settle(world);

@@ -157,8 +157,8 @@ static uint64_t required_by_primary(struct shard_world *world) {
     return replica.required;
 }
 
-/* Commits must wait for a learner from the moment when the controller may add it to the in-sync set
- * (R1). */
+/* Commits must wait for a learner before the controller is asked to add it to the in-sync set,
+ * because from then on it could become the primary (R1). */
 Test(replica, commits_wait_for_a_learner_before_it_is_in_sync) {
     struct shard_world *world = world_with_table(2);
     world_kill(world, 1);
@@ -277,7 +277,8 @@ static bool of_proposals(struct shard_world *world, const struct message *messag
     return message->header.kind == MESSAGE_PROPOSE;
 }
 
-/* If the primary died now, the controller would rely on this replica's log (REPLICA-6). */
+/* While the controller still counts a restarted replica as in sync, it may make that replica the
+ * primary. The replica must therefore not discard its log to receive a full copy (REPLICA-6). */
 Test(replica, an_in_sync_replica_never_discards_its_log_for_a_copy) {
     struct shard_world *world = world_with_table(2);
     for (uint32_t id = 1; id <= 100; id++) cr_assert_eq(put_now(world, id, 5), STATUS_OK);
@@ -298,7 +299,9 @@ Test(replica, an_in_sync_replica_never_discards_its_log_for_a_copy) {
     world_close(world);
 }
 
-/* With a partial log, a replica with a new disk could be chosen as primary (REPLICA-6). */
+/* A replica with a new disk must get no log records while the controller still counts it as in
+ * sync. A partial log would make it look complete, and it could be chosen as primary (REPLICA-6).
+ */
 Test(replica, a_replica_with_a_new_disk_gets_no_log_while_it_counts_as_in_sync) {
     struct shard_world *world = world_with_table(2);
     for (uint32_t id = 1; id <= 100; id++) cr_assert_eq(put_now(world, id, 5), STATUS_OK);
@@ -388,8 +391,8 @@ Test(replica, a_latest_read_is_not_answered_without_a_leader_check) {
     world_close(world);
 }
 
-/* While a backup is silent, the held replies must use bounded memory, and further reads must be
- * refused at once (LEADER-CHECK-3). */
+/* While a backup is silent, replies pile up waiting for a leader check. They must use bounded
+ * memory, and further reads must be refused at once (LEADER-CHECK-3). */
 Test(replica, a_full_queue_of_leader_checks_refuses_the_request) {
     enum { READS = 70, POINTS = 52 }; /* each reply is about a megabyte */
     struct shard_world *world = world_with_table(2);
@@ -452,8 +455,8 @@ Test(replica, lost_appends_and_confirms_are_recovered) {
     world_close(world);
 }
 
-/* Drops the messages that would remove a dead replica, so that its old incarnation stays required
- * until the new one is in sync. */
+/* Drops the messages that would remove a dead replica from the in-sync set. The primary then keeps
+ * waiting for the dead process until the restarted one is in sync. */
 static bool drop_ends(struct shard_world *world, const struct message *message) {
     (void)world;
     return message->header.kind == MESSAGE_PEER ||
@@ -461,7 +464,9 @@ static bool drop_ends(struct shard_world *world, const struct message *message) 
             message->propose.proposal_kind == PROPOSAL_REMOVE_IN_SYNC);
 }
 
-/* A learner that becomes required during a leader check must be asked to confirm that round too. */
+/* If commits begin to wait for a learner while a leader check is in progress, the learner must be
+ * asked to confirm that check too. Otherwise the read that waits for the check is never answered.
+ */
 Test(replica, a_read_while_a_replica_rejoins_is_answered_whenever_it_comes) {
     for (uint64_t messages = 0; messages < 40; messages++) {
         struct shard_world *world = world_with_table(2);
@@ -502,7 +507,9 @@ Test(replica, rows_of_a_dropped_table_are_freed_on_idle_backups_too) {
     world_close(world);
 }
 
-/* An idle primary can be silent for longer than the learner's JOIN timeout. */
+/* An idle primary can be silent for longer than a learner waits before it asks to join again. A
+ * learner that is writing the checkpoint of its received copy must not ask, because that would
+ * restart the copy. */
 Test(replica, a_copy_is_not_asked_for_again_while_its_checkpoint_is_made) {
     struct shard_world *world = world_with_table(2);
     struct shard learner = *world_shard(world, 1, 1);
@@ -515,8 +522,9 @@ Test(replica, a_copy_is_not_asked_for_again_while_its_checkpoint_is_made) {
     world_close(world);
 }
 
-/* A second shard's copy abandons the checkpoint that the first copy waits for. The first must then
- * request another, instead of waiting until one is due. */
+/* A received copy of a shard becomes durable with a checkpoint. When a second shard begins a copy,
+ * that checkpoint is abandoned. The first shard must then request another, instead of waiting until
+ * one is due. */
 Test(replica, a_copy_whose_checkpoint_was_abandoned_asks_for_another) {
     struct shard_world *world = world_with_table(1);
     struct shard *shard = world_shard(world, 0, 1);
@@ -599,7 +607,8 @@ Test(replica, a_replica_that_needs_a_damaged_part_of_the_log_gets_a_copy) {
     world_close(world);
 }
 
-/* Tests the write throttling of REPLICA-PACE-1. */
+/* The primary must delay commits while a learner catches up too slowly, and shorten the delay once
+ * the learner gains quickly (REPLICA-PACE-1). */
 Test(replica, commits_wait_a_little_for_a_learner_that_falls_behind) {
     struct shard_world *world = world_with_table(2);
     struct shard *primary = world_shard(world, 0, 1);

@@ -607,8 +607,8 @@ Test(fragment, a_backfilled_index_tells_old_versions_apart) {
     test_table_close(&table);
 }
 
-/* A write can fail on the row itself, on a tree node or on a hash group. In each case it must leave
- * nothing allocated. */
+/* A write can run out of memory for the row itself, for a B+ tree node or for a hash bucket. In
+ * each case it must leave nothing allocated. */
 Test(fragment, a_full_memory_is_filled_emptied_and_filled_again) {
     static const uint32_t sizes[] = {0, 5, 40, 300, 2500};
     uint8_t note[2500];
@@ -646,8 +646,9 @@ Test(fragment, a_full_memory_is_filled_emptied_and_filled_again) {
     }
 }
 
-/* A row that is too large for inline space is directly followed by another allocation. A version
- * there must not be mistaken for the row's inline version. */
+/* A row normally has space for one version in its own allocation (the inline version). A large row
+ * has none, so the next bytes belong to another allocation. A version there must not be mistaken
+ * for the row's inline version. */
 Test(fragment, an_adjacent_version_is_not_taken_for_the_inline_one) {
     static const uint8_t key_bytes[8]; /* makes the row's allocation the same size as a tombstone */
     struct test_table table;

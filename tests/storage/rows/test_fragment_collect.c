@@ -79,7 +79,9 @@ Test(fragment_collect, deleted_rows_are_collected_with_their_index_entries) {
     for (uint64_t i = 51; i <= 100; i++) put(&table, i, (uint32_t)i - 50, TEST_NO_K);
     uint64_t live = 60;
     cr_assert_eq(versions_after(&table, 100, &live, 1), 40);
-    uint32_t again = test_writer(&table, 500); /* puts a pending version on a queued tombstone */
+    /* This transaction inserts an uncommitted version over a tombstone that is queued for garbage
+     * collection. */
+    uint32_t again = test_writer(&table, 500);
     cr_assert_eq(
         test_write(&table, (struct test_write){again, 1, WRITE_INSERT, 30, 7, SLICE_EMPTY}),
         STATUS_OK);

@@ -486,7 +486,8 @@ Test(lock, a_retraction_releases_only_the_new_locks_of_the_latest_round) {
     take(&locks, 0, 2, LOCK_EXCLUSIVE);
     lock_enter_round(locks.table, 0, 2);
     take(&locks, 0, 3, LOCK_EXCLUSIVE);
-    lock_enter_round(locks.table, 0, 2); /* a second request of the same round */
+    /* entering the same lock round again must change nothing */
+    lock_enter_round(locks.table, 0, 2);
     for (uint64_t key = 1; key <= 4; key++) take(&locks, 0, key, LOCK_EXCLUSIVE);
     cr_assert_eq(acquire(&locks, 1, 3, LOCK_SHARED), LOCK_QUEUED);
     retract(&locks, 0, 1);
@@ -530,7 +531,8 @@ Test(lock, a_retraction_keeps_to_its_budget_while_others_ask_for_its_locks) {
     uint32_t calls = 1, budget = BUDGET;
     for (; !lock_retract(locks.table, 0, 1, &budget); calls++, budget = BUDGET) {
         cr_assert_eq(budget, 0);
-        /* the lock at which the retraction continues (LOCK-7) */
+        /* Request the very lock at which the interrupted lock_retract will continue. Its handle
+         * must stay valid although the lock gets a second owner (LOCK-7). */
         uint64_t next_key = KEYS - 1 - calls * BUDGET;
         cr_assert_eq(acquire(&locks, calls, next_key, LOCK_SHARED), LOCK_QUEUED);
     }

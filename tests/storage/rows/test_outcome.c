@@ -78,7 +78,7 @@ Test(outcome, an_ended_entry_is_replaceable_and_dropped_with_the_term) {
     put(&outcomes, 1, OUTCOME_KIND_ENDED, 0);
     put(&outcomes, 2, OUTCOME_KIND_ENDED, 0);
     put(&outcomes, 1, OUTCOME_KIND_ABORTED, 0);
-    put(&outcomes, 1, OUTCOME_KIND_ENDED, 0); /* must not replace the abort marker */
+    put(&outcomes, 1, OUTCOME_KIND_ENDED, 0); /* must not replace the logged abort */
     cr_assert_eq(find(&outcomes, 1)->kind, OUTCOME_KIND_ABORTED);
     outcome_forget_ended(&outcomes);
     cr_assert_null(find(&outcomes, 2));

@@ -321,7 +321,9 @@ Test(range_lock, joined_ranges_still_cover_their_rows) {
         }
         cr_assert_eq(lock_count_of(ranges.table, 0), 2, "one range and the gate");
         cr_assert(covered(&ranges, 1, row));
-        lock_text(&ranges, 1, "a", "b"); /* keeps the index's range set alive */
+        /* Another transaction's range keeps the index's set of ranges allocated, so that the check
+         * below reads its count of row-locking ranges. */
+        lock_text(&ranges, 1, "a", "b");
         release(&ranges, 0);
         cr_assert_not(range_covers_rows_in(ranges.table, primary));
         ranges_close(&ranges);
@@ -335,7 +337,9 @@ Test(range_lock, a_retraction_keeps_final_ranges_and_lets_writers_look_again) {
     ranges_open(&ranges, 8 << 20);
     lock_text(&ranges, 0, "a", "f");
     lock_enter_round(ranges.table, 0, 1);
-    cover(&ranges, 0, text("a"), text("k")); /* would replace the first one outside a round */
+    /* This range extends the first one and would normally replace it. It must not here, because it
+     * belongs to a lock round that can be taken back. */
+    cover(&ranges, 0, text("a"), text("k"));
     lock_text(&ranges, 0, "p", "t");
     const struct range_entry entry = {primary, text("h"), 1, false};
     struct lock_request wait = {.owner = 1, .mode = LOCK_SHARED, .deadline_us = 100};

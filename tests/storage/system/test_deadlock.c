@@ -67,7 +67,8 @@ Test(deadlock, a_wait_that_has_ended_closes_no_cycle) {
     struct message *five =
         send_put(world, (struct world_write){.shard = 2, .txn = 5, .request = 1, .id = 2});
     world_run_for(world, PROMPT_US);
-    world->drops = drops_lists_of_shard_two; /* the detector keeps the old list */
+    /* Drop shard 2's reports, so that the detector keeps an outdated list of its lock waits. */
+    world->drops = drops_lists_of_shard_two;
     struct message *undo = world_request(world, MESSAGE_ROLL_BACK, 2);
     undo->roll_back = (struct roll_back){WORLD_INCARNATION, 5, 2, 1};
     cr_assert_eq(world_ask(world, undo)->done.status, STATUS_OK);

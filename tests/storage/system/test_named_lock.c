@@ -106,7 +106,8 @@ static bool drops_appends(struct shard_world *world, const struct message *messa
     return message->header.kind == MESSAGE_APPEND;
 }
 
-/* Every reply needs a confirmed record or a leader check (NAMED-LOCK-1). */
+/* A primary that cannot reach its backup must answer nothing, because every reply needs a
+ * replicated log record or a leader check (NAMED-LOCK-1). */
 Test(named_lock, a_primary_that_is_cut_off_answers_nothing) {
     struct shard_world *world = world_open(2, 1);
     cr_assert_eq(get(world, 1, "old", 0), STATUS_OK);
@@ -130,7 +131,7 @@ Test(named_lock, is_freed_when_all_shards_have_fenced_its_dead_daemon) {
     cr_assert_eq(run(world, next), WAITS);
     world->drops = drops_revisions;
     world->daemon_is_ended = true;
-    world_depose(world, 2); /* publishes a configuration */
+    world_depose(world, 2); /* only to publish a configuration that lists the SQL daemon as dead */
     world_run_for(world, 500000);
     cr_assert_eq(get(world, 1, "job", 0), STATUS_ABORTED);
     cr_assert_eq(status_of(world, next), WAITS);

@@ -135,8 +135,9 @@ Test(system_shard, versions_are_kept_until_their_snapshot_ends) {
     world_close(world);
 }
 
-/* A new primary's fence also advances the snapshot counter. Later commits are then above the last
- * GC horizon although no snapshot was taken, so the horizon must follow. */
+/* A new primary's FENCE request advances the snapshot counter although no snapshot is taken. Later
+ * commits are then above the last GC horizon, so the horizon must advance too, or their old
+ * versions would stay. */
 Test(system_shard, a_write_only_workload_leaves_no_old_versions) {
     struct shard_world *world = world_open(1, 1);
     world_create_table(world);

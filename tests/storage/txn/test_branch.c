@@ -26,7 +26,8 @@ static enum status prepare(struct shard_world *world, uint16_t shard, uint64_t t
     return (enum status)answer->prepared.status;
 }
 
-/* Returns a cluster in which row 2 of shard 2 is 20, and a prepared branch changes it to 21. */
+/* Returns a cluster in which row 2 of shard 2 is 20, and a prepared XA transaction (branch) changes
+ * it to 21. */
 static struct shard_world *world_with_branch(uint32_t nodes) {
     struct shard_world *world = world_of_two(nodes);
     struct world_write before = {.shard = 2,
@@ -64,7 +65,8 @@ Test(branch, is_finished_only_by_its_transaction_manager) {
     world_run_for(world, 5000000);
     cr_assert_eq(list_size(world), 4 + 8 + 1 + NAME.size + 2 + 4 + 2);
     uint64_t before = world_snapshot(world);
-    /* A read skips the prepared branch (BRANCH-3). */
+    /* A snapshot read does not wait for the prepared XA branch, and sees the old value (BRANCH-3).
+     */
     cr_assert_eq(world_read(world, 2, 2, before), 20);
     struct done done = decide(world, 5, 1);
     cr_assert_eq(done.status, STATUS_OK);
@@ -99,14 +101,14 @@ Test(branch, has_a_name_of_its_own) {
     world_close(world);
 }
 
-/* The client was never told that the branch is prepared, so the shards abort it like any orphan
- * (BRANCH-1). */
+/* The client was never told that the XA branch is prepared, so the shards abort it like any
+ * half-prepared transaction whose SQL daemon is silent (BRANCH-1). */
 Test(branch, is_an_orphan_if_prepared_in_only_one_shard) {
     struct shard_world *world = world_of_two(1);
     cr_assert_eq(enter(world, 5, NAME), STATUS_OK);
     cr_assert_eq(world_put(world, 2, 5, 2, 21), STATUS_OK);
     cr_assert_eq(prepare(world, 1, 5), STATUS_OK);
-    world_run_for(world, 1000000); /* long enough to resolve an orphan (X4) */
+    world_run_for(world, 1000000); /* long enough for the shards to abort it themselves (X4) */
     cr_assert_eq(list_size(world), 0);
     cr_assert_eq(prepare(world, 2, 5), STATUS_ABORTED);
     struct done done = decide(world, 5, 1);
@@ -121,11 +123,15 @@ static bool drops_appends_of_first(struct shard_world *world, const struct messa
     return message->header.kind == MESSAGE_APPEND && message->header.shard == 1;
 }
 
-/* A reader may skip a prepared branch's rows only after a leader check (BRANCH-3). */
+/* A reader may skip the rows of a prepared XA branch only on the promise of the shard that decides
+ * it. That shard's primary must pass a leader check first, so here the read gets no answer
+ * (BRANCH-3). */
 Test(branch, readers_do_not_skip_a_branch_on_the_reply_of_an_unconfirmed_primary) {
     struct shard_world *world = world_with_branch(2);
     world_run_for(world, 1000000);
-    (void)world_snapshot(world); /* skip the snapshot that an earlier promise already covers */
+    /* Discard one snapshot. The XA branch is already known to commit above it, so a read at that
+     * snapshot would not ask shard 1. */
+    (void)world_snapshot(world);
     struct message *read = world_read_message(world, 2, 2, world_snapshot(world));
     world->drops = drops_appends_of_first;
     world_send(world, read);
@@ -134,7 +140,8 @@ Test(branch, readers_do_not_skip_a_branch_on_the_reply_of_an_unconfirmed_primary
     world_close(world);
 }
 
-/* A decision exists only once its record is confirmed (BRANCH-4). */
+/* The decision for an XA branch exists only once the replicas have confirmed its log record, so no
+ * other shard may learn of it earlier (BRANCH-4). */
 Test(branch, an_unconfirmed_decision_reaches_no_participant) {
     struct shard_world *world = world_with_branch(2);
     world_run_for(world, 1000000);
@@ -154,7 +161,8 @@ Test(branch, an_unconfirmed_decision_reaches_no_participant) {
     world_close(world);
 }
 
-/* A branch counts as prepared until the record of its decision is confirmed (BRANCH-4). */
+/* An XA branch is listed as prepared until the replicas have confirmed the record of its decision
+ * (BRANCH-4). */
 Test(branch, is_listed_until_its_decision_is_confirmed) {
     struct shard_world *world = world_with_branch(2);
     world_run_for(world, 1000000);

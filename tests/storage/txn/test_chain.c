@@ -39,7 +39,8 @@ static uint64_t prepare(struct shard_world *world, uint64_t txn) {
     return answer->prepared.timestamp;
 }
 
-/* Disables orphan resolution, so that only the test can complete a transaction. */
+/* Drops the shards' inquiries about outcomes, so that they cannot finish a prepared transaction
+ * themselves and only the test can complete it. */
 static bool drops_inquiries(struct shard_world *world, const struct message *message) {
     (void)world;
     return message->header.kind == MESSAGE_INQUIRE;

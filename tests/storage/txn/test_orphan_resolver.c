@@ -46,7 +46,8 @@ Test(orphan_resolver, readers_wait_for_a_prepared_row_and_shards_finish_it_alone
     world_send(world, read);
     world_run_for(world, 1000);
     cr_assert_null(world_answer(world, read));
-    /* the shard inquires after 5 ms (T8), and finds all prepared (X4) */
+    /* After the read has waited 5 ms, the shard asks the other participant (T8). Both are prepared,
+     * so they commit the transaction themselves (X4). */
     world_run_for(world, 60000);
     cr_assert_eq(world_read_result(world, read), 20);
     cr_assert_eq(world_read(world, 1, 1, 0), 10);
@@ -349,8 +350,9 @@ static void close_daemon(struct shard_world *world, uint32_t node) {
     world_send(world, &message);
 }
 
-/* The outcome is in the unapplied part of the new primary's log. Deciding the transaction a second
- * time would make applying the first outcome fail. */
+/* The transaction's outcome is in the part of the new primary's log that is not applied yet. The
+ * new primary must not decide the transaction a second time when its SQL daemon disconnects,
+ * because applying the first outcome would then fail. */
 Test(orphan_resolver, a_new_primary_decides_nothing_before_its_log_is_applied) {
     struct shard_world *world = world_of_two(3);
     cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);

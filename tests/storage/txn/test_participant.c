@@ -295,8 +295,9 @@ static uint64_t digest(struct shard_world *world, uint32_t node) {
     return inspect_fragment_digest(table->fragment);
 }
 
-/* Stamping everything in one step would stall the node long enough to be declared dead
- * (PARTICIPANT-REPLICA-2). */
+/* A primary steps down just after a large commit. It must write the commit timestamp into the rows
+ * a few at a time, because doing it all at once would stall the node long enough to be declared
+ * dead (PARTICIPANT-REPLICA-2). */
 Test(participant, commits_of_a_former_primary_are_stamped_in_steps) {
     enum { ROWS = 1000, REQUESTS = 10, CELLS_OF_A_ROW = 5 };
     struct shard_world *world = world_with_table(2, 1);
@@ -532,7 +533,8 @@ Test(participant, a_plain_read_waits_for_an_undo_and_for_what_is_queued_after_it
     world_close(world);
 }
 
-/* The read waits first for the undo, and then for the outcome of transaction 6. */
+/* The read waits first for its own transaction's statement rollback, and then for the outcome of
+ * transaction 6. It must neither delay nor see a later write of its own transaction. */
 Test(participant, a_plain_read_that_waits_neither_delays_nor_sees_later_writes) {
     struct shard_world *world = world_with_large_transaction();
     for (uint16_t shard = 1; shard <= 2; shard++)
@@ -552,12 +554,13 @@ Test(participant, a_plain_read_that_waits_neither_delays_nor_sees_later_writes) 
         world_run_messages(world, 1);
     cr_assert_null(world_answer(world, read));
     cr_assert_eq(world_answer(world, put)->written.status, STATUS_OK);
-    world_run_for(world, 1000000); /* shard 2 has not prepared, so 6 is aborted */
+    world_run_for(world, 1000000); /* shard 2 has not prepared, so transaction 6 is aborted */
     cr_assert_eq(world_read_result(world, read), 1);
     world_close(world);
 }
 
-/* The client considers the transaction ended, so its locks must not make NOWAIT fail. */
+/* The client of an aborted transaction considers it ended. So while its undo is still running, its
+ * locks must not make a NOWAIT request fail. */
 Test(participant, nowait_waits_for_the_undo_of_an_aborted_transaction_however_long_it_takes) {
     struct shard_world *world = world_with_large_transaction();
     struct message *abort = world_request(world, MESSAGE_ABORT, 1);

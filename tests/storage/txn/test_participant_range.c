@@ -205,7 +205,8 @@ Test(participant_range, each_position_returns_one_row_if_that_suffices) {
 
 enum { LOOKUPS_A_REQUEST = 200 };
 
-/* Looks up ids from `first` on with shared locks, as the join of a statement that writes does. */
+/* Looks up the ids from `first` on with shared locks, as a join inside an UPDATE or INSERT ..
+ * SELECT does. */
 static struct message *look_up(struct shard_world *world, uint64_t txn, uint32_t request,
                                uint32_t first) {
     struct message *read = world_read_message(world, 1, 0, 0);
