@@ -1,7 +1,7 @@
 /* counter.c: assigns AUTO_INCREMENT values and hidden row ids to new rows.
  *
- * A statement draws a range of values from the table's sequence and hands them out to its rows. One
- * VALUES list draws once, so its generated values are consecutive.
+ * A statement draws (reserves) a range of values from the table's sequence and hands them out to
+ * its rows. One VALUES list draws once, so its generated values are consecutive.
  *
  *   (DML-COUNTER-1) A generated value above the column's maximum is clamped to that maximum, and
  *       fails with ER_DUP_ENTRY (1062) if a row already has it. In strict mode, any such value
@@ -12,8 +12,8 @@
  *       duplicate, we therefore discard the range and give the rows new values (X11).
  *   (DML-COUNTER-3) Rows of an upsert that are undone and processed again (ON-DUPLICATE-1) get the
  *       same values. The statement remembers its ranges and reuses them before it draws more.
- *   (DML-COUNTER-4) A statement that is restarted takes the values of its first run from its
- *       id_memo.
+ *   (DML-COUNTER-4) A statement that is restarted after a lock conflict uses the values of its
+ *       first run again (struct id_memo).
  */
 #include "base/grow.h"
 #include "row/type/convert.h"

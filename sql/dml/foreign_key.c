@@ -17,14 +17,14 @@
  *       the child table. A cascade may be 15 actions deep.
  *   (FOREIGN-KEY-5) The keys of at most PIECE_WRITES writes are looked up at a time, because every
  *       request of a scan carries the whole list of keys.
- *   (FOREIGN-KEY-6) A foreign key that ALTER TABLE has not yet made public may still be removed, so
- *       it must change no rows: all its actions are RESTRICT. A write that sets a value for a key
- *       in state CONSTRAINT_UNUSED waits until the key is public or gone.
+ *   (FOREIGN-KEY-6) A foreign key that ALTER TABLE is still adding may yet be removed, so it must
+ *       change no rows: all its actions are RESTRICT. A write that sets a value for a key in state
+ *       CONSTRAINT_UNUSED waits until the key has been added or removed.
  *   (FOREIGN-KEY-7) While a statement waits for a parent, the child's primary key is locked but the
  *       child is not written. InnoDB has not entered the child into the foreign key's index at that
  *       point, so the transaction that holds the parent can search that index without a deadlock.
- *       An update therefore locks its parents first. An insert is optimistic (X16), and is undone
- *       before it waits.
+ *       An update therefore locks its parents first. An insert is written at once, and is undone
+ *       before it waits for a parent (X16).
  */
 #include "sql/dml/foreign_key.h"
 

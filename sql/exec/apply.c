@@ -1,8 +1,9 @@
 /* exec/apply.c: the APPLY operator, which runs subqueries and stores their results in slots.
  *
- * An uncorrelated subquery runs once. For IN, ANY and ALL its rows are kept
- * (sql/exec/in_subquery.c). A correlated subquery runs again when one of the outer values that it
- * reads has changed since the previous row.
+ * A slot is an element of the array of values that all operators and expressions share. An
+ * uncorrelated subquery runs once. For IN, ANY and ALL its rows are kept (sql/exec/in_subquery.c).
+ * A correlated subquery runs again when one of the outer values that it reads has changed since the
+ * previous row.
  *
  *   (APPLY-1) While a subquery runs, temporary values go to an arena of its own. They can then be
  *       freed row by row, while those of the outer row stay.

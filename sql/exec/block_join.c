@@ -15,8 +15,8 @@
  *       under <=>, so under = they never match.
  *   (BLOCK-JOIN-3) The values of both sides live in the join's own arenas, so the arena of
  *       temporary values may be reset between matches.
- *   (BLOCK-JOIN-4) Before the outer input is stepped again, its slots are restored to the values
- *       that it left there.
+ *   (BLOCK-JOIN-4) Before the outer input is asked for more rows, the values of its latest row are
+ *       restored, because returning matches has overwritten them.
  */
 #include "sql/exec/block_join.h"
 

@@ -1,7 +1,7 @@
 /* sql/exec/lookup_batch.c: batching of outer rows, and matching of the rows found to their keys.
  *
- *   (LOOKUP-BATCH-1) Before the input is stepped again, its slots are restored. The input may be a
- *       join that changes only some of them for its next row.
+ *   (LOOKUP-BATCH-1) Before the input is asked for more rows, the values of its latest row are
+ *       restored. The input may be a join that changes only some of them for its next row.
  *   - If a LIMIT may stop the reader, batches grow from OUTER_BATCH_FIRST to OUTER_BATCH_MAX rows,
  *     so that few rows are read in vain.
  *   (LOOKUP-BATCH-2) Several outer rows share a request only if the path is a single key, because

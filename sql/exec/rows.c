@@ -1,4 +1,4 @@
-/* exec/rows.c: in-memory storage for the rows that operators keep, and saved copies of slots. */
+/* exec/rows.c: in-memory storage for the rows that operators keep or must restore later. */
 #include "sql/exec/execution.h"
 
 #define ROWS_FIRST 16

@@ -3,8 +3,10 @@
  *   positions (access_positions) --> scan_open --> scan_next: batch
  *             --> output columns --> slots --> filter
  *
- * The shards have already applied the scan's pushed-down filter and projection. This operator
- * evaluates the remaining conditions. If no key can match, it sends no request.
+ * The positions are the keys or key ranges to read, and the slots are the array of values in which
+ * operators pass rows. The shards have already applied the scan's pushed-down filter and
+ * projection. This operator evaluates the remaining conditions. If no key can match, it sends no
+ * request.
  */
 #include "sql/exec/execution.h"
 

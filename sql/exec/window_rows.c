@@ -10,7 +10,8 @@
  *       in memory. The remaining rows are then copied to another arena.
  *   (WINDOW-ROWS-2) If memory is still full, the rest of the partition goes to a spill file, which
  *       each cursor reads through a buffer of its own.
- *   (WINDOW-ROWS-3) The input's slots are restored before it is stepped again (struct slot_image).
+ *   (WINDOW-ROWS-3) The values of the input's latest row are restored before it is asked for the
+ *       next one (struct slot_image).
  */
 #include "sql/exec/window.h"
 

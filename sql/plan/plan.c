@@ -5,7 +5,8 @@
  *   FROM and joins (plan/join.c) > conditions > subqueries of rows > conditions on them > GROUP >
  *   subqueries of groups > HAVING > windows (plan/window.c) > PROJECT > DISTINCT > SORT > LIMIT
  *
- * Each condition stays in a pending list until a node has filled all slots that it reads. A set of
+ * Each condition stays in a pending list until a node has filled all slots that it reads. A slot is
+ * the place of one column or computed value in the array in which operators pass rows. A set of
  * slots is a bit set of planner->slot_words words.
  */
 #include "sql/plan/private.h"

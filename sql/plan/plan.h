@@ -106,8 +106,8 @@ struct plan_scan {
     uint8_t is_descending;
     struct expr *limit;           /* the LIMIT that is pushed to the shards, or NULL */
     struct expr *offset_in_limit; /* the OFFSET, which is added to `limit`, or NULL */
-    /* This is the statement's only scan, so under autocommit it is the whole transaction
-     * (SCAN_WHOLE_STATEMENT). */
+    /* This is the statement's only scan, so under autocommit a read of one shard may need no
+     * snapshot (SCAN_WHOLE_STATEMENT). */
     uint8_t is_whole_statement;
     uint8_t is_one_enough; /* one row per key is enough, as for a semi-join */
     uint8_t is_gathered;   /* fetched for many runs of a subquery at once (plan/gather.c) */
@@ -267,7 +267,8 @@ struct plan_node {
              * (plan_scan.trial). */
             const struct bound_column *trial;
             /* With `trial`, the number of leading sort keys by which the limited scan is ordered.
-             * It is 0 if that scan's order needs no check for a cut between equal keys (SORT-2). */
+             * The limit may fall among rows that are equal in these keys, so the last such rows do
+             * not count (SORT-2). It is 0 if all rows count. */
             uint32_t trial_key_count;
         } sort;
         struct {

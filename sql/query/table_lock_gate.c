@@ -1,12 +1,13 @@
 /* table_lock_gate.c: the check of a statement's tables against the locks of other sessions.
  *
- * A statement records a use of each table that it names or reaches through a foreign key. The
- * statements of its triggers and functions record theirs when they run. The uses last until the
- * transaction ends (V4).
+ * A statement records a use, which is a shared metadata lock, of each table that it names or
+ * reaches through a foreign key. The statements of its triggers and functions record theirs when
+ * they run. The uses last until the transaction ends (V4).
  *
  *   (TABLE-LOCK-GATE-1) A use is checked against the newest dictionary and recorded without a wait
  *       in between. So either the statement sees a lock, or the owner of the lock sees the use.
- *   (TABLE-LOCK-GATE-2) A lock does not stop a transaction that its owner is waiting for.
+ *   (TABLE-LOCK-GATE-2) A lock does not stop a transaction that the lock's owner is waiting for,
+ *       because that would be a deadlock.
  *   (TABLE-LOCK-GATE-3) A statement that waits here records none of its uses, and holds no version
  *       of the dictionary.
  *   (TABLE-LOCK-GATE-4) A whole DDL statement can begin and end while another statement is planned

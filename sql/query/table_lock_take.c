@@ -11,8 +11,9 @@
  *
  * A sealed lock stops every transaction that has not used the tables yet. Such a transaction may
  * hold a row that one of the awaited transactions needs, and no deadlock detector sees that cycle.
- * So the seal is lifted after SEAL_US. That time doubles when several attempts have failed, so the
- * lock is granted in the end even if long transactions overlap all the time.
+ * So after SEAL_US the lock backs off and lets these transactions proceed. That time doubles when
+ * several attempts have failed, so the lock is granted in the end even if long transactions overlap
+ * all the time.
  *
  *   (TABLE-LOCK-TAKE-1) The dictionary orders all seals, so of two sessions with conflicting seals
  *       at least the later one sees the other. Neither is granted while it sees the other. The one
@@ -294,8 +295,8 @@ enum status table_lock_change(struct session *session, const struct ddl_lock *lo
         if (status == STATUS_OK) status = dictionary_change(session, change);
         if (status != STATUS_LOCK_NOWAIT) return status;
         /* The controller refused the change because another schema change job is in its way
-         * (DICTIONARY-8). That job may need the table lock, so it is released. The next attempt to
-         * take it waits for the job. */
+         * (DICTIONARY-8). That job may be waiting for a transaction that waits for our table lock,
+         * so the lock is released. The next attempt to take it waits for the job. */
         if (!holder->has_locks) table_lock_drop(session);
         if (session->waiter->now_us >= until_us) return STATUS_TIMEOUT;
     }

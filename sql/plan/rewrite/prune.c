@@ -2,8 +2,9 @@
  *
  * A statement can name a column that the SQL daemon never needs, for example in a pushed-down
  * condition or in EXISTS (SELECT * ..). That is known only when the plan is complete. This pass
- * then collects the slots that any expression reads, compiles the scans again with fewer outputs,
- * and shortens the slot lists of the operators.
+ * then collects the slots (the places of columns in the array in which operators pass rows) that
+ * any expression reads, compiles the scans again with fewer outputs, and shortens the slot lists of
+ * the operators.
  *
  *   (PRUNE-1) A slot that is read anywhere in the plan is kept everywhere.
  *   (PRUNE-2) A plan is not pruned if it has an operator whose expressions this pass does not
