@@ -129,7 +129,7 @@ static uint32_t victim_of_wait(const struct lock_table *table, uint32_t waiter) 
 }
 
 uint32_t lock_find_victim(struct lock_table *table, uint32_t requester) {
-    /* A requester that holds no lock blocks no holder's wait, so it closes no cycle. */
+    /* No transaction waits for a requester that holds no lock, so it closes no cycle. */
     if (owner_at(table, requester)->count == 0) return LOCK_NO_VICTIM;
     uint32_t member = search_cycle(table, requester);
     if (member == OWNER_NONE) return LOCK_NO_VICTIM;

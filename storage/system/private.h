@@ -102,7 +102,7 @@ struct system_clock {
     uint64_t counter; /* the snapshot counter (T1) */
     /* the end of the range of counter values that a confirmed log record reserves */
     uint64_t reserved_below;
-    uint64_t requested_below; /* the same for the last appended record, which may be unconfirmed */
+    uint64_t requested_below; /* the end of the last logged range, which may be unconfirmed */
     uint64_t fence_count;
     /* How often the counter was read as a lower bound for commit timestamps since such a read last
      * raised it (CLOCK-1). */

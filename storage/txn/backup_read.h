@@ -1,8 +1,8 @@
 /* storage/txn/backup_read.h: follower reads. An in-sync backup serves non-locking reads to relieve
  * a busy primary (T11).
  *
- *     READ --> backup --COVER: the largest snapshot--> primary raises its max read timestamp
- *                     <--COVERED: the end of its log--
+ *     READ --> backup --READ_INDEX: largest snapshot--> primary raises its max read timestamp
+ *                     <--reply: the end of its log-----
  *              the backup applies the log up to there, awaits the outcomes of prepares, and reads
  *
  * This is Raft's read index (Ongaro, "Consensus: Bridging Theory and Practice", 2014, section 6.4),
