@@ -22,11 +22,11 @@ struct store *machines_open_store(struct daemon *daemon, const char *directory,
 struct cluster *machines_open_cluster(struct daemon *daemon, const char *node_name, uint16_t node,
                                       struct driven **driven_out);
 
-/* Helpers of the three functions above. They also exit the process on failure. */
+/* Helpers of the machines_open functions. Like those, they exit the process on failure. */
 void machines_make_directory(const char *directory);
 struct driven *machines_add(struct daemon *daemon, const struct machine_options *options);
 
-/* Returns whether the storage node is in sync in every shard of its node group. */
+/* Returns whether the storage node is an in-sync replica of every shard of its node group. */
 bool machines_store_serves(const struct daemon *daemon, uint16_t node);
 
 #endif

@@ -105,8 +105,8 @@ static void sqld_settings(struct sqld *sqld, struct setting *rows_out) {
     memcpy(rows_out, rows, sizeof rows);
 }
 
-/* Defines the options of the shared listener, which must be the same for all SQL daemons of a host.
- */
+/* Defines the options of the shared listener, which is the one port and Unix socket at which all
+ * SQL daemons of a host accept clients. They must be the same for all those daemons. */
 static void sqld_shared_settings(struct sqld *sqld, struct setting *rows_out) {
     const struct setting rows[SHARED_SETTING_COUNT] = {
         {.name = "shared-port",
@@ -160,8 +160,8 @@ static void sqld_listen(struct sqld *sqld, int fds_out[2]) {
     log_info("listening for clients on %s", sqld->tcp_address);
 }
 
-/* Joins the shared listener, if one is configured. The variables @@port and @@socket then show the
- * shared addresses. */
+/* Joins the shared listener (the port and Unix socket that all SQL daemons of a host share), if one
+ * is configured. The variables @@port and @@socket then show the shared addresses. */
 static void sqld_open_shared_listener(struct sqld *sqld) {
     if (sqld->shared_socket == NULL) return;
     snprintf(sqld->socket_address, sizeof sqld->socket_address, "unix:%.100s", sqld->shared_socket);
@@ -254,7 +254,9 @@ static void sqld_check(struct sqld *sqld) {
 
 static int sqld_serve(struct sqld *sqld) {
     int fds[2];
-    tls_begin(); /* A worker thread may still be generating keys when the process exits. */
+    /* Initialize OpenSSL without its exit handler, because a worker thread may still be generating
+     * keys when the process exits. */
+    tls_begin();
     daemon_open(&sqld->daemon, &sqld->options, ROLE_SQL);
     sqld_listen(sqld, fds);
     sqld_open_shared_listener(sqld);

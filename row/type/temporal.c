@@ -97,7 +97,7 @@ uint32_t temporal_day_of_year(const struct date_time *date) {
                       temporal_day_number(date->year, 1, 1) + 1);
 }
 
-/* The function first rewrites WEEK's mode as three independent bits:
+/* Computes WEEK(date, mode). It first rewrites the mode as three independent bits:
  *   - 1: weeks begin on Monday instead of Sunday.
  *   - 2: there is no week 0, so the days before week 1 belong to the last week of the previous
  *     year.
@@ -122,7 +122,7 @@ uint32_t temporal_week(const struct date_time *date, uint32_t mode, uint32_t *ye
             days_in_year = is_leap_year(year) ? 366 : 365;
             first -= days_in_year;
             weekday = (weekday + 53 * 7 - days_in_year) % 7;
-            from_one = false; /* skip the wrap to week 1 below */
+            from_one = false; /* This skips the later test for week 1 of the next year. */
         }
     }
     bool starts_late = by_weekday ? weekday != 0 : weekday >= 4;
@@ -248,7 +248,7 @@ enum status temporal_from_number(int64_t number, uint32_t flags, int64_t *packed
     if (number > 99991231) {
         date = number / 1000000;
         time = number % 1000000;
-        if (number < INT64_C(10000101000000)) { /* YYMMDDHHMMSS */
+        if (number < INT64_C(10000101000000)) { /* The number has the form YYMMDDHHMMSS. */
             if (date > 991231) return STATUS_INVALID;
             date += full_year(date / 10000) * 10000 - date / 10000 * 10000;
         }
@@ -445,9 +445,11 @@ static enum status interval_of_text(const struct interval_unit_fields *fields, s
                                     struct interval *out) {
     struct interval_scan scan;
     interval_scan(text, &scan);
-    if (scan.count == 0) return STATUS_OK; /* MySQL treats this as 0. */
+    /* MySQL treats a string without numbers as an interval of 0. */
+    if (scan.count == 0) return STATUS_OK;
     if (scan.count > fields->count) return STATUS_INVALID;
-    uint32_t missing = fields->count - scan.count; /* A short string omits the leftmost fields. */
+    /* An interval string with too few numbers omits the unit's leftmost fields. */
+    uint32_t missing = fields->count - scan.count;
     for (uint32_t i = 0; i < scan.count; i++) {
         int64_t number = scan.numbers[i];
         if (fields->ends_with_fraction && i + 1 == scan.count) {

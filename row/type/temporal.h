@@ -79,9 +79,10 @@ MUST_USE enum status temporal_parse_time(struct slice text, uint8_t fsp, uint32_
 /* Converts an integer such as 20240131235959 or 240131 to a packed datetime, as MySQL does. Returns
  * INVALID if the digits form no legal date. */
 MUST_USE enum status temporal_from_number(int64_t number, uint32_t flags, int64_t *packed_out);
-/* Maps digits YYYYMMDDhhmmss that form no valid datetime to a packed datetime for comparisons. The
- * result has the fraction .999999. It sorts after every whole-second datetime with smaller digits
- * and before every one with larger digits. */
+/* Takes a number YYYYMMDDhhmmss that is no valid datetime, such as 20240199000000, and returns a
+ * packed datetime that can stand for it in comparisons. The result has the fraction .999999. It
+ * sorts after every whole-second datetime with a smaller number and before every one with a larger
+ * number. */
 int64_t temporal_below_digits(int64_t digits);
 /* Converts an integer such as 101112 (10:11:12) to a TIME in microseconds. */
 MUST_USE enum status temporal_time_from_number(int64_t number, int64_t *us_out);

@@ -24,8 +24,9 @@ static_assert(VALUE_KIND_COUNT <= 256, "kind is a byte");
 
 struct value value_of_decimal(const struct decimal *decimal, struct arena *arena) {
     struct value value = {.kind = VALUE_DECIMAL, .scale = decimal->scale};
+    /* A coefficient below 10^18 is always stored in the value itself (VALUE-2). */
     bool is_small = (decimal->limbs[1] | decimal->limbs[2] | decimal->limbs[3]) == 0 &&
-                    decimal->limbs[0] < (uint64_t)INLINE_DECIMAL_LIMIT; /* see VALUE-2 */
+                    decimal->limbs[0] < (uint64_t)INLINE_DECIMAL_LIMIT;
     if (is_small) {
         value.i = decimal->negative ? -(int64_t)decimal->limbs[0] : (int64_t)decimal->limbs[0];
         return value;
@@ -132,8 +133,8 @@ static struct decimal number_decimal(const struct value *value) {
     }
 }
 
-/* Stores the coefficient of a signed integer or inline decimal, scaled up to `scale` places.
- * Returns false for other values and on overflow. */
+/* Stores the coefficient of a signed integer or of a decimal of up to 18 digits, scaled up to
+ * `scale` places. Returns false for other values and on overflow. */
 static bool coefficient_at(const struct value *value, uint8_t scale, int64_t *out) {
     if (value->kind != VALUE_INT && (value->kind != VALUE_DECIMAL || value->size != 0))
         return false;
@@ -566,7 +567,8 @@ static struct value decode_decimal(struct reader *reader, uint8_t scale, struct 
     bool scale_legal = decimal.scale <= DECIMAL_SCALE_MAX && (scale & CODE_DECIMAL_SPARE) == 0;
     struct value value = value_null();
     if (fits && scale_legal) value = value_of_decimal(&decimal, arena);
-    /* The decimal is illegal, or should have been encoded inline (VALUE-2). */
+    /* Reject a decimal that is illegal, or so small that it should have been encoded in the short
+     * form with a 64-bit coefficient (VALUE-2). */
     if (value.size == 0) {
         reader_fail(reader);
         return value_null();

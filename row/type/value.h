@@ -176,10 +176,10 @@ uint64_t value_hash(const struct value *value, uint64_t seed);
 uint64_t value_hash_rounded(const struct value *value, uint64_t seed);
 /* Returns the value_hash of a DECIMAL value with this number. */
 uint64_t value_hash_decimal(const struct decimal *decimal, uint64_t seed);
-/* These support a small cache in front of a hash table that hashes by collation, which is slow.
- * Identical values have the same bits or bytes, so they are equal under every collation. Large
- * decimals never count as identical. A fingerprint is a cheap hash below VALUE_FINGERPRINTS that
- * identical values share. */
+/* Fingerprints serve a small cache in front of a hash table, because hashing a string under its
+ * collation is slow. Two values are identical if they have the same bits or bytes, so they are
+ * equal under every collation. Large decimals never count as identical. A fingerprint is a cheap
+ * hash below VALUE_FINGERPRINTS that identical values share. */
 #define VALUE_FINGERPRINTS 64
 bool values_are_identical(const struct value *a, const struct value *b, uint32_t count);
 uint32_t values_fingerprint(const struct value *values, uint32_t count);

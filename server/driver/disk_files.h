@@ -10,8 +10,10 @@ struct disk_files;
 
 struct disk_files_options {
     struct loop *loop;
-    const char *directory;               /* The directory must exist. */
-    struct liveness_page *liveness_page; /* The process's liveness page, or NULL. */
+    const char *directory; /* The directory must exist. */
+    /* The process's liveness page (io/liveness.h), or NULL. The disk threads register there, so
+     * that the process counts as dead only when they can no longer write. */
+    struct liveness_page *liveness_page;
     /* Holds the file lists of completion events. The caller may reset it between events. */
     struct arena *arena;
     /* Called when an operation has finished. The bytes of `done` are valid only during the call. */
@@ -24,9 +26,9 @@ struct disk_files *disk_files_open(const struct disk_files_options *options);
 void disk_files_close(struct disk_files *files);
 /* Starts an operation. op->bytes must stay valid until its completion is reported (STEP-2). */
 void disk_files_submit(struct disk_files *files, const struct disk_op *op);
-/* Returns whether a write has completed inside disk_files_submit. The callback cannot run there,
- * because the state machine is in the middle of a step. disk_files_report calls it for one such
- * write. */
+/* Returns whether a write has completed synchronously inside disk_files_submit and is not reported
+ * yet. The `done` callback cannot run inside that function, because the state machine is still
+ * handling an event. disk_files_report calls it for one such write. */
 bool disk_files_has_report(const struct disk_files *files);
 void disk_files_report(struct disk_files *files);
 

@@ -67,13 +67,15 @@ struct driver {
     struct driven machines[MACHINES_MAX];
     uint32_t machine_count;
     struct driver_guest guest;
-    /* The memory for the effects of this turn and of the previous one (DRIVER-1). */
+    /* The memory for the messages and other effects of this event loop iteration (turn) and of the
+     * previous one, whose local messages may still be undelivered (DRIVER-1). */
     struct arena turn_arena, last_arena;
     struct arena configuration_arena;
     struct cluster_configuration *configuration;
     struct local_message *local_messages, **local_messages_end;
     uint64_t now_us;
-    /* The number of leader checks that were answered from shared memory. */
+    /* The number of leader checks that were answered without a message, from the term that a backup
+     * on this host has published in shared memory. */
     uint64_t published_count;
     const char *stop_reason;
 };
@@ -121,7 +123,9 @@ static void driver_answer_from_published_terms(struct driver *driver,
 static void driver_send(struct driver *driver, const struct message *message) {
     driver_learn(driver, message);
     if (driver_find(driver, message->header.to_node) != NULL) driver_post(driver, message);
-    /* The backup has published this term (PUBLISHED-TERM-3). */
+    /* A CHECK_LEADER asks a backup to confirm a primary's term. If the backup is on this host and
+     * has published that term in shared memory, the driver answers in its place (PUBLISHED-TERM-3).
+     */
     else if (message->header.kind == MESSAGE_CHECK_LEADER &&
              liveness_answer_leader_check(driver->liveness_monitor, message))
         driver_answer_from_published_terms(driver, message);
@@ -144,8 +148,9 @@ void driven_carry_out(struct driven *driven) {
             CHECK(driven->ops != NULL);
             config_store_jobs_submit(driven->ops, &effect->config_store_op);
             continue;
-        /* The step's messages are still buffered, so the page changes before any peer sees them
-         * (PUBLISHED-TERM-1). */
+        /* Write the backup's term to this process's shared-memory page. The messages that the state
+         * machine has produced with it are still buffered, so the page changes before any peer sees
+         * them (PUBLISHED-TERM-1). */
         case EFFECT_PUBLISH_TERM:
             liveness_post(driven->driver->options.liveness_page, effect->published_term.shard,
                           published_term_word(&effect->published_term));
@@ -158,25 +163,28 @@ void driven_carry_out(struct driven *driven) {
         }
         UNREACHABLE();
     }
-    /* Effects only bring the deadline forward (DRIVER-4). */
+    /* The new effects can only make the state machine's deadline earlier (DRIVER-4). */
     driven->deadline_us = MIN(driven->deadline_us, effects->deadline_us);
     effects_clear(effects);
 }
 
 static void driven_step(struct driven *driven, struct event *event) {
     if (driven->machine == NULL || driven->driver->stop_reason != NULL) return;
-    driven_carry_out(driven); /* Effects that were added outside of a step come first. */
+    /* First execute the effects (such as messages) that fibers have added since the last event. */
+    driven_carry_out(driven);
     event->now_us = driven->driver->now_us;
     event->busy_percent = loop_busy_percent(driven->driver->options.loop);
     driven->options.step(driven->machine, event, &driven->effects);
-    driven->deadline_us = UINT64_MAX; /* The step sets a new deadline (DRIVER-4). */
+    /* The state machine sets a new deadline each time that it handles an event (DRIVER-4). */
+    driven->deadline_us = UINT64_MAX;
     driven_carry_out(driven);
 }
 
 static void driver_deliver(void *context, const struct message *message, uint64_t now_us) {
     struct driver *driver = context;
     struct driven *driven = driver_find(driver, message->header.to_node);
-    /* The sender has an outdated configuration, and will get a newer one. */
+    /* No state machine here has the receiver's node number, so drop the message. The sender has an
+     * outdated configuration, and will get a newer one. */
     if (driven == NULL) return;
     driver->now_us = now_us;
     driver_learn(driver, message);
@@ -301,7 +309,8 @@ void driven_start(struct driven *driven, void *machine) {
     struct driver *driver = driven->driver;
     CHECK(driven->machine == NULL && machine != NULL);
     driven->machine = machine;
-    /* The machine must not see a time before the one with which it was opened. */
+    /* The state machine was opened with a fresh clock reading. Update the driver's time, so that
+     * the machine's first event is not earlier than that. */
     driver->now_us = clock_monotonic_us();
     driven_carry_out(driven);
     /* Connect the local machines to each other (DRIVER-5). */
@@ -320,8 +329,8 @@ void driver_set_guest(struct driver *driver, const struct driver_guest *guest) {
 static bool driver_deliver_local_messages(struct driver *driver) {
     struct local_message *local_message = driver->local_messages;
     bool did_something = local_message != NULL;
-    /* Messages that these steps send go to a new list for the next round, so that the turn can end
-     * in time (DRIVER-3). */
+    /* Messages that the state machines send in response go to a new list, which a later call
+     * delivers. The event loop can thus stop between two calls and poll its sockets (DRIVER-3). */
     driver->local_messages = NULL;
     driver->local_messages_end = &driver->local_messages;
     for (; local_message != NULL; local_message = local_message->next) {
@@ -347,7 +356,7 @@ static bool driver_report_disks(struct driver *driver) {
     return did_something;
 }
 
-/* Steps each machine whose deadline is due (DRIVER-2). */
+/* Passes a deadline event to each state machine whose deadline is due (DRIVER-2). */
 static bool driver_step_deadlines(struct driver *driver) {
     bool did_something = false;
     for (uint32_t i = 0; i < driver->machine_count; i++) {
@@ -360,8 +369,8 @@ static bool driver_step_deadlines(struct driver *driver) {
     return did_something;
 }
 
-/* Delivers local messages, runs fibers and fires deadlines, until no work is left or the turn's
- * time is over (DRIVER-3). */
+/* Delivers local messages, runs fibers and fires deadlines, until no work is left or this event
+ * loop iteration has run for TURN_US (DRIVER-3). */
 static void driver_run(struct driver *driver) {
     uint64_t end_us = driver->now_us + TURN_US;
     uint32_t guest_rounds = 0;
@@ -369,7 +378,9 @@ static void driver_run(struct driver *driver) {
         bool goes_on = driver_report_disks(driver);
         goes_on |= driver_deliver_local_messages(driver);
         if (driver->guest.run != NULL && driver->guest.run(driver->guest.context, driver->now_us)) {
-            /* Let peers work during a long statement (DRIVER-7). */
+            /* Fibers that run a second time in one iteration probably belong to a long statement.
+             * Send the buffered messages now, so that other daemons can work meanwhile (DRIVER-7).
+             */
             if (++guest_rounds > 1) peers_flush(driver->peers);
             goes_on = true;
         }
@@ -377,7 +388,8 @@ static void driver_run(struct driver *driver) {
         if (driver->stop_reason != NULL || !goes_on) return;
         driver->now_us = clock_monotonic_us();
     }
-    /* A long statement uses up every turn, and must not starve the deadlines. */
+    /* Fire the due deadlines even though work is left. A long statement uses up the time of every
+     * iteration, and would otherwise starve them. */
     driver_step_deadlines(driver);
 }
 
@@ -393,7 +405,8 @@ static uint64_t driver_wake_at_us(struct driver *driver) {
     return wake_at_us;
 }
 
-/* Frees the memory of this turn's effects, unless undelivered messages still use it (DRIVER-1). */
+/* Frees the memory of the messages and other effects of this event loop iteration, unless
+ * undelivered local messages still use it (DRIVER-1). */
 static void driver_forget_turn(struct driver *driver) {
     arena_reset(&driver->last_arena);
     if (driver->local_messages == NULL) {

@@ -15,7 +15,8 @@
 struct json_builder;
 
 struct driver;
-/* The driver's record of one state machine, with its pending effects and its deadline. */
+/* The driver's record of one state machine, with its deadline and its pending effects (the messages
+ * and disk operations that it has requested). */
 struct driven;
 
 struct driver_options {
@@ -24,9 +25,11 @@ struct driver_options {
     uint16_t node; /* The node number by which peers know this process. */
     uint8_t role;
     struct slice secret;
-    struct liveness_page *liveness_page; /* This process's liveness page, or NULL. */
-    /* Report the deaths of this host's storage daemons to the machines. The controller's process
-     * sets this. */
+    /* This process's liveness page, which shows other processes on the host whether it is alive
+     * (io/liveness.h), or NULL. */
+    struct liveness_page *liveness_page;
+    /* Whether the driver tells its state machines when a storage daemon of this host dies. The
+     * controller's process sets this. */
     bool watches_liveness;
 };
 
@@ -51,17 +54,20 @@ MUST_USE enum status driver_add(struct driver *driver, const struct machine_opti
                                 struct driven **driven_out);
 struct effects *driven_effects(struct driven *driven);
 void driven_start(struct driven *driven, void *machine);
-/* Executes the effects that were added outside of a step, as fibers do after cluster_bind. */
+/* Executes the effects (requests such as messages to send) that the state machine has added while
+ * it was not handling an event. That happens when fibers call the cluster client after
+ * cluster_bind. */
 void driven_carry_out(struct driven *driven);
 
-/* Callbacks for work other than state machines, which the driver does in each turn. The SQL
- * daemon's clients and fibers (server/front/front.h) are such a guest. */
+/* Callbacks for work other than state machines, which the driver does in each iteration of its
+ * event loop. The SQL daemon's clients and fibers (server/front/front.h) are such a guest of the
+ * driver. */
 struct driver_guest {
     void *context;
     /* Does the work that is ready. Returns true if there was any, and the driver then calls it
      * again. */
     bool (*run)(void *context, uint64_t now_us);
-    /* Called at the end of each turn, to send buffered output. */
+    /* Called at the end of each event loop iteration, to send buffered output. */
     void (*flush)(void *context);
     /* Returns when `run` has to be called next, or UINT64_MAX if only an event can create work. */
     uint64_t (*deadline_us)(void *context);
@@ -74,9 +80,10 @@ void driver_turn(struct driver *driver, uint64_t until_us);
 /* Returns the reason why a state machine wants the process to exit (EFFECT_STOP), or NULL. */
 const char *driver_stop_reason(const struct driver *driver);
 /* Returns the newest cluster configuration that the driver has seen, or NULL if there is none yet.
- * It is valid until the next turn. */
+ * It is valid until the next driver_turn. */
 const struct cluster_configuration *driver_configuration(const struct driver *driver);
-/* Adds the status of all state machines and of the guest to a JSON object. */
+/* Adds the status of all state machines, and of the SQL server if this process has one (struct
+ * driver_guest), to a JSON object. */
 void driver_describe(struct driver *driver, struct json_builder *json);
 
 #endif

@@ -46,8 +46,9 @@ void liveness_monitor_close(struct liveness_monitor *liveness_monitor) {
     free(liveness_monitor);
 }
 
-/* Computes the path of a node's liveness page. Returns false if the address is not a Unix socket,
- * so that the node may be on another host. */
+/* Computes the path of a node's liveness page, which is the mapped file that shows whether the node
+ * is alive. Returns false if the address is not a Unix socket, because the node may then be on
+ * another host. */
 static bool page_path(struct slice address, char path_out[PATH_BYTES_MAX]) {
     const struct slice prefix = SLICE_LITERAL("unix:");
     if (address.size <= prefix.size || address.size >= SOCKET_ADDRESS_BYTES_MAX) return false;

@@ -11,17 +11,20 @@
 #include "wire/configuration.h"
 #include "wire/published_term.h"
 
-/* The path of a node's liveness page is that of its Unix socket plus this suffix. */
+/* The path of a node's liveness page, which is the mapped file that shows whether the node is
+ * alive, is that of its Unix socket plus this suffix. */
 #define LIVENESS_SUFFIX ".alive"
 
 struct liveness_monitor;
 
 struct liveness_monitor_options {
     struct loop *loop;
-    uint8_t role; /* This process's role. Only SQL daemons read published terms. */
+    /* This process's role. Only SQL daemons read the terms that backups publish in shared memory.
+     */
+    uint8_t role;
     void *context;
-    /* Called on the loop's thread, once for each incarnation that dies. If it is NULL, deaths are
-     * not watched. */
+    /* Called on the loop's thread, once for each incarnation (one run of a storage daemon) that
+     * dies. If it is NULL, deaths are not watched. */
     void (*on_dead)(void *context, uint16_t node, uint32_t incarnation);
 };
 
@@ -31,8 +34,8 @@ void liveness_monitor_close(struct liveness_monitor *liveness_monitor);
  * configuration. */
 void liveness_monitor_learn(struct liveness_monitor *liveness_monitor,
                             const struct cluster_configuration *configuration);
-/* Returns whether the receiver of this CHECK_LEADER message is alive and has published the term in
- * question. The message then does not have to be sent. */
+/* A CHECK_LEADER message asks a backup to confirm a primary's term. Returns whether that backup is
+ * alive and has published the term in shared memory. The message then does not have to be sent. */
 bool liveness_answer_leader_check(const struct liveness_monitor *liveness_monitor,
                                   const struct message *check_leader);
 

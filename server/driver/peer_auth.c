@@ -3,7 +3,8 @@
 
 #include "io/io.h"
 
-/* The label keeps these proofs apart from any other use of the secret. */
+/* This label is hashed into each HMAC of the handshake, so that the result differs from any other
+ * use of the cluster's secret. */
 #define PROOF_LABEL "tessera peer handshake"
 
 static enum peer_auth_side peer_auth_peer_side(const struct peer_auth *handshake) {
@@ -17,7 +18,8 @@ static void peer_auth_prove(const struct peer_auth *handshake, enum peer_auth_si
     uint8_t memory[128];
     struct writer writer = writer_of(memory, sizeof memory);
     writer_bytes(&writer, SLICE_LITERAL(PROOF_LABEL));
-    /* The nonces, the side and the receiver prevent replay, reflection and relay (PEER-AUTH-1,
+    /* The HMAC covers the nonces, the sender's side and the receiver. So it cannot be replayed on
+     * another connection, sent back to its sender, or passed on to a third node (PEER-AUTH-1,
      * PEER-AUTH-2, PEER-AUTH-3). */
     writer_bytes(&writer, slice_of(handshake->nonces, sizeof handshake->nonces));
     writer_u8(&writer, (uint8_t)sender);

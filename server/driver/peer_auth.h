@@ -47,8 +47,8 @@ struct message peer_auth_challenge(const struct peer_auth *handshake);
 /* Records the peer's nonce. Returns false if the message is not a valid CHALLENGE. */
 bool peer_auth_take_challenge(struct peer_auth *handshake, const struct message *message);
 
-/* Returns this side's HELLO with its proof. Like peer_auth_verify, it may be called only after
- * peer_auth_take_challenge. */
+/* Returns this side's HELLO, with the HMAC that proves that it knows the cluster's secret. Like
+ * peer_auth_verify, it may be called only after peer_auth_take_challenge. */
 struct message peer_auth_hello(struct peer_auth *handshake, uint8_t role, uint32_t incarnation,
                                uint16_t to_node);
 /* Returns true if the message is a HELLO for this node whose sender knows the secret. */

@@ -68,7 +68,8 @@ struct link {
     struct peer_auth handshake;
     struct stream_bytes in, out;
     uint64_t greet_until_us;
-    uint32_t incarnation; /* The peer's latest incarnation (PEERS-5). */
+    /* The peer's latest incarnation, a number that changes with each restart (PEERS-5). */
+    uint32_t incarnation;
     uint8_t role;
 };
 
@@ -81,13 +82,16 @@ struct neighbour {
     char address[SOCKET_ADDRESS_BYTES_MAX];
     struct link *link;
     uint64_t retry_at_us, retry_us;
-    /* The number of consecutive handshakes that the neighbour has broken off. */
+    /* The number of consecutive handshakes that this node has broken off, as it does if it has
+     * another secret. */
     uint64_t rejection_count;
 };
 
 struct peers {
     struct peers_options options;
-    uint32_t incarnation; /* This process's incarnation, which is sent in HELLO (PEERS-5). */
+    /* This process's incarnation, a number that changes with each restart. It is sent in HELLO
+     * (PEERS-5). */
+    uint32_t incarnation;
     struct list listeners, links, dirty, backlogs;
     struct list unauthenticated; /* The accepted links that are not OPEN, oldest first (PEERS-1). */
     uint32_t unauthenticated_count;
@@ -238,15 +242,16 @@ static struct neighbour *peer_of(struct peers *peers, uint16_t node) {
 static bool link_accept_challenge(struct link *link, const struct message *message) {
     if (!peer_auth_take_challenge(&link->handshake, message)) return false;
     machine_move(&link->machine, GREETING);
-    if (link->handshake.side == PEER_AUTH_CONNECTOR)
-        link_greet(link, link->peer->node);
+    if (link->handshake.side == PEER_AUTH_CONNECTOR) link_greet(link, link->peer->node);
+    /* The accepting side sends only its nonce now. It proves that it knows the secret after the
+     * connecting side has done so (PEER-AUTH-4). */
     else
-        link_challenge(link); /* The acceptor sends no proof yet (PEER-AUTH-4). */
+        link_challenge(link);
     return true;
 }
 
-/* Verifies the peer's HELLO and opens the link. Returns false if the proof or the node number is
- * wrong, and the link must be closed. */
+/* Verifies the peer's HELLO and opens the connection. Returns false if the HMAC of the cluster's
+ * secret or the node number is wrong, and the connection must be closed. */
 static bool link_accept_hello(struct link *link, const struct message *message) {
     struct peers *peers = link->peers;
     const struct hello *hello = &message->hello;
@@ -302,8 +307,8 @@ static bool link_take_frame(struct link *link, struct slice frame, uint64_t now_
         link_answer_tool(link, &message);
         return true;
     }
-    /* A tool may only request the status. PEER messages are local to a process, and the handshake
-     * happens only once. */
+    /* The command-line tool may only request the status. No other process may send a PEER message,
+     * which the driver generates locally, or repeat the handshake. */
     if (link->peer == NULL || message.header.kind == MESSAGE_PEER ||
         message.header.kind == MESSAGE_CHALLENGE || message.header.kind == MESSAGE_HELLO)
         return false;
@@ -326,7 +331,9 @@ static bool link_take_frames(struct link *link) {
             return true;
         }
         uint64_t now_us = clock_monotonic_us();
-        if (now_us >= end_us) { /* Leave the rest for the next turn (PEERS-7). */
+        /* The time for this connection is over, so leave its other messages for the next event loop
+         * iteration (PEERS-7). */
+        if (now_us >= end_us) {
             list_push_last(&link->peers->backlogs, &link->backlog);
             return true;
         }
@@ -358,7 +365,9 @@ static void link_count_rejection(const struct link *link) {
 }
 
 static void link_on_readable(struct link *link) {
-    if (list_holds(&link->backlog)) return; /* The backlog is processed first (PEERS-7). */
+    /* Receive nothing until the messages that are already buffered have been processed (PEERS-7).
+     */
+    if (list_holds(&link->backlog)) return;
     size_t got = 0;
     bool is_brief = link->machine.state != OPEN && !channel_has_rings(&link->channel);
     uint8_t *room = bytes_room(&link->in, is_brief ? PEER_AUTH_FRAME_BYTES_MAX : RECEIVE_BYTES);
@@ -449,7 +458,8 @@ struct peers *peers_open(const struct peers_options *options) {
     return peers;
 }
 
-/* The state machines are not notified, because they are being closed too. */
+/* Closes all connections. The state machines are not notified, because they are being closed too.
+ */
 void peers_close(struct peers *peers) {
     LIST_EACH(link, &peers->listeners) {
         struct listener *listener = CONTAINER_OF(link, struct listener, link);
@@ -509,7 +519,8 @@ void peers_learn(struct peers *peers, const struct cluster_configuration *config
 void peers_send(struct peers *peers, const struct message *message) {
     const struct message_header *header = &message->header;
     uint16_t node = header->to_node;
-    /* Learn this process's own incarnation (PEERS-5). */
+    /* The controller may assign this process its incarnation number after the start, so take the
+     * number from the outgoing messages (PEERS-5). */
     if (header->from_node == peers->options.node && header->from_incarnation != 0)
         peers->incarnation = header->from_incarnation;
     if (node >= NODE_NUMBERS_MAX || peers->by_node[node] == NULL) return;

@@ -48,8 +48,8 @@ void peers_learn(struct peers *peers, const struct cluster_configuration *config
 void peers_send(struct peers *peers, const struct message *message);
 /* Sends the buffered messages, with one send for each connection. */
 void peers_flush(struct peers *peers);
-/* Delivers received messages that earlier turns had no time for, up to a time limit for each
- * connection. */
+/* Delivers received messages that earlier event loop iterations had no time for, up to a time limit
+ * for each connection. */
 void peers_process_backlog(struct peers *peers);
 /* Returns whether peers_flush or peers_process_backlog has anything to do. */
 bool peers_has_work(const struct peers *peers);

@@ -92,7 +92,8 @@ static void create_redo(const char *directory, struct dirent **logs, int log_cou
     path_of(directory, STAGING, staging);
     path_of(directory, GUARD, guard);
     path_of(directory, REDO_DIRECTORY, redo);
-    /* The log was deleted (REDO-DIRECTORY-3). */
+    /* The guard file shows that this directory once had a redo log, so the log was deleted.
+     * Starting with an empty one would lose commits (REDO-DIRECTORY-3). */
     if (log_count == 0 && file_exists(guard) && !file_exists(staging)) {
         die("the redo log %s is missing. If it was moved, move it back, but never use an older "
             "copy, which would lose commits. If it is lost, rebuild this node from another "
@@ -120,11 +121,13 @@ void redo_directory_prepare(const char *directory) {
         die("cannot use the directory %s. Correct the problem in the previous line.", directory);
     int log_count = scandir(directory, &logs, is_old_log, alphasort);
     if (log_count < 0) die_errno("cannot list %s", directory);
-    if (!file_exists(redo))
-        create_redo(directory, logs, log_count);
-    else if (log_count > 0) /* An old log has appeared after the move (REDO-DIRECTORY-1). */
+    if (!file_exists(redo)) create_redo(directory, logs, log_count);
+    /* A log file of an older version has appeared beside redo/, and only the operator knows which
+     * log is wanted (REDO-DIRECTORY-1). */
+    else if (log_count > 0)
         refuse_two_logs(directory, logs[0]->d_name, REDO_DIRECTORY);
-    /* This syncs step 4, also if an earlier process was killed right after that step. */
+    /* Make the rename of redo.new to redo durable. This runs at every start, because an earlier
+     * process may have been killed right after the rename. */
     directory_sync(directory);
     if (!ownership_check_entries(redo))
         die("cannot use the directory %s. Correct the problem in the previous line.", redo);

@@ -22,8 +22,8 @@ struct front;
 struct admission_queue {
     struct list connections; /* The connections that have not logged in, oldest first. */
     uint32_t count;
-    /* The password checks that wait for the worker thread, and the number already submitted to it
-     * (CREDENTIAL-5). */
+    /* The host's password checks that wait for the worker thread, and the number already submitted
+     * to it. A queue for each host keeps one host from delaying all logins (CREDENTIAL-5). */
     struct list jobs;
     uint32_t submitted_count;
 };

@@ -10,7 +10,7 @@
 #include "server/front/connection.h"
 
 struct long_data {
-    uint8_t *bytes; /* Charged to the connection's memory meter. */
+    uint8_t *bytes; /* The data, whose memory counts against the connection's limit. */
     size_t size, capacity;
 };
 
@@ -23,9 +23,10 @@ struct statement {
     struct chunk_source *source;
     struct parameter_binding binding;
     struct long_data *long_data; /* One entry for each parameter. */
-    /* For each parameter, whether it has long data. binding.long_data points here. */
+    /* For each parameter, whether its value came by COM_STMT_SEND_LONG_DATA. binding.long_data
+     * points here. */
     uint8_t *long_flags;
-    size_t long_bytes; /* The total size of the long data of all parameters. */
+    size_t long_bytes; /* The bytes that COM_STMT_SEND_LONG_DATA has sent for all parameters. */
     enum long_data_fault fault;
     struct column_type *cursor_types;
     size_t cursor_types_size;
@@ -231,7 +232,8 @@ static void on_fetch(struct connection *connection, struct task *task,
     session_fetch(connection->session, prepared, command->fetch.row_count, &result->sink);
 }
 
-/* A statement's long data may total this many times max_allowed_packet. */
+/* The parameter values that COM_STMT_SEND_LONG_DATA sends for one statement may total this many
+ * times max_allowed_packet. */
 #define LONG_VALUES_MAX 8
 
 /* Grows a long data buffer to `size` bytes. Returns false if the connection's memory limit does not
@@ -377,7 +379,9 @@ static void on_refresh(struct connection *connection, uint8_t bits) {
         reply_unsupported(connection, "COM_REFRESH with this option");
         return;
     }
-    result->form = RESULT_KEPT; /* The client expects one reply for all statements. */
+    /* Hold back the replies of the FLUSH statements, because the client expects one reply for all
+     * of them. */
+    result->form = RESULT_KEPT;
     for (size_t i = 0; i < ARRAY_COUNT(statements) && result->error_number == 0; i++)
         if (bits & statements[i].bit)
             session_query(connection->session, slice_of_text(statements[i].text), &result->sink);

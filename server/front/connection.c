@@ -103,7 +103,7 @@ static void connection_leave(struct connection *connection, enum cancel_cause ca
 void connection_flush(struct connection *connection) {
     switch ((int)connection_send(connection)) {
     case STATUS_OK: connection_watch(connection, LOOP_NOTHING); return;
-    /* The send was partial (FRONT-CONNECTION-1). */
+    /* The socket has not taken all bytes, so wait until it is writable (FRONT-CONNECTION-1). */
     case STATUS_BUSY: connection_watch(connection, LOOP_WRITE); return;
     }
     connection_leave(connection, CANCEL_CONNECTION);
@@ -190,8 +190,8 @@ static void connection_shut_down(struct connection *connection) {
     if (connection_push(connection, 0, LINGER_US) != STATUS_OK) return;
 }
 
-/* The body of a connection's task. It handles login steps and commands until none is ready
- * (FRONT-CONNECTION-2). */
+/* The body of a connection's task, which runs on a fiber from the pool. It handles login requests
+ * and commands until none is ready (FRONT-CONNECTION-2). */
 static void connection_work(struct task *task, void *argument) {
     struct connection *connection = argument;
     while (connection_goes_on(connection)) {
@@ -262,7 +262,8 @@ static void connection_start(struct connection *connection) {
     task_start(&connection->front->tasks, &connection->waiter, &entry);
 }
 
-/* Starts a task if the protocol machine has a login step or a command ready. */
+/* Starts a task (a fiber from the pool) if the protocol state machine has a login request or a
+ * command ready. */
 static void connection_proceed(struct connection *connection) {
     protocol_next(connection->protocol, &connection->effect);
     if (connection->effect.kind == PROTOCOL_NOTHING) {
@@ -273,8 +274,8 @@ static void connection_proceed(struct connection *connection) {
     connection_start(connection);
 }
 
-/* Starts to close the connection, in any state. A running task is cancelled, and the connection is
- * freed when its session is closed. */
+/* Starts to close the connection, in any state. A running command is cancelled, and the connection
+ * is freed when its session is closed. */
 static void connection_leave(struct connection *connection, enum cancel_cause cause) {
     if (connection->machine.state == LEAVING) {
         /* The session is already closing, and its rollback must not be cancelled

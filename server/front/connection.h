@@ -24,7 +24,8 @@ struct connection {
     struct deadline deadline;
     /* When bytes last arrived or the last command ended. The idle timeout counts from here. */
     uint64_t active_us;
-    /* The last second in which the shared listener counted this client as active. */
+    /* The last second in which this client was counted as active. SQL daemons that share a port
+     * compare these counts to balance new clients. */
     uint64_t shared_listener_second;
     uint64_t id;
     struct session *session; /* NULL before the login. */
@@ -41,7 +42,8 @@ struct connection {
     struct sql_account account;
 };
 
-/* Creates a connection that owns `fd`. The server's greeting is sent at the end of this turn. */
+/* Creates a connection that owns `fd`. The server's greeting is sent at the end of this event loop
+ * iteration. */
 void connection_open(struct front *front, int fd, const struct socket_peer *peer);
 /* Frees the connection at once, abandoning any running command. The session is closed without
  * waiting for its rollback. */
@@ -60,8 +62,8 @@ MUST_USE enum status connection_await(struct connection *connection);
 /* Closes the connection if its login or idle timeout has expired, and otherwise rearms the timer.
  */
 void connection_on_deadline(struct connection *connection, uint64_t now_us);
-/* Called when the waiter of a connection without a running task is woken. This is how KILL closes
- * an idle connection. */
+/* Called when the waiter of an idle connection, which has no fiber, is woken. This is how KILL
+ * closes an idle connection. */
 void connection_on_parked_wake(struct waiter *waiter);
 /* Returns the client's host as a string, for the lookup of its account. */
 struct slice connection_host(const struct connection *connection);

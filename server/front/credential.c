@@ -27,8 +27,9 @@ enum { CACHE_DIGEST_BYTES = 32, CACHE_COUNT_MAX = 10000, SECRET_BYTES_MAX = 512 
 
 /* ---- requests to the worker thread ---- */
 
-/* The most jobs that one client host may have at the worker (CREDENTIAL-5). With two, the worker
- * does not have to wait for the event loop between jobs. */
+/* The most password checks that one client host may have at the worker thread, so that it cannot
+ * delay the logins of others (CREDENTIAL-5). With two, the worker does not have to wait for the
+ * event loop between jobs. */
 enum { HOST_JOBS_MAX = 2 };
 
 struct worker_request {
@@ -246,7 +247,8 @@ static enum status account_find(struct connection *connection, struct slice user
     bool is_known_here = connection->peer.is_local && connection->peer.port != 0;
     if (is_best || !is_known_here || (status != STATUS_OK && status != STATUS_NOT_FOUND))
         return status;
-    struct sql_account here; /* Also try the account at "localhost" (CREDENTIAL-4). */
+    /* A TCP client on this host also matches accounts at "localhost" (CREDENTIAL-4). */
+    struct sql_account here;
     enum status found =
         sql_account_find(server, &connection->waiter, user, SLICE_LITERAL("localhost"), &here);
     if (found != STATUS_OK) return found == STATUS_NOT_FOUND ? status : found;
@@ -303,7 +305,8 @@ void credential_give(struct connection *connection, const struct login *login) {
         return;
     }
     account_keep(connection, &account);
-    /* An unknown account fails only at the end (CREDENTIAL-2). */
+    /* The login of an unknown account continues and fails only at its end, so that the client
+     * cannot tell which accounts exist (CREDENTIAL-2). */
     credential.found = status == STATUS_OK;
     credential.plugin = connection->account.plugin;
     credential.stored = connection->account.stored;
@@ -385,8 +388,8 @@ static bool login_use(struct connection *connection, struct slice database) {
     return status == STATUS_OK;
 }
 
-/* Applies max_connections and the account's share of it. The session has to exist by now, because
- * its roles decide whether the client is an administrator. */
+/* Applies max_connections, and the limit on how many of those connections one account may take. The
+ * session has to exist by now, because its roles decide whether the client is an administrator. */
 static bool login_is_admitted(struct connection *connection) {
     struct sql_refusal refusal;
     if (session_admit(connection->session, admission_on_login(connection), &refusal)) return true;

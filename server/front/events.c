@@ -13,14 +13,16 @@
 
 #include <stdlib.h>
 
-/* There is one slot more than the limit of running events. The scheduler therefore never blocks on
- * a slot, and stays able to kill runs. */
+/* Each running scheduled event takes one slot, and there is one slot more than the limit of running
+ * events. The scheduler therefore never has to wait for a free slot, and stays able to kill running
+ * events. */
 enum { EVENTS_AT_ONCE_MAX = SQL_EVENT_RUNS_MAX + 1 };
 
 struct event_slot {
     struct front_events *events;
     struct waiter waiter;
-    struct sql_event *event; /* NULL if the slot is free. */
+    /* The scheduled event that runs in this slot, or NULL if the slot is free. */
+    struct sql_event *event;
     uint64_t connection_id;
     bool is_stopping; /* The run has been killed for a shutdown (FRONT-EVENTS-2). */
 };
@@ -47,7 +49,8 @@ static void slot_on_finished(void *argument) {
     if (events->waits_for_slot) waiter_wake(&events->waiter);
 }
 
-/* Waits for a free slot (FRONT-EVENTS-1). Returns NULL if the scheduler is cancelled. */
+/* Waits until a slot is free in which a scheduled event can run (FRONT-EVENTS-1). Returns NULL if
+ * the scheduler is cancelled. */
 static struct event_slot *await_free_slot(struct front_events *events) {
     enum wait_result result = WAIT_WOKEN;
     while (result == WAIT_WOKEN) {

@@ -5,10 +5,10 @@
 
 #include "server/front/private.h"
 
-/* Starts the scheduler's task. */
+/* Starts the fiber of the event scheduler. */
 struct front_events *front_events_open(struct front *front);
 /* Kills the running events and starts no more. Returns true once all have ended, so call it after
- * each turn until then. */
+ * each event loop iteration until then. */
 bool front_events_stop(struct front_events *events);
 /* Frees the scheduler. Events that are still running are abandoned. */
 void front_events_close(struct front_events *events);

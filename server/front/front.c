@@ -32,7 +32,7 @@ struct listener {
     struct front *front;
     struct loop_watch watch;
     struct list_link link;
-    bool is_shared; /* The socket belongs to the shared listener. */
+    bool is_shared; /* All SQL daemons of this host accept clients on this socket. */
 };
 
 /* ---- startup ---- */
@@ -115,7 +115,7 @@ static void rsa_request_done(struct worker_job *job) {
     struct rsa_request *request = CONTAINER_OF(job, struct rsa_request, job);
     struct front *front = request->front;
     front->rsa = request->pair;
-    /* Wake the logins that wait for the key. Other tasks tolerate the spurious wakeup. */
+    /* Wake the logins that wait for the RSA key. Other fibers tolerate the spurious wakeup. */
     LIST_EACH(link, &front->connections) {
         struct connection *connection = CONTAINER_OF(link, struct connection, link);
         if (!tasks_waiter_is_parked(&front->tasks, &connection->waiter))
@@ -147,7 +147,7 @@ static void client_refuse(int fd, enum mysql_error error, const char *message) {
 
 static void front_accept(struct front *front, int fd, const struct socket_peer *peer) {
     char message[MYSQL_ERROR_TEXT_MAX];
-    /* No account has a password yet (FRONT-2). */
+    /* While no account has a password, clients from other hosts are refused (FRONT-2). */
     if (!peer->is_local && sql_server_is_open_to_all(front->server)) {
         front->counters->aborted_connects++;
         mysql_error_print(ER_HOST_NOT_PRIVILEGED, message, sizeof message, peer->host);

@@ -20,7 +20,7 @@ struct front_variable {
 struct front_options {
     struct loop *loop;
     struct driver *driver;
-    struct driven *driven; /* The driver's record of `cluster`. */
+    struct driven *driven; /* The driver's record of the `cluster` state machine. */
     struct cluster *cluster;
     struct chunk_source *source;
     uint64_t memory_bytes; /* The memory limit for all connections, or 0 if it is unknown. */
@@ -44,8 +44,8 @@ void front_stop(struct front *front);
 void front_close(struct front *front);
 /* Takes ownership of a listening socket, and accepts clients on it once the daemon is ready. */
 void front_listen(struct front *front, int listening_fd);
-/* Takes ownership of the shared listener's sockets, and accepts this daemon's share of their
- * clients. */
+/* Takes ownership of the listening sockets that all SQL daemons of this host share, and accepts
+ * this daemon's share of their clients. */
 void front_share(struct front *front, struct shared_listener *shared_listener);
 
 #endif

@@ -86,7 +86,8 @@ static uint16_t result_flags(const struct result *result) {
     return session == NULL ? SERVER_AUTOCOMMIT : session_status_flags(session);
 }
 
-/* Ends the column definitions, if that was delayed (RESULT-1). */
+/* Writes the packet that ends the column definitions, if it is still due. It is delayed because it
+ * has to report whether a cursor was opened (RESULT-1). */
 static void result_end_columns(struct result *result) {
     if (!result->has_open_columns) return;
     reply_columns_end(result->connection->protocol, result_flags(result), 0);
@@ -209,7 +210,8 @@ static enum status result_infile_read(struct result_sink *sink, struct slice *pi
             return STATUS_OK;
         }
         if (effect.kind != PROTOCOL_NOTHING) {
-            /* The connection is closing, which is handled after the command. */
+            /* Any request other than file data means that the connection is closing. Save it, to be
+             * handled after the command. */
             connection->effect = effect;
             return STATUS_CANCELLED;
         }

@@ -24,7 +24,8 @@ struct result {
     uint32_t column_count, type_capacity;
     bool has_open_columns; /* The packet that ends the column definitions is not written yet. */
     uint32_t reply_count;  /* The number of OK, error and end-of-rows replies since result_begin. */
-    uint16_t error_number; /* The saved error in the form RESULT_KEPT, or 0. */
+    /* The error that was saved and not sent because `form` is RESULT_KEPT, or 0. */
+    uint16_t error_number;
     struct slice error_message;
 };
 

@@ -33,11 +33,12 @@
 #define SECOND_US          1000000
 #define MISSED_ACCEPTS_MAX 8
 #define TAKE_TIMEOUT_MS    200
-/* For a second attempt, because the other daemon may still be starting. */
+/* The timeout of the second attempt to fetch the listening sockets from another SQL daemon. It is
+ * long because that daemon may still be starting. */
 #define LATE_TIMEOUT_MS 10000
 #define LOCK_TIMEOUT_MS 30000
 
-/* The layout of a load word:
+/* Each SQL daemon publishes its load in shared memory as one 64-bit load word, with this layout:
  *
  *     | start time of the daemon, 24 bits, never 0 | active clients, 20 bits | clients, 20 bits |
  */
@@ -46,12 +47,13 @@ enum { COUNT_BITS = 20 };
 #define LOAD_MASK (((uint64_t)1 << (2 * COUNT_BITS)) - 1)
 
 struct shared_listener_page {
-    _Atomic uint64_t words[SQL_NODES_MAX]; /* Each daemon's load word, or 0 if it has never run. */
+    /* Each daemon's published client counts (its load word), or 0 if it has never run. */
+    _Atomic uint64_t words[SQL_NODES_MAX];
     _Atomic uint32_t logged_in_counts[SQL_NODES_MAX];
 };
 
-/* Counts how often a daemon with this load word has failed to accept a client (SHARED-LISTENER-2).
- */
+/* Counts how often a daemon has failed to accept a client while its published load stayed the same.
+ * After too many failures it is ignored (SHARED-LISTENER-2). */
 struct missed_accepts {
     uint64_t word;
     uint32_t waits;
@@ -94,7 +96,8 @@ static void shared_listener_publish_load(struct shared_listener *shared_listener
 }
 
 /* Rolls the counts of active clients over when a new second has begun (SHARED-LISTENER-3). `now_us`
- * may be older than an earlier call's, because callers pass the start of their turn. */
+ * may be older than an earlier call's, because callers pass the time at which their event loop
+ * iteration began. */
 static void shared_listener_keep_time(struct shared_listener *shared_listener, uint64_t now_us) {
     uint64_t second = now_us / SECOND_US + 1;
     if (second <= shared_listener->second) return;

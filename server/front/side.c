@@ -55,7 +55,8 @@ static void request_abandon(struct side_request *request) {
     if (request->is_done) request_drop(request);
 }
 
-/* Creates a request with its own copy of the work's bytes (SIDE-1). */
+/* Creates a request for the background thread. It has its own copy of the work's bytes, so that a
+ * killed statement need not wait for the thread (SIDE-1). */
 static struct side_request *request_open(struct waiter *waiter, const struct side_work *work) {
     struct side_request *request = calloc(1, sizeof *request + work->size);
     if (request == NULL) die_no_memory("background work");

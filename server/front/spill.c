@@ -28,7 +28,8 @@
 #include "base/check.h"
 #include "server/process/process.h"
 
-/* The space of eight redo segments. A small disk reserves a quarter of its size instead. */
+/* The disk space that spill files leave free for the redo log and checkpoints. It holds eight redo
+ * segments. A small disk reserves a quarter of its size instead. */
 #define RESERVE_BYTES (512 * MIB)
 #define WATCH_NS      50000000 /* The interval between checks of the free space (FRONT-SPILL-2). */
 
@@ -60,7 +61,8 @@ struct space {
     uint64_t free_bytes, reserve_bytes;
 };
 
-/* Returns the free space and the reserve. If statvfs fails, the file system counts as full. */
+/* Returns the disk's free space, and the reserve that spill files must leave free. If statvfs
+ * fails, the file system counts as full. */
 static struct space space_of(const struct directory_files *own) {
     struct statvfs disk;
     if (statvfs(own->directory, &disk) != 0) return (struct space){0, RESERVE_BYTES};
@@ -90,8 +92,8 @@ static uint64_t empty_largest(struct directory_files *own) {
     return size;
 }
 
-/* Truncates spill files if the disk's free space has fallen below half of the reserve
- * (FRONT-SPILL-2). */
+/* Truncates spill files if the disk's free space has fallen below half of the space that is
+ * reserved for the redo log and checkpoints (FRONT-SPILL-2). */
 static void on_tick(struct loop_watch *watch, enum loop_interest what) {
     struct directory_files *own = CONTAINER_OF(watch, struct directory_files, timer);
     uint64_t ticks, freed = 0;

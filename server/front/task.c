@@ -80,7 +80,7 @@ void task_start(struct tasks *tasks, struct waiter *waiter, const struct task_en
     waiter_wake(waiter);
 }
 
-/* Returns a task to the pool and parks its waiter. */
+/* Returns a task to the pool, and marks its waiter as having no fiber (parked). */
 static void task_give(struct tasks *tasks, struct task *task) {
     struct waiter *waiter = task->waiter;
     deadline_disarm(&tasks->deadlines, &task->deadline);
@@ -110,8 +110,8 @@ void task_abandon(struct tasks *tasks, struct waiter *waiter) {
     task_give(tasks, task);
 }
 
-/* Reports the woken waiters that are parked, and lists the tasks of the other woken waiters in
- * `ready`. */
+/* Calls on_parked_wake for each woken waiter that has no task, and lists the tasks of the other
+ * woken waiters in `ready`. */
 static void tasks_gather(struct tasks *tasks, struct list *ready) {
     LIST_EACH(link, &tasks->queue.ready) {
         struct waiter *waiter = CONTAINER_OF(link, struct waiter, link);
@@ -122,7 +122,8 @@ static void tasks_gather(struct tasks *tasks, struct list *ready) {
     }
     LIST_EACH(link, &tasks->queue.ready) {
         struct waiter *waiter = CONTAINER_OF(link, struct waiter, link);
-        /* No parked waiter is left (TASK-2). */
+        /* The first loop has removed the waiters without a task, so this fiber belongs to a task
+         * (TASK-2). */
         struct task *task = CONTAINER_OF(waiter->fiber, struct task, fiber);
         list_push_last(ready, &task->link);
     }

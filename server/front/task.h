@@ -17,10 +17,13 @@ struct tasks {
     struct wait_queue queue;
     struct stack_pool stacks;
     struct deadline_heap deadlines;
-    struct list idle;    /* The pool of unused tasks, which keep their stacks. */
-    struct fiber parked; /* A placeholder fiber that marks a waiter as parked. It never runs. */
+    struct list idle; /* The pool of unused tasks, which keep their stacks. */
+    /* A placeholder that never runs. A waiter points to it while it has no task, and is then called
+     * parked. */
+    struct fiber parked;
     uint32_t idle_count, running_count;
-    /* Called when a parked waiter is woken, usually by a cancellation. */
+    /* Called when a waiter without a running task (a parked waiter) is woken, usually by a
+     * cancellation. */
     void (*on_parked_wake)(struct waiter *waiter);
 };
 
@@ -48,10 +51,11 @@ void tasks_open(struct tasks *tasks, struct chunk_source *source,
                 void (*on_parked_wake)(struct waiter *waiter));
 /* Frees the pool. Tasks that are still running are not freed. */
 void tasks_close(struct tasks *tasks);
-/* Initializes a waiter in the parked state. */
+/* Initializes a waiter in the parked state, in which it has no task and no fiber. */
 void tasks_waiter_open(struct tasks *tasks, struct waiter *waiter);
 bool tasks_waiter_is_parked(const struct tasks *tasks, const struct waiter *waiter);
-/* Starts a task, which first runs in the next call of tasks_run. The waiter must be parked. */
+/* Starts a task on a fiber from the pool. It first runs in the next call of tasks_run. The waiter
+ * must have no other task. */
 void task_start(struct tasks *tasks, struct waiter *waiter, const struct task_entry *entry);
 /* Discards the waiter's unfinished task, if it has one, without calling `finished`. */
 void task_abandon(struct tasks *tasks, struct waiter *waiter);

@@ -148,8 +148,9 @@ static void daemon_choose_address(struct daemon *daemon) {
     snprintf(daemon->listen_address, sizeof daemon->listen_address, "unix:%.100s", path);
 }
 
-/* Creates the liveness page of a storage daemon that listens on a Unix socket. A controller on the
- * same host then learns of its death at once. Returns NULL for other daemons. */
+/* Creates the liveness page (a mapped file that the kernel marks when the process dies) of a
+ * storage daemon that listens on a Unix socket. A controller on the same host then learns of its
+ * death at once. Returns NULL for other daemons. */
 static struct liveness_page *daemon_hold_liveness_page(const struct daemon *daemon, uint8_t role) {
     char path[SOCKET_ADDRESS_BYTES_MAX + sizeof LIVENESS_SUFFIX];
     if (role != ROLE_STORAGE || strncmp(daemon->listen_address, "unix:", 5) != 0) return NULL;
@@ -164,7 +165,8 @@ void daemon_open(struct daemon *daemon, const struct daemon_options *options, ui
              options->data, (int)getpid());
     if (daemon_host(daemon).size > HOST_CHARS_MAX)
         die("--host is too long. Choose a name of at most %d characters.", HOST_CHARS_MAX);
-    /* Root can raise the hard limit, so do this before changing the user. */
+    /* Only root can raise the hard limit of file descriptors, so do this before changing the user.
+     */
     descriptors_raise(CONNECTIONS_MAX + SPARE_DESCRIPTORS);
     daemon_claim_directory(daemon);
     daemon_lock(daemon);
@@ -226,5 +228,7 @@ int daemon_run(struct daemon *daemon, bool (*is_ready)(void *context), void *con
         return EXIT_STOPPED;
     }
     log_info("exiting, as requested by a signal");
-    return 0; /* Nothing has to be flushed (DAEMON-2). */
+    /* Nothing has to be flushed, because every acknowledged commit is in the redo log (DAEMON-2).
+     */
+    return 0;
 }

@@ -25,7 +25,9 @@ struct daemon_options {
     char *processors;  /* The processors to which the event loop is pinned, or NULL for any. */
     uint64_t node;
     uint64_t memory_bytes;
-    uint64_t batch_rows; /* Tests set this to shrink batches and steps. 0 keeps the usual sizes. */
+    /* Tests set this to limit the rows that a scan request or a shard handles at a time. 0 keeps
+     * the usual sizes. */
+    uint64_t batch_rows;
 };
 
 struct daemon {
@@ -46,8 +48,9 @@ void daemon_settings(struct daemon_options *options, struct setting *rows_out);
  * process exits with a message if the directory or the address is in use. */
 void daemon_open(struct daemon *daemon, const struct daemon_options *options, uint8_t role);
 /* Runs the event loop until a signal or a state machine stops it. Returns the exit status, which is
- * 0 after a signal. `is_ready` is polled after each turn until it returns true, and the daemon then
- * reports that it serves. If `is_ready` is NULL, it does so after the first turn. */
+ * 0 after a signal. `is_ready` is polled after each iteration of the loop until it returns true,
+ * and the daemon then reports that it serves. If `is_ready` is NULL, it does so after the first
+ * iteration. */
 int daemon_run(struct daemon *daemon, bool (*is_ready)(void *context), void *context);
 /* Returns the address at which peers connect to this daemon. */
 struct slice daemon_address(const struct daemon *daemon);

@@ -6,8 +6,8 @@
 #include "server/process/deployment.h"
 
 enum layout_binding {
-    /* Pin the daemons unless their number was given. The cluster is then assumed to have the
-     * machine to itself. */
+    /* Pin the daemons to cores unless the user gave their number. Without that number, the cluster
+     * is assumed to have the machine to itself. */
     LAYOUT_BIND_WHOLE,
     LAYOUT_BIND,
     LAYOUT_BIND_NOT,
@@ -26,8 +26,9 @@ enum layout_reason {
     LAYOUT_SMALL,     /* The machine has few cores, so it gets the smallest cluster. */
     LAYOUT_CORES,     /* There is one event loop for each core. */
     LAYOUT_MEMORY,    /* More daemons would each get too little memory. */
-    LAYOUT_PARTNER,   /* There are too few daemons of the other kind to keep more busy. */
-    LAYOUT_LIMIT,     /* This is the maximum for one machine. */
+    /* More SQL daemons could not be kept busy by so few storage daemons, or the reverse. */
+    LAYOUT_PARTNER,
+    LAYOUT_LIMIT, /* This is the maximum for one machine. */
 };
 
 enum layout_placement {

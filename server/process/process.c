@@ -297,7 +297,7 @@ void process_show_log(const struct deployment *deployment, const struct deployme
     int fd = ownership_open(path, O_RDONLY);
     FILE *file = fd < 0 ? NULL : fdopen(fd, "r");
     if (file != NULL) {
-        /* If the file is shorter, this fails and the whole file is read. */
+        /* If the log is shorter than LOG_TAIL_BYTES, the seek fails and the whole file is read. */
         (void)fseek(file, -LOG_TAIL_BYTES, SEEK_END);
         size_t size = fread(text, 1, sizeof text, file);
         fclose(file);

@@ -86,9 +86,10 @@ static bool end_role(const struct deployment *deployment, enum node_role role) {
     return all_ended;
 }
 
-/* The controller stops before the storage daemons. Otherwise it would treat each stopped daemon as
- * failed, until only one replica of each shard was left in sync. The cluster could then not restart
- * without that replica's disk, although the others have every commit (R5). */
+/* Stops all nodes, and the controller before the storage daemons. Otherwise the controller would
+ * treat each stopped daemon as failed, until only one replica of each shard was left in sync. The
+ * cluster could then not restart without that replica's disk, although the others have every commit
+ * (R5). */
 bool tool_end_all(const struct deployment *deployment) {
     bool all_ended = end_role(deployment, ROLE_SQL);
     all_ended &= end_role(deployment, ROLE_META);

@@ -105,11 +105,13 @@ static enum start_outcome start_look(const struct deployment *deployment, struct
     start->serves = start->serves || deployment_node_serves(deployment, &start->node);
     if (start->serves) return START_SERVES;
     bool is_ours = start->supervisor_pid != 0 && waitpid(start->supervisor_pid, NULL, WNOHANG) == 0;
-    /* Another supervisor may have taken the node (START-1). */
+    /* This command's supervisor exits if another one already holds the node's lock. The wait then
+     * continues for the other supervisor's daemon (START-1). */
     if (!is_ours) start->supervisor_pid = 0;
     supervisor_inspect(deployment, &start->node, &supervisor);
     bool has_ended = supervisor.last_exit[0] != '\0' && supervisor.pid == start->supervisor_pid;
-    /* The daemon has exited under this command's supervisor (START-2). */
+    /* It is a failure if the daemon has exited under the supervisor that this command spawned
+     * (START-2). */
     if (is_ours) return has_ended && !start->was_running ? START_ENDED : START_LATE;
     bool is_there = supervisor.pid != 0 || deployment_node_pid(deployment, &start->node) != 0;
     return is_there ? START_LATE : START_ENDED;

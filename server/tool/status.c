@@ -122,7 +122,8 @@ static void shard_look(struct status_report *report, const struct node_state *no
     const struct json *replicas = json_get(shard, "in_sync");
     if (primary == NULL || !list_has(json_get(shard, "nodes"), node->node.node)) return;
     if (primary != node && primary->pid != 0) {
-        /* A former primary that has restarted without its data runs, but never serves. */
+        /* Only a primary that serves counts. A former primary that has restarted without its data
+         * is running too, but never serves. */
         if (deployment_node_serves(&report->deployment, &primary->node)) wait->leader = primary;
         return;
     }

@@ -65,7 +65,8 @@ static int supervisor_wait(const struct supervisor *supervisor, int pid_fd, int 
  * because an fsync has failed (SUPERVISOR-5). */
 static bool supervisor_learn_end(int pid, char how_out[HOW_BYTES_MAX]) {
     int status;
-    /* An adopted daemon is not a child, so its status is unknown (SUPERVISOR-3). */
+    /* A daemon that an earlier supervisor started is not a child of this one, so its exit status is
+     * unknown (SUPERVISOR-3). */
     if (waitpid(pid, &status, 0) != pid) {
         snprintf(how_out, HOW_BYTES_MAX, "exited");
         return true;
@@ -122,7 +123,8 @@ static enum supervisor_next supervisor_on_end(struct supervisor *supervisor, int
 static enum supervisor_next supervisor_run_once(struct supervisor *supervisor,
                                                 const struct inherited_ports *ports) {
     uint64_t began_us = clock_monotonic_us();
-    /* Adopt a running daemon (SUPERVISOR-3). */
+    /* If the daemon is already running, as after an earlier supervisor was killed, watch that
+     * process and start no other (SUPERVISOR-3). */
     int pid = deployment_node_pid(&supervisor->deployment, &supervisor->node);
     if (pid == 0) pid = process_start(&supervisor->deployment, &supervisor->node, ports);
     if (ports->own >= 0) close(ports->own);
@@ -147,9 +149,11 @@ static int supervisor_run(struct supervisor *supervisor, struct inherited_ports 
         if (deployment_read(supervisor->deployment.directory, &deployment) != STATUS_OK) continue;
         /* Safe mode is not in cluster.conf, and lasts as long as this supervisor. */
         deployment.is_safe_mode = supervisor->deployment.is_safe_mode;
-        supervisor->deployment = deployment; /* `tessera up --memory` may have changed it. */
+        /* `tessera up --memory` may have changed cluster.conf. */
+        supervisor->deployment = deployment;
     }
-    /* The reason stays in the lock file for `tessera status`. */
+    /* The supervisor exits because the daemon's fsync has failed. The reason stays in the lock file
+     * for `tessera status`. */
     if (next == SUPERVISOR_GIVES_UP) return 1;
     file_lock_set_status(supervisor->lock_fd, "");
     return 0;

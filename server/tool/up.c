@@ -307,7 +307,7 @@ static bool up_bind_ports(struct up *up) {
         if (up->shared_port_fd < 0) return false;
     }
     for (uint64_t i = 0; i < up->deployment.sql; i++) {
-        /* The running daemon holds its port. */
+        /* A SQL daemon that is already running has its port open, so skip it. */
         if (up->needs[first_sql + i] != START_NODE) continue;
         up->port_fds[i] = port_bind(&up->deployment.ports[i]);
         if (up->port_fds[i] < 0) return false;

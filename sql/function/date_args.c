@@ -20,8 +20,8 @@
 /* ---- warnings (DATE-ARGS-1) ---- */
 
 #define SHOWN_BYTES 128 /* At most this much of a string is parsed or quoted. */
-/* Numbers from here on are read as date-times, such as 20240131235959. A TIME has at most 7 digits.
- */
+/* A number of at least this size is read as a date-time, such as 20240131235959. A TIME has at most
+ * 7 digits. */
 #define DATE_TIME_NUMBER_MIN 1e10
 
 static struct slice shown(struct eval_context *context, const struct value *value) {
@@ -64,7 +64,7 @@ static bool split_number(const struct value *value, int64_t *number_out, uint32_
     status = decimal_mul(&fraction, &million, &fraction);
     if (status == STATUS_OK) status = decimal_to_int(&fraction, &us); /* TRUNCATED means rounded. */
     if (status != STATUS_OK && status != STATUS_TRUNCATED) return false;
-    /* This is a full second if a fraction such as .9999999 was rounded up. */
+    /* *us_out is a full second if a fraction such as .9999999 was rounded up. */
     *us_out = (uint32_t)(us < 0 ? -us : us);
     return true;
 }

@@ -106,7 +106,7 @@ static void format_clock(const struct format_fields *fields, uint8_t letter, str
         buffer_printf(out, "%02u:%02u:%02u %s", (unsigned)hour_of_twelve(t->hour),
                       (unsigned)t->minute, (unsigned)t->second, half_of(t->hour));
         return;
-    default: /* %T */
+    default: /* the specifier %T */
         buffer_printf(out, "%02u:%02u:%02u", (unsigned)t->hour, (unsigned)t->minute,
                       (unsigned)t->second);
     }
@@ -150,7 +150,8 @@ static bool format_letter(const struct format_fields *fields, uint8_t letter, st
     }
 }
 
-#define FORMAT_LETTER_CHARS_MAX 11 /* The output of %r, "hh:mm:ss AM". */
+/* The longest output of one specifier. It is that of %r, "hh:mm:ss AM". */
+#define FORMAT_LETTER_CHARS_MAX 11
 
 bool function_format_temporal(const struct expr *expr, struct eval_context *context,
                               const struct temporal_arg *moment, struct slice format,
@@ -222,7 +223,8 @@ struct date_scan {
     struct slice text;
     size_t at;
     struct date_time t;
-    /* These are 0 unless the input gave them. The weekday counts from 1 for Monday. */
+    /* Each of these fields is 0 unless STR_TO_DATE's input gave it. The weekday counts from 1 for
+     * Monday. */
     uint32_t day_of_year, week, week_year, weekday;
     bool has_week, has_week_year, is_iso_week; /* ISO weeks start on Monday. */
     bool has_date, has_time;

@@ -14,8 +14,8 @@ enum json_change {
     CHANGE_ARRAY_INSERT
 };
 
-/* Returns the first value that the path matches, or NULL. Each search uses a new mark, because
- * json_path_find skips the values that already carry the current one. */
+/* Returns the first value that the path matches, or NULL. json_path_find tags each match with a
+ * number, so that it reports no value twice. Each search therefore needs a new number. */
 static struct json *find_first(struct json *document, const struct json_path *path,
                                struct json_places *places) {
     places->count = 0;
@@ -189,7 +189,9 @@ static enum status eval_remove(const struct expr *expr, struct eval_context *con
         struct json *parent = place;
         while (place != NULL && parent == place && path.count > 0 &&
                places.walk.status == STATUS_OK) {
-            path.count--; /* This may repeat, because [0] of a non-array is the value itself. */
+            /* Drop the path's last step to find the parent. This may repeat, because [0] of a
+             * non-array is the value itself and not a child of it. */
+            path.count--;
             parent = find_first(&document, &path, &places);
         }
         status = places.walk.status;

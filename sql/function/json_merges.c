@@ -68,8 +68,8 @@ static struct json merged(enum merge_kind kind, const struct json *left, const s
     return are_objects ? merged_objects(kind, left, right, arena) : joined(left, right, arena);
 }
 
-/* Merges `next` into `whole`. Each merge copies the members that the result has so far, so the
- * copied bytes count toward the fiber's work budget (WAIT-7). */
+/* Merges `next` into `whole`. Each merge copies the members that the result has so far. The copied
+ * bytes count as work, so that a long series of merges lets other fibers run (WAIT-7). */
 static enum status merge_into(enum merge_kind kind, struct json *whole, const struct json *next,
                               struct eval_context *context) {
     const size_t used_bytes = context->arena->used_bytes;

@@ -2,7 +2,8 @@
  *
  * The validator descends the schema and the document together. It reports the first keyword that
  * fails, with its location in both. The subschemas of allOf, anyOf, oneOf and not are checked
- * tentatively, so a failure inside them is reported as a failure of the combining keyword.
+ * without recording their failures, so a failure inside them is reported as a failure of the
+ * combining keyword.
  *
  *   (JSON-SCHEMA-1) $ref can form a cycle, so the depth of the recursion is limited. Every check
  *       also counts as work, so that the fiber yields and KILL can stop it.
@@ -82,8 +83,8 @@ static struct slice number_text(struct walk *walk, uint32_t number) {
     return word(arena_printf(walk->items.context->arena, "%u", number));
 }
 
-/* Records the keyword and both locations if this is the first definite failure. Always returns
- * false. */
+/* Records the keyword and its locations in the schema and the document, if this is the first
+ * failure outside a subschema of allOf, anyOf, oneOf or not. Always returns false. */
 static bool record_failure(struct walk *walk, const char *keyword) {
     if (walk->tentative_depth > 0 || walk->keyword != NULL) return false;
     struct arena *arena = walk->items.context->arena;
@@ -93,9 +94,9 @@ static bool record_failure(struct walk *walk, const char *keyword) {
     return false;
 }
 
-/* Validates `place` with the two locations temporarily extended. The schema's location gains
- * `keyword` and `schema_name`, and the document's gains `document_name`. Empty names are left out.
- */
+/* Validates a part of the document against a subschema (`place`). Meanwhile it extends the two
+ * paths that a failure report would show. The path in the schema gains `keyword` and `schema_name`,
+ * and the path in the document gains `document_name`. Empty names are left out. */
 static bool validate_nested(struct walk *walk, struct place place, const char *keyword,
                             struct slice schema_name, struct slice document_name) {
     size_t schema_size = path_push(&walk->schema_path, word(keyword));
@@ -108,7 +109,8 @@ static bool validate_nested(struct walk *walk, struct place place, const char *k
     return holds;
 }
 
-/* Validates `place` without recording a failure. */
+/* Validates a part of the document against a subschema, as of anyOf, without recording a failure in
+ * the report. */
 static bool validate_tentatively(struct walk *walk, struct place place, const char *keyword) {
     walk->tentative_depth++;
     bool holds = validate_nested(walk, place, keyword, SLICE_EMPTY, SLICE_EMPTY);
@@ -410,7 +412,7 @@ static bool holds_kind(struct walk *walk, struct place place) {
 }
 
 static bool validate_schema(struct walk *walk, struct place place) {
-    /* $ref can form a cycle (JSON-SCHEMA-1). */
+    /* Limit the depth of the recursion, because $ref can form a cycle (JSON-SCHEMA-1). */
     if (json_walk_step(&walk->items) && walk->depth == WALK_DEPTH_MAX)
         walk->items.status =
             diagnostics_error(walk->items.context->diagnostics, ER_JSON_DOCUMENT_TOO_DEEP);

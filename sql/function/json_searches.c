@@ -117,8 +117,8 @@ struct text_search {
     struct slice pattern;
     uint32_t escape;
     bool wants_one;
-    /* The number of enclosing values that a path argument selected. Strings are searched only while
-     * it is positive. */
+    /* The number of values around the current one that a path argument of JSON_SEARCH has selected.
+     * Strings are searched only while it is positive, which means inside a selected path. */
     uint32_t inside;
     struct buffer path; /* The path of the value that is being visited. */
     struct json *found; /* The paths of the matching strings. */

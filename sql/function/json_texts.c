@@ -93,8 +93,8 @@ static uint64_t bytes_of_integer(const struct json *json) {
     return json->i == (int32_t)json->i || json->i == (uint32_t)json->i ? 4 : 8;
 }
 
-/* Returns the binary size of an opaque value. Tessera holds it in base64, where four digits stand
- * for three bytes. */
+/* Returns the size of a binary string (an opaque value) in MySQL's binary JSON format. Tessera
+ * holds it in base64, where four digits stand for three bytes. */
 static uint64_t bytes_of_opaque(const struct json *json) {
     struct slice digits;
     uint64_t count = 0;

@@ -37,14 +37,16 @@
 #define REGEXP_STACK_BYTES 8000000
 #define REGEXP_UNITS_MAX   (INT32_MAX / 4)
 #define PATTERN_UNITS_MAX  (512 * 1024)
-/* The limit on character sets that may include non-ASCII characters. */
+/* The most sets such as [\p{L}] that may include non-ASCII characters in one pattern. They are slow
+ * to compile. */
 #define PATTERN_SETS_MAX    1024
 #define PATTERN_UNITS_SMALL 1024
 #define PATTERN_UNIT_WORK   256
-#define PATTERN_UNIT_BYTES  64 /* Estimated memory (FUNCTION-REGEXPS-4). */
-#define PATTERN_SET_BYTES   16384
-#define STACK_STEP_BYTES    (REGEXP_STACK_BYTES / 8)
-#define MATCH_CHARS         8 /* One match counts as much work as copying this many characters. */
+/* The estimated memory of a compiled pattern for each UTF-16 code unit (FUNCTION-REGEXPS-4). */
+#define PATTERN_UNIT_BYTES 64
+#define PATTERN_SET_BYTES  16384
+#define STACK_STEP_BYTES   (REGEXP_STACK_BYTES / 8)
+#define MATCH_CHARS        8 /* One match counts as much work as copying this many characters. */
 
 /* A UTF-16 string, allocated in the arena. */
 struct wide {
@@ -52,7 +54,8 @@ struct wide {
     int32_t size;
 };
 
-/* The memory that is charged for a compiled pattern (FUNCTION-REGEXPS-4). */
+/* The estimated memory of a compiled pattern. It is charged to the connection, because ICU
+ * allocates with malloc (FUNCTION-REGEXPS-4). */
 struct charge {
     struct chunk_source *source;
     size_t pattern_bytes, stack_bytes;
@@ -125,7 +128,8 @@ static enum status to_wide(const struct search *search, struct slice text, struc
         UErrorCode code = U_ZERO_ERROR;
         enum status status = charset_convert(charset, CHARSET_UTF8MB4, piece, arena, &utf8);
         CHECK(status == STATUS_OK || status == STATUS_TRUNCATED || status == STATUS_INVALID);
-        /* Conversion could introduce '?', which is an operator in a pattern. */
+        /* Use a binary string as it is. The conversion would replace each invalid byte by '?',
+         * which is an operator in a pattern. */
         if (charset == CHARSET_BINARY) utf8 = piece;
         u_strFromUTF8WithSub(out->units + out->size, left, &size, (const char *)utf8.data,
                              (int32_t)utf8.size, 0xfffd, NULL, &code);
@@ -332,8 +336,9 @@ static void compilation_run(void *bytes) {
 
 static void compilation_drop(void *bytes) { uregex_close(((struct compilation *)bytes)->regex); }
 
-/* Returns an upper bound on the pattern's character sets that include non-ASCII characters, which
- * are slow to compile. A pattern without escapes, class names and non-ASCII characters has none. */
+/* Returns an upper bound on the number of sets in the pattern, such as [\p{L}], that include
+ * non-ASCII characters. Those are slow to compile. A pattern without escapes, class names and
+ * non-ASCII characters has none. */
 static uint32_t wide_set_count(struct wide pattern) {
     uint32_t brackets = 0, properties = 0;
     bool is_ascii = true;
@@ -582,7 +587,9 @@ static enum status replace_once(struct search *search, struct wide *made, int32_
     for (int64_t number = 1; has_found(search, uregex_findNext(search->regex, &code), &code);
          number++) {
         function_count(search->context, &count, MATCH_CHARS + (size_t)more);
-        int32_t from = copied; /* ICU copies only from the end of the previous match. */
+        /* ICU would copy only the text after the previous match, so the text up to the end of a
+         * match that is not replaced has to be copied here. */
+        int32_t from = copied;
         copied = uregex_end(search->regex, 0, &code);
         if (search->occurrence != 0 && number != search->occurrence) {
             *needed_out += append_kept(search, made, capacity, from, copied);

@@ -277,9 +277,10 @@ static enum status eval_elt(const struct expr *expr, struct eval_context *contex
 
 #define SHARED_PART_BYTES_MAX 4096
 
-/* A long substring is copied so that its memory is charged now. Operators later copy a row without
- * checking the budget, and until then thousands of substrings of one long string would appear to
- * cost nothing. */
+/* Returns a substring of an argument as the result. A long one is copied, so that it counts against
+ * the statement's memory budget now. Without the copy, thousands of substrings of one long string
+ * would appear to cost nothing, until a query operator copied their row without checking the
+ * budget. */
 struct value function_text_part(const struct expr *expr, struct eval_context *context,
                                 struct slice part) {
     if (part.size > SHARED_PART_BYTES_MAX)
