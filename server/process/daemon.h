@@ -25,8 +25,8 @@ struct daemon_options {
     char *processors;  /* The processors to which the event loop is pinned, or NULL for any. */
     uint64_t node;
     uint64_t memory_bytes;
-    /* Tests set this to limit the rows that a scan request or a shard handles at a time. 0 keeps
-     * the usual sizes. */
+    /* Tests set this to limit batches of writes, lookups and returned rows to about this many rows.
+     * 0 keeps the usual sizes. */
     uint64_t batch_rows;
 };
 

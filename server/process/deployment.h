@@ -24,8 +24,8 @@ struct deployment {
     bool is_safe_mode; /* Start SQL daemons in safe mode. This is not stored in cluster.conf. */
     /* The number of hosts that this machine simulates for tests. 0 also means one. */
     uint64_t hosts;
-    /* Tests set this to limit the rows that a scan request or a shard handles at a time. 0 keeps
-     * the usual sizes. */
+    /* Tests set this to limit batches of writes, lookups and returned rows to about this many rows.
+     * 0 keeps the usual sizes. */
     uint64_t batch_rows;
     uint64_t port; /* The port that all SQL daemons share, or 0 if there is only one daemon. */
     uint64_t ports[DEPLOYMENT_SQL_MAX]; /* Each SQL daemon's own port. */
