@@ -104,6 +104,7 @@ class Trace:
     """The history of playing a case on one server."""
     events: list = dataclasses.field(default_factory=list)
     final_rows: dict = dataclasses.field(default_factory=dict)
+    has_small_batches: bool = False  # The server treats a few rows as it otherwise treats thousands.
 
     @property
     def outcomes(self):

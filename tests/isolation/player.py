@@ -36,7 +36,7 @@ class Player:
     def __init__(self, server, case, expected, patience):
         self.server, self.case, self.expected = server, case, expected
         self.patience = patience  # The time-outs that decide whether a statement is blocked are multiplied by this.
-        self.trace = Trace()
+        self.trace = Trace(has_small_batches=server.has_small_batches)
         self.unsent = list(range(len(case.steps)))
         self.running = {}  # Maps the name of each busy connection to the number of its step.
 

@@ -362,7 +362,8 @@ def escalated_queue(divergence):
     is not in the row's lock queue, so a later reader does not queue after the writer as it does on InnoDB."""
     waiting = {divergence.case.steps[number].connection for number in divergence.mysql.blocked_after(divergence.at)}
     waits = [wait for wait in divergence.waits if wait.step in divergence.early]
-    return "RECURSIVE" in divergence.case.rows[-1] and divergence.steps == divergence.early and bool(waits) and all(
+    may_escalate = "RECURSIVE" in divergence.case.rows[-1] or divergence.tessera.has_small_batches
+    return may_escalate and divergence.steps == divergence.early and bool(waits) and all(
         wait.mode[0] == "S" and wait.holder in waiting for wait in waits)
 
 
@@ -505,7 +506,7 @@ def is_deadlock_of_timing(divergence):
                   and wait.step in divergence.mysql.blocked_after(at + 1) and wait.holder != case.steps[wait.step].connection}):
         return "deadlock-victim"
     earlier = dataclasses.replace(divergence, has_own_waits=False)
-    for name in "ddl-queue", "no-next-key-locks", "no-index-locks":
+    for name in "ddl-queue", "no-next-key-locks", "no-index-locks", "rejected-key-rows":
         if RULES[name](earlier):
             return name
     # Upserts of one key queue at a gap lock on MySQL, and they must queue on Tessera too. So a wait for a gap lock is

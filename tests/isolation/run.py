@@ -74,6 +74,7 @@ def main():
     with launch.mysql(MySQL, options.mysql_port) as mysql:
         for deployment in deployments:
             with launch.tessera(Tessera, deployment) as tessera:
+                tessera.has_small_batches = deployment == "small-batches"
                 if not tessera.reports_row_waits:
                     print("# This Tessera does not show lock waits, so time-outs decide which statements are blocked.")
                 tally = run_deployment(options, mysql, tessera, cases_for(options, deployment, seed, options.seconds / len(deployments)))

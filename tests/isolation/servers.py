@@ -32,6 +32,7 @@ def rows_text(rows, is_ordered):
 class Server:
     """One server under test. The object owns a private database, the connections that play the cases, and a
     monitor connection for each port."""
+    has_small_batches = False
     reports_row_waits = reports_metadata_waits = True
 
     def __init__(self, ports):
