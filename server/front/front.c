@@ -27,12 +27,16 @@
 
 #define READY_TIMEOUT_US 1000000
 #define STOP_TIMEOUT_US  3000000
+/* While no descriptor is free, these are the intervals between accepts and between log lines. */
+#define ACCEPT_RETRY_US 100000
+#define ACCEPT_LOG_US   60000000
 
 struct listener {
     struct front *front;
     struct loop_watch watch;
     struct list_link link;
-    bool is_shared; /* All SQL daemons of this host accept clients on this socket. */
+    bool is_shared;          /* All SQL daemons of this host accept clients on this socket. */
+    uint64_t quiet_until_us; /* A failed accept is not logged again before this time. */
 };
 
 /* ---- startup ---- */
@@ -157,15 +161,26 @@ static void front_accept(struct front *front, int fd, const struct socket_peer *
     }
 }
 
+/* Stops watching the socket for a moment when no descriptor is free. The client stays in the listen
+ * queue, so the event loop would otherwise report it again in every turn. */
+static void listener_back_off(struct listener *listener) {
+    struct front *front = listener->front;
+    uint64_t now_us = clock_monotonic_us();
+    loop_watch_want(&listener->watch, LOOP_NOTHING);
+    front->recheck_us = MIN(front->recheck_us, now_us + ACCEPT_RETRY_US);
+    if (now_us < listener->quiet_until_us) return;
+    listener->quiet_until_us = now_us + ACCEPT_LOG_US;
+    log_error("cannot accept a client, because too many files are open. Raise the limit "
+              "(ulimit -n).");
+}
+
 /* Accepts one client. Returns false if none was waiting or the accept failed. */
 static bool listener_take(struct listener *listener) {
     struct socket_peer peer;
     int fd;
     enum status status = socket_accept(listener->watch.fd, &fd, &peer);
     if (status == STATUS_OK) front_accept(listener->front, fd, &peer);
-    if (status == STATUS_FULL)
-        log_error("cannot accept a client, because too many files are open. Raise the limit "
-                  "(ulimit -n).");
+    if (status == STATUS_FULL) listener_back_off(listener);
     return status == STATUS_OK;
 }
 
@@ -184,14 +199,15 @@ static void listener_on_ready(struct loop_watch *watch, enum loop_interest what)
     front->recheck_us = MIN(front->recheck_us, now_us + SHARED_LISTENER_PATIENCE_US);
 }
 
-/* Accepts a client that the less busy daemons have not taken in time, and watches the shared
- * sockets again (FRONT-3). */
+/* Accepts a client that the less busy daemons have not taken in time (FRONT-3), and watches all
+ * sockets again. */
 static void front_recheck_listeners(struct front *front) {
     front->recheck_us = UINT64_MAX;
     LIST_EACH(link, &front->listeners) {
         struct listener *listener = CONTAINER_OF(link, struct listener, link);
-        if (!listener->is_shared || listener->watch.interest != LOOP_NOTHING) continue;
-        if (!shared_listener_should_accept(front->shared_listener, front->now_us) &&
+        if (listener->watch.interest != LOOP_NOTHING) continue;
+        if (listener->is_shared &&
+            !shared_listener_should_accept(front->shared_listener, front->now_us) &&
             listener_take(listener))
             shared_listener_on_missed_accept(front->shared_listener);
         listener_arm(listener);

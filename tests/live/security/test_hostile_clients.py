@@ -234,5 +234,27 @@ def test_thousands_of_idle_connections(port, address, pid, check):
     check("clients are served afterwards", wait_until(lambda: selects_one(port)))
 
 
+def test_a_client_waits_while_the_daemon_has_no_descriptors(cluster, address, pid):
+    def complaints():
+        with open(os.path.join(cluster.data, "sql1", "tessera.log"), errors="replace") as log:
+            return log.read().count("cannot accept a client")
+
+    wait_until_idle([pid])  # A new daemon generates its keys first.
+    limits = resource.prlimit(pid, resource.RLIMIT_NOFILE)
+    resource.prlimit(pid, resource.RLIMIT_NOFILE, (1, limits[1]))  # With 0, poll() would fail too.
+    try:
+        sock = connect(address)
+        assert wait_until(complaints)
+        before = cpu_seconds(pid)
+        time.sleep(1)
+        used = cpu_seconds(pid) - before
+    finally:
+        resource.prlimit(pid, resource.RLIMIT_NOFILE, limits)
+    with sock:
+        assert login(sock)[0] == 0
+    assert complaints() == 1
+    assert used < 0.1
+
+
 def test_the_daemon_has_not_restarted(cluster):
     assert cluster.pid("sql1") == cluster.first_pid
