@@ -161,10 +161,20 @@ static void await_supervisor(const struct deployment *deployment, const struct s
     }
 }
 
-void starts_undo(const struct deployment *deployment, const struct start *starts, uint32_t count) {
+static void undo_role(const struct deployment *deployment, const struct start *starts,
+                      uint32_t count, enum node_role role) {
     for (uint32_t i = count; i-- > 0;) {
+        if (starts[i].node.role != role) continue;
         if (starts[i].supervisor_pid == 0 || starts[i].was_running) continue;
         await_supervisor(deployment, &starts[i]);
         supervisor_end(deployment, &starts[i].node, SUPERVISOR_KILL_NODE);
     }
+}
+
+/* The controller is killed before the storage daemons, as in tool_end_all. Otherwise it would treat
+ * each killed daemon as failed, and leave only one replica of each shard in sync (R5). */
+void starts_undo(const struct deployment *deployment, const struct start *starts, uint32_t count) {
+    undo_role(deployment, starts, count, ROLE_SQL);
+    undo_role(deployment, starts, count, ROLE_META);
+    undo_role(deployment, starts, count, ROLE_STORAGE);
 }

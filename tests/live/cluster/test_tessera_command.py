@@ -3,6 +3,7 @@ import contextlib
 import glob
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -182,6 +183,36 @@ def test_after_down_any_one_replica_may_be_lost(running, lost):
     assert wait_until(lambda: len(running.node(lost)["in_sync"]) == 2)
     running.tool("down")
     shutil.rmtree(running.path / lost)
+    running.tool("up", "--background")
+    assert sql(running.port(), "SELECT SUM(id) FROM d.t") == "10"
+
+
+def test_an_interrupted_up_keeps_all_replicas_in_sync(running):
+    """The SQL daemon is paused before it is ready, so that `up` still waits when the replicas are in sync."""
+    sql(running.port(), "CREATE DATABASE d; CREATE TABLE d.t (id INT PRIMARY KEY); INSERT INTO d.t VALUES (1), (2), (3), (4)")
+
+    def all_are_in_sync():
+        nodes = json.loads(attempt(TOOL, "status", "--json", "--data", running.path).stdout)["nodes"]
+        return sum(len(node.get("in_sync", ())) for node in nodes if node["state"] == "serving") == 4
+
+    @contextlib.contextmanager
+    def interrupted(*arguments):
+        with subprocess.Popen([TOOL, *arguments, "--data", running.path], stdout=subprocess.DEVNULL) as command:
+            try:
+                yield
+            finally:
+                command.terminate()
+
+    assert wait_until(all_are_in_sync)
+    running.tool("down")
+    with interrupted("start", "sql1"):
+        assert wait_until(lambda: attempt(TOOL, "pid", "sql1", "--data", running.path).returncode == 0)
+        os.kill(int(running.tool("pid", "sql1")), signal.SIGSTOP)
+        with interrupted("up", "--background"):
+            assert wait_until(all_are_in_sync)
+    assert not re.search(r"store\d is declared dead: its process has exited", (running.path / "meta1/tessera.log").read_text())
+    assert not running.processes()
+    shutil.rmtree(running.path / "store1")
     running.tool("up", "--background")
     assert sql(running.port(), "SELECT SUM(id) FROM d.t") == "10"
 
