@@ -169,14 +169,20 @@ static enum status check_expression(const struct ddl_table *table, const struct 
     return status;
 }
 
-/* Converts the expression's text to lower case outside backticks, because MySQL shows function
- * names in lower case. It does not treat string literals specially. */
+/* Converts the expression's text to lower case outside quoted names and strings, because MySQL
+ * shows function names in lower case. The printer doubles a quote inside a name or a string, which
+ * reads here as one quoted part that ends and another that begins. */
 static struct slice lower_text(struct buffer *text) {
-    bool is_quoted = false;
+    uint8_t quote = 0;
     for (size_t i = 0; i < text->size; i++) {
         uint8_t *byte = &text->data[i];
-        if (*byte == '`') is_quoted = !is_quoted;
-        if (!is_quoted && *byte >= 'A' && *byte <= 'Z') *byte = (uint8_t)(*byte + 32);
+        if (quote != 0) {
+            if (*byte == quote) quote = 0;
+        } else if (*byte == '`' || *byte == '\'') {
+            quote = *byte;
+        } else if (*byte >= 'A' && *byte <= 'Z') {
+            *byte = (uint8_t)(*byte + 32);
+        }
     }
     return buffer_slice(text);
 }
