@@ -23,8 +23,6 @@ io_sources = files(
 io_below = [
     base_dep,
     dependency('libevent_core'),
-    dependency('libevent_extra'), # libevent's HTTP server
-    dependency('libevent_openssl'),
     dependency('openssl'),
     dependency('sqlite3'),
     dependency('hwloc'),
