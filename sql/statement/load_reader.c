@@ -18,13 +18,15 @@
  */
 #include "sql/statement/load_reader.h"
 
+#include "base/limits.h"
 #include "base/wait.h"
 #include "row/text/collation.h"
 
 void load_reader_open(struct load_reader *reader, struct result_sink *sink,
                       struct chunk_source *source, const struct ast_file_format *format,
                       struct slice escape) {
-    *reader = (struct load_reader){.sink = sink, .format = *format};
+    *reader =
+        (struct load_reader){.sink = sink, .format = *format, .field_bytes_max = MESSAGE_BYTES_MAX};
     struct ast_file_format *own = &reader->format;
     if (!own->has_field_end) own->field_end = SLICE_LITERAL("\t");
     if (!own->has_escape) own->escape = escape;

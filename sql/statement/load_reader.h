@@ -24,7 +24,7 @@ struct load_reader {
     /* The waiter with which the reader yields to other fibers in long lines. If NULL, it never
      * yields. */
     struct waiter *waiter;
-    uint64_t field_bytes_max; /* The caller sets this before it reads a field. */
+    uint64_t field_bytes_max; /* It is 64 MiB at first, and the caller may change it. */
     uint32_t since_yield;
     uint8_t is_at_end; /* The last piece has arrived. */
     uint8_t line_is_over;
