@@ -261,7 +261,7 @@ enum status info_plugins(struct info_row *row) {
         info_nulls(row, 2);
         info_literal(row, "Tessera");
         info_literal(row, "");
-        info_nulls(row, 1); /* PLUGIN_LICENSE */
+        info_literal(row, ""); /* PLUGIN_LICENSE. phpMyAdmin fails on a NULL here. */
         info_literal(row, "FORCE");
         status = info_emit(row);
     }
