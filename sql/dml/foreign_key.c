@@ -856,12 +856,37 @@ static enum status send_children(const struct dml_sending *sending, const struct
     return status == STATUS_OK ? txn_write(txn, spec, sending->arena) : status;
 }
 
+/* Refuses the update of one row before it is written if a RESTRICT child references its old key.
+ * InnoDB checks the children before it inserts the new key, so such an update must not wait for
+ * that key. The check after the write is still needed, because a child may arrive in between. */
+static enum status restrict_early(const struct dml_sending *sending,
+                                  const struct write_spec *spec) {
+    struct dml_foreign_keys *foreign_keys = sending->foreign_keys;
+    if (spec->count != 1 || spec->writes[0].kind != ROW_UPDATE || txn_is_in_attempt(sending->txn))
+        return STATUS_OK;
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < foreign_keys->child_count && status == STATUS_OK; i++) {
+        const struct resolved_foreign_key *constraint = &foreign_keys->children[i];
+        uint8_t action = action_of(foreign_keys, constraint, ROW_UPDATE);
+        if (action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL) continue;
+        /* In a self-referencing table, the same write may also change the child. */
+        if (constraint->child == foreign_keys->table) continue;
+        struct lookup_keys keys = {0};
+        keys_of_children(foreign_keys, constraint, spec, &keys);
+        if (keys.position_count > 0)
+            status = children_refuse(foreign_keys, constraint, &keys, ER_ROW_IS_REFERENCED_2);
+    }
+    arena_reset(foreign_keys->arena);
+    return status;
+}
+
 static enum status send_with_foreign_keys(const struct dml_sending *sending,
                                           const struct write_spec *spec) {
     struct dml_foreign_keys *foreign_keys = sending->foreign_keys;
     struct write_spec whole = *spec;
     whole.extent = WRITE_PART;
-    enum status status = send_children(sending, &whole);
+    enum status status = restrict_early(sending, spec);
+    if (status == STATUS_OK) status = send_children(sending, &whole);
     /* Ends a caller's speculative attempt, in which nothing waits for locks, because CASCADE and
      * SET NULL may have to wait. */
     if (status == STATUS_OK) txn_end_attempt(sending->txn);
