@@ -30,8 +30,14 @@ class Hosts(Cluster):
             for node in nodes:
                 with open(os.path.join(self.data, node["name"], name)) as file:
                     pids.append(int(file.read().split()[0]))
+        # On a busy machine, much time can pass between two kills. The controller is paused meanwhile, so that
+        # it sees them as simultaneous.
+        with open(os.path.join(self.data, "meta1", "pid")) as file:
+            controller = int(file.read().split()[0])
+        os.kill(controller, signal.SIGSTOP)
         for pid in pids:
             os.kill(pid, signal.SIGKILL)
+        os.kill(controller, signal.SIGCONT)
         return [node["name"] for node in nodes]
 
 
