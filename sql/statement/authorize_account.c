@@ -35,12 +35,11 @@ static enum status may_change_all(struct session *session, const struct ast_acco
 }
 
 /* Refuses to create, drop or rename an account that a view or stored program names as its definer,
- * unless the principal is an administrator. A new account of that name would lend its privileges to
- * those objects. */
+ * because a new account of that name would lend its privileges to those objects. As in MySQL, only
+ * ALLOW_NONEXISTENT_DEFINER overrides this, and SUPER does not. */
 static enum status may_orphan_or_adopt(struct session *session, const char *operation,
                                        const struct ast_account *ast) {
-    const uint64_t enough = PRIVILEGE(SUPER) | PRIVILEGE(ALLOW_NONEXISTENT_DEFINER);
-    if ((privilege_global(session) & enough) != 0) return STATUS_OK;
+    if ((privilege_global(session) & PRIVILEGE(ALLOW_NONEXISTENT_DEFINER)) != 0) return STATUS_OK;
     struct account_name name;
     user_name(session, ast, &name.user, &name.host);
     const char *object = definer_find_object(session, &name);
