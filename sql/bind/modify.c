@@ -382,6 +382,11 @@ enum status bind_delete(struct binder *binder, const struct ast_delete *ast) {
     modify->ctes = ctes.ctes;
     modify->cte_count = ctes.count;
     binder->target_privileges = ast->is_multi ? NEED_SELECT : NEED_DELETE;
+    /* MySQL reports a missing DELETE before any fault of a joined view. A target without a database
+     * may be an alias, so it is checked after the tables are bound. */
+    for (uint32_t i = 0; i < ast->targets.count && status == STATUS_OK; i++)
+        if (ast->targets.items[i].schema.size > 0)
+            status = bind_authorize(binder, &ast->targets.items[i], NEED_DELETE);
     if (status == STATUS_OK) status = bind_modify_from(binder, &parts, modify);
     /* No target is known yet, so this records SELECT on all tables, as MySQL requires. */
     if (status == STATUS_OK && ast->is_multi) need_sources(binder, modify);
