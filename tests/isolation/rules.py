@@ -230,6 +230,23 @@ def undone_key_change(divergence):
         divergence.expected[number] == "error 1062" or "INSERT IGNORE" in steps[number].statement for number in divergence.late)
 
 
+def upsert_free_key(divergence):
+    """An upsert has proposed a new primary key, and has then updated another row because of a unique key. InnoDB keeps
+    only a gap lock for the unused key. Tessera keeps it locked exclusively, so a locking read of that very key waits."""
+    case, outcomes = divergence.case, divergence.mysql.outcomes
+    sent = [event.step for event in divergence.mysql.events[:divergence.at]]
+
+    def reads_unused_key(step):
+        upserts = [case.steps[number] for number in sent if re.fullmatch(r"ok [2-9]\d*", outcomes.get(number, ""))
+                   and "ON DUPLICATE" in case.steps[number].statement and case.steps[number].connection != step.connection]
+        proposed = {key for upsert in upserts for key in re.findall(r"\((\d+), \d+, \d+, \d+\)", upsert.statement)}
+        stored = set(re.findall(r"\((\d+), \d+, \d+, \d+\)", " ".join(case.rows)))
+        wanted = re.findall(r"\d+", " ".join(re.findall(r"\bid (= \d+|IN \([\d, ]+\))", step.statement)))
+        return bool((proposed - stored) & set(wanted))
+
+    return case.locks_ranges and divergence.steps == divergence.late and all(reads_unused_key(case.steps[i]) for i in divergence.late)
+
+
 def unwritten_child(divergence):
     """On InnoDB, an insert that waits for its foreign key's parent has already put its row into the primary index,
     so a locking scan waits for that row. Tessera writes the row only after it has locked the parent."""
@@ -404,6 +421,7 @@ RULES = {
     "no-index-locks": no_index_locks,
     "no-deleted-row-locks": no_deleted_row_locks,
     "undone-key-change": undone_key_change,
+    "upsert-free-key": upsert_free_key,
     "unwritten-child": unwritten_child,
     "rejected-key-rows": rejected_key_rows,
     "ddl-queue": ddl_queue,
