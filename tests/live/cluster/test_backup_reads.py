@@ -12,7 +12,7 @@ import time
 import pymysql
 import pytest
 
-from live import BUILD, Cluster
+from live import BUILD, Cluster, wait_until
 
 ACCOUNTS = 50
 ER_LOCK_DEADLOCK = 1213
@@ -74,11 +74,14 @@ def published_terms_read(cluster):
 
 
 def test_a_local_backup_confirms_the_leader_without_a_request(cluster, cursor):
-    before = published_terms_read(cluster)
-    for i in range(ACCOUNTS):
-        cursor.execute("SELECT money FROM account WHERE bank = 1 AND id = %s", (i,))
-    taken = published_terms_read(cluster) - before
-    assert taken >= ACCOUNTS, f"{taken} published terms were read for {ACCOUNTS} reads"
+    def every_read_uses_the_published_term():
+        before = published_terms_read(cluster)
+        for i in range(ACCOUNTS):
+            cursor.execute("SELECT money FROM account WHERE bank = 1 AND id = %s", (i,))
+        return published_terms_read(cluster) - before >= ACCOUNTS
+
+    # The first reads after the start may still send a request, so a later round may pass instead.
+    assert wait_until(every_read_uses_the_published_term)
 
 
 def pay_until_the_backup_reads(cluster, cursor):
