@@ -9,6 +9,7 @@ sources = files(
     'full_text.c',
     'drop.c',
     'grant.c',
+    'grant_show.c',
     'index.c',
     'invisible_key.c',
     'partition.c',
