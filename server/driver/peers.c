@@ -37,6 +37,7 @@
 #define SLICE_US         1000
 #define RETRY_US_MIN     5000
 #define RETRY_US_MAX     500000
+#define ACCEPT_RETRY_US  100000
 #define RECEIVE_BYTES    CHANNEL_RING_BYTES
 #define KEPT_BYTES_MAX   (1 * MIB)
 #define UNSENT_BYTES_MAX (512 * MIB)
@@ -98,7 +99,7 @@ struct peers {
     struct list neighbours; /* The entries of by_node as a list, because that array is sparse. */
     struct neighbour *by_node[NODE_NUMBERS_MAX];
     uint8_t *secret;
-    uint64_t deadline_us; /* No handshake times out and no reconnect is due before this time. */
+    uint64_t deadline_us; /* No handshake timeout, reconnect or accept is due before this time. */
 };
 
 struct listener {
@@ -432,8 +433,15 @@ static void listener_on_ready(struct loop_watch *watch, enum loop_interest what)
     struct listener *listener = CONTAINER_OF(watch, struct listener, watch);
     struct socket_peer from;
     int fd;
-    if (socket_accept(watch->fd, &fd, &from) != STATUS_OK) return;
     struct peers *peers = listener->peers;
+    enum status status = socket_accept(watch->fd, &fd, &from);
+    if (status == STATUS_FULL) {
+        /* No descriptor is free. The peer stays in the listen queue, so the loop would spin if it
+         * kept watching the socket. peers_on_deadline watches it again. */
+        loop_watch_want(watch, LOOP_NOTHING);
+        peers->deadline_us = MIN(peers->deadline_us, clock_monotonic_us() + ACCEPT_RETRY_US);
+    }
+    if (status != STATUS_OK) return;
     /* Close the oldest unauthenticated link (PEERS-1). */
     if (peers->unauthenticated_count == PEERS_UNAUTHENTICATED_MAX)
         link_close(CONTAINER_OF(list_first(&peers->unauthenticated), struct link, unauthenticated));
@@ -575,6 +583,9 @@ void peers_on_deadline(struct peers *peers, uint64_t now_us) {
         struct neighbour *peer = CONTAINER_OF(place, struct neighbour, known);
         if (!peer->is_connected_by_us || peer->link != NULL) continue;
         if (peer->retry_at_us <= now_us) peer_connect(peers, peer);
+    }
+    LIST_EACH(place, &peers->listeners) {
+        loop_watch_want(&CONTAINER_OF(place, struct listener, link)->watch, LOOP_READ);
     }
     peers->deadline_us = peers_next_due_us(peers);
 }

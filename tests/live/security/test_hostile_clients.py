@@ -256,5 +256,22 @@ def test_a_client_waits_while_the_daemon_has_no_descriptors(cluster, address, pi
     assert used < 0.1
 
 
+def test_a_peer_waits_while_the_daemon_has_no_descriptors(cluster, pid):
+    wait_until_idle([pid])
+    limits = resource.prlimit(pid, resource.RLIMIT_NOFILE)
+    resource.prlimit(pid, resource.RLIMIT_NOFILE, (1, limits[1]))
+    try:
+        sock = connect(os.path.join(cluster.data, "sql1", "peer.sock"))
+        before = cpu_seconds(pid)
+        time.sleep(1)
+        used = cpu_seconds(pid) - before
+    finally:
+        resource.prlimit(pid, resource.RLIMIT_NOFILE, limits)
+    with sock:
+        sock.shutdown(socket.SHUT_WR)
+        assert sock.recv(1) == b""  # The daemon can close the connection only after it has accepted it.
+    assert used < 0.1
+
+
 def test_the_daemon_has_not_restarted(cluster):
     assert cluster.pid("sql1") == cluster.first_pid
