@@ -28,7 +28,7 @@
 #include "base/machine.h"
 #include "cluster/txn/txn.h"
 
-/* What the waiting fiber knows of the outcome. The state only moves down this list. */
+/* The waiting fiber's knowledge of the commit's outcome. The state only moves down this list. */
 enum result_state {
     RESULT_AWAITED,
     /* A shard's reply was lost or was a refusal, so the outcome has been unknown since

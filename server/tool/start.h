@@ -14,9 +14,9 @@ struct start {
     bool serves;
 };
 
-/* What has to be started for a node: nothing, a supervisor for its running daemon, or both. */
+/* The processes that a node still needs: none, only a supervisor, or a supervisor and a daemon. */
 enum start_need { START_NOTHING, START_SUPERVISOR, START_NODE };
-/* Returns what has to be started for a node. A supervisor that is waiting to restart its daemon is
+/* Returns the processes that the node needs. A supervisor that is waiting to restart its daemon is
  * stopped, so that the new start happens without that delay. */
 enum start_need start_need(const struct deployment *deployment, const struct deployment_node *node);
 /* Spawns a supervisor, unless `need` is START_NOTHING. Returns false after printing a message if

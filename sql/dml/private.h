@@ -11,7 +11,7 @@ MUST_USE enum status dml_modify(struct execution *execution, struct exec_result 
 
 /* ---- values of columns (dml/row.c) ---- */
 
-/* What happens when NULL is assigned to a NOT NULL column. */
+/* The way in which a statement handles a NULL that is assigned to a NOT NULL column. */
 enum dml_null {
     DML_NULL_ERROR, /* The statement fails with ER_BAD_NULL_ERROR (1048). */
     DML_NULL_ZERO,  /* The column gets its type's zero value, with a warning. */

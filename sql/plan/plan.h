@@ -353,8 +353,8 @@ struct plan_size {
     uint8_t is_known; /* false if there were no statistics and ASSUMED_TABLE_ROWS was assumed */
 };
 
-/* What one execution adds to MySQL's status counters, such as Select_scan (plan/reads.c). All are 0
- * for a lookup by unique key. */
+/* The amounts that one execution adds to MySQL's status counters, such as Select_scan
+ * (plan/reads.c). All are 0 for a lookup by unique key. */
 struct plan_reads {
     uint32_t scans, ranges, full_joins, range_joins;
     uint32_t kept_tables; /* intermediate results that MySQL would count as temporary tables */

@@ -352,7 +352,7 @@ void fragment_read_row_ahead(const struct fragment *fragment, uint64_t hash) {
 
 /* ---- write ---- */
 
-/* What a write has allocated so far, so that a failure can release it. */
+/* The memory that a write has allocated so far. A failed write uses this record to release it. */
 struct write_parts {
     uint32_t row, version, garbage;
     uint32_t older; /* the row's newest version before this write */

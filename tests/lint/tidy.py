@@ -45,7 +45,7 @@ RULES = {
     "sleep": "a test that sleeps outside tests/live",
     "if": "#if in a function body",
     "typedef": "a typedef that defines a struct, union or enum",
-    "later": "a word that postpones work, such as TODO",
+    "later": "a marker of postponed work; finish the work or file an issue",
     "label": "an invariant such as (REDO-1) must be defined once, at the top of the file that it is named after",
     "writes": "a write to a field that only the file which defines it may write",
     "cited": "a document names a file that is not there, or a function that its file does not have",

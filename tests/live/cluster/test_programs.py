@@ -24,7 +24,7 @@ LOG_LINE = re.compile(r"(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z) (INFO|WARNING|E
 def cluster():
     """A cluster whose local time is far from UTC."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("TZ", "XXX-11")
+        patch.setenv("TZ", "SBT-11")  # A POSIX time zone that is 11 hours east of UTC.
         with Cluster("--memory", "512M") as running:
             yield running
 
