@@ -11,7 +11,7 @@
  *     columns and options  change in the first step
  *     new constraints      follow their indexes (constraint.c)
  */
-#include "meta/controller_private.h"
+#include "meta/job_private.h"
 
 /* ---- changes that need no copy of the rows ---- */
 

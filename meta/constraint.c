@@ -19,7 +19,7 @@
  *       waits a second time in the same way. Only then does the requesting SQL daemon validate the
  *       rows.
  */
-#include "meta/controller_private.h"
+#include "meta/job_private.h"
 
 /* How many times the controller waits for the open transactions that have written to a table,
  * before the rows are validated against a new constraint (CONSTRAINT-3). */
@@ -57,39 +57,39 @@ bool constraints_step_alone(const struct table_definition *before,
 
 /* ---- waiting for older transactions (CONSTRAINT-3) ---- */
 
-static void await_table(struct changes *changes, const struct table_definition *definition,
+static void await_table(struct running_job *running, const struct table_definition *definition,
                         uint16_t round) {
     struct stored_table stored = {0};
     while (table_next_stored(definition, &stored)) {
         const struct schema_item item = {.change = SCHEMA_AWAIT,
                                          .table_id = (uint32_t)stored.id,
-                                         .version = changes->job.version,
+                                         .version = running->job.version,
                                          .index_id = round};
-        if (stored.index == 0) run_add(&changes->job_run, &item);
+        if (stored.index == 0) run_add(&running->run, &item);
     }
 }
 
-static void await_begin(struct controller *controller, const struct table_definition *current,
-                        uint16_t round, struct arena *arena) {
-    struct changes *changes = &controller->changes;
+static void await_begin(struct controller *controller, struct running_job *running,
+                        const struct table_definition *current, uint16_t round,
+                        struct arena *arena) {
     /* Ask every shard, because a parent table may be stored on other shards than its child. */
-    run_begin(controller, &changes->job_run, MAP_DEFAULT);
-    await_table(changes, current, round);
+    run_begin(controller, &running->run, MAP_DEFAULT);
+    await_table(running, current, round);
     for (uint32_t i = 0; i < current->foreign_key_count; i++) {
         const struct foreign_key_definition *foreign_key = &current->foreign_keys[i];
         const struct meta_table *parent = dictionary_table(
             &controller->state.dictionary, foreign_key->database, foreign_key->table);
         if (foreign_key->state == CONSTRAINT_UNVALIDATED && parent != NULL)
-            await_table(changes, meta_table_definition(parent, arena), round);
+            await_table(running, meta_table_definition(parent, arena), round);
     }
 }
 
-bool constraints_await(struct controller *controller, const struct table_definition *current,
-                       struct arena *arena) {
-    const struct schema_run *run = &controller->changes.job_run;
+bool constraints_await(struct controller *controller, struct running_job *running,
+                       const struct table_definition *current, struct arena *arena) {
+    const struct schema_run *run = &running->run;
     if (run->is_active && !run_is_done(run)) return false;
     uint16_t round = run->is_active ? run->items[0].index_id : 0;
     if (round == AWAIT_ROUNDS) return true;
-    await_begin(controller, current, round + 1, arena);
+    await_begin(controller, running, current, round + 1, arena);
     return false;
 }

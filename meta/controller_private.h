@@ -114,7 +114,7 @@ struct pending_request {
     uint64_t since_us;    /* When the request arrived. */
 };
 
-/* ---- the data dictionary (dictionary.c, job.c) ---- */
+/* ---- the data dictionary (dictionary.c) ---- */
 
 /* The contents of one SCHEMA message, which tells a shard to create, alter, backfill or drop a
  * table. */
@@ -145,80 +145,14 @@ struct schema_run {
     enum status failed; /* A shard's refusal that a retry would not change, or STATUS_OK. */
 };
 
-enum job_phase {
-    /* The table definition of the schema change's current step is being sent to every shard. */
-    JOB_SHARDS = 1,
-    /* The table definition of the current step is in the dictionary. The schema change waits until
-     * no statement uses the previous dictionary version, and until new indexes are filled. */
-    JOB_DRAIN = 2,
-};
-/* The named steps of a schema change job. A step goes through the phases of enum job_phase. */
-enum job_step {
-    /* An ALTER TABLE is being rolled back, so the shards return to the table definition that the
-     * dictionary has (JOB-4). */
-    ALTER_BACK = 4,
-    REBUILD_FREEZE = 1, /* The table that is to be copied becomes read-only. */
-    /* The old table has no writers left, and its rows are copied to the new table. */
-    REBUILD_COPY = 2,
-    REBUILD_THAW = 3, /* The copy has failed, and the old table becomes writable again. */
-    /* EXCHANGE PARTITION has swapped the table and the partition. Both stay read-only until the
-     * statements from before the swap have ended (EXCHANGE-2). */
-    EXCHANGE_SETTLE = 5,
-};
-/* The schema change in progress. It is stored under the key `job`, so it survives a restart of the
- * controller. */
-struct job {
-    uint8_t kind; /* An enum ddl_kind, or 0 if there is no job. */
-    uint8_t phase;
-    uint8_t step;   /* An enum job_step, or 0 for a step that has no name. */
-    uint8_t status; /* The status that the requester gets when the job ends. */
-    uint64_t nonce;
-    uint16_t node; /* The SQL daemon that requested the change. */
-    uint32_t incarnation;
-    /* For TRUNCATE and a rebuild, old_table_id is the table that is replaced. */
-    uint32_t table_id, old_table_id;
-    uint32_t version; /* The dictionary version of the current step. */
-    uint32_t next_index_id;
-    uint32_t first_index_id; /* The indexes that an ALTER adds have this id or a higher one. */
-    struct slice current;    /* The encoded definition of the current step. */
-    struct slice target;     /* The encoded definition that the table has when the job succeeds. */
-    /* For EXCHANGE PARTITION, the target definition of the partitioned table and the index of the
-     * partition. The definition is empty for all other jobs. */
-    struct slice partitioned;
-    uint16_t partition;
-    /* The session that requested the change holds a table lock, and the step that is being sent to
-     * the shards relies on that lock to keep transactions away. */
-    uint8_t holds_lock;
-};
-
 /* The controller's volatile state for DDL requests. */
 struct changes {
     struct list queue; /* The DDL requests that have not started (struct pending_request). */
     /* Finished DDL requests whose reply waits until all SQL daemons have the new dictionary version
      * (struct pending_request). */
     struct list answers;
-    struct arena job_arena;
-    struct job job;
-    /* The header of the DDL request that gets the running schema change's reply. Its request_id is
-     * 0 if no SQL daemon is waiting for one. */
-    struct message_header job_request;
-    /* In the phase JOB_DRAIN, the shards have finished backfilling new indexes, or have finished
-     * waiting for older transactions before a constraint is validated. */
-    bool is_backfilled;
-    /* The SQL daemon that requested the change must check that the existing rows satisfy the new
-     * constraints. */
-    bool needs_validation;
-    /* The SQL daemon that requested the change has been told to backfill unique indexes, copy rows
-     * or validate constraints. */
-    bool is_fill_requested;
-    /* The result that the requesting SQL daemon has reported for its backfill, copy or validation.
-     * It is DDL_FILLED for success, DDL_UNFILLABLE for failure, or 0 for none yet. */
-    uint8_t fill_answer;
-    enum status given_up; /* STATUS_CANCELLED if the requester has cancelled the job (JOB-4). */
-    uint64_t since_us;    /* When the current phase of the job began. */
-    /* How long a phase may wait for other sessions, in seconds. 0 means no limit. */
-    uint32_t wait_s;
-    struct schema_run job_run, drop_run, fence_run;
+    struct running_job *jobs; /* One for each of the META_JOBS_MAX slots (meta/job_private.h). */
+    struct schema_run drop_run, fence_run;
     /* A SQL daemon was declared dead, and some shard may not know it yet (V5). */
     bool is_fence_due;
     uint32_t drop_table_id; /* The table whose rows the shards are dropping, or 0. */
@@ -264,176 +198,6 @@ void dictionary_push_whole(struct controller *controller, uint16_t node);
 void dictionary_push_to_all(struct controller *controller);
 void dictionary_on_next(struct controller *controller, const struct message *message);
 void transfer_end(struct transfer *transfer);
-
-/* The most bytes of table definitions that a rename may rewrite. The limit bounds the controller's
- * memory, because a decision holds several copies of them. */
-#define RENAME_BYTES_MAX (DEFINITION_BYTES_MAX + DEFINITION_BYTES_MAX / 2)
-
-/* ---- schema change jobs (job_begin.c, job.c) ---- */
-
-/* Validates a CREATE, ALTER or TRUNCATE TABLE request, and adds the first step of its job to the
- * decision. */
-MUST_USE enum status job_begin(struct decision *decision, const struct message *request);
-/* Advances the running schema change if its current phase is complete. Returns whether it added
- * anything to the decision, which is the next write to the configuration store. */
-bool job_decide(struct controller *controller, struct decision *decision);
-/* Reloads the running schema change from the configuration store's state, and starts its new phase
- * if that has changed. */
-void job_on_decided(struct controller *controller);
-void job_work(struct controller *controller);
-/* Decodes a definition that is part of a job. Decoding cannot fail, because the definition was
- * validated when its request arrived. */
-struct table_definition *job_definition(struct slice bytes, struct arena *arena);
-struct slice job_definition_bytes(const struct table_definition *definition, struct arena *arena);
-/* Updates the foreign keys of `child` when their parent table or its columns are renamed from
- * `before` to `after`. Returns whether `child` references that parent (foreign_key.c). */
-bool foreign_keys_follow(struct table_definition *child, const struct table_definition *before,
-                         const struct table_definition *after, struct arena *arena);
-/* Adds to the decision the new definitions of all other tables that reference a renamed parent. */
-void foreign_keys_rename(struct decision *decision, const struct table_definition *before,
-                         const struct table_definition *after);
-/* Returns the size in bytes of the definitions that foreign_keys_rename would write. */
-uint64_t foreign_keys_rename_bytes(const struct decision *decision,
-                                   const struct table_definition *before,
-                                   const struct table_definition *after);
-/* Returns whether a table with a foreign key to the DDL request's table has changed since the
- * dictionary version on which the request is based. */
-bool foreign_keys_are_newer(const struct decision *decision, const struct ddl *ddl);
-/* Returns the number of the map that assigns a table's hash buckets to shards. Tables of the
- * database `mysql` live in the system shard. */
-uint32_t job_map_of(const struct table_definition *definition);
-struct job job_open(const struct message *request);
-struct slice job_encode(const struct job *job, struct arena *arena);
-/* Assigns ids to the new indexes, index tables and partitions of a requested definition (JOB-2).
- * `before` is the table's previous definition, whose ids are kept, or NULL. */
-void job_assign_ids(struct decision *decision, struct table_definition *definition,
-                    const struct table_definition *before, uint32_t *next_index_id);
-/* Makes `definition` the table definition of the schema change's current step, and stamps it with
- * job->version. It then adds the job's new state to the next write to the configuration store. */
-void job_put(struct decision *decision, struct job *job, struct table_definition *definition);
-/* Deletes the job and records its result, so that a repeated request gets the same reply. */
-void job_finish(struct decision *decision, const struct job *job);
-/* Returns STATUS_OK while the job should continue. Returns CANCELLED, TIMEOUT or ABORTED if its
- * requester has cancelled it, has waited too long, or died before it validated the rows (JOB-4). */
-MUST_USE enum status job_given_up(const struct controller *controller);
-/* Returns the time at which the job's current phase times out, or UINT64_MAX. */
-uint64_t job_timeout_at(const struct changes *changes);
-/* Returns whether no statement can write any more that was planned with a dictionary version from
- * before the schema change's current step. */
-bool job_is_drained(struct controller *controller);
-/* Returns whether the SQL daemon that requested the schema change is still live, and has not
- * registered anew since. */
-bool job_requester_is_live(const struct controller *controller, const struct job *job);
-
-/* ---- the intermediate definitions of an online ALTER TABLE (alter.c) ---- */
-
-/* Returns STATUS_OK if the stored rows are also valid under `target`. Returns STATUS_UNSUPPORTED if
- * they would have to be rewritten. */
-MUST_USE enum status alter_check(const struct table_definition *now,
-                                 const struct table_definition *target);
-/* Computes in the arena the table definition for the next step of an online ALTER TABLE from `now`
- * to `target`. Returns false if no index or constraint changes its state in that step. */
-bool alter_next(const struct table_definition *now, const struct table_definition *target,
-                struct arena *arena, struct table_definition *next_out);
-bool alter_is_done(const struct table_definition *now, const struct table_definition *target);
-/* Returns whether all indexes of the definition `target` are fully built and readable in the
- * definition `now`. */
-bool alter_has_indexes(const struct table_definition *now, const struct table_definition *target);
-/* Returns whether `now` has a new index of this kind that is write-only and still needs a backfill.
- */
-bool alter_has_unfilled(const struct table_definition *now, const struct table_definition *target,
-                        enum index_kind kind);
-/* Returns the secondary index with this id, or NULL. */
-const struct index_definition *alter_index(const struct table_definition *definition, uint32_t id);
-
-/* ---- adding constraints to a table that has rows (constraint.c) ---- */
-
-/* Sets the states of the new constraints in `next`, which is the table definition for the step
- * after `now` in an online ALTER TABLE. On entry, `next` has the constraints of the final
- * definition `target`, and its own index states. Returns whether constraints begin or cease to
- * await validation in this step. */
-bool constraints_step(struct table_definition *next, const struct table_definition *now,
-                      const struct table_definition *target, struct arena *arena);
-/* Returns whether the step from `before` to `after` changes constraints and nothing else. */
-bool constraints_step_alone(const struct table_definition *before,
-                            const struct table_definition *after, struct arena *arena);
-/* Returns whether all transactions have ended that may have written without checking the new
- * constraints of `current`. Until then, it uses the job's schema_run to ask the shards. */
-bool constraints_await(struct controller *controller, const struct table_definition *current,
-                       struct arena *arena);
-
-/* ---- the physical tables that shards store for a definition (stored.c) ---- */
-
-/* Gives the definition a private copy of its partition array, and returns it for modification. */
-struct partition_definition *stored_own_partitions(struct table_definition *definition,
-                                                   struct arena *arena);
-/* Assigns table ids to those partitions of `definition`, and to those internal tables of its unique
- * indexes, that the previous definition `before` does not have. `before` may be NULL. */
-void stored_assign_ids(struct decision *decision, struct table_definition *definition,
-                       const struct table_definition *before);
-/* Updates each partition's array of index table ids to match the index list of `definition`. An
- * index table is the internal table that enforces a unique index. `definition` is an intermediate
- * step of an ALTER TABLE from `now` to `target`, and each id comes from `target`, or else from
- * `now`. */
-void stored_follow(struct table_definition *definition, const struct table_definition *target,
-                   const struct table_definition *now, struct arena *arena);
-/* Clears the ids of all partitions and indexes, so that they get new ones. */
-void stored_clear_ids(struct table_definition *definition, struct arena *arena);
-/* Describes the SCHEMA messages that bring the shards from the table definition `before`, which may
- * be NULL, to `definition`. A partition or other physical table that is new gets the change `make`.
- * An existing one gets the change `alter`, unless that is 0 or the table is the internal table of a
- * unique index. */
-struct stored_change {
-    const struct table_definition *definition, *before;
-    uint8_t make, alter; /* enum schema_change */
-};
-void stored_enter(struct schema_run *run, const struct stored_change *change);
-/* Returns the total size of the definitions that one shard would store for this table, which has
- * one for each partition and unique index. It stops counting once they are too large. */
-uint64_t stored_bytes(const struct table_definition *definition, struct arena *arena);
-/* Returns false if the definitions that a shard would store for this table's partitions and unique
- * indexes are too large together. */
-bool stored_fit(const struct table_definition *definition, struct arena *arena);
-/* Returns whether two definitions of a partitioned table differ only in their partitions. */
-bool stored_are_kept(const struct table_definition *before, const struct table_definition *after,
-                     struct arena *arena);
-/* Returns whether the change of partitions needs no row to be written. That requires that the rows
- * of each remaining partition still belong there, and that a partitioned table gets no new unique
- * index. */
-bool stored_may_change(const struct table_definition *before, const struct table_definition *after);
-/* Returns whether the change drops a partition, and thus its rows. */
-bool stored_drops_partition(const struct table_definition *before,
-                            const struct table_definition *after);
-
-/* ---- ALTER TABLE by copying the rows (rebuild.c) ---- */
-
-MUST_USE enum status rebuild_begin(struct decision *decision, const struct message *request);
-void rebuild_begin_shards(struct controller *controller);
-bool rebuild_decide(struct controller *controller, struct decision *decision);
-/* Adds the first step of a table copy to the decision, which makes the old table read-only. The job
- * must already have its table ids and its target definition. */
-void rebuild_freeze(struct decision *decision, struct job *job, const struct table_definition *old);
-/* Adds the new table of a rebuild to the dictionary, as a hidden table whose name no statement can
- * refer to. */
-void rebuild_publish_copy(struct decision *decision, struct table_definition *copy,
-                          uint32_t next_index_id);
-
-/* ---- the additional work of a rebuild for EXCHANGE PARTITION (exchange.c) ---- */
-
-static inline bool job_is_exchange(const struct job *job) { return job->partitioned.size > 0; }
-MUST_USE enum status exchange_begin(struct decision *decision, const struct message *request);
-/* Returns whether the job is an EXCHANGE PARTITION that only swaps the ids of the table and the
- * partition, and so copies no rows. */
-bool exchange_is_swap(const struct job *job, struct arena *arena);
-/* Adds the SCHEMA messages for the exchanged partition to the current step of an EXCHANGE
- * PARTITION. `alter` is the enum schema_change that the unpartitioned table gets in this step. */
-void exchange_begin_shards(struct controller *controller, uint8_t alter);
-void exchange_publish(struct decision *decision, const struct job *job);
-void exchange_drop_copy(struct decision *decision, const struct job *job);
-void exchange_switch(struct controller *controller, struct decision *decision);
-/* Finishes an EXCHANGE PARTITION that has swapped table ids, once the statements from before the
- * swap have ended. Returns whether it added anything to the decision. */
-bool exchange_settle(struct controller *controller, struct decision *decision);
 
 /* ---- sending SCHEMA messages to all shards (schema_run.c) ---- */
 

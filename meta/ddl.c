@@ -6,7 +6,7 @@
  *
  * A request that is refused adds nothing to the decision.
  */
-#include "meta/controller_private.h"
+#include "meta/job_private.h"
 #include "wire/pack.h"
 
 #define RENAMES_MAX 1024 /* The most tables in one RENAME. */

@@ -236,8 +236,11 @@ void decision_put_owner(struct decision *decision, struct slice key, struct slic
     decision->is_dictionary_changed = true;
 }
 
-void decision_put_job(struct decision *decision, struct slice job) {
-    decision_put(decision, SLICE_LITERAL("job"), job);
+void decision_put_job(struct decision *decision, uint16_t slot, struct slice job) {
+    struct buffer key = buffer_of(decision->arena);
+    buffer_append(&key, SLICE_LITERAL("job"));
+    if (slot > 0) buffer_printf(&key, "/%05u", (unsigned)slot);
+    decision_put(decision, buffer_slice(&key), job);
     decision->is_dictionary_changed = true;
 }
 

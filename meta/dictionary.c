@@ -23,7 +23,7 @@
  *       job may be waiting for a transaction that waits for that lock, which would be a deadlock.
  */
 
-#include "meta/controller_private.h"
+#include "meta/job_private.h"
 #include "row/json/json_build.h"
 #include "row/table/object_name.h"
 #include "wire/pack.h"
@@ -36,8 +36,13 @@ void dictionary_open(struct controller *controller) {
     struct changes *changes = &controller->changes;
     list_open(&changes->queue);
     list_open(&changes->answers);
-    arena_open(&changes->job_arena, controller->options.source, 0);
-    run_open(&changes->job_run, controller->options.source);
+    changes->jobs = arena_array(&controller->controller_arena, struct running_job, META_JOBS_MAX);
+    for (uint16_t slot = 0; slot < META_JOBS_MAX; slot++) {
+        struct running_job *running = &changes->jobs[slot];
+        *running = (struct running_job){.job.slot = slot};
+        arena_open(&running->phase_arena, controller->options.source, 0);
+        run_open(&running->run, controller->options.source);
+    }
     run_open(&changes->drop_run, controller->options.source);
     run_open(&changes->fence_run, controller->options.source);
     changes->request_sequence = controller->options.seed & UINT32_MAX;
@@ -47,10 +52,12 @@ void dictionary_close(struct controller *controller) {
     struct changes *changes = &controller->changes;
     list_append(&controller->free_pending_requests, &changes->queue);
     list_append(&controller->free_pending_requests, &changes->answers);
-    run_close(&changes->job_run);
     run_close(&changes->drop_run);
     run_close(&changes->fence_run);
-    arena_close(&changes->job_arena);
+    for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++) {
+        run_close(&changes->jobs[slot].run);
+        arena_close(&changes->jobs[slot].phase_arena);
+    }
     for (uint32_t i = 0; i < controller->member_count; i++)
         transfer_end(&controller->members[i].transfer);
 }
@@ -64,6 +71,15 @@ void dictionary_answer(struct controller *controller, const struct message_heade
     message->header.request_id = request->request_id;
     message->ddl_done = *done;
     message->ddl_done.revision = controller->state.placement.revision;
+}
+
+/* Returns the job that the request with this nonce has started, or NULL. */
+static struct running_job *job_find(const struct changes *changes, uint64_t nonce) {
+    for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++) {
+        struct running_job *running = &changes->jobs[slot];
+        if (running->job.kind != 0 && running->job.nonce == nonce) return running;
+    }
+    return NULL;
 }
 
 static const struct meta_done *done_find(const struct meta_state *state, uint64_t nonce) {
@@ -89,16 +105,14 @@ static bool pending_request_answer_again(struct controller *controller,
 /* Handles DDL_FILLED and DDL_UNFILLABLE, with which the SQL daemon that requested the schema change
  * reports whether its backfill succeeded. If no backfill was requested, DDL_UNFILLABLE cancels the
  * job, except that a table rebuild takes it as a failed backfill. */
-static void on_fill_answer(struct controller *controller, const struct message *message) {
-    struct changes *changes = &controller->changes;
-    if (changes->job.kind == 0 || changes->job.nonce != message->ddl.nonce) return;
-    changes->job_request = message->header;
+static void on_fill_answer(struct running_job *running, const struct message *message) {
+    running->request = message->header;
     bool gives_up = message->ddl.ddl_kind == DDL_UNFILLABLE;
-    bool is_copy = changes->job.kind == DDL_REBUILD_TABLE;
-    if (changes->is_fill_requested || (gives_up && is_copy))
-        changes->fill_answer = message->ddl.ddl_kind;
-    else if (gives_up && changes->fill_answer == 0)
-        changes->given_up = STATUS_CANCELLED; /* The job will roll back (JOB-4). */
+    bool is_copy = running->job.kind == DDL_REBUILD_TABLE;
+    if (running->is_fill_requested || (gives_up && is_copy))
+        running->fill_answer = message->ddl.ddl_kind;
+    else if (gives_up && running->fill_answer == 0)
+        running->given_up = STATUS_CANCELLED; /* The job will roll back (JOB-4). */
 }
 
 /* Removes an undecided request from the queue and answers it with `status` (DICTIONARY-5). */
@@ -121,9 +135,10 @@ static uint64_t pending_request_timeout_at(const struct pending_request *pending
  * (DICTIONARY-8), or UINT64_MAX. */
 static uint64_t pending_request_yields_at(const struct changes *changes,
                                           const struct pending_request *pending_request) {
-    bool is_behind_job = changes->job.kind != 0 && !pending_request->is_decided;
+    const struct running_job *running = &changes->jobs[0];
+    bool is_behind_job = running->job.kind != 0 && !pending_request->is_decided;
     if (!is_behind_job || !pending_request->message->ddl.holds_lock) return UINT64_MAX;
-    return MAX(pending_request->since_us, changes->since_us) + LOCKED_QUEUE_US;
+    return MAX(pending_request->since_us, running->since_us) + LOCKED_QUEUE_US;
 }
 
 static bool header_is_older(const struct message_header *header,
@@ -137,8 +152,8 @@ static bool header_is_older(const struct message_header *header,
 static bool ddl_is_late(const struct changes *changes, const struct message *message) {
     const struct list *lists[2] = {&changes->queue, &changes->answers};
     uint64_t nonce = message->ddl.nonce;
-    if (changes->job.kind != 0 && changes->job.nonce == nonce)
-        return header_is_older(&message->header, &changes->job_request);
+    const struct running_job *running = job_find(changes, nonce);
+    if (running != NULL) return header_is_older(&message->header, &running->request);
     for (uint32_t i = 0; i < 2; i++) {
         LIST_EACH(link, lists[i]) {
             const struct pending_request *pending_request =
@@ -155,15 +170,15 @@ void dictionary_on_ddl(struct controller *controller, const struct message *mess
     if (ddl_is_late(changes, message)) return;
     uint8_t kind = message->ddl.ddl_kind;
     controller->is_decision_wanted = true;
-    bool is_of_job = changes->job.kind != 0 && changes->job.nonce == message->ddl.nonce;
-    if (kind == DDL_FILLED || kind == DDL_UNFILLABLE) {
-        on_fill_answer(controller, message);
-        if (is_of_job) return;
+    struct running_job *running = job_find(changes, message->ddl.nonce);
+    if (running != NULL && (kind == DDL_FILLED || kind == DDL_UNFILLABLE)) {
+        on_fill_answer(running, message);
+        return;
     }
-    if (is_of_job) {
-        changes->job_request = message->header;
-        changes->wait_s = message->ddl.wait_s;
-        changes->is_fill_requested = false;
+    if (running != NULL) {
+        running->request = message->header;
+        running->wait_s = message->ddl.wait_s;
+        running->is_fill_requested = false;
         return;
     }
     LIST_EACH(link, &changes->queue) {
@@ -187,7 +202,8 @@ void dictionary_on_ddl(struct controller *controller, const struct message *mess
 
 void dictionary_on_done(struct controller *controller, const struct message *message) {
     struct changes *changes = &controller->changes;
-    if (run_on_done(controller, &changes->job_run, message)) return;
+    for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++)
+        if (run_on_done(controller, &changes->jobs[slot].run, message)) return;
     if (run_on_done(controller, &changes->fence_run, message)) return;
     (void)run_on_done(controller, &changes->drop_run, message);
 }
@@ -212,7 +228,7 @@ static bool may_pass_job(const struct ddl *ddl) {
 static struct pending_request *queue_first(const struct changes *changes) {
     LIST_EACH(link, &changes->queue) {
         struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
-        if (changes->job.kind == 0 || may_pass_job(&pending_request->message->ddl))
+        if (changes->jobs[0].job.kind == 0 || may_pass_job(&pending_request->message->ddl))
             return pending_request;
     }
     return NULL;
@@ -308,7 +324,7 @@ static void fence_work(struct controller *controller) {
     struct changes *changes = &controller->changes;
     struct schema_run *run = &changes->fence_run;
     if (!changes->is_fence_due) return;
-    if (!run->is_active && changes->job.kind != 0) {
+    if (!run->is_active && controller->state.dictionary.job_count > 0) {
         run_begin(controller, run, MAP_DEFAULT);
         run_add(run, &(struct schema_item){.change = SCHEMA_FENCE,
                                            .revision = controller->state.placement.revision});
@@ -326,11 +342,12 @@ static void queue_settle(struct controller *controller) {
     LIST_EACH(link, &changes->queue) {
         struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
         pending_request->is_decided = false;
-        if (changes->job.kind != 0 && changes->job.nonce == pending_request->message->ddl.nonce) {
-            changes->job_request = pending_request->message->header;
-            changes->wait_s = pending_request->message->ddl.wait_s;
+        struct running_job *running = job_find(changes, pending_request->message->ddl.nonce);
+        if (running != NULL) {
+            running->request = pending_request->message->header;
+            running->wait_s = pending_request->message->ddl.wait_s;
             if (pending_request->message->ddl.ddl_kind == DDL_UNFILLABLE)
-                changes->given_up = STATUS_CANCELLED;
+                running->given_up = STATUS_CANCELLED;
             pending_request_give(controller, pending_request);
         } else {
             (void)pending_request_answer_again(controller, pending_request);
@@ -341,11 +358,10 @@ static void queue_settle(struct controller *controller) {
 /* Reloads the running schema change from the stored state. If the previous one has ended, it queues
  * the reply for the SQL daemon that requested it, even if another controller process finished it.
  */
-static void job_settle(struct controller *controller) {
-    struct changes *changes = &controller->changes;
-    struct message_header job_request = changes->job_request;
-    uint64_t job_nonce = changes->job.kind == 0 ? 0 : changes->job.nonce;
-    job_on_decided(controller);
+static void job_settle(struct controller *controller, struct running_job *running) {
+    struct message_header job_request = running->request;
+    uint64_t job_nonce = running->job.kind == 0 ? 0 : running->job.nonce;
+    job_on_decided(controller, running);
     const struct meta_done *ended =
         job_nonce == 0 ? NULL : done_find(&controller->state, job_nonce);
     if (ended == NULL || job_request.request_id == 0) return;
@@ -362,7 +378,8 @@ void dictionary_on_load(struct controller *controller) {
     changes->drop_table_id = 0;
     changes->drop_run.is_active = false;
     if (controller->state.placement.ended_count > 0) dictionary_on_daemon_ended(controller);
-    job_settle(controller);
+    for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++)
+        job_settle(controller, &changes->jobs[slot]);
     queue_settle(controller);
     dictionary_push_to_all(controller);
 }
@@ -386,22 +403,28 @@ void dictionary_work(struct controller *controller) {
         pending_request_give(controller, pending_request);
     }
     fence_work(controller);
-    job_work(controller);
+    for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++)
+        job_work(controller, &changes->jobs[slot]);
     drop_work(controller);
 }
 
 void dictionary_on_peer(struct controller *controller, const struct peer *peer) {
     if (peer->peer_state != PEER_OPEN) return;
-    run_on_open(controller, &controller->changes.job_run, peer->node);
+    for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++)
+        run_on_open(controller, &controller->changes.jobs[slot].run, peer->node);
     run_on_open(controller, &controller->changes.drop_run, peer->node);
     run_on_open(controller, &controller->changes.fence_run, peer->node);
 }
 
 uint64_t dictionary_deadline(const struct controller *controller) {
     const struct changes *changes = &controller->changes;
-    uint64_t at_us = MIN(run_deadline(&changes->job_run), run_deadline(&changes->drop_run));
-    if (job_timeout_at(changes) > controller->now_us) at_us = MIN(at_us, job_timeout_at(changes));
-    at_us = MIN(at_us, run_deadline(&changes->fence_run));
+    uint64_t at_us = MIN(run_deadline(&changes->drop_run), run_deadline(&changes->fence_run));
+    for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++) {
+        const struct running_job *running = &changes->jobs[slot];
+        at_us = MIN(at_us, run_deadline(&running->run));
+        if (job_timeout_at(running) > controller->now_us)
+            at_us = MIN(at_us, job_timeout_at(running));
+    }
     LIST_EACH(link, &changes->queue) {
         const struct pending_request *pending_request =
             CONTAINER_OF(link, struct pending_request, link);
@@ -413,7 +436,11 @@ uint64_t dictionary_deadline(const struct controller *controller) {
 
 void dictionary_decide(struct controller *controller, struct decision *decision) {
     drop_decide(controller, decision);
-    bool is_decided = controller->changes.job.kind != 0 && job_decide(controller, decision);
+    bool is_decided = false;
+    for (uint32_t slot = 0; slot < META_JOBS_MAX && !is_decided; slot++) {
+        struct running_job *running = &controller->changes.jobs[slot];
+        is_decided = running->job.kind != 0 && job_decide(controller, running, decision);
+    }
     if (is_decided || queue_decide(controller, decision)) controller->is_decision_wanted = true;
 }
 
@@ -424,7 +451,8 @@ void dictionary_on_decided(struct controller *controller) {
         changes->drop_table_id = 0;
         changes->drop_run.is_active = false;
     }
-    job_settle(controller);
+    for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++)
+        job_settle(controller, &changes->jobs[slot]);
     queue_settle(controller);
 }
 
@@ -433,5 +461,5 @@ void dictionary_describe(const struct controller *controller, struct json_builde
     json_add_number(json, "schema_version", dictionary->version);
     json_add_number(json, "databases", dictionary->databases.count);
     json_add_number(json, "tables", dictionary->tables.count);
-    json_add_bool(json, "schema_change", controller->changes.job.kind != 0);
+    json_add_bool(json, "schema_change", dictionary->job_count > 0);
 }

@@ -20,7 +20,7 @@
  *       requester that cancels or times out gets OK.
  *   (EXCHANGE-3) Neither table reuses an index id that either of them has used (JOB-2).
  */
-#include "meta/controller_private.h"
+#include "meta/job_private.h"
 
 static struct table_definition *partition_of(const struct table_definition *partitioned,
                                              const struct job *job, struct arena *arena) {
@@ -77,7 +77,7 @@ static void plan_successors(struct decision *decision, struct job *job,
 enum status exchange_begin(struct decision *decision, const struct message *request) {
     const struct ddl *ddl = &request->ddl;
     const struct meta_dictionary *dictionary = &decision->state->dictionary;
-    struct job job = job_open(request);
+    struct job job = job_open(decision, request);
     struct reader reader = reader_of(ddl->definition);
     const struct meta_table *table = dictionary_table(dictionary, ddl->database, ddl->name);
     uint32_t other_id = reader_u32(&reader);
@@ -133,18 +133,18 @@ bool exchange_is_swap(const struct job *job, struct arena *arena) {
 }
 
 /* Only the exchanged partition gets a new schema version in the shards (EXCHANGE-1). */
-void exchange_begin_shards(struct controller *controller, uint8_t alter) {
-    struct changes *changes = &controller->changes;
-    const struct job *job = &changes->job;
-    struct arena *arena = &changes->job_arena;
+void exchange_begin_shards(struct controller *controller, struct running_job *running,
+                           uint8_t alter) {
+    const struct job *job = &running->job;
+    struct arena *arena = &running->phase_arena;
     const struct sides sides = sides_of(&controller->state, job, arena);
     const struct table_definition *old = partition_of(sides.before, job, arena);
     const struct stored_change made = {.definition = partition_of(sides.after, job, arena),
                                        .make = SCHEMA_CREATE};
     const struct stored_change kept = {.definition = old, .before = old, .alter = alter};
     if (job->step == REBUILD_COPY && !exchange_is_swap(job, arena))
-        stored_enter(&changes->job_run, &made);
-    stored_enter(&changes->job_run, &kept);
+        stored_enter(&running->run, &made);
+    stored_enter(&running->run, &kept);
 }
 
 void exchange_publish(struct decision *decision, const struct job *job) {
@@ -165,8 +165,8 @@ void exchange_drop_copy(struct decision *decision, const struct job *job) {
 
 /* Replaces both tables in one decision, so that no statement sees half of the exchange (REBUILD-2).
  */
-void exchange_switch(struct controller *controller, struct decision *decision) {
-    struct job job = controller->changes.job;
+void exchange_switch(struct running_job *running, struct decision *decision) {
+    struct job job = running->job;
     struct arena *arena = decision->arena;
     const struct sides sides = sides_of(decision->state, &job, arena);
     struct table_definition *target = job_definition(job.target, arena);
@@ -177,7 +177,7 @@ void exchange_switch(struct controller *controller, struct decision *decision) {
         job.step = EXCHANGE_SETTLE;
         job.target = job_definition_bytes(target, arena);
         job.partitioned = job_definition_bytes(sides.after, arena);
-        decision_put_job(decision, job_encode(&job, arena));
+        job_store(decision, &job);
         target->options |= TABLE_FROZEN;
         sides.after->options |= TABLE_FROZEN;
     } else {
@@ -193,22 +193,23 @@ void exchange_switch(struct controller *controller, struct decision *decision) {
 /* Makes both exchanged tables writable when no statement from before the swap is left (EXCHANGE-2).
  * If the requesting SQL daemon cancels or times out earlier, it gets OK, because the swap cannot be
  * undone. */
-bool exchange_settle(struct controller *controller, struct decision *decision) {
-    struct changes *changes = &controller->changes;
-    const struct job *job = &changes->job;
-    if (job_is_drained(controller)) {
+bool exchange_settle(struct controller *controller, struct running_job *running,
+                     struct decision *decision) {
+    const struct job *job = &running->job;
+    if (job_is_drained(controller, running)) {
         decision_next_version(decision);
         put_definition(decision, job, job_definition(job->target, decision->arena));
         put_definition(decision, job, job_definition(job->partitioned, decision->arena));
         job_finish(decision, job);
         return true;
     }
-    bool waits = changes->fill_answer != DDL_UNFILLABLE && job_given_up(controller) == STATUS_OK;
-    if (!waits && changes->job_request.request_id != 0 &&
+    bool waits =
+        running->fill_answer != DDL_UNFILLABLE && job_given_up(controller, running) == STATUS_OK;
+    if (!waits && running->request.request_id != 0 &&
         members_have_learned(controller, job->version)) {
         const struct ddl_done done = {STATUS_OK, job->nonce, job->version, job->table_id, 0};
-        dictionary_answer(controller, &changes->job_request, &done);
-        changes->job_request.request_id = 0;
+        dictionary_answer(controller, &running->request, &done);
+        running->request.request_id = 0;
     }
     return false;
 }

@@ -29,7 +29,7 @@
  *       previous definition back at once (SCHEMA_REVERT). Otherwise the following steps undo the
  *       change. The requester gets its reply as soon as the rollback is decided.
  */
-#include "meta/controller_private.h"
+#include "meta/job_private.h"
 
 /* How long a schema change that needs its constraints validated waits for the requesting SQL daemon
  * to repeat its request, for example after a restart of the controller. */
@@ -37,7 +37,7 @@
 
 /* ---- encoding ---- */
 
-struct slice job_encode(const struct job *job, struct arena *arena) {
+static struct slice job_encode(const struct job *job, struct arena *arena) {
     size_t size = 80 + job->current.size + job->target.size + job->partitioned.size;
     struct writer writer = writer_of(arena_alloc(arena, size), size);
     writer_u8(&writer, job->kind);
@@ -61,8 +61,14 @@ struct slice job_encode(const struct job *job, struct arena *arena) {
     return writer_written(&writer);
 }
 
-static void job_decode(struct slice bytes, struct arena *arena, struct job *job_out) {
-    *job_out = (struct job){0};
+void job_store(struct decision *decision, const struct job *job) {
+    decision_put_job(decision, job->slot, job_encode(job, decision->arena));
+}
+
+static void job_decode(const struct meta_dictionary *dictionary, uint16_t slot, struct arena *arena,
+                       struct job *job_out) {
+    const struct slice bytes = dictionary->jobs[slot];
+    *job_out = (struct job){.slot = slot};
     if (bytes.size == 0) return;
     struct reader reader = reader_of(bytes);
     job_out->kind = reader_u8(&reader);
@@ -106,12 +112,11 @@ uint32_t job_map_of(const struct table_definition *definition) {
 
 /* ---- messages to the shards ---- */
 
-static void job_begin_shards(struct controller *controller) {
-    struct changes *changes = &controller->changes;
-    const struct job *job = &changes->job;
-    struct arena *arena = &changes->job_arena;
+static void job_begin_shards(struct controller *controller, struct running_job *running) {
+    const struct job *job = &running->job;
+    struct arena *arena = &running->phase_arena;
     if (job->kind == DDL_REBUILD_TABLE) {
-        rebuild_begin_shards(controller);
+        rebuild_begin_shards(controller, running);
         return;
     }
     struct table_definition *definition = job_definition(job->current, arena);
@@ -130,19 +135,18 @@ static void job_begin_shards(struct controller *controller) {
      * existing tables, because their definitions in the shards stay valid (STORED-3, CONSTRAINT-2).
      */
     if (are_kept) change.alter = 0;
-    run_begin(controller, &changes->job_run, job_map_of(definition));
-    stored_enter(&changes->job_run, &change);
-    if (changes->job_run.item_count == 0) controller->is_decision_wanted = true;
+    run_begin(controller, &running->run, job_map_of(definition));
+    stored_enter(&running->run, &change);
+    if (running->run.item_count == 0) controller->is_decision_wanted = true;
 }
 
 /* Asks the shards to backfill the new indexes. All SQL daemons must already maintain those indexes.
  */
-static void job_begin_backfill(struct controller *controller) {
-    struct changes *changes = &controller->changes;
-    const struct job *job = &changes->job;
-    struct table_definition *definition = job_definition(job->current, &changes->job_arena);
-    struct table_definition *target = job_definition(job->target, &changes->job_arena);
-    run_begin(controller, &changes->job_run, job_map_of(definition));
+static void job_begin_backfill(struct controller *controller, struct running_job *running) {
+    const struct job *job = &running->job;
+    struct table_definition *definition = job_definition(job->current, &running->phase_arena);
+    struct table_definition *target = job_definition(job->target, &running->phase_arena);
+    run_begin(controller, &running->run, job_map_of(definition));
     for (uint32_t i = 1; i < definition->index_count; i++) {
         const struct index_definition *index = &definition->indexes[i];
         if (index->state != INDEX_WRITE_ONLY || alter_index(target, index->id) == NULL) continue;
@@ -152,37 +156,38 @@ static void job_begin_backfill(struct controller *controller) {
                                        .table_id = (uint32_t)stored.id,
                                        .version = job->version,
                                        .index_id = (uint16_t)index->id};
-            if (stored.index == 0) run_add(&changes->job_run, &item);
+            if (stored.index == 0) run_add(&running->run, &item);
         }
     }
 }
 
-void job_on_decided(struct controller *controller) {
-    struct changes *changes = &controller->changes;
+void job_on_decided(struct controller *controller, struct running_job *running) {
     struct arena scratch;
     arena_open(&scratch, controller->options.source, 0);
     struct job stored;
-    job_decode(controller->state.dictionary.job, &scratch, &stored);
-    bool is_same = stored.kind != 0 && stored.nonce == changes->job.nonce &&
-                   stored.version == changes->job.version && stored.phase == changes->job.phase &&
-                   stored.step == changes->job.step && stored.status == changes->job.status &&
-                   changes->job.kind != 0;
-    bool is_other_job = stored.nonce != changes->job.nonce;
+    job_decode(&controller->state.dictionary, running->job.slot, &scratch, &stored);
+    bool is_same = stored.kind != 0 && stored.nonce == running->job.nonce &&
+                   stored.version == running->job.version && stored.phase == running->job.phase &&
+                   stored.step == running->job.step && stored.status == running->job.status &&
+                   running->job.kind != 0;
+    bool is_other_job = stored.nonce != running->job.nonce;
     arena_close(&scratch);
     if (is_same) return;
-    arena_reset(&changes->job_arena);
-    job_decode(controller->state.dictionary.job, &changes->job_arena, &changes->job);
-    changes->job_run.is_active = false;
-    changes->is_backfilled = changes->is_fill_requested = false;
-    changes->needs_validation =
-        changes->job.kind == DDL_ALTER_TABLE &&
-        table_has_constraint(job_definition(changes->job.target, &changes->job_arena),
+    arena_reset(&running->phase_arena);
+    job_decode(&controller->state.dictionary, running->job.slot, &running->phase_arena,
+               &running->job);
+    running->run.is_active = false;
+    running->is_backfilled = running->is_fill_requested = false;
+    running->needs_validation =
+        running->job.kind == DDL_ALTER_TABLE &&
+        table_has_constraint(job_definition(running->job.target, &running->phase_arena),
                              CONSTRAINT_UNVALIDATED);
-    changes->fill_answer = 0;
-    changes->since_us = controller->now_us;
-    if (is_other_job || changes->job.status != STATUS_OK) changes->given_up = STATUS_OK;
-    if (is_other_job || changes->job.kind == 0) changes->job_request.request_id = 0;
-    if (changes->job.kind != 0 && changes->job.phase == JOB_SHARDS) job_begin_shards(controller);
+    running->fill_answer = 0;
+    running->since_us = controller->now_us;
+    if (is_other_job || running->job.status != STATUS_OK) running->given_up = STATUS_OK;
+    if (is_other_job || running->job.kind == 0) running->request.request_id = 0;
+    if (running->job.kind != 0 && running->job.phase == JOB_SHARDS)
+        job_begin_shards(controller, running);
 }
 
 /* ---- steps ---- */
@@ -190,7 +195,7 @@ void job_on_decided(struct controller *controller) {
 void job_finish(struct decision *decision, const struct job *job) {
     struct meta_done done = {job->nonce, job->status, decision->dictionary_version, job->table_id};
     decision_put_done(decision, &done);
-    decision_put_job(decision, SLICE_EMPTY);
+    decision_put_job(decision, job->slot, SLICE_EMPTY);
 }
 
 /* Returns whether the step drops a partition. A read at an older snapshot would then miss its rows,
@@ -201,8 +206,9 @@ static bool job_loses_rows(const struct table_definition *current, const struct 
 }
 
 /* Publishes the step's definition in the dictionary, after all shards have accepted it. */
-static void job_publish(struct controller *controller, struct decision *decision) {
-    struct job job = controller->changes.job;
+static void job_publish(struct controller *controller, struct running_job *running,
+                        struct decision *decision) {
+    struct job job = running->job;
     const struct meta_dictionary *dictionary = &controller->state.dictionary;
     const struct meta_table *before = map_find(&dictionary->tables, job.table_id);
     uint32_t version = decision_next_version(decision);
@@ -223,7 +229,7 @@ static void job_publish(struct controller *controller, struct decision *decision
     if (is_child) {
         job.phase = JOB_DRAIN;
         job.version = decision->dictionary_version;
-        decision_put_job(decision, job_encode(&job, decision->arena));
+        job_store(decision, &job);
         return;
     }
     if (job.kind != DDL_ALTER_TABLE) {
@@ -244,14 +250,14 @@ static void job_publish(struct controller *controller, struct decision *decision
     job.phase = JOB_DRAIN;
     /* The job now waits until no daemon uses an older version. */
     job.version = decision->dictionary_version;
-    decision_put_job(decision, job_encode(&job, decision->arena));
+    job_store(decision, &job);
 }
 
 /* Ends the job with `status` and drops the physical tables that it created. It is called when a
  * shard has refused permanently or the requester has given up. */
-static void job_fail_shards(struct controller *controller, struct decision *decision,
-                            enum status status) {
-    struct job job = controller->changes.job;
+static void job_fail_shards(struct controller *controller, struct running_job *running,
+                            struct decision *decision, enum status status) {
+    struct job job = running->job;
     struct table_definition *definition = job_definition(job.current, decision->arena);
     const struct meta_table *table = map_find(&controller->state.dictionary.tables, job.table_id);
     const struct table_definition *before =
@@ -262,8 +268,8 @@ static void job_fail_shards(struct controller *controller, struct decision *deci
     job_finish(decision, &job);
 }
 
-static void job_next_step(struct controller *controller, struct decision *decision) {
-    struct job job = controller->changes.job;
+static void job_next_step(struct running_job *running, struct decision *decision) {
+    struct job job = running->job;
     struct table_definition *current = job_definition(job.current, decision->arena);
     struct table_definition *target = job_definition(job.target, decision->arena);
     struct table_definition next;
@@ -305,9 +311,9 @@ static void job_drop_pending(struct decision *decision, struct job *job,
 
 /* Starts to remove the unfinished indexes and constraints of an ALTER, which will end with `status`
  * (JOB-1). */
-static void job_give_up(struct controller *controller, struct decision *decision,
+static void job_give_up(struct running_job *running, struct decision *decision,
                         enum status status) {
-    struct job job = controller->changes.job;
+    struct job job = running->job;
     struct table_definition *current = job_definition(job.current, decision->arena);
     struct table_definition *target = job_definition(job.target, decision->arena);
     job_drop_pending(decision, &job, current, target);
@@ -327,28 +333,27 @@ static void job_give_up(struct controller *controller, struct decision *decision
  * requesting SQL daemon backfills, copies or validates rows. That daemon may have given up while
  * the controller was down, so a change that needs its validation waits at most UNHEARD_S to hear
  * from it. */
-uint64_t job_timeout_at(const struct changes *changes) {
-    bool is_unheard = changes->needs_validation && changes->job_request.request_id == 0;
-    uint32_t wait_s = is_unheard ? UNHEARD_S : changes->wait_s;
-    bool waits = changes->job.kind != 0 && changes->job.status == STATUS_OK && wait_s != 0 &&
-                 !changes->is_fill_requested;
-    return waits ? changes->since_us + (uint64_t)wait_s * 1000000 : UINT64_MAX;
+uint64_t job_timeout_at(const struct running_job *running) {
+    bool is_unheard = running->needs_validation && running->request.request_id == 0;
+    uint32_t wait_s = is_unheard ? UNHEARD_S : running->wait_s;
+    bool waits = running->job.kind != 0 && running->job.status == STATUS_OK && wait_s != 0 &&
+                 !running->is_fill_requested;
+    return waits ? running->since_us + (uint64_t)wait_s * 1000000 : UINT64_MAX;
 }
 
-enum status job_given_up(const struct controller *controller) {
-    const struct changes *changes = &controller->changes;
-    if (changes->job.status != STATUS_OK) return STATUS_OK; /* The job is already rolling back. */
-    if (changes->given_up != STATUS_OK) return changes->given_up;
-    if (changes->needs_validation && !job_requester_is_live(controller, &changes->job))
+enum status job_given_up(const struct controller *controller, const struct running_job *running) {
+    if (running->job.status != STATUS_OK) return STATUS_OK; /* The job is already rolling back. */
+    if (running->given_up != STATUS_OK) return running->given_up;
+    if (running->needs_validation && !job_requester_is_live(controller, &running->job))
         return STATUS_ABORTED;
-    return controller->now_us >= job_timeout_at(changes) ? STATUS_TIMEOUT : STATUS_OK;
+    return controller->now_us >= job_timeout_at(running) ? STATUS_TIMEOUT : STATUS_OK;
 }
 
 /* Rolls back a step of an ALTER TABLE that has not reached the dictionary, by sending the
  * dictionary's table definition to all shards again. */
-static void job_go_back(struct controller *controller, struct decision *decision,
-                        enum status status) {
-    struct job job = controller->changes.job;
+static void job_go_back(struct controller *controller, struct running_job *running,
+                        struct decision *decision, enum status status) {
+    struct job job = running->job;
     const struct meta_table *table = map_find(&controller->state.dictionary.tables, job.table_id);
     CHECK(table != NULL); /* No other DDL can drop the table during this job. */
     struct table_definition *before = meta_table_definition(table, decision->arena);
@@ -373,11 +378,11 @@ static bool job_has_pending(const struct table_definition *now,
  * dictionary version. If all new indexes and constraints are already usable, the change counts as
  * done and the requesting SQL daemon gets OK. Otherwise the change rolls back, and its indexes are
  * dropped after those statements have ended. Returns whether it added anything to the decision. */
-static bool job_drain(struct controller *controller, struct decision *decision) {
-    struct changes *changes = &controller->changes;
-    struct job job = changes->job;
-    enum status status = job_given_up(controller);
-    if (status == STATUS_OK || changes->job_request.request_id == 0) return false;
+static bool job_drain(struct controller *controller, struct running_job *running,
+                      struct decision *decision) {
+    struct job job = running->job;
+    enum status status = job_given_up(controller, running);
+    if (status == STATUS_OK || running->request.request_id == 0) return false;
     /* For CREATE and TRUNCATE, the table is already published. */
     bool is_alter = job.kind == DDL_ALTER_TABLE;
     struct slice wanted = is_alter ? job.target : job.current;
@@ -385,41 +390,41 @@ static bool job_drain(struct controller *controller, struct decision *decision) 
     struct table_definition *target = job_definition(wanted, decision->arena);
     if (!job_has_pending(current, target)) {
         struct ddl_done done = {STATUS_OK, job.nonce, job.version, job.table_id, 0};
-        dictionary_answer(controller, &changes->job_request, &done);
-        changes->job_request.request_id = 0;
+        dictionary_answer(controller, &running->request, &done);
+        running->request.request_id = 0;
         return false;
     }
     /* Roll back an unvalidated constraint at once. The previous dictionary version lacks it too, so
      * there is no need to wait for the statements that use that version. */
     if (table_has_pending_constraints(current)) {
-        job_give_up(controller, decision, status);
+        job_give_up(running, decision, status);
         return true;
     }
     job_drop_pending(decision, &job, current, target);
     job.status = (uint8_t)status;
-    decision_put_job(decision, job_encode(&job, decision->arena));
+    job_store(decision, &job);
     return true;
 }
 
 /* Advances a job in phase JOB_SHARDS. It publishes the step when all shards have accepted it, and
  * rolls back after a refusal or a cancellation. */
-static bool job_decide_shards(struct controller *controller, struct decision *decision) {
-    const struct changes *changes = &controller->changes;
-    enum status status = changes->job_run.failed;
+static bool job_decide_shards(struct controller *controller, struct running_job *running,
+                              struct decision *decision) {
+    enum status status = running->run.failed;
     /* The step relies on the requesting session's table lock to keep transactions away. That lock
      * is gone if its SQL daemon has died, so abort. */
-    if (changes->job.holds_lock && !job_requester_is_live(controller, &changes->job))
+    if (running->job.holds_lock && !job_requester_is_live(controller, &running->job))
         status = STATUS_ABORTED;
-    if (status == STATUS_OK && run_is_done(&changes->job_run)) {
-        job_publish(controller, decision);
+    if (status == STATUS_OK && run_is_done(&running->run)) {
+        job_publish(controller, running, decision);
         return true;
     }
-    if (status == STATUS_OK) status = job_given_up(controller);
+    if (status == STATUS_OK) status = job_given_up(controller, running);
     if (status == STATUS_OK) return false;
-    if (changes->job.kind == DDL_ALTER_TABLE && changes->job.step != ALTER_BACK)
-        job_go_back(controller, decision, status);
+    if (running->job.kind == DDL_ALTER_TABLE && running->job.step != ALTER_BACK)
+        job_go_back(controller, running, decision, status);
     else
-        job_fail_shards(controller, decision, status);
+        job_fail_shards(controller, running, decision, status);
     return true;
 }
 
@@ -428,15 +433,14 @@ bool job_requester_is_live(const struct controller *controller, const struct job
     return node != NULL && node->is_live && node->incarnation == job->incarnation;
 }
 
-bool job_is_drained(struct controller *controller) {
-    const struct changes *changes = &controller->changes;
-    return members_have_left(controller, changes->job.version) && !changes->is_fence_due;
+bool job_is_drained(struct controller *controller, struct running_job *running) {
+    return members_have_left(controller, running->job.version) && !controller->changes.is_fence_due;
 }
 
 /* Makes a new table with foreign keys writable, once all statements that may delete parent rows
  * know of it (JOB-3). */
-static void job_thaw(struct controller *controller, struct decision *decision) {
-    struct job job = controller->changes.job;
+static void job_thaw(struct running_job *running, struct decision *decision) {
+    struct job job = running->job;
     struct table_definition *definition = job_definition(job.current, decision->arena);
     definition->options &= ~(uint32_t)TABLE_FROZEN;
     decision_next_version(decision);
@@ -448,116 +452,114 @@ static void job_thaw(struct controller *controller, struct decision *decision) {
 /* Advances an ALTER TABLE whose new constraints all statements now enforce for their own writes. It
  * waits for older transactions, and then for the requesting SQL daemon to validate the existing
  * rows. */
-static bool job_decide_validation(struct controller *controller, struct decision *decision) {
-    struct changes *changes = &controller->changes;
-    if (changes->fill_answer == DDL_FILLED) {
-        job_next_step(controller, decision);
+static bool job_decide_validation(struct controller *controller, struct running_job *running,
+                                  struct decision *decision) {
+    if (running->fill_answer == DDL_FILLED) {
+        job_next_step(running, decision);
         return true;
     }
-    enum status status = changes->job_run.failed;
-    if (status == STATUS_OK) status = job_given_up(controller);
-    if (changes->fill_answer == DDL_UNFILLABLE) status = STATUS_DUPLICATE;
+    enum status status = running->run.failed;
+    if (status == STATUS_OK) status = job_given_up(controller, running);
+    if (running->fill_answer == DDL_UNFILLABLE) status = STATUS_DUPLICATE;
     if (status != STATUS_OK) {
-        job_give_up(controller, decision, status);
+        job_give_up(running, decision, status);
         return true;
     }
-    const struct table_definition *current = job_definition(changes->job.current, decision->arena);
-    changes->is_backfilled = constraints_await(controller, current, decision->arena);
+    const struct table_definition *current = job_definition(running->job.current, decision->arena);
+    running->is_backfilled = constraints_await(controller, running, current, decision->arena);
     return false;
 }
 
 /* Advances an ALTER once no statement uses the previous version. It fills the new indexes and then
  * starts the next step. */
-static bool job_decide_drained(struct controller *controller, struct decision *decision) {
-    struct changes *changes = &controller->changes;
-    struct table_definition *current = job_definition(changes->job.current, decision->arena);
-    struct table_definition *target = job_definition(changes->job.target, decision->arena);
+static bool job_decide_drained(struct controller *controller, struct running_job *running,
+                               struct decision *decision) {
+    struct table_definition *current = job_definition(running->job.current, decision->arena);
+    struct table_definition *target = job_definition(running->job.target, decision->arena);
     if (table_has_constraint(current, CONSTRAINT_UNVALIDATED))
-        return job_decide_validation(controller, decision);
+        return job_decide_validation(controller, running, decision);
     bool has_unique = alter_has_unfilled(current, target, INDEX_UNIQUE);
     bool has_ordered = alter_has_unfilled(current, target, INDEX_ORDERED);
-    bool is_given_up = changes->given_up != STATUS_OK && changes->job.status == STATUS_OK;
+    bool is_given_up = running->given_up != STATUS_OK && running->job.status == STATUS_OK;
     if (is_given_up && job_has_pending(current, target)) {
-        job_give_up(controller, decision, changes->given_up);
+        job_give_up(running, decision, running->given_up);
         return true;
     }
-    if ((has_unique || has_ordered) && !changes->is_backfilled) {
-        if (!changes->job_run.is_active) job_begin_backfill(controller);
-        if (changes->job_run.failed != STATUS_OK) {
-            job_give_up(controller, decision, changes->job_run.failed);
+    if ((has_unique || has_ordered) && !running->is_backfilled) {
+        if (!running->run.is_active) job_begin_backfill(controller, running);
+        if (running->run.failed != STATUS_OK) {
+            job_give_up(running, decision, running->run.failed);
             return true;
         }
-        if (!run_is_done(&changes->job_run)) return false;
-        changes->is_backfilled = true;
+        if (!run_is_done(&running->run)) return false;
+        running->is_backfilled = true;
     }
-    if (has_unique && changes->fill_answer != DDL_FILLED) {
-        if (changes->fill_answer == DDL_UNFILLABLE) {
-            job_give_up(controller, decision, STATUS_DUPLICATE);
+    if (has_unique && running->fill_answer != DDL_FILLED) {
+        if (running->fill_answer == DDL_UNFILLABLE) {
+            job_give_up(running, decision, STATUS_DUPLICATE);
             return true;
         }
-        if (!job_requester_is_live(controller, &changes->job)) {
-            job_give_up(controller, decision, STATUS_ABORTED);
+        if (!job_requester_is_live(controller, &running->job)) {
+            job_give_up(running, decision, STATUS_ABORTED);
             return true;
         }
         return false;
     }
-    job_next_step(controller, decision);
+    job_next_step(running, decision);
     return true;
 }
 
-bool job_decide(struct controller *controller, struct decision *decision) {
-    struct changes *changes = &controller->changes;
-    if (changes->job.kind == DDL_REBUILD_TABLE) return rebuild_decide(controller, decision);
-    if (changes->job.phase == JOB_SHARDS) return job_decide_shards(controller, decision);
-    if (!job_is_drained(controller)) return job_drain(controller, decision);
-    if (changes->job.kind != DDL_ALTER_TABLE) {
-        job_thaw(controller, decision);
+bool job_decide(struct controller *controller, struct running_job *running,
+                struct decision *decision) {
+    if (running->job.kind == DDL_REBUILD_TABLE)
+        return rebuild_decide(controller, running, decision);
+    if (running->job.phase == JOB_SHARDS) return job_decide_shards(controller, running, decision);
+    if (!job_is_drained(controller, running)) return job_drain(controller, running, decision);
+    if (running->job.kind != DDL_ALTER_TABLE) {
+        job_thaw(running, decision);
         return true;
     }
-    return job_decide_drained(controller, decision);
+    return job_decide_drained(controller, running, decision);
 }
 
 /* Tells the SQL daemon that requested the schema change to backfill unique indexes, copy the rows
  * or validate constraints. It does so once for each time that the daemon sends its request. */
-static void job_request_fill(struct controller *controller) {
-    struct changes *changes = &controller->changes;
-    if (changes->is_fill_requested || changes->fill_answer != 0) return;
-    if (changes->job_request.request_id == 0) return;
-    struct table_definition *current = job_definition(changes->job.current, &changes->job_arena);
-    struct table_definition *target = job_definition(changes->job.target, &changes->job_arena);
-    bool is_copy = changes->job.kind == DDL_REBUILD_TABLE;
+static void job_request_fill(struct controller *controller, struct running_job *running) {
+    if (running->is_fill_requested || running->fill_answer != 0) return;
+    if (running->request.request_id == 0) return;
+    struct table_definition *current = job_definition(running->job.current, &running->phase_arena);
+    struct table_definition *target = job_definition(running->job.target, &running->phase_arena);
+    bool is_copy = running->job.kind == DDL_REBUILD_TABLE;
     bool is_validation = table_has_constraint(current, CONSTRAINT_UNVALIDATED);
     if (!is_copy && !is_validation && !alter_has_unfilled(current, target, INDEX_UNIQUE)) return;
-    struct ddl_done request = {STATUS_BUSY, changes->job.nonce, changes->job.version,
-                               changes->job.table_id, 0};
-    dictionary_answer(controller, &changes->job_request, &request);
-    changes->is_fill_requested = true;
+    struct ddl_done request = {STATUS_BUSY, running->job.nonce, running->job.version,
+                               running->job.table_id, 0};
+    dictionary_answer(controller, &running->request, &request);
+    running->is_fill_requested = true;
 }
 
 /* Answers a cancelled or timed-out ALTER without waiting for its rollback (JOB-4). An ALTER that
  * copies the table is answered only after the table is writable again. A rollback step that sends
  * nothing to the shards is also completed first, because it takes no time. */
-static void job_answer_early(struct controller *controller) {
-    struct changes *changes = &controller->changes;
-    enum status status = (enum status)changes->job.status;
-    if (changes->job_request.request_id == 0 || changes->job.kind != DDL_ALTER_TABLE) return;
+static void job_answer_early(struct controller *controller, struct running_job *running) {
+    enum status status = (enum status)running->job.status;
+    if (running->request.request_id == 0 || running->job.kind != DDL_ALTER_TABLE) return;
     if (status != STATUS_CANCELLED && status != STATUS_TIMEOUT) return;
-    if (changes->job.phase == JOB_SHARDS && changes->job_run.item_count == 0) return;
-    struct ddl_done done = {changes->job.status, changes->job.nonce, changes->job.version, 0, 0};
-    dictionary_answer(controller, &changes->job_request, &done);
-    changes->job_request.request_id = 0;
+    if (running->job.phase == JOB_SHARDS && running->run.item_count == 0) return;
+    struct ddl_done done = {running->job.status, running->job.nonce, running->job.version, 0, 0};
+    dictionary_answer(controller, &running->request, &done);
+    running->request.request_id = 0;
 }
 
-void job_work(struct controller *controller) {
-    struct changes *changes = &controller->changes;
-    if (changes->job.kind == 0) return;
-    job_answer_early(controller);
-    if (controller->now_us >= job_timeout_at(changes)) controller->is_decision_wanted = true;
-    run_work(controller, &changes->job_run);
+void job_work(struct controller *controller, struct running_job *running) {
+    if (running->job.kind == 0) return;
+    job_answer_early(controller, running);
+    if (controller->now_us >= job_timeout_at(running)) controller->is_decision_wanted = true;
+    run_work(controller, &running->run);
     /* Rows are copied into the new table only when all statements know of it. It may have foreign
      * keys, which deletes of parent rows must check (JOB-3). */
-    bool is_copying = changes->job.kind == DDL_REBUILD_TABLE && changes->job.step == REBUILD_COPY &&
-                      job_is_drained(controller);
-    if (changes->job.phase == JOB_DRAIN && (changes->is_backfilled || is_copying))
-        job_request_fill(controller);
+    bool is_copying = running->job.kind == DDL_REBUILD_TABLE && running->job.step == REBUILD_COPY &&
+                      job_is_drained(controller, running);
+    if (running->job.phase == JOB_DRAIN && (running->is_backfilled || is_copying))
+        job_request_fill(controller, running);
 }

@@ -1,6 +1,6 @@
 /* job_begin.c: validates CREATE, TRUNCATE and ALTER TABLE requests, and builds the first step of
  * their schema change job (job.c). */
-#include "meta/controller_private.h"
+#include "meta/job_private.h"
 
 void job_assign_ids(struct decision *decision, struct table_definition *definition,
                     const struct table_definition *before, uint32_t *next_index_id) {
@@ -19,8 +19,12 @@ void job_assign_ids(struct decision *decision, struct table_definition *definiti
     stored_assign_ids(decision, definition, before);
 }
 
-struct job job_open(const struct message *request) {
-    return (struct job){.kind = request->ddl.ddl_kind,
+struct job job_open(const struct decision *decision, const struct message *request) {
+    uint16_t slot = 0;
+    while (slot < META_JOBS_MAX && decision->state->dictionary.jobs[slot].size > 0) slot++;
+    CHECK(slot < META_JOBS_MAX); /* The request has stayed in the queue until a slot was free. */
+    return (struct job){.slot = slot,
+                        .kind = request->ddl.ddl_kind,
                         .phase = JOB_SHARDS,
                         .nonce = request->ddl.nonce,
                         .holds_lock = request->ddl.holds_lock,
@@ -31,7 +35,7 @@ struct job job_open(const struct message *request) {
 void job_put(struct decision *decision, struct job *job, struct table_definition *definition) {
     definition->schema_version = job->version;
     job->current = job_definition_bytes(definition, decision->arena);
-    decision_put_job(decision, job_encode(job, decision->arena));
+    job_store(decision, job);
 }
 
 /* Starts a job that creates an empty table with a new id. `old_table_id` is the table that it
@@ -39,7 +43,7 @@ void job_put(struct decision *decision, struct job *job, struct table_definition
 static void new_table_begin(struct decision *decision, const struct message *request,
                             struct table_definition *definition, uint32_t old_table_id) {
     stored_clear_ids(definition, decision->arena);
-    struct job job = job_open(request);
+    struct job job = job_open(decision, request);
     job.version = decision_next_version(decision);
     job.table_id = decision_next_table_id(decision);
     job.old_table_id = old_table_id;
@@ -108,7 +112,7 @@ static enum status alter_begin(struct decision *decision, const struct message *
     if (!stored_fit(target, decision->arena) ||
         foreign_keys_rename_bytes(decision, now, target) > RENAME_BYTES_MAX)
         return STATUS_TOO_LARGE;
-    struct job job = job_open(request);
+    struct job job = job_open(decision, request);
     job.table_id = table->id;
     job.next_index_id = job.first_index_id = table->next_index_id;
     job.version = decision_next_version(decision);

@@ -1,5 +1,5 @@
 /* owner.c: the ledger that charges dictionary entries to accounts. owner.h states its rules. */
-#include "meta/controller_private.h"
+#include "meta/job_private.h"
 
 /* An entry costs more than its own bytes: it has index nodes in each daemon and pairs in the store.
  * This amount also bounds the number of an account's entries, which one DROP DATABASE must be able
@@ -229,7 +229,7 @@ static void record_put(struct decision *decision, enum owner_kind kind, struct s
 /* Deletes owner records whose dictionary entries no longer exist (OWNER-3). */
 static void sweep_vacant(struct decision *decision) {
     uint32_t count = 0;
-    if (decision->state->dictionary.job.size > 0) return;
+    if (decision->state->dictionary.job_count > 0) return;
     LIST_EACH(link, &decision->state->ledger.vacant) {
         const struct owner_record *record = CONTAINER_OF(link, struct owner_record, link);
         struct slice key = stored_key(decision, record->kind, record->key);

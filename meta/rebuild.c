@@ -22,7 +22,7 @@
  */
 #include <inttypes.h>
 
-#include "meta/controller_private.h"
+#include "meta/job_private.h"
 
 /* ---- starting the job ---- */
 
@@ -53,7 +53,7 @@ enum status rebuild_begin(struct decision *decision, const struct message *reque
     if (ddl->based_on != 0 && table->version > ddl->based_on) return STATUS_OLD_SCHEMA;
     if (table_decode(ddl->definition, decision->arena, &target) != STATUS_OK) return STATUS_INVALID;
     if (!stored_fit(target, decision->arena)) return STATUS_TOO_LARGE;
-    struct job job = job_open(request);
+    struct job job = job_open(decision, request);
     job.old_table_id = table->id;
     job.table_id = decision_next_table_id(decision);
     job.next_index_id = 1;
@@ -75,27 +75,27 @@ static bool step_has_copy(const struct job *job, struct arena *arena) {
     return job->step == REBUILD_COPY && !exchange_is_swap(job, arena);
 }
 
-void rebuild_begin_shards(struct controller *controller) {
-    struct changes *changes = &controller->changes;
-    const struct job *job = &changes->job;
-    struct arena *arena = &changes->job_arena;
+void rebuild_begin_shards(struct controller *controller, struct running_job *running) {
+    const struct job *job = &running->job;
+    struct arena *arena = &running->phase_arena;
     struct table_definition *target = job_definition(job->target, arena);
     struct table_definition *old = job_definition(job->current, arena);
-    run_begin(controller, &changes->job_run, job_map_of(target));
+    run_begin(controller, &running->run, job_map_of(target));
     const struct stored_change made = {.definition = target, .make = SCHEMA_CREATE};
     const struct stored_change kept = {.definition = old,
                                        .before = old,
                                        .alter = job->step == REBUILD_THAW ? SCHEMA_REVERT
                                                                           : SCHEMA_ALTER};
-    if (step_has_copy(job, arena)) stored_enter(&changes->job_run, &made);
-    if (job_is_exchange(job)) exchange_begin_shards(controller, kept.alter);
-    stored_enter(&changes->job_run, &kept);
+    if (step_has_copy(job, arena)) stored_enter(&running->run, &made);
+    if (job_is_exchange(job)) exchange_begin_shards(controller, running, kept.alter);
+    stored_enter(&running->run, &kept);
 }
 
 /* ---- steps ---- */
 
-static const struct meta_table *old_table(const struct controller *controller) {
-    return map_find(&controller->state.dictionary.tables, controller->changes.job.old_table_id);
+static const struct meta_table *old_table(const struct controller *controller,
+                                          const struct running_job *running) {
+    return map_find(&controller->state.dictionary.tables, running->job.old_table_id);
 }
 
 /* Drops the new table of a failed rebuild, whether or not it is in the dictionary yet. */
@@ -111,8 +111,9 @@ static void drop_copy(struct controller *controller, struct decision *decision,
 
 /* Abandons the rebuild with `status`, and starts the step that makes the old table writable again
  * (REBUILD-1). */
-static void give_up(struct controller *controller, struct decision *decision, enum status status) {
-    struct job job = controller->changes.job;
+static void give_up(struct controller *controller, struct running_job *running,
+                    struct decision *decision, enum status status) {
+    struct job job = running->job;
     struct table_definition *old = job_definition(job.current, decision->arena);
     bool has_copy = step_has_copy(&job, decision->arena);
     job.step = REBUILD_THAW;
@@ -121,8 +122,8 @@ static void give_up(struct controller *controller, struct decision *decision, en
     if (has_copy) drop_copy(controller, decision, &job);
 }
 
-static void begin_copy(struct controller *controller, struct decision *decision) {
-    struct job job = controller->changes.job;
+static void begin_copy(struct running_job *running, struct decision *decision) {
+    struct job job = running->job;
     struct table_definition *old = job_definition(job.current, decision->arena);
     struct table_definition *target = job_definition(job.target, decision->arena);
     job.step = REBUILD_COPY;
@@ -145,9 +146,10 @@ void rebuild_publish_copy(struct decision *decision, struct table_definition *co
 }
 
 /* Publishes the step's definitions in the dictionary, after the shards have accepted them. */
-static void publish(struct controller *controller, struct decision *decision) {
-    struct job job = controller->changes.job;
-    const struct meta_table *old = old_table(controller);
+static void publish(struct controller *controller, struct running_job *running,
+                    struct decision *decision) {
+    struct job job = running->job;
+    const struct meta_table *old = old_table(controller, running);
     CHECK(old != NULL); /* No other DDL can drop the table during this job. */
     uint32_t version = decision_next_version(decision);
     decision_put_table(decision, job.old_table_id, old->next_index_id, job.current);
@@ -161,61 +163,62 @@ static void publish(struct controller *controller, struct decision *decision) {
                              job.next_index_id);
     job.phase = JOB_DRAIN;
     job.version = version; /* The job now waits until no daemon uses an older version. */
-    decision_put_job(decision, job_encode(&job, decision->arena));
+    job_store(decision, &job);
 }
 
 /* Replaces the old table with its copy and finishes the job, all in one decision (REBUILD-2). */
-static void switch_names(struct controller *controller, struct decision *decision) {
-    struct job job = controller->changes.job;
+static void switch_names(struct controller *controller, struct running_job *running,
+                         struct decision *decision) {
+    struct job job = running->job;
     struct table_definition *target = job_definition(job.target, decision->arena);
     target->creation_version = decision_next_version(decision);
-    decision_drop_table(decision, old_table(controller));
+    decision_drop_table(decision, old_table(controller, running));
     decision_put_table(decision, job.table_id, job.next_index_id,
                        job_definition_bytes(target, decision->arena));
     job_finish(decision, &job);
 }
 
-static bool decide_shards(struct controller *controller, struct decision *decision) {
-    struct changes *changes = &controller->changes;
-    enum status failed = changes->job_run.failed;
-    if (failed == STATUS_OK && !run_is_done(&changes->job_run)) {
+static bool decide_shards(struct controller *controller, struct running_job *running,
+                          struct decision *decision) {
+    enum status failed = running->run.failed;
+    if (failed == STATUS_OK && !run_is_done(&running->run)) {
         bool is_killed =
-            changes->fill_answer == DDL_UNFILLABLE && changes->job.step != REBUILD_THAW;
-        failed = is_killed ? STATUS_CANCELLED : job_given_up(controller);
+            running->fill_answer == DDL_UNFILLABLE && running->job.step != REBUILD_THAW;
+        failed = is_killed ? STATUS_CANCELLED : job_given_up(controller, running);
         if (failed == STATUS_OK) return false;
     }
-    if (failed != STATUS_OK && changes->job.step != REBUILD_THAW)
-        give_up(controller, decision, failed);
+    if (failed != STATUS_OK && running->job.step != REBUILD_THAW)
+        give_up(controller, running, decision, failed);
     else
-        publish(controller, decision);
+        publish(controller, running, decision);
     return true;
 }
 
-bool rebuild_decide(struct controller *controller, struct decision *decision) {
-    struct changes *changes = &controller->changes;
-    if (changes->job.phase == JOB_SHARDS) return decide_shards(controller, decision);
-    if (changes->job.step == EXCHANGE_SETTLE) return exchange_settle(controller, decision);
-    if (changes->fill_answer == DDL_UNFILLABLE) {
-        give_up(controller, decision, STATUS_CANCELLED);
+bool rebuild_decide(struct controller *controller, struct running_job *running,
+                    struct decision *decision) {
+    if (running->job.phase == JOB_SHARDS) return decide_shards(controller, running, decision);
+    if (running->job.step == EXCHANGE_SETTLE) return exchange_settle(controller, running, decision);
+    if (running->fill_answer == DDL_UNFILLABLE) {
+        give_up(controller, running, decision, STATUS_CANCELLED);
         return true;
     }
-    if (!job_requester_is_live(controller, &changes->job)) {
-        give_up(controller, decision, STATUS_ABORTED);
+    if (!job_requester_is_live(controller, &running->job)) {
+        give_up(controller, running, decision, STATUS_ABORTED);
         return true;
     }
-    if (changes->job.step == REBUILD_FREEZE) {
-        if (job_is_drained(controller)) {
-            begin_copy(controller, decision);
+    if (running->job.step == REBUILD_FREEZE) {
+        if (job_is_drained(controller, running)) {
+            begin_copy(running, decision);
             return true;
         }
-        enum status given_up = job_given_up(controller);
-        if (given_up != STATUS_OK) give_up(controller, decision, given_up);
+        enum status given_up = job_given_up(controller, running);
+        if (given_up != STATUS_OK) give_up(controller, running, decision, given_up);
         return given_up != STATUS_OK;
     }
-    if (changes->fill_answer != DDL_FILLED) return false;
-    if (job_is_exchange(&changes->job))
-        exchange_switch(controller, decision);
+    if (running->fill_answer != DDL_FILLED) return false;
+    if (job_is_exchange(&running->job))
+        exchange_switch(running, decision);
     else
-        switch_names(controller, decision);
+        switch_names(controller, running, decision);
     return true;
 }

@@ -25,7 +25,6 @@ void state_open(struct meta_state *state, struct chunk_source *source) {
     slice_map_open(&dictionary->databases, source, 0);
     slice_map_open(&dictionary->objects, source, 0);
     slice_map_open(&dictionary->by_name, source, 0);
-    arena_open(&dictionary->job_arena, source, 0);
     map_open(&dictionary->tables, source);
     map_open(&dictionary->drops, source);
     owner_ledger_open(state);
@@ -41,6 +40,14 @@ static void object_give(struct meta_state *state, struct meta_object *object) {
     state->source->give(state->source, object, size);
 }
 
+static void job_forget(struct meta_state *state, uint64_t slot) {
+    struct slice *job = &state->dictionary.jobs[slot];
+    if (job->size == 0) return;
+    state->source->give(state->source, (void *)(uintptr_t)job->data, job->size);
+    *job = SLICE_EMPTY;
+    state->dictionary.job_count--;
+}
+
 void state_close(struct meta_state *state) {
     struct meta_dictionary *dictionary = &state->dictionary;
     uint64_t cursor = 0;
@@ -53,7 +60,7 @@ void state_close(struct meta_state *state) {
     for (struct meta_drop *drop; (drop = map_next(&dictionary->drops, &cursor, NULL)) != NULL;)
         state->source->give(state->source, drop, sizeof *drop);
     map_close(&dictionary->drops);
-    arena_close(&dictionary->job_arena);
+    for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++) job_forget(state, slot);
     uint32_t at = 0;
     for (void *database; (database = slice_map_next(&dictionary->databases, &at, NULL)) != NULL;)
         database_give(state, database);
@@ -293,6 +300,16 @@ static enum status apply_drop(struct meta_state *state, uint64_t id, struct read
     return read_end(reader);
 }
 
+static enum status apply_job(struct meta_state *state, uint64_t slot, struct slice value) {
+    if (slot >= META_JOBS_MAX) return STATUS_CORRUPT;
+    job_forget(state, slot);
+    if (value.size == 0) return STATUS_OK;
+    void *bytes = state->source->take(state->source, value.size);
+    state->dictionary.jobs[slot] = slice_of(memcpy(bytes, value.data, value.size), value.size);
+    state->dictionary.job_count++;
+    return STATUS_OK;
+}
+
 static enum status apply_done(struct meta_state *state, struct reader *reader) {
     struct meta_dictionary *dictionary = &state->dictionary;
     dictionary->done_count = 0;
@@ -334,11 +351,8 @@ enum status state_apply(struct meta_state *state, const struct config_store_pair
         dictionary->next_table_id = reader_u32(&reader);
         return read_end(&reader);
     }
-    if (slice_equal(pair->key, SLICE_LITERAL("job"))) {
-        arena_reset(&dictionary->job_arena);
-        dictionary->job = arena_copy(&dictionary->job_arena, pair->value);
-        return STATUS_OK;
-    }
+    if (slice_equal(pair->key, SLICE_LITERAL("job"))) return apply_job(state, 0, pair->value);
+    if (key_after(pair->key, "job/", &rest)) return apply_job(state, key_number(rest), pair->value);
     if (slice_equal(pair->key, SLICE_LITERAL("ended"))) return apply_ended(state, &reader);
     if (slice_equal(pair->key, SLICE_LITERAL("done"))) return apply_done(state, &reader);
     if (key_after(pair->key, "node/", &rest)) return apply_node(state, key_number(rest), &reader);

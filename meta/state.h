@@ -14,7 +14,7 @@
  *     table/0000000017    u32 version, u32 next index id, definition (row/table/table.h)
  *     object/DB\0NAME     u32 version, bytes
  *     owner/KIND KEY      the account that is charged for that entry (meta/owner.h)
- *     job                 the schema change in progress (meta/job.c)
+ *     job, job/00001      the schema changes in progress in slots 0, 1, .. (meta/job.c)
  *     drop/0000000017     u32 first version without the table, u32 id of an index table ..
  *     done                recent DDL results: (u64 nonce, u8 status, u32 version, u32 table) ..
  *
@@ -37,6 +37,7 @@
 #define META_NODES_STORED_MAX 512
 #define META_ENDED_MAX        4096
 #define META_DONE_MAX         32
+#define META_JOBS_MAX         64
 #define META_MAPS             2
 
 struct meta_node {
@@ -110,8 +111,9 @@ struct meta_dictionary {
     struct slice_map by_name;   /* Maps meta_table.key to its struct meta_table. */
     struct slice_map objects;   /* Maps meta_object.key to its struct meta_object. */
     struct map drops;           /* Maps a table id to its struct meta_drop. */
-    struct slice job; /* The encoded schema change job, in job_arena. Empty if there is none. */
-    struct arena job_arena;
+    /* The encoded schema change jobs. A free slot has an empty slice. */
+    struct slice jobs[META_JOBS_MAX];
+    uint32_t job_count;
     struct meta_done done[META_DONE_MAX];
     uint32_t done_count;
 };
@@ -176,7 +178,7 @@ void decision_drop_object(struct decision *decision, struct slice key);
 /* Writes the record of which account is charged for a dictionary entry. `key` is the complete key
  * in the configuration store, and an empty `owner` deletes the record. */
 void decision_put_owner(struct decision *decision, struct slice key, struct slice owner);
-void decision_put_job(struct decision *decision, struct slice job);
+void decision_put_job(struct decision *decision, uint16_t slot, struct slice job);
 /* Schedules a table and the internal tables of its unique indexes (`index_tables`) to be dropped in
  * the shards, once no SQL daemon uses a dictionary version from before this decision. */
 void decision_put_drop(struct decision *decision, uint32_t table_id, const uint32_t *index_tables,

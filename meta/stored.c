@@ -14,7 +14,7 @@
  */
 #include <stdlib.h>
 
-#include "meta/controller_private.h"
+#include "meta/job_private.h"
 #include "row/text/collation.h"
 
 /* The most bytes of definitions that a shard may hold for one table. */
