@@ -8,25 +8,16 @@
  *                                                  '--> freeze, copy, switch --'
  *
  * This file handles keys, constraints and options. Columns are in alter_column.c and partitions in
- * partition_alter.c. We prefer the online way, and fall back to a copy if the controller answers
- * UNSUPPORTED. See "ALTER by copy" in sql/ddl/README.md.
+ * partition_alter.c. alter_method.c chooses how the new definition is installed, and
+ * alter_install.c installs it.
  *
  *   (ALTER-1) Actions are applied in MySQL's order, not in the written order: dropped constraints
  *       and keys, dropped columns, added and changed columns, the rest, and finally new keys.
- *   (ALTER-2) Existing rows may violate a new unique key. The key is built online only if the
- *       statement changes nothing but new indexes, because other online changes could not be undone
- *       after a failure. A key that failed online is tried again by copy, which can report the
- *       duplicate value. A new CHECK or FOREIGN KEY is added online if only other such constraints
- *       and non-unique keys come with it, or if no row can violate it.
- *   (ALTER-3) If another session changes the definition meanwhile (OLD_SCHEMA), the statement
+ *   (ALTER-2) If another session changes the definition meanwhile (OLD_SCHEMA), the statement
  *       starts again from the new definition.
- *   (ALTER-4) AUTO_INCREMENT = n below the counter sets it back to n, or to the value after the
- *       largest one in the table. A counter can never decrease, because statements and caches in
- *       all SQL daemons hold ranges of it. So the rows are copied into a table with a new counter.
  */
+#include "sql/ddl/alter.h"
 #include "sql/catalog/privilege.h"
-#include "sql/common/primary_key.h"
-#include "sql/ddl/ddl.h"
 
 static enum status unsupported(struct ddl_alter *alter, const char *what) {
     return diagnostics_unsupported(alter->table.diagnostics, what);
@@ -133,21 +124,6 @@ static enum status note_order(struct ddl_alter *alter, const struct ast_orders *
     return STATUS_OK;
 }
 
-/* Applies ORDER BY only to a table that is stored in the order of its hidden row ids. For any other
- * table it is ignored with a warning. */
-static void decide_order(struct ddl_alter *alter, const struct table_definition *definition) {
-    if (alter->order == NULL) return;
-    if (primary_key_presented(definition) == NULL) {
-        alter->needs_copy = true;
-        return;
-    }
-    alter->order = NULL;
-    diagnostics_warn_text(alter->table.diagnostics, ER_UNKNOWN_ERROR,
-                          "ORDER BY ignored as there is a user-defined clustered index in the "
-                          "table '%s'",
-                          ddl_text(&alter->table, alter->table.definition.name));
-}
-
 /* Applies one action to the definition under construction. */
 static enum status alter_apply(struct ddl_alter *alter, const struct ast_alter *action) {
     switch (action->kind) {
@@ -201,72 +177,6 @@ static enum status alter_apply(struct ddl_alter *alter, const struct ast_alter *
 
 /* ---- the statement ---- */
 
-enum alter_algorithm { ALTER_DEFAULT, ALTER_INSTANT, ALTER_INPLACE, ALTER_COPY };
-
-/* The statement's ALGORITHM and LOCK clauses. */
-struct alter_clauses {
-    enum alter_algorithm algorithm_kind;
-    bool is_lock_none; /* LOCK = NONE: concurrent writes must remain possible. */
-};
-
-static int32_t word_of(struct slice word, const char *const *words, uint32_t count) {
-    if (word.size == 0) return 0;
-    for (uint32_t i = 0; i < count; i++)
-        if (slice_equal_nocase(word, slice_of_text(words[i]))) return (int32_t)i;
-    return -1;
-}
-
-static enum status clauses_of(struct session *session, struct slice algorithm, struct slice lock,
-                              struct alter_clauses *clauses_out) {
-    static const char *const algorithms[] = {"DEFAULT", "INSTANT", "INPLACE", "COPY"};
-    static const char *const locks[] = {"DEFAULT", "NONE", "SHARED", "EXCLUSIVE"};
-    int32_t algorithm_kind = word_of(algorithm, algorithms, ARRAY_COUNT(algorithms));
-    int32_t kept = word_of(lock, locks, ARRAY_COUNT(locks));
-    const char *text = arena_text(session->frame->arena, algorithm_kind < 0 ? algorithm : lock);
-    if (algorithm_kind < 0)
-        return diagnostics_error(session->frame->diagnostics, ER_UNKNOWN_ALTER_ALGORITHM, text);
-    if (kept < 0)
-        return diagnostics_error(session->frame->diagnostics, ER_UNKNOWN_ALTER_LOCK, text);
-    *clauses_out = (struct alter_clauses){(enum alter_algorithm)algorithm_kind, kept == 1};
-    if (algorithm_kind != ALTER_COPY || kept != 1) return STATUS_OK;
-    return diagnostics_error(session->frame->diagnostics, ER_ALTER_OPERATION_NOT_SUPPORTED_REASON,
-                             "LOCK=NONE", "COPY algorithm requires a lock", "LOCK=SHARED");
-}
-
-/* Refuses an ALTER that copies the table and also renames a column which another table's foreign
- * key references. The controller updates that foreign key by the column's position
- * (meta/foreign_key.c), and the position may differ in the copy. */
-static enum status check_renames(const struct ddl_alter *alter) {
-    if (!alter->renames_parent_column) return STATUS_OK;
-    return diagnostics_unsupported(alter->table.diagnostics,
-                                   "renaming a column that a FOREIGN KEY refers to, with changes "
-                                   "that need a copy of the rows");
-}
-
-/* Fails if the ALGORITHM or LOCK clause rules out the copy that this change needs. */
-static enum status check_copy(const struct ddl_alter *alter, const struct alter_clauses *clauses) {
-    struct session *session = alter->table.session;
-    /* MySQL accepts ALGORITHM=INPLACE for FULLTEXT keys and AUTO_INCREMENT, so we do too, although
-     * we copy the table. */
-    bool is_in_place = (alter->changes_full_text || alter->lowers_counter) && !alter->needs_copy &&
-                       clauses->algorithm_kind == ALTER_INPLACE;
-    bool is_refused = !is_in_place && (clauses->algorithm_kind == ALTER_INSTANT ||
-                                       clauses->algorithm_kind == ALTER_INPLACE);
-    if (clauses->algorithm_kind == ALTER_INPLACE && alter->adds_foreign_key)
-        return diagnostics_error(session->frame->diagnostics,
-                                 ER_ALTER_OPERATION_NOT_SUPPORTED_REASON, "ALGORITHM=INPLACE",
-                                 "Adding foreign keys needs foreign_key_checks=OFF",
-                                 "ALGORITHM=COPY");
-    if (is_refused)
-        return diagnostics_error(session->frame->diagnostics, ER_ALTER_OPERATION_NOT_SUPPORTED,
-                                 clauses->algorithm_kind == ALTER_INSTANT ? "ALGORITHM=INSTANT"
-                                                                          : "ALGORITHM=INPLACE",
-                                 "ALGORITHM=COPY");
-    if (!clauses->is_lock_none) return STATUS_OK;
-    return diagnostics_error(session->frame->diagnostics, ER_ALTER_OPERATION_NOT_SUPPORTED,
-                             "LOCK=NONE", "LOCK=SHARED");
-}
-
 static enum status alter_open(struct ddl_alter *alter, struct session *session,
                               const struct ast_name *name) {
     const struct table *old;
@@ -279,7 +189,7 @@ static enum status alter_open(struct ddl_alter *alter, struct session *session,
     status = table_decode(buffer_slice(&bytes), session->frame->arena, &copy);
     CHECK(status == STATUS_OK);
     /* Leaves out the indexes and constraints that another ALTER is still adding. If that ALTER
-     * succeeds, the controller refuses our change, and this statement starts again (ALTER-3). */
+     * succeeds, the controller refuses our change, and this statement starts again (ALTER-2). */
     *copy = table_without_pending(copy, session->frame->arena);
     alter->old = copy;
     ddl_table_of(&alter->table, session, copy);
@@ -287,210 +197,14 @@ static enum status alter_open(struct ddl_alter *alter, struct session *session,
     return STATUS_OK;
 }
 
-/* Returns whether `wanted` has the same encoding as the old definition. */
-static bool is_same(const struct ddl_alter *alter, const struct table_definition *wanted) {
-    struct buffer old = buffer_of(alter->table.arena), made = buffer_of(alter->table.arena);
-    table_encode(alter->old, &old);
-    table_encode(wanted, &made);
-    return slice_equal(buffer_slice(&old), buffer_slice(&made));
-}
-
-/* Returns whether the statement adds a key or constraint that existing rows may violate, and also
- * makes other changes. Online, those changes could not be undone after a violation, so such a
- * statement copies the table (ALTER-2). */
-static bool is_mixed(const struct ddl_alter *alter, const struct table_definition *wanted) {
-    struct table_definition rest = table_without_pending(wanted, alter->table.arena);
-    struct index_definition *kept =
-        arena_array(alter->table.arena, struct index_definition, wanted->index_count);
-    bool has_unique = false;
-    rest.index_count = 0;
-    for (uint32_t i = 0; i < wanted->index_count; i++) {
-        const struct index_definition *index = &wanted->indexes[i];
-        bool is_new = i > 0 && index->id == 0;
-        has_unique |= is_new && index->kind == INDEX_UNIQUE;
-        if (!is_new) kept[rest.index_count++] = *index;
-    }
-    /* If the primary key is on a hidden row id, ddl_table_finish has made it anew without an index
-     * id. The old id is restored, so that this does not count as a change. */
-    kept[0].id = alter->old->indexes[0].id;
-    rest.indexes = kept;
-    if (has_unique) return table_has_pending_constraints(wanted) || !is_same(alter, &rest);
-    return table_has_constraint(wanted, CONSTRAINT_UNVALIDATED) && !is_same(alter, &rest);
-}
-
-static struct ddl_change change_of(const struct ddl_alter *alter, enum ddl_kind kind,
-                                   const struct table_definition *definition) {
-    return (struct ddl_change){.kind = kind,
-                               .database = arena_copy(alter->table.arena, definition->database),
-                               .name = arena_copy(alter->table.arena, definition->name),
-                               .definition = definition};
-}
-
-/* Sends the change to the controller under a table lock. With RENAME TO the statement makes two
- * changes, so it keeps the lock until both are done. */
-static enum status alter_change(struct ddl_alter *alter, struct ddl_change *change) {
-    enum ddl_lock_kind kind =
-        change->kind == DDL_ALTER_TABLE ? DDL_LOCK_ONLINE : DDL_LOCK_FIRST_STEP;
-    if (alter->rename_to != NULL) kind = DDL_LOCK_WHOLE;
-    return ddl_change_locked(alter->table.session, kind, change->name, change);
-}
-
-/* Returns whether the definition differs from the old one in more than new indexes and constraints.
- */
-static bool has_other_changes(const struct ddl_alter *alter,
-                              const struct table_definition *definition) {
-    struct table_definition rest = table_without_pending(definition, alter->table.arena);
-    struct index_definition *kept =
-        arena_array(alter->table.arena, struct index_definition, rest.index_count);
-    uint16_t count = 0;
-    for (uint32_t i = 0; i < rest.index_count; i++)
-        for (uint32_t j = 0; j < alter->old->index_count; j++)
-            if (rest.indexes[i].id == alter->old->indexes[j].id) kept[count++] = rest.indexes[i];
-    rest.indexes = kept;
-    rest.index_count = count;
-    rest.schema_version = alter->old->schema_version;
-    rest.partitioning = alter->old->partitioning;
-    return !is_same(alter, &rest);
-}
-
-static bool adds_index(const struct table_definition *wanted) {
-    for (uint32_t i = 1; i < wanted->index_count; i++)
-        if (wanted->indexes[i].id == 0) return true;
-    return false;
-}
-
-/* Records whether a cancelled online ALTER has changed the dictionary after all, so that the client
- * is not told otherwise. Cancelling removes the new indexes and constraints. But the statement's
- * other changes, such as a renamed column, stay if the controller has already published them. Only
- * a statement that has both kinds of change can be left half done. */
-static void note_leftovers(const struct ddl_alter *alter, const struct table_definition *wanted) {
-    struct session *session = alter->table.session;
-    const struct table *table = schema_table_by_id(session->schema, alter->old->id);
-    bool has_pending = adds_index(wanted) || table_has_pending_constraints(wanted);
-    if (table == NULL || !has_pending || !has_other_changes(alter, wanted)) return;
-    if (has_other_changes(alter, table->definition))
-        session->frame->answer->has_changed_dictionary = 1;
-}
-
-/* Translates the controller's answer into the client's error. OK and OLD_SCHEMA are passed on. */
-static enum status alter_refused(struct session *session, const struct ddl_change *change,
-                                 enum status status) {
-    if (status == STATUS_OK || status == STATUS_OLD_SCHEMA) return status;
-    if (status == STATUS_NOT_FOUND)
-        return diagnostics_error(session->frame->diagnostics, ER_NO_SUCH_TABLE,
-                                 arena_text(session->frame->arena, change->database),
-                                 arena_text(session->frame->arena, change->name));
-    return ddl_refused(session, status);
-}
-
-/* Rebuilds the table. The controller answers BUSY once it has frozen the old table and created the
- * new one. We then copy the rows and report the result, and the controller switches the tables or
- * rolls back. */
-static enum status alter_by_copy(struct ddl_alter *alter, struct table_definition *definition) {
-    struct session *session = alter->table.session;
-    struct ddl_copying copying;
-    struct column_definition *columns = (struct column_definition *)(uintptr_t)definition->columns;
-    for (uint32_t i = 0; i < definition->column_count; i++) columns[i].absent_value = value_null();
-    struct ddl_change change = change_of(alter, DDL_REBUILD_TABLE, definition);
-    change.copying = &copying;
-    enum status status = alter_change(alter, &change);
-    if (status != STATUS_BUSY) return alter_refused(session, &change, status);
-    const struct table *old = schema_table_by_id(session->schema, alter->old->id);
-    const struct table *copy = schema_table_by_id(session->schema, copying.copy_id);
-    status = ddl_copy_rows(alter, old, copy, &session->frame->answer->affected_rows);
-    enum status switched = dictionary_copied(session, &copying, status);
-    return status != STATUS_OK ? status : alter_refused(session, &change, switched);
-}
-
-/* Adds constraints online and checks the existing rows against them. The controller answers
- * DUPLICATE whenever it is told to give the constraints up, for whatever reason. If the validation
- * itself has not failed, the reason is that the statement was killed. */
-static enum status alter_with_validation(struct ddl_alter *alter,
-                                         const struct table_definition *pending) {
-    struct session *session = alter->table.session;
-    struct ddl_copying validating;
-    struct ddl_change change = change_of(alter, DDL_ALTER_TABLE, pending);
-    change.copying = &validating;
-    enum status status = alter_change(alter, &change);
-    if (status == STATUS_DUPLICATE) status = STATUS_CANCELLED;
-    if (status != STATUS_BUSY) return alter_refused(session, &change, status);
-    status = ddl_validation_run(session, schema_table_by_id(session->schema, validating.copy_id),
-                                &session->frame->answer->affected_rows);
-    enum status ended = dictionary_copied(session, &validating, status);
-    if (ended == STATUS_DUPLICATE) ended = STATUS_CANCELLED;
-    return status != STATUS_OK ? status : alter_refused(session, &change, ended);
-}
-
-/* Alters a temporary table. This is always a copy, because no other session has to wait for it. */
-static enum status alter_temporary(struct ddl_alter *alter, struct table_definition *definition) {
-    struct session *session = alter->table.session;
-    struct slice database = alter->old->database, name = alter->old->name;
-    definition->name = SLICE_LITERAL("#copy "); /* No client's table name ends with a space. */
-    const struct table *old = temporary_find(session, database, name);
-    const struct table *copy;
-    enum status status = temporary_create(session, definition, &copy);
-    if (status != STATUS_OK) return status;
-    status = ddl_copy_rows(alter, old, copy, &session->frame->answer->affected_rows);
-    if (status != STATUS_OK) {
-        temporary_drop(session, copy);
-        return status;
-    }
-    temporary_drop(session, old);
-    temporary_rename(session, copy, database, name);
-    return STATUS_OK;
-}
-
-/* Sets lowers_counter if the AUTO_INCREMENT option is below the table's counter (ALTER-4). */
-static enum status note_lowered_counter(struct ddl_alter *alter) {
-    struct session *session = alter->table.session;
-    const struct table_definition *old = alter->old;
-    if (!alter->names_counter || table_auto_increment_column(old) < 0) return STATUS_OK;
-    const struct table *table = ddl_is_temporary(old)
-                                    ? temporary_find(session, old->database, old->name)
-                                    : schema_table_by_id(session->schema, old->id);
-    if (table == NULL) return STATUS_OLD_SCHEMA;
-    uint64_t next;
-    enum status status =
-        cluster_sequence_peek(session_cluster(session), session->waiter, table, &next);
-    if (status != STATUS_OK) return diagnostics_status(alter->table.diagnostics, status);
-    alter->lowers_counter = MAX(alter->table.definition.auto_increment, (uint64_t)1) < next;
-    return STATUS_OK;
-}
-
-/* Finishes the new definition and installs it, online if possible and otherwise by copy. */
+/* Finishes the new definition and installs it. */
 static enum status alter_send(struct ddl_alter *alter, const struct alter_clauses *clauses) {
-    struct session *session = alter->table.session;
     struct table_definition *definition;
-    enum status status = alter->needs_copy ? check_renames(alter) : STATUS_OK;
+    enum status status = alter->needs_copy ? alter_check_renames(alter) : STATUS_OK;
     if (status == STATUS_OK) status = ddl_invisible_key_check(alter);
     if (status == STATUS_OK) status = ddl_expressions_check(&alter->table, alter->old);
     if (status == STATUS_OK) status = ddl_table_finish(&alter->table, &definition);
-    if (status == STATUS_OK) status = note_lowered_counter(alter);
-    if (status != STATUS_OK) return status;
-    decide_order(alter, definition);
-    if (is_same(alter, definition) && !alter->lowers_counter && alter->order == NULL)
-        return STATUS_OK;
-    if (ddl_is_temporary(alter->old)) return alter_temporary(alter, definition);
-    const struct table_definition pending = ddl_with_pending_constraints(alter, definition);
-    bool needs_validation = table_has_constraint(&pending, CONSTRAINT_UNVALIDATED);
-    bool is_too_slow =
-        clauses->algorithm_kind == ALTER_INSTANT && (needs_validation || alter->adds_foreign_key);
-    bool is_copy = alter->needs_copy || alter->changes_full_text ||
-                   clauses->algorithm_kind == ALTER_COPY || alter->lowers_counter || is_too_slow ||
-                   is_mixed(alter, &pending);
-    if (!is_copy && needs_validation) return alter_with_validation(alter, &pending);
-    if (!is_copy) {
-        struct ddl_change change = change_of(alter, DDL_ALTER_TABLE, &pending);
-        status = alter_change(alter, &change);
-        if (status == STATUS_CANCELLED || status == STATUS_TIMEOUT) note_leftovers(alter, &pending);
-        /* If the controller cannot make the change online, or a new unique key met a duplicate, the
-         * table is copied instead. The copy can report the duplicate value (ALTER-2). */
-        bool is_copied = status == STATUS_UNSUPPORTED || status == STATUS_DUPLICATE;
-        if (!is_copied) return alter_refused(session, &change, status);
-    }
-    status = status == STATUS_DUPLICATE ? STATUS_OK : check_copy(alter, clauses);
-    if (status == STATUS_OK) status = check_renames(alter);
-    return status == STATUS_OK ? alter_by_copy(alter, definition) : status;
+    return status == STATUS_OK ? alter_by_best_method(alter, clauses, definition) : status;
 }
 
 /* Checks RENAME TO before anything is changed, because the rename is a second change. A temporary
@@ -586,11 +300,11 @@ static enum status alter_actions(struct ddl_alter *alter, const struct ast_alter
 static enum status alter_try(struct session *session, const struct ast_alter_table *ast) {
     struct ddl_alter alter;
     struct alter_clauses clauses = {0};
-    enum status status = clauses_of(session, ast->algorithm, ast->lock, &clauses);
+    enum status status = alter_clauses_of(session, ast->algorithm, ast->lock, &clauses);
     if (status == STATUS_OK) status = alter_open(&alter, session, &ast->table);
     if (status != STATUS_OK) return status;
     if (ast->actions.count == 1 && ast->actions.items[0].kind == AST_ALTER_EXCHANGE_PARTITION) {
-        status = check_copy(&alter, &clauses);
+        status = alter_check_copy(&alter, &clauses);
         if (status != STATUS_OK) return status;
         return ddl_partition_exchange(session, &ast->table, &ast->actions.items[0]);
     }
@@ -605,7 +319,7 @@ static enum status alter_try(struct session *session, const struct ast_alter_tab
     return status;
 }
 
-/* How often a statement starts again after a concurrent schema change (ALTER-3). */
+/* How often a statement starts again after a concurrent schema change (ALTER-2). */
 #define ATTEMPTS_MAX 100
 
 static enum status alter_run(struct session *session, const struct ast_alter_table *ast) {

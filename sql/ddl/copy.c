@@ -133,7 +133,7 @@ enum status ddl_copy_rows(const struct ddl_alter *alter, const struct table *old
     if (status != STATUS_OK) return report_null(session, status);
     *row_count_out = pieces.row_count;
     /* If the ALTER lowers AUTO_INCREMENT, the new table must not inherit the old table's counter
-     * (ALTER-4). */
+     * (ALTER-METHOD-2). */
     return alter->lowers_counter ? STATUS_OK : carry_counter(session, old, copy);
 }
 

@@ -94,7 +94,7 @@ struct ddl_alter {
     bool changes_full_text; /* A FULLTEXT key is added or dropped, which also requires a copy. */
     bool names_counter;     /* The statement has the option AUTO_INCREMENT = n. */
     /* The statement's AUTO_INCREMENT value is below the table's counter. A counter never decreases,
-     * so this requires a copy (ALTER-4). */
+     * so this requires a copy (ALTER-METHOD-2). */
     bool lowers_counter;
     bool adds_foreign_key; /* The statement adds a foreign key, and foreign_key_checks is on. */
     /* The statement renames a column that a foreign key of another table references. */

@@ -1,6 +1,8 @@
 sources = files(
     'alter.c',
     'alter_column.c',
+    'alter_install.c',
+    'alter_method.c',
     'check.c',
     'column.c',
     'copy.c',

@@ -1,0 +1,53 @@
+/* alter.h: the interface between the three parts of ALTER TABLE.
+ *
+ * alter.c applies the statement's actions to the definition, alter_method.c chooses how the new
+ * definition is installed, and alter_install.c runs each of these methods. A function that fails
+ * has put its error into the session's diagnostics, except for OLD_SCHEMA (ALTER-2).
+ */
+#ifndef SQL_DDL_ALTER_H
+#define SQL_DDL_ALTER_H
+
+#include "sql/ddl/ddl.h"
+
+enum alter_algorithm { ALTER_DEFAULT, ALTER_INSTANT, ALTER_INPLACE, ALTER_COPY };
+
+/* The statement's ALGORITHM and LOCK clauses. */
+struct alter_clauses {
+    enum alter_algorithm algorithm_kind;
+    bool is_lock_none; /* LOCK = NONE: concurrent writes must remain possible. */
+};
+
+/* ---- alter_method.c ---- */
+
+/* Reads the words of the ALGORITHM and LOCK clauses. An empty word stands for DEFAULT. */
+MUST_USE enum status alter_clauses_of(struct session *session, struct slice algorithm,
+                                      struct slice lock, struct alter_clauses *clauses_out);
+/* Fails if the ALGORITHM or LOCK clause rules out the copy that this change needs. */
+MUST_USE enum status alter_check_copy(const struct ddl_alter *alter,
+                                      const struct alter_clauses *clauses);
+/* Refuses a copy if the statement renames a column that another table's foreign key references. */
+MUST_USE enum status alter_check_renames(const struct ddl_alter *alter);
+/* Returns whether `wanted` has the same encoding as the old definition. */
+bool alter_is_same(const struct ddl_alter *alter, const struct table_definition *wanted);
+/* Installs the finished definition by the cheapest method that the change and the clauses allow. */
+MUST_USE enum status alter_by_best_method(struct ddl_alter *alter,
+                                          const struct alter_clauses *clauses,
+                                          struct table_definition *definition);
+
+/* ---- alter_install.c ---- */
+
+/* Changes the definition and builds new indexes, without rewriting rows. Returns without an error
+ * in the diagnostics
+ *   UNSUPPORTED  if the controller cannot make the change in place
+ *   DUPLICATE    if existing rows violate a new unique key */
+MUST_USE enum status alter_in_place(struct ddl_alter *alter,
+                                    const struct table_definition *pending);
+/* Adds constraints in place and checks the existing rows against them. */
+MUST_USE enum status alter_with_validation(struct ddl_alter *alter,
+                                           const struct table_definition *pending);
+/* Copies the rows into a new table while writers wait. */
+MUST_USE enum status alter_by_copy(struct ddl_alter *alter, struct table_definition *definition);
+/* Alters a temporary table, which is always copied. */
+MUST_USE enum status alter_temporary(struct ddl_alter *alter, struct table_definition *definition);
+
+#endif

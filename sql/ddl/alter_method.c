@@ -1,0 +1,167 @@
+/* alter_method.c: chooses how ALTER TABLE installs a new definition, and checks ALGORITHM and LOCK.
+ *
+ * We prefer a change in place, and fall back to a copy if the controller answers UNSUPPORTED. See
+ * "How ALTER TABLE chooses its method" in sql/ddl/README.md.
+ *
+ *   (ALTER-METHOD-1) Existing rows may violate a new unique key. The key is built online only if
+ *       the statement changes nothing but new indexes, because other online changes could not be
+ *       undone after a failure. A key that failed online is tried again by copy, which can report
+ *       the duplicate value. A new CHECK or FOREIGN KEY is added online if only other such
+ *       constraints and non-unique keys come with it, or if no row can violate it.
+ *   (ALTER-METHOD-2) AUTO_INCREMENT = n below the counter sets it back to n, or to the value after
+ *       the largest one in the table. A counter can never decrease, because statements and caches
+ *       in all SQL daemons hold ranges of it. So the rows are copied into a table with a new
+ *       counter.
+ */
+#include "sql/common/primary_key.h"
+#include "sql/ddl/alter.h"
+
+/* ---- ALGORITHM and LOCK ---- */
+
+static int32_t word_of(struct slice word, const char *const *words, uint32_t count) {
+    if (word.size == 0) return 0;
+    for (uint32_t i = 0; i < count; i++)
+        if (slice_equal_nocase(word, slice_of_text(words[i]))) return (int32_t)i;
+    return -1;
+}
+
+enum status alter_clauses_of(struct session *session, struct slice algorithm, struct slice lock,
+                             struct alter_clauses *clauses_out) {
+    static const char *const algorithms[] = {"DEFAULT", "INSTANT", "INPLACE", "COPY"};
+    static const char *const locks[] = {"DEFAULT", "NONE", "SHARED", "EXCLUSIVE"};
+    int32_t algorithm_kind = word_of(algorithm, algorithms, ARRAY_COUNT(algorithms));
+    int32_t kept = word_of(lock, locks, ARRAY_COUNT(locks));
+    const char *text = arena_text(session->frame->arena, algorithm_kind < 0 ? algorithm : lock);
+    if (algorithm_kind < 0)
+        return diagnostics_error(session->frame->diagnostics, ER_UNKNOWN_ALTER_ALGORITHM, text);
+    if (kept < 0)
+        return diagnostics_error(session->frame->diagnostics, ER_UNKNOWN_ALTER_LOCK, text);
+    *clauses_out = (struct alter_clauses){(enum alter_algorithm)algorithm_kind, kept == 1};
+    if (algorithm_kind != ALTER_COPY || kept != 1) return STATUS_OK;
+    return diagnostics_error(session->frame->diagnostics, ER_ALTER_OPERATION_NOT_SUPPORTED_REASON,
+                             "LOCK=NONE", "COPY algorithm requires a lock", "LOCK=SHARED");
+}
+
+/* Refuses an ALTER that copies the table and also renames a column which another table's foreign
+ * key references. The controller updates that foreign key by the column's position
+ * (meta/foreign_key.c), and the position may differ in the copy. */
+enum status alter_check_renames(const struct ddl_alter *alter) {
+    if (!alter->renames_parent_column) return STATUS_OK;
+    return diagnostics_unsupported(alter->table.diagnostics,
+                                   "renaming a column that a FOREIGN KEY refers to, with changes "
+                                   "that need a copy of the rows");
+}
+
+enum status alter_check_copy(const struct ddl_alter *alter, const struct alter_clauses *clauses) {
+    struct session *session = alter->table.session;
+    /* MySQL accepts ALGORITHM=INPLACE for FULLTEXT keys and AUTO_INCREMENT, so we do too, although
+     * we copy the table. */
+    bool is_in_place = (alter->changes_full_text || alter->lowers_counter) && !alter->needs_copy &&
+                       clauses->algorithm_kind == ALTER_INPLACE;
+    bool is_refused = !is_in_place && (clauses->algorithm_kind == ALTER_INSTANT ||
+                                       clauses->algorithm_kind == ALTER_INPLACE);
+    if (clauses->algorithm_kind == ALTER_INPLACE && alter->adds_foreign_key)
+        return diagnostics_error(session->frame->diagnostics,
+                                 ER_ALTER_OPERATION_NOT_SUPPORTED_REASON, "ALGORITHM=INPLACE",
+                                 "Adding foreign keys needs foreign_key_checks=OFF",
+                                 "ALGORITHM=COPY");
+    if (is_refused)
+        return diagnostics_error(session->frame->diagnostics, ER_ALTER_OPERATION_NOT_SUPPORTED,
+                                 clauses->algorithm_kind == ALTER_INSTANT ? "ALGORITHM=INSTANT"
+                                                                          : "ALGORITHM=INPLACE",
+                                 "ALGORITHM=COPY");
+    if (!clauses->is_lock_none) return STATUS_OK;
+    return diagnostics_error(session->frame->diagnostics, ER_ALTER_OPERATION_NOT_SUPPORTED,
+                             "LOCK=NONE", "LOCK=SHARED");
+}
+
+/* ---- the choice ---- */
+
+/* Applies ORDER BY only to a table that is stored in the order of its hidden row ids. For any other
+ * table it is ignored with a warning. */
+static void decide_order(struct ddl_alter *alter, const struct table_definition *definition) {
+    if (alter->order == NULL) return;
+    if (primary_key_presented(definition) == NULL) {
+        alter->needs_copy = true;
+        return;
+    }
+    alter->order = NULL;
+    diagnostics_warn_text(alter->table.diagnostics, ER_UNKNOWN_ERROR,
+                          "ORDER BY ignored as there is a user-defined clustered index in the "
+                          "table '%s'",
+                          ddl_text(&alter->table, alter->table.definition.name));
+}
+
+bool alter_is_same(const struct ddl_alter *alter, const struct table_definition *wanted) {
+    struct buffer old = buffer_of(alter->table.arena), made = buffer_of(alter->table.arena);
+    table_encode(alter->old, &old);
+    table_encode(wanted, &made);
+    return slice_equal(buffer_slice(&old), buffer_slice(&made));
+}
+
+/* Returns whether the statement adds a key or constraint that existing rows may violate, and also
+ * makes other changes. Online, those changes could not be undone after a violation, so such a
+ * statement copies the table (ALTER-METHOD-1). */
+static bool is_mixed(const struct ddl_alter *alter, const struct table_definition *wanted) {
+    struct table_definition rest = table_without_pending(wanted, alter->table.arena);
+    struct index_definition *kept =
+        arena_array(alter->table.arena, struct index_definition, wanted->index_count);
+    bool has_unique = false;
+    rest.index_count = 0;
+    for (uint32_t i = 0; i < wanted->index_count; i++) {
+        const struct index_definition *index = &wanted->indexes[i];
+        bool is_new = i > 0 && index->id == 0;
+        has_unique |= is_new && index->kind == INDEX_UNIQUE;
+        if (!is_new) kept[rest.index_count++] = *index;
+    }
+    /* If the primary key is on a hidden row id, ddl_table_finish has made it anew without an index
+     * id. The old id is restored, so that this does not count as a change. */
+    kept[0].id = alter->old->indexes[0].id;
+    rest.indexes = kept;
+    if (has_unique) return table_has_pending_constraints(wanted) || !alter_is_same(alter, &rest);
+    return table_has_constraint(wanted, CONSTRAINT_UNVALIDATED) && !alter_is_same(alter, &rest);
+}
+
+/* Sets lowers_counter if the AUTO_INCREMENT option is below the table's counter (ALTER-METHOD-2). */
+static enum status note_lowered_counter(struct ddl_alter *alter) {
+    struct session *session = alter->table.session;
+    const struct table_definition *old = alter->old;
+    if (!alter->names_counter || table_auto_increment_column(old) < 0) return STATUS_OK;
+    const struct table *table = ddl_is_temporary(old)
+                                    ? temporary_find(session, old->database, old->name)
+                                    : schema_table_by_id(session->schema, old->id);
+    if (table == NULL) return STATUS_OLD_SCHEMA;
+    uint64_t next;
+    enum status status =
+        cluster_sequence_peek(session_cluster(session), session->waiter, table, &next);
+    if (status != STATUS_OK) return diagnostics_status(alter->table.diagnostics, status);
+    alter->lowers_counter = MAX(alter->table.definition.auto_increment, (uint64_t)1) < next;
+    return STATUS_OK;
+}
+
+enum status alter_by_best_method(struct ddl_alter *alter, const struct alter_clauses *clauses,
+                                 struct table_definition *definition) {
+    enum status status = note_lowered_counter(alter);
+    if (status != STATUS_OK) return status;
+    decide_order(alter, definition);
+    if (alter_is_same(alter, definition) && !alter->lowers_counter && alter->order == NULL)
+        return STATUS_OK;
+    if (ddl_is_temporary(alter->old)) return alter_temporary(alter, definition);
+    const struct table_definition pending = ddl_with_pending_constraints(alter, definition);
+    bool needs_validation = table_has_constraint(&pending, CONSTRAINT_UNVALIDATED);
+    bool is_too_slow =
+        clauses->algorithm_kind == ALTER_INSTANT && (needs_validation || alter->adds_foreign_key);
+    bool is_copy = alter->needs_copy || alter->changes_full_text ||
+                   clauses->algorithm_kind == ALTER_COPY || alter->lowers_counter || is_too_slow ||
+                   is_mixed(alter, &pending);
+    if (!is_copy && needs_validation) return alter_with_validation(alter, &pending);
+    if (!is_copy) {
+        status = alter_in_place(alter, &pending);
+        /* If the controller cannot make the change online, or a new unique key met a duplicate, the
+         * table is copied instead. The copy can report the duplicate value (ALTER-METHOD-1). */
+        if (status != STATUS_UNSUPPORTED && status != STATUS_DUPLICATE) return status;
+    }
+    status = status == STATUS_DUPLICATE ? STATUS_OK : alter_check_copy(alter, clauses);
+    if (status == STATUS_OK) status = alter_check_renames(alter);
+    return status == STATUS_OK ? alter_by_copy(alter, definition) : status;
+}
