@@ -252,6 +252,8 @@ struct ddl_change {
      * cluster_ddl returns BUSY. If it is NULL, cluster_ddl backfills new unique indexes itself and
      * never returns BUSY. */
     struct ddl_copying *copying;
+    /* cluster_ddl adds the rows of its backfills to this counter while it runs. It may be NULL. */
+    uint64_t *backfilled_rows;
     /* The dictionary version to which the caller holds a reference, or NULL. cluster_ddl releases
      * it, because a schema change waits until older versions are released, and so would wait for
      * its own requester (V3). */
@@ -751,6 +753,10 @@ MUST_USE enum status cluster_named_lock_get(struct cluster *cluster, struct name
 /* Returns how many times the owner currently holds the named lock. */
 uint64_t cluster_named_lock_depth(const struct cluster *cluster,
                                   const struct named_lock_owner *owner, struct slice name);
+/* Lists the names of the locks that the owner holds in `arena`, and returns their number. The names
+ * are valid until the fiber next waits. */
+uint32_t named_lock_owner_names(const struct named_lock_owner *owner, struct arena *arena,
+                                struct slice **names_out);
 /* Undoes one cluster_named_lock_get (RELEASE_LOCK). Returns OK, DENIED if another session holds the
  * lock, or NOT_FOUND if it is free. A holder's release completes even if the fiber is cancelled. */
 MUST_USE enum status cluster_named_lock_release(struct cluster *cluster,
@@ -776,6 +782,8 @@ struct key_sample {
 #define SAMPLED_SHARDS 8
 struct table_statistics {
     uint64_t rows, bytes;
+    /* The rows that the shards have entered into the table's newest indexes, summed over those. */
+    uint64_t backfilled_rows;
     /* The estimated number of distinct complete keys, parallel to definition->indexes. */
     uint64_t distinct[TABLE_INDEX_COUNT_MAX];
     struct key_sample *samples; /* SAMPLED_SHARDS histograms for each index. */
@@ -873,5 +881,33 @@ struct lock_waiters *lock_waiters_open(struct cluster *cluster, struct slice lis
                                        struct arena *arena);
 void lock_waiters_close(struct lock_waiters *waiters);
 enum lock_wait lock_waiters_find(const struct lock_waiters *waiters, const struct waiter *waiter);
+
+/* ---- row lock waits, for the search for deadlocks through metadata locks ---- */
+
+/* The cluster-wide id of a transaction that has requested a lock. */
+struct txn_name {
+    uint32_t incarnation;
+    uint64_t number;
+};
+struct row_lock_edge {
+    struct txn_name waiter, holder;
+    uint64_t wait_id; /* Tells this wait from the waiter's earlier and later ones in the shard. */
+};
+struct row_lock_edges {
+    struct row_lock_edge *items;
+    uint32_t count;
+};
+/* Asks all shards which transaction waits for which, and lists the edges in `arena`. A shard that
+ * does not answer within 250 ms is left out. Returns OK or CANCELLED. */
+MUST_USE enum status cluster_row_lock_edges(struct cluster *cluster, struct waiter *waiter,
+                                            struct arena *arena, struct row_lock_edges *edges_out);
+struct locking_txn {
+    struct txn_name name;
+    const struct waiter *waiter; /* The fiber that runs the transaction. */
+};
+/* Lists this daemon's open transactions that have requested a lock in `arena`, and returns their
+ * number. */
+uint32_t cluster_locking_txns(const struct cluster *cluster, struct arena *arena,
+                              struct locking_txn **txns_out);
 
 #endif

@@ -98,9 +98,9 @@ bool sql_peer_is_any(const struct cluster *cluster);
 void sql_peer_on_query(struct cluster *cluster, const struct message *message);
 
 /* Inserts the entries of all existing rows into a new unique index, and suspends the fiber
- * meanwhile. Returns DUPLICATE if two rows have the same key. */
+ * meanwhile. Adds each finished row to *row_count, which may be NULL. Returns DUPLICATE if two rows have the same key. */
 MUST_USE enum status backfill_index(struct cluster *cluster, struct waiter *waiter,
-                                    const struct table *table, uint32_t index);
+                                    const struct table *table, uint32_t index, uint64_t *row_count);
 
 /* cluster_close calls these to free the memory of each module. */
 void txns_close(struct cluster *cluster);

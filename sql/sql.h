@@ -68,6 +68,9 @@ struct sql_server_options {
      * the open transactions that use the table, so a schema change can overtake such a transaction.
      * That breaks rule V4 of docs/internals/protocol.md. */
     uint8_t ignores_table_uses;
+    /* Enables a deliberate bug that the simulator must detect: the search for deadlocks through
+     * metadata locks omits the waits for row locks (X10). */
+    uint8_t omits_row_waits;
 };
 struct sql_server *sql_server_open(const struct sql_server_options *options);
 void sql_server_close(struct sql_server *server);

@@ -290,6 +290,8 @@ void shard_on_statistics(struct shard *shard, const struct message *message, str
                                                          .distinct = buffer_slice(&distinct),
                                                          .samples = buffer_slice(&samples),
                                                          .sample_rows = buffer_slice(&rows)};
+    answer->statistics_reply.backfilled_rows =
+        table->backfilled_rows + MIN(table->backfill_rows, statistics.row_count);
 }
 
 /* Copies the live snapshots from `news` to `kept`, and returns their number. It skips a snapshot

@@ -22,7 +22,7 @@
 
 /* A node refuses every frame of another wire version. Raise it when the encoding of a message
  * changes. */
-#define WIRE_VERSION 5
+#define WIRE_VERSION 6
 
 /* Each entry is (number on the wire, NAME, name of the struct and of the union member, field list).
  * A number is never reused. The numbers 62, 63 and 85 are retired. */

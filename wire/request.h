@@ -331,9 +331,14 @@ enum outcome_state {
 /* LOCK_WAITS: SQL daemon -> primary, for the process list. The answer, LOCK_WAIT_LIST, names at
  * most count_max requests that wait for a row or range lock. Each entry is the u16 node that sent
  * the request, its u64 request id, and a u8 that is 1 when a holder of the lock is already
- * committing or rolling back. A refusal is a DONE. */
-#define LOCK_WAITS_FIELDS(F)     F(u32, count_max)
-#define LOCK_WAIT_LIST_FIELDS(F) F(bytes, list)
+ * committing or rolling back. A refusal is a DONE.
+ *
+ * With wants_edges, the answer has `edges` instead of `list`, for the search for deadlocks through
+ * metadata locks (X10). Each of at most count_max edges is the waiting transaction, a transaction
+ * that holds the lock, and the u64 id of the wait. A transaction is a u32 incarnation and a u64
+ * number. */
+#define LOCK_WAITS_FIELDS(F)     F(u32, count_max) F(u8, wants_edges)
+#define LOCK_WAIT_LIST_FIELDS(F) F(bytes, list) F(bytes, edges)
 
 /* SNAPSHOT: SQL daemon -> system shard. It requests one snapshot on behalf of `count` transactions
  * (T1). The reply, SNAPSHOT_REPLY, carries the snapshot and `fence`, the cluster's count of
@@ -391,6 +396,7 @@ enum named_lock_kind { NAMED_LOCK_GET = 1, NAMED_LOCK_RELEASE = 2, NAMED_LOCK_IS
  *     samples      For each index, a u8 count and that many keys, each with a u8 size. The keys
  *                  are the bounds of an equi-depth histogram. Long keys are truncated.
  *     sample_rows  Rows that are spread evenly over the primary key, each with a u16 size.
+ * `backfilled_rows` is the progress of the table's latest index builds, summed over the indexes.
  */
 #define SAMPLE_ROWS_MAX      64
 #define SAMPLE_ROWS_BYTES    4096 /* The limit for all sample rows of one reply together. */
@@ -400,7 +406,9 @@ enum named_lock_kind { NAMED_LOCK_GET = 1, NAMED_LOCK_RELEASE = 2, NAMED_LOCK_IS
 #define STATISTICS_REPLY_FIELDS(F)                                                                 \
     F(u8, status)                                                                                  \
     F(u32, table_id)                                                                               \
-    F(u64, rows) F(u64, bytes_used) F(bytes, distinct) F(bytes, samples) F(bytes, sample_rows)
+    F(u64, rows)                                                                                   \
+    F(u64, bytes_used)                                                                             \
+    F(bytes, distinct) F(bytes, samples) F(bytes, sample_rows) F(u64, backfilled_rows)
 
 MESSAGE_STRUCT(read, READ_FIELDS)
 MESSAGE_STRUCT(rows, ROWS_FIELDS)

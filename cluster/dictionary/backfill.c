@@ -33,6 +33,7 @@ struct backfill {
     struct row_write writes[FILL_ROWS];
     struct slice entry_keys[FILL_ROWS];
     uint32_t count;
+    uint32_t read_count; /* The number of rows that the current batch has read. */
 };
 
 static void backfill_open(struct backfill *backfill, struct cluster *cluster, struct waiter *waiter,
@@ -96,6 +97,7 @@ static enum status backfill_read(struct backfill *backfill, struct txn *txn,
     }
     scan_close(scan);
     if (status != STATUS_END) return status;
+    backfill->read_count = seen;
     if (seen == 0) return STATUS_END;
     struct buffer key = buffer_of(backfill->batch_arena);
     key_of_row(backfill->table->index_keys[0], last, &key);
@@ -180,13 +182,15 @@ static bool status_is_repeated(enum status status) {
 }
 
 enum status backfill_index(struct cluster *cluster, struct waiter *waiter,
-                           const struct table *table, uint32_t index) {
+                           const struct table *table, uint32_t index, uint64_t *row_count) {
     struct call_arena *call = call_arena_take(cluster);
     struct backfill *backfill = arena_new(&call->arena, struct backfill);
     backfill_open(backfill, cluster, waiter, table, index);
     enum status status;
-    do status = backfill_batch(backfill);
-    while (status_is_repeated(status));
+    do {
+        status = backfill_batch(backfill);
+        if (status == STATUS_OK && row_count != NULL) *row_count += backfill->read_count;
+    } while (status_is_repeated(status));
     backfill_close(backfill);
     call_arena_give(cluster, call);
     return status == STATUS_END ? STATUS_OK : status;

@@ -70,6 +70,7 @@ struct ddl_call {
      * that with a BUSY reply. */
     bool caller_helps;
     bool ignores_kill, waits_for_controller;
+    uint64_t *backfilled_rows; /* As in struct ddl_change. */
 };
 
 /* Sends the request until the controller replies, and stores the reply in call->done. */
@@ -101,14 +102,16 @@ static enum status ddl_request(struct ddl_call *call) {
 }
 
 /* Backfills every unique index of the table that is in the write-only state. */
-static enum status ddl_fill(struct cluster *cluster, struct waiter *waiter, uint32_t table_id) {
+static enum status ddl_fill(const struct ddl_call *call) {
+    struct cluster *cluster = call->cluster;
     struct schema *schema = schema_hold(cluster);
-    const struct table *table = schema_table_by_id(schema, table_id);
+    const struct table *table = schema_table_by_id(schema, call->done.table_id);
     enum status status = STATUS_OK;
     for (uint32_t i = 1; table != NULL && i < table->definition->index_count; i++) {
         const struct index_definition *index = &table->definition->indexes[i];
         if (index->kind != INDEX_UNIQUE || index->state != INDEX_WRITE_ONLY) continue;
-        if (status == STATUS_OK) status = backfill_index(cluster, waiter, table, i);
+        if (status == STATUS_OK)
+            status = backfill_index(cluster, call->waiter, table, i, call->backfilled_rows);
     }
     schema_release(cluster, schema);
     return status;
@@ -138,7 +141,7 @@ static enum status ddl_exchange(struct ddl_call *call) {
         if (status != STATUS_OK || call->done.status != STATUS_BUSY) return status;
         if (call->ddl.ddl_kind == DDL_UNFILLABLE) continue;
         if (call->caller_helps) return STATUS_OK;
-        status = ddl_fill(call->cluster, call->waiter, call->done.table_id);
+        status = ddl_fill(call);
         if (status == STATUS_CANCELLED && !ddl_defer_kill(call)) return STATUS_UNKNOWN_OUTCOME;
         call->ddl.ddl_kind = status == STATUS_OK ? DDL_FILLED : DDL_UNFILLABLE;
     }
@@ -181,6 +184,7 @@ enum status cluster_ddl(struct cluster *cluster, struct waiter *waiter,
                             .incarnation = cluster->incarnation,
                             .caller_helps = change->copying != NULL,
                             .ignores_kill = change->ignores_kill,
+                            .backfilled_rows = change->backfilled_rows,
                             .waits_for_controller = change->waits_for_controller};
     call.ddl = (struct ddl){
         .ddl_kind = (uint8_t)change->kind,

@@ -187,6 +187,7 @@ static void samples_gather(struct statistics_round *round, uint32_t first, uint3
 static void counts_gather(struct table_statistics *all,
                           const struct statistics_reply *statistics_reply) {
     all->rows += statistics_reply->rows;
+    all->backfilled_rows += statistics_reply->backfilled_rows;
     struct reader reader = reader_of(statistics_reply->distinct);
     for (uint32_t i = 0; i < all->sampled_count && reader_left(&reader) >= 8; i++) {
         uint64_t distinct = reader_u64(&reader);

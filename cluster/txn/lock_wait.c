@@ -6,15 +6,21 @@
  * unanswered requests. A statement counts as waiting only when all of its requests wait, because
  * until then it can still make progress.
  */
+#include "base/grow.h"
 #include "base/map.h"
 #include "cluster/cluster_private.h"
+#include "cluster/txn/txn.h"
 
 #define ANSWER_TIMEOUT_MS 250 /* The process list must work even while a storage daemon hangs. */
 /* The most lock waits that are fetched from all shards together. An entry has 11 bytes. */
 #define WAITS_MAX 262144
 
-enum status cluster_lock_waits(struct cluster *cluster, struct waiter *waiter, struct arena *arena,
-                               struct slice *list_out) {
+enum wait_format { WAITING_REQUESTS, WAIT_EDGES };
+
+/* Sends LOCK_WAITS to all shards, and concatenates their lists. */
+static enum status waits_collect(struct cluster *cluster, struct waiter *waiter,
+                                 enum wait_format format, struct arena *arena,
+                                 struct slice *list_out) {
     const struct cluster_configuration *configuration = cluster->route.configuration;
     uint32_t count = configuration == NULL ? 0 : configuration->shard_count;
     struct rpc *rpcs = arena_array(arena, struct rpc, count);
@@ -22,19 +28,66 @@ enum status cluster_lock_waits(struct cluster *cluster, struct waiter *waiter, s
         rpcs[i] = (struct rpc){.owner = RPC_OF_FIBER, .waiter = waiter, .arena = arena};
         struct message *message =
             rpc_to_shard(cluster, &rpcs[i], MESSAGE_LOCK_WAITS, cluster->route.shards[i].shard);
-        message->lock_waits.count_max = WAITS_MAX / count;
+        message->lock_waits = (struct lock_waits){WAITS_MAX / count, format == WAIT_EDGES};
     }
     enum status status = rpc_wait_all(rpcs, count, waiter, ANSWER_TIMEOUT_MS);
     struct buffer list = buffer_of(arena);
     for (uint32_t i = 0; i < count; i++) {
         const struct message *answer = &rpcs[i].answer;
         if (rpcs[i].state == RPC_ANSWERED && answer->header.kind == MESSAGE_LOCK_WAIT_LIST)
-            buffer_append(&list, answer->lock_wait_list.list);
+            buffer_append(&list, format == WAIT_EDGES ? answer->lock_wait_list.edges
+                                                      : answer->lock_wait_list.list);
         rpc_forget(cluster, &rpcs[i]);
     }
     *list_out = buffer_slice(&list);
     return status;
 }
+
+enum status cluster_lock_waits(struct cluster *cluster, struct waiter *waiter, struct arena *arena,
+                               struct slice *list_out) {
+    return waits_collect(cluster, waiter, WAITING_REQUESTS, arena, list_out);
+}
+
+/* ---- the wait-for graph ---- */
+
+#define EDGE_BYTES 32
+
+static struct txn_name name_read(struct reader *reader) {
+    uint32_t incarnation = reader_u32(reader);
+    return (struct txn_name){incarnation, reader_u64(reader)};
+}
+
+enum status cluster_row_lock_edges(struct cluster *cluster, struct waiter *waiter,
+                                   struct arena *arena, struct row_lock_edges *edges_out) {
+    struct slice list;
+    enum status status = waits_collect(cluster, waiter, WAIT_EDGES, arena, &list);
+    struct reader reader = reader_of(list);
+    edges_out->count = (uint32_t)(list.size / EDGE_BYTES);
+    edges_out->items = arena_array(arena, struct row_lock_edge, edges_out->count);
+    for (uint32_t i = 0; i < edges_out->count; i++) {
+        edges_out->items[i].waiter = name_read(&reader);
+        edges_out->items[i].holder = name_read(&reader);
+        edges_out->items[i].wait_id = reader_u64(&reader);
+    }
+    return status;
+}
+
+uint32_t cluster_locking_txns(const struct cluster *cluster, struct arena *arena,
+                              struct locking_txn **txns_out) {
+    struct locking_txn *txns = NULL;
+    uint32_t count = 0, capacity = 0;
+    LIST_EACH(link, &cluster->txns) {
+        const struct txn *txn = CONTAINER_OF(link, struct txn, link);
+        if (txn->watermark_entry.number == 0) continue;
+        txns = array_grow(arena, txns, count, &capacity, sizeof *txns);
+        txns[count++] =
+            (struct locking_txn){{txn->incarnation, txn->watermark_entry.number}, txn->waiter};
+    }
+    *txns_out = txns;
+    return count;
+}
+
+/* ---- the waiting fibers of this daemon ---- */
 
 /* Counts one fiber's unanswered requests, and those among them that wait for a lock. */
 struct fiber_requests {

@@ -14,6 +14,7 @@
  */
 #include "cluster/txn/named_lock.h"
 
+#include "base/grow.h"
 #include "base/hash.h"
 #include "cluster/cluster_private.h"
 #include "cluster/rpc/refusal.h"
@@ -60,6 +61,20 @@ void named_lock_owner_open(struct named_lock_owner *owner, uint64_t id, struct w
 
 static struct slice name_request_name(const struct name_request *lock) {
     return slice_of(lock->name, lock->name_size);
+}
+
+uint32_t named_lock_owner_names(const struct named_lock_owner *owner, struct arena *arena,
+                                struct slice **names_out) {
+    struct slice *names = NULL;
+    uint32_t count = 0, capacity = 0;
+    LIST_EACH(link, &owner->requests) {
+        const struct name_request *lock = CONTAINER_OF(link, struct name_request, owner_link);
+        if (lock->count == 0) continue;
+        names = array_grow(arena, names, count, &capacity, sizeof *names);
+        names[count++] = name_request_name(lock);
+    }
+    *names_out = names;
+    return count;
 }
 
 static uint64_t name_request_hash(uint64_t owner_id, struct slice name) {

@@ -8,6 +8,7 @@
 #include "row/text/collation.h"
 #include "sql/catalog/quota.h"
 #include "sql/catalog/system_table.h"
+#include "sql/session/stage.h"
 
 #define DATABASE_FORMAT 1
 
@@ -46,6 +47,8 @@ enum status dictionary_change(struct session *session, struct ddl_change *change
     if (allowed != STATUS_OK) return allowed;
     bool is_object = change->kind == DDL_PUT_OBJECT || change->kind == DDL_DROP_OBJECT;
     if (!is_object && change->based_on == 0) change->based_on = schema_version(session->schema);
+    if (change->kind == DDL_ALTER_TABLE) session_stage_begin_alter(session, change->definition);
+    change->backfilled_rows = &session->stage->rows_done;
     change->held = session->schema;
     change->wait_s = session->settings->table_lock_wait_s;
     change->ignores_kill = session->frame->answer->has_changed_dictionary;
@@ -66,6 +69,7 @@ enum status dictionary_change(struct session *session, struct ddl_change *change
 enum status dictionary_copied(struct session *session, const struct ddl_copying *copying,
                               enum status outcome) {
     struct cluster *cluster = session_cluster(session);
+    session_stage_begin(session, outcome == STATUS_OK ? STAGE_COMMIT : STAGE_ALTER, NULL);
     schema_release(cluster, session->schema);
     session->schema = NULL;
     enum status status = cluster_ddl_copied(cluster, session->waiter, copying, outcome);

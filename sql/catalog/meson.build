@@ -12,6 +12,7 @@ sources = files(
     'info_accounts.c',
     'info_constraints.c',
     'info_events.c',
+    'info_process.c',
     'info_quota.c',
     'info_roles.c',
     'info_routines.c',

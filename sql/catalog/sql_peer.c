@@ -27,6 +27,34 @@ enum status sql_peers_query(struct session *session, enum sql_peer_topic topic, 
                                session->frame->arena, answers_out);
 }
 
+/* ---- the account that looks at other sessions ---- */
+
+struct viewer viewer_of(struct session *session) {
+    bool sees_all = (privilege_global(session) & PRIVILEGE(PROCESS)) != 0;
+    return (struct viewer){principal_owner(session_principal(session)), sees_all};
+}
+
+bool viewer_sees(const struct viewer *viewer, const struct session *session) {
+    const struct account_name *account = &session->identity->account;
+    return viewer->sees_all || (slice_equal(account->user, viewer->account.user) &&
+                                slice_equal(account->host, viewer->account.host));
+}
+
+void viewer_encode(const struct viewer *viewer, struct buffer *out) {
+    const struct value values[] = {value_of_string(viewer->account.user, COLLATION_BINARY),
+                                   value_of_string(viewer->account.host, COLLATION_BINARY),
+                                   value_of_uint(viewer->sees_all)};
+    for (size_t i = 0; i < ARRAY_COUNT(values); i++) value_encode(&values[i], out);
+}
+
+struct viewer viewer_decode(struct reader *reader, struct arena *arena) {
+    struct value values[3];
+    for (size_t i = 0; i < ARRAY_COUNT(values); i++) values[i] = value_decode(reader, arena);
+    if (reader->failed) return (struct viewer){0};
+    return (struct viewer){{sql_peer_text(&values[0]), sql_peer_text(&values[1])},
+                           values[2].u != 0};
+}
+
 /* ---- KILL ---- */
 
 static void order_encode(const struct kill_order *order, struct buffer *out) {

@@ -12,7 +12,7 @@
  * (row/type/value.h). */
 enum sql_peer_topic {
     /* Requests a SQL daemon's rows of PROCESSLIST. The request names the account that reads them
-     * (struct viewer) and the cluster's lock waits. info_server.c answers. */
+     * (struct viewer) and the cluster's lock waits. info_process.c answers. */
     SQL_PEER_CONNECTIONS = 1,
     SQL_PEER_KILL, /* Sends a struct kill_order. The reply is only a status (sql_peer.c). */
     /* Requests the counters of SHOW STATUS, in the order of its rows (info_state.c). */
@@ -43,7 +43,10 @@ struct viewer {
     struct account_name account;
     uint8_t sees_all;
 };
+struct viewer viewer_of(struct session *session);
+bool viewer_sees(const struct viewer *viewer, const struct session *session);
 void viewer_encode(const struct viewer *viewer, struct buffer *out);
+struct viewer viewer_decode(struct reader *reader, struct arena *arena);
 
 /* These build this daemon's replies to SQL_PEER_CONNECTIONS, SQL_PEER_COUNTERS and SQL_PEER_USE. */
 void connections_answer(const struct sql_server *server, struct reader *question,

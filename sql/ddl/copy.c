@@ -14,6 +14,7 @@
 #include "sql/ddl/ddl.h"
 #include "sql/parse/ast_make.h"
 #include "sql/query/transaction.h"
+#include "sql/session/stage.h"
 
 /* Selects whether columns_of lists the copied columns by their new or their old names. Generated
  * columns are never listed, because the INSERT computes them. */
@@ -93,6 +94,7 @@ static enum status copy_run(struct session *session, const struct ast_statement 
     frame->answer = &answer;
     frame->recall = &recall;
     frame->copy = copy;
+    copy->rows_done = &session->stage->rows_done;
     enum status status = query_run_tree(session, statement);
     /* The session's own transaction has only read the old table. The copied rows were committed in
      * separate transactions, one for each batch. */
@@ -129,6 +131,7 @@ enum status ddl_copy_rows(const struct ddl_alter *alter, const struct table *old
                                .keeps_zero = table_auto_increment_column(alter->old) >= 0,
                                .checks_foreign_keys = alter->adds_foreign_key,
                                .shown_table = alter->table.definition.name};
+    session_stage_begin(session, STAGE_COPY, old->definition);
     enum status status = copy_run(session, statement, &pieces);
     if (status != STATUS_OK) return report_null(session, status);
     *row_count_out = pieces.row_count;
@@ -154,5 +157,6 @@ enum status ddl_copy_same_columns(struct session *session, const struct table *f
                                .floor = session->transaction->floor,
                                .keeps_zero = 1,
                                .shown_table = shown};
+    session_stage_begin(session, STAGE_COPY, from->definition);
     return copy_run(session, statement, &pieces);
 }

@@ -15,6 +15,7 @@
 #include "sql/ddl/ddl.h"
 #include "sql/dml/foreign_key.h"
 #include "sql/query/transaction.h"
+#include "sql/session/stage.h"
 
 #define YIELD_ROWS 64
 
@@ -175,6 +176,7 @@ static enum status validate_batch(struct validation *validation, const struct sc
         if (definition->foreign_keys[i].state == CONSTRAINT_UNVALIDATED)
             status = validate_foreign_key(validation, i, batch);
     validation->row_count += batch->count;
+    session_stage_add(validation->session, batch->count);
     return status;
 }
 
@@ -211,6 +213,7 @@ enum status ddl_validation_run(struct session *session, const struct table *tabl
     if (table == NULL) return validation_refused(&validation, STATUS_ABORTED);
     enum status status = conditions_bind(&validation);
     if (status != STATUS_OK) return status;
+    session_stage_begin(session, STAGE_VALIDATE, table->definition);
     arena_open(&validation.batch_arena, session_source(session), 0);
     validation.txn = txn_open(session_cluster(session), session->waiter, &options);
     status = validate_table(&validation);

@@ -48,6 +48,7 @@ enum status dml_copy_flush(struct dml_batch *batch, struct exec_copy *copy) {
     }
     if (status != STATUS_OK) return exec_report_failure(batch->execution, status);
     copy->row_count += batch->count;
+    *copy->rows_done += batch->count;
     batch->written += batch->count;
     batch->first_row += batch->count;
     batch->count = 0;

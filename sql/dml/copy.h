@@ -13,7 +13,8 @@ struct exec_copy {
     /* A lower bound for the commit timestamp of the next batch. It starts as the session's bound,
      * and each commit raises it. */
     uint64_t floor;
-    uint64_t row_count; /* The number of rows committed so far. */
+    uint64_t row_count;  /* The number of rows committed so far. */
+    uint64_t *rows_done; /* The counter of the session's stage, which rises with row_count. */
     /* A 0 in the AUTO_INCREMENT column is kept, not replaced by a generated value. */
     uint8_t keeps_zero;
     /* The ALTER adds a foreign key, so the copied rows must be checked. */

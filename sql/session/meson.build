@@ -7,6 +7,7 @@ sources = files(
     'session.c',
     'settings.c',
     'spill_quota.c',
+    'stage.c',
     'switch.c',
     'table_use.c',
     'tally.c',

@@ -67,6 +67,9 @@ struct sql_server {
     struct limit_list *limits; /* The counters of accounts with limits (sql/catalog/limit.c). */
     /* The cluster's table locks, decoded (sql/query/table_lock_object.c). */
     struct table_lock_list *table_locks;
+    /* The earliest time at which a session may search for deadlocks through metadata locks again
+     * (sql/query/deadlock.c). */
+    uint64_t deadlock_search_us;
     struct info_schema *info;
     /* Calls a stored function from an expression (sql/routine/function.c). */
     enum status (*call_routine)(void *session, const struct routine_call *call, struct value *out);

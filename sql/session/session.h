@@ -74,6 +74,9 @@ struct session {
     uint8_t is_in_doubt; /* A commit has an unknown outcome (session_doubt). */
     /* The state that the process list shows during a wait for a table lock, or NULL. */
     const char *wait_state;
+    /* The wait for a metadata lock, for deadlock detection (metadata_wait.c). */
+    struct metadata_wait *metadata_wait;
+    struct session_stage *stage; /* The progress of a schema change (stage.c). */
     struct random random;
     /* The statement's dictionary version, or NULL between statements (SESSION-1). */
     struct schema *schema;

@@ -41,6 +41,8 @@ struct table_use {
 struct table_uses {
     struct table_use *items; /* In the session's arena, and reused by the next transaction. */
     uint32_t count, capacity;
+    /* The names of the used views and stored routines, which have no table id. */
+    struct buffer names;
     /* The SQL daemon's incarnation (its id since it last joined the cluster) when the transaction
      * used its first table. */
     uint32_t incarnation;

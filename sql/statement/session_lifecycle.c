@@ -15,6 +15,7 @@
 #include "sql/query/table_lock.h"
 #include "sql/query/transaction.h"
 #include "sql/session/named_lock.h"
+#include "sql/session/stage.h"
 #include "sql/session/user_variable.h"
 #include "sql/statement/statement.h"
 
@@ -114,6 +115,7 @@ struct session *session_open(struct sql_server *server, const struct session_opt
     statement_open(session);
     transaction_open_part(session);
     table_lock_open(session);
+    session_stage_open(session);
     charset_sink_open(session);
     named_lock_open(session);
     state_open(session);

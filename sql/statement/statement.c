@@ -23,6 +23,7 @@
 #include "sql/query/table_lock.h"
 #include "sql/query/transaction.h"
 #include "sql/session/plan_cache.h"
+#include "sql/session/stage.h"
 #include "sql/session/user_variable.h"
 #include "sql/statement/authorize.h"
 
@@ -398,6 +399,7 @@ enum status statement_dispatch(struct session *session, const struct ast_stateme
     if (statement->kind != AST_CALL && statement->kind != AST_DO) session_note_side_effect(session);
     status = rule->run(session, statement);
     if (rule->flags & RULE_COMMITS) {
+        session_stage_end(session);
         table_lock_follow(session, statement);
         if (status != STATUS_OK && is_left_half_done(session)) session_doubt(session);
     }

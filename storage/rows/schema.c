@@ -354,6 +354,7 @@ static void table_backfill_end(struct shard_schema *schema, struct shard_table *
     table_work_end(schema, table);
     table->backfill_index_id = 0;
     table->is_backfill_stuck = false;
+    table->backfill_rows = 0;
     arena_close(&table->backfill_arena);
 }
 
@@ -367,7 +368,19 @@ static enum status table_backfill_work(struct shard_table *table, uint32_t budge
     enum status status =
         fragment_backfill(table->fragment, ordinal, budget, need, &table->backfill_resume);
     table->is_backfill_stuck = status == STATUS_FULL;
-    return status;
+    if (status == STATUS_OK) table->backfill_rows += budget;
+    if (status != STATUS_END) return status;
+    struct fragment_statistics statistics;
+    fragment_statistics_of(table->fragment, &statistics);
+    table->backfilled_rows += statistics.row_count;
+    return STATUS_END;
+}
+
+static bool table_gains_index(const struct shard_table *table,
+                              const struct table_definition *definition) {
+    for (uint32_t i = 1; i < definition->index_count; i++)
+        if (table_ordinal_any(table, definition->indexes[i].id) == 0) return true;
+    return false;
 }
 
 static enum status table_backfill_finish(struct shard_schema *schema, struct shard_table *table) {
@@ -414,6 +427,7 @@ static enum status schema_alter(struct shard_schema *schema, struct shard_table 
                        definition_index(definition, table->backfill_index_id) == NULL;
     if (is_given_up) table_backfill_end(schema, table);
     if (status == STATUS_OK) status = table_backfill_finish(schema, table);
+    if (status == STATUS_OK && table_gains_index(table, definition)) table->backfilled_rows = 0;
     if (status == STATUS_OK)
         status = table_set_definition(schema, table, definition, &arena, change->definition);
     if (status != STATUS_OK) {

@@ -61,6 +61,9 @@ struct shard_table {
     bool is_backfill_stuck;        /* the backfill ran out of memory (ROWS-SCHEMA-4) */
     struct buffer backfill_resume; /* the primary key after which the backfill continues */
     struct arena backfill_arena;
+    /* The rows that the running backfill has passed, and those of the finished backfills since the
+     * table last gained an index. They serve only to report progress. */
+    uint64_t backfill_rows, backfilled_rows;
 };
 
 #define SCHEMA_DROPPED_KEPT                                                                        \

@@ -32,23 +32,54 @@ static void entry_append(struct buffer *list, const struct request *request, uin
     buffer_append_byte(list, is_release);
 }
 
-void wait_list_on_request(struct shard *shard, const struct message *message, struct effects *out) {
-    struct buffer list = buffer_of(out->arena);
-    uint32_t left = MIN(message->lock_waits.count_max, (uint32_t)TXN_COUNT_MAX);
+static void name_append(struct buffer *list, const struct shard_txn *txn) {
+    pack_u32(list, txn->id.incarnation);
+    pack_u64(list, txn->id.txn_number);
+}
+
+/* Lists an edge from each waiting transaction to each active holder of its lock. A holder in any
+ * other state waits for nothing, so it is in no deadlock. */
+static void edges_append(const struct shard *shard, uint32_t count_max, struct buffer *list) {
+    uint32_t left = MIN(count_max, (uint32_t)TXN_COUNT_MAX);
+    LIST_EACH(link, &shard->participants->transactions) {
+        const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
+        struct lock_waiting wait;
+        if (txn->suspended == NULL || !lock_wait_of(shard->locks, txn->slot, &wait)) continue;
+        uint32_t cursor = 0, slot;
+        for (; left > 0 && lock_holder_next(shard->locks, txn->slot, &cursor, &slot); left--) {
+            const struct shard_txn *holder = shard->participants->by_slot[slot];
+            if (holder->machine.state != TXN_ACTIVE) continue;
+            name_append(list, txn);
+            name_append(list, holder);
+            pack_u64(list, wait.wait_id);
+        }
+    }
+}
+
+static void requests_append(const struct shard *shard, uint32_t count_max, struct buffer *list) {
+    uint32_t left = MIN(count_max, (uint32_t)TXN_COUNT_MAX);
     LIST_EACH(link, &shard->participants->transactions) {
         const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
         if (left == 0) break;
         if (txn->suspended == NULL || txn->suspended->wait != REQUEST_LOCK) continue;
         uint8_t is_release = awaits_release(shard, txn);
-        entry_append(&list, txn->suspended, is_release);
+        entry_append(list, txn->suspended, is_release);
         left--;
         /* Later requests of the transaction queue behind the one that waits (PARTICIPANT-2). */
         LIST_EACH(queued, &txn->queued) {
             if (left == 0) break;
-            entry_append(&list, CONTAINER_OF(queued, struct request, link), is_release);
+            entry_append(list, CONTAINER_OF(queued, struct request, link), is_release);
             left--;
         }
     }
+}
+
+void wait_list_on_request(struct shard *shard, const struct message *message, struct effects *out) {
+    struct buffer list = buffer_of(out->arena), edges = buffer_of(out->arena);
+    if (message->lock_waits.wants_edges)
+        edges_append(shard, message->lock_waits.count_max, &edges);
+    else
+        requests_append(shard, message->lock_waits.count_max, &list);
     struct message *answer = shard_answer(shard, message, MESSAGE_LOCK_WAIT_LIST, out);
-    answer->lock_wait_list.list = buffer_slice(&list);
+    answer->lock_wait_list = (struct lock_wait_list){buffer_slice(&list), buffer_slice(&edges)};
 }
