@@ -1,10 +1,10 @@
-/* foreign_key.c: enforces foreign keys for a batch of writes, and runs referential actions.
+/* foreign_key.c: writes a batch of rows, and checks that they have their parents.
  *
  * When a child row is written, we read its parent by key with a shared lock, which is held until
  * the transaction ends. When a parent key is deleted or changed, we read its children through the
  * child's index on the foreign key. RESTRICT requires that there are none. CASCADE and SET NULL
- * lock them exclusively and write them in a separate batch. sql/dml/README.md explains why this
- * needs no gap locks.
+ * lock them exclusively and write them in a separate batch (foreign_key_action.c).
+ * sql/dml/README.md explains why this needs no gap locks.
  *
  *   (FOREIGN-KEY-1) The parent lookups are sent together with the write of the children, which
  *       saves a round trip. In a self-referencing table they follow the write, because a row's
@@ -26,32 +26,10 @@
  *       An update therefore locks its parents first. An insert is written at once, and is undone
  *       before it waits for a parent (X16).
  */
-#include "sql/dml/foreign_key.h"
-
-#include <stdlib.h>
-
-#include "base/grow.h"
-#include "base/yielding_copy.h"
-#include "row/text/collation.h"
-#include "sql/common/foreign_key.h"
 #include "sql/dml/copy.h"
+#include "sql/dml/foreign_key_private.h"
 
-#define DEPTH_MAX    15
 #define PIECE_WRITES 1000u /* The most writes whose keys are looked up at a time (FOREIGN-KEY-5). */
-
-struct dml_foreign_keys {
-    struct execution *execution;
-    const struct table *table;
-    const struct dml_foreign_keys *cause;
-    uint32_t depth;
-    /* The table's own foreign keys, and the foreign keys that reference the table. */
-    struct resolved_foreign_key *parents, *children;
-    uint32_t parent_count, child_count;
-    /* For each entry of `children`, the batch of writes that its CASCADE or SET NULL makes to the
-     * child table. Created on first use. */
-    struct dml_batch **batches;
-    struct arena *arena; /* Holds the keys that are being looked up. */
-};
 
 /* ---- collecting the foreign keys of a table ---- */
 
@@ -134,9 +112,8 @@ static const char *refused_change(enum mysql_error error) {
     return error == ER_NO_REFERENCED_ROW_2 ? "add or update a child" : "delete or update a parent";
 }
 
-/* Fails the statement because of a violated foreign key. */
-static enum status report_violation(struct execution *execution, enum mysql_error error,
-                                    const struct resolved_foreign_key *constraint) {
+enum status dml_report_violation(struct execution *execution, enum mysql_error error,
+                                 const struct resolved_foreign_key *constraint) {
     struct diagnostics *diagnostics = execution->eval->diagnostics;
     if (may_quote(execution, error, constraint))
         return diagnostics_error(diagnostics, error, constraint_text(execution, constraint));
@@ -156,7 +133,7 @@ static void warn_of_violation(struct execution *execution, enum mysql_error erro
         diagnostics_warn_text(diagnostics, error, VIOLATION_WITHOUT_DETAILS, refused_change(error));
 }
 
-/* ---- keys ---- */
+/* ---- parents ---- */
 
 /* Returns the writes of `spec` from index `at` on, but at most PIECE_WRITES, which is how many keys
  * one foreign key lookup may carry (FOREIGN-KEY-5). */
@@ -166,105 +143,6 @@ static struct write_spec piece_at(const struct write_spec *spec, uint32_t at) {
     piece.count = MIN(spec->count - at, PIECE_WRITES);
     return piece;
 }
-
-/* A key to look up in the other table, and the write that needs it. */
-struct lookup_key {
-    struct slice key;
-    uint32_t write; /* The index of the write in its batch. */
-};
-struct lookup_keys {
-    struct lookup_key *items;
-    uint32_t count, capacity;
-    /* The distinct keys, encoded as the list of points or ranges that a scan reads. */
-    struct slice positions;
-    uint32_t position_count;
-    /* For each distinct key, the index of its first entry in the sorted `items`. One extra entry at
-     * the end holds `count`. */
-    uint32_t *firsts;
-};
-
-static int lookup_key_compare(const void *a, const void *b) {
-    const struct lookup_key *left = a, *right = b;
-    int order = slice_compare(left->key, right->key);
-    return order != 0 ? order : (left->write > right->write) - (left->write < right->write);
-}
-
-/* Sorts the keys and encodes each distinct key for a scan, either as a point or as the range of all
- * keys with that prefix. */
-static void keys_finish(struct lookup_keys *keys, enum position_kind kind, struct arena *arena) {
-    struct buffer positions = buffer_of(arena);
-    keys->firsts = arena_array(arena, uint32_t, keys->count + 1);
-    if (keys->count > 1) qsort(keys->items, keys->count, sizeof *keys->items, lookup_key_compare);
-    for (uint32_t i = 0; i < keys->count; i++) {
-        struct slice key = keys->items[i].key;
-        if (i > 0 && slice_equal(keys->items[i - 1].key, key)) continue;
-        const struct pack_range range = {RANGE_UPPER_PREFIX, key, key};
-        if (kind == POSITION_POINTS)
-            scan_add_point(&positions, key);
-        else
-            scan_add_range(&positions, &range);
-        keys->firsts[keys->position_count++] = i;
-    }
-    keys->firsts[keys->position_count] = keys->count;
-    keys->positions = buffer_slice(&positions);
-}
-
-/* Describes how columns of a row form a key prefix in an index of the other table. */
-struct key_source {
-    const struct row_layout *layout;
-    const uint16_t *columns;
-    uint16_t count;
-    const struct key_layout *key; /* NULL if there is no such index. */
-};
-
-/* Encodes the row's columns as a key of the other table's index. Returns NOT_FOUND if a column is
- * NULL, and INVALID if the index is missing or cannot hold the values. */
-static enum status key_for_other_table(const struct key_source *source, struct slice row,
-                                       struct arena *arena, struct slice *key_out) {
-    struct value values[INDEX_PART_COUNT_MAX];
-    struct buffer key = buffer_of(arena);
-    for (uint16_t i = 0; i < source->count; i++) {
-        values[i] = row_value(source->layout, row, source->columns[i], arena);
-        if (value_is_null(&values[i])) return STATUS_NOT_FOUND;
-    }
-    if (source->key == NULL) return STATUS_INVALID;
-    enum status status = key_of_values(source->key, values, source->count, &key);
-    *key_out = buffer_slice(&key);
-    return status == STATUS_OK ? STATUS_OK : STATUS_INVALID;
-}
-
-static void key_add(struct lookup_keys *keys, struct slice key, uint32_t write,
-                    struct arena *arena) {
-    keys->items = array_grow(arena, keys->items, keys->count, &keys->capacity, sizeof *keys->items);
-    keys->items[keys->count++] = (struct lookup_key){key, write};
-}
-
-/* Returns whether an update leaves the bytes of the key's string columns unchanged. InnoDB compares
- * bytes here, so a change from 'gb' to 'GB' cascades to the children even though the collation
- * treats both as the same key. */
-static bool has_same_strings(const struct key_source *source, const struct row_write *write,
-                             struct arena *arena) {
-    for (uint16_t i = 0; i < source->count; i++) {
-        struct value before = row_value(source->layout, write->old_row, source->columns[i], arena);
-        struct value after = row_value(source->layout, write->row, source->columns[i], arena);
-        if (before.kind == VALUE_STRING && !slice_equal(value_slice(&before), value_slice(&after)))
-            return false;
-    }
-    return true;
-}
-
-static bool is_same_key(const struct key_source *source, const struct row_write *write,
-                        struct arena *arena) {
-    struct slice before, after;
-    if (write->kind != ROW_UPDATE) return false;
-    enum status old_status = key_for_other_table(source, write->old_row, arena, &before);
-    enum status new_status = key_for_other_table(source, write->row, arena, &after);
-    if (old_status != new_status) return false;
-    if (old_status != STATUS_OK) return true;
-    return slice_equal(before, after) && has_same_strings(source, write, arena);
-}
-
-/* ---- parents ---- */
 
 /* A lookup of the parents that one foreign key requires for a batch of writes. */
 struct parent_lookup {
@@ -295,22 +173,15 @@ static void parent_keys(const struct write_spec *spec, struct parent_lookup *loo
     for (uint32_t i = 0; i < spec->count; i++) {
         const struct row_write *write = &spec->writes[i];
         struct slice key;
-        if (write->kind == ROW_DELETE || is_same_key(&source, write, arena)) continue;
-        enum status status = key_for_other_table(&source, write->row, arena, &key);
+        if (write->kind == ROW_DELETE || lookup_key_is_unchanged(&source, write, arena)) continue;
+        enum status status = lookup_key_encode(&source, write->row, arena, &key);
         if (status == STATUS_NOT_FOUND) continue;
         bool may_be_there = status == STATUS_OK && constraint->parent != NULL;
-        if (may_be_there) key_add(&lookup->keys, key, i, arena);
+        if (may_be_there) lookup_keys_add(&lookup->keys, key, i, arena);
         lookup->is_refused[i] = !may_be_there;
         lookup->refused_count += !may_be_there;
     }
-    keys_finish(&lookup->keys, POSITION_POINTS, arena);
-}
-
-/* Returns whether foreign key checks may wait for locks. They may not between txn_begin_attempt and
- * its end, because an upsert writes speculatively there and undoes its work instead of waiting
- * (ON-DUPLICATE-1). */
-static enum wait_policy wait_policy_of(const struct txn *txn) {
-    return txn_is_in_attempt(txn) ? WAIT_NOWAIT : WAIT_TIMEOUT;
+    lookup_keys_finish(&lookup->keys, POSITION_POINTS, arena);
 }
 
 static enum status parent_open(struct txn *txn, struct parent_lookup *lookup,
@@ -347,12 +218,6 @@ static enum status parent_lookup_start(struct dml_foreign_keys *foreign_keys, st
     return parent_open(txn, lookup, is_frozen ? LOCK_NONE : LOCK_SHARED, foreign_keys->arena);
 }
 
-/* Marks as refused all writes that need the distinct key with index `position`. */
-static void mark_refused(const struct lookup_keys *keys, uint32_t position, uint8_t *is_refused) {
-    for (uint32_t i = keys->firsts[position]; i < keys->firsts[position + 1]; i++)
-        is_refused[keys->items[i].write] = 1;
-}
-
 static enum status parent_lookup_finish(struct parent_lookup *lookup) {
     struct scan_batch batch;
     enum status status = STATUS_END;
@@ -360,7 +225,7 @@ static enum status parent_lookup_finish(struct parent_lookup *lookup) {
         for (uint32_t i = 0; i < batch.count; i++) lookup->is_found[batch.rows[i].ordinal] = 1;
     for (uint32_t i = 0; i < lookup->keys.position_count && status == STATUS_END; i++) {
         if (lookup->is_found[i]) continue;
-        mark_refused(&lookup->keys, i, lookup->is_refused);
+        lookup_keys_mark(&lookup->keys, i, lookup->is_refused);
         lookup->refused_count++;
     }
     return status == STATUS_END ? STATUS_OK : status;
@@ -398,8 +263,8 @@ static enum status parent_lookups_finish(struct dml_foreign_keys *foreign_keys,
         enum status status = parent_lookup_finish(&lookups[i]);
         if (status != STATUS_OK) return status;
         if (lookups[i].refused_count > 0)
-            return report_violation(foreign_keys->execution, ER_NO_REFERENCED_ROW_2,
-                                    lookups[i].constraint);
+            return dml_report_violation(foreign_keys->execution, ER_NO_REFERENCED_ROW_2,
+                                        lookups[i].constraint);
     }
     return STATUS_OK;
 }
@@ -419,188 +284,11 @@ enum status dml_parents_find(struct txn *txn, const struct resolved_foreign_key 
     return status;
 }
 
-/* ---- children ---- */
-
-/* Returns whether the current cascade has already changed `table`. An ON UPDATE action on such a
- * table acts as RESTRICT (FOREIGN-KEY-4). */
-static bool is_changed_already(const struct dml_foreign_keys *foreign_keys,
-                               const struct table *table) {
-    for (; foreign_keys != NULL; foreign_keys = foreign_keys->cause)
-        if (foreign_keys->table == table) return true;
-    return false;
-}
-
-static uint8_t action_of(const struct dml_foreign_keys *foreign_keys,
-                         const struct resolved_foreign_key *constraint, enum row_write_kind kind) {
-    /* ALTER TABLE is still adding the foreign key and may yet remove it, so the key must not change
-     * any rows (FOREIGN-KEY-6). */
-    if (constraint->foreign_key->state != CONSTRAINT_PUBLIC) return FOREIGN_KEY_RESTRICT;
-    if (kind == ROW_DELETE) return constraint->foreign_key->on_delete;
-    uint8_t action = constraint->foreign_key->on_update;
-    return is_changed_already(foreign_keys, constraint->child) ? (uint8_t)FOREIGN_KEY_RESTRICT
-                                                               : action;
-}
-
-/* Collects the parent keys that the writes delete or change, encoded for the child's index. */
-static void keys_of_children(struct dml_foreign_keys *foreign_keys,
-                             const struct resolved_foreign_key *constraint,
-                             const struct write_spec *spec, struct lookup_keys *keys) {
-    const struct key_source source = {foreign_keys->table->layout, constraint->parent_columns,
-                                      constraint->foreign_key->part_count,
-                                      constraint->child->index_keys[constraint->child_index]};
-    for (uint32_t i = 0; i < spec->count; i++) {
-        const struct row_write *write = &spec->writes[i];
-        struct slice key;
-        if (write->kind == ROW_INSERT || is_same_key(&source, write, foreign_keys->arena)) continue;
-        if (key_for_other_table(&source, write->old_row, foreign_keys->arena, &key) != STATUS_OK)
-            continue;
-        key_add(keys, key, i, foreign_keys->arena);
-    }
-    keys_finish(keys, POSITION_RANGES, foreign_keys->arena);
-}
-
-static enum status children_open(struct dml_foreign_keys *foreign_keys,
-                                 const struct resolved_foreign_key *constraint,
-                                 const struct lookup_keys *keys, enum lock_mode lock_mode,
-                                 struct scan **scan_out) {
-    /* An ALTER by copy is still filling the child table, so the statement waits until it is done.
-     */
-    if ((constraint->child->definition->options & TABLE_HIDDEN) != 0) return STATUS_OLD_SCHEMA;
-    const struct scan_spec spec = {.table = constraint->child,
-                                   .index = constraint->child_index,
-                                   .position_kind = POSITION_RANGES,
-                                   .positions = keys->positions,
-                                   .position_count = keys->position_count,
-                                   .lock_mode = lock_mode,
-                                   .wait_policy =
-                                       wait_policy_of(foreign_keys->execution->context->txn),
-                                   .flags = lock_mode == LOCK_SHARED ? READ_KEYS_ONLY : 0,
-                                   .needs_entry_only = lock_mode == LOCK_SHARED,
-                                   .sees_statement = 1};
-    return scan_open(foreign_keys->execution->context->txn, &spec, foreign_keys->arena, scan_out);
-}
-
-/* Fails with `error` if one of the keys has a child. This implements RESTRICT and the limit on the
- * depth of a cascade. */
-static enum status children_refuse(struct dml_foreign_keys *foreign_keys,
-                                   const struct resolved_foreign_key *constraint,
-                                   const struct lookup_keys *keys, enum mysql_error error) {
-    struct execution *execution = foreign_keys->execution;
-    struct scan *scan;
-    struct scan_batch batch;
-    enum status status = children_open(foreign_keys, constraint, keys, LOCK_SHARED, &scan);
-    if (status != STATUS_OK) return status;
-    status = scan_next(scan, &batch);
-    scan_close(scan);
-    if (status == STATUS_END) return STATUS_OK;
-    if (status != STATUS_OK) return status;
-    if (error == ER_FK_DEPTH_EXCEEDED)
-        return diagnostics_error(execution->eval->diagnostics, error, DEPTH_MAX);
-    return report_violation(execution, error, constraint);
-}
-
-static struct dml_batch *child_batch(struct dml_foreign_keys *foreign_keys, uint32_t place) {
-    struct execution *execution = foreign_keys->execution;
-    if (foreign_keys->batches[place] != NULL) return foreign_keys->batches[place];
-    struct dml_batch *batch = arena_new(execution->arena, struct dml_batch);
-    const struct table *child = foreign_keys->children[place].child;
-    dml_batch_open(batch, execution, child);
-    batch->arena = exec_arena_open(execution);
-    batch->foreign_keys = dml_foreign_keys_open(execution, child, foreign_keys);
-    foreign_keys->batches[place] = batch;
-    return batch;
-}
-
-/* Makes `write` an update that sets the child's foreign key columns to the parent's new key, or to
- * NULL if `parent` is NULL. */
-static enum status child_update(struct dml_foreign_keys *foreign_keys,
-                                const struct resolved_foreign_key *constraint,
-                                const struct row_write *parent, struct arena *arena,
-                                struct row_write *write) {
-    const struct row_layout *layout = constraint->child->layout;
-    struct value *values = arena_array(arena, struct value, layout->column_count);
-    row_values(layout, write->old_row, arena, values);
-    for (uint16_t i = 0; i < constraint->foreign_key->part_count; i++)
-        values[constraint->foreign_key->columns[i]] =
-            parent == NULL ? value_null()
-                           : row_value(foreign_keys->table->layout, parent->row,
-                                       constraint->parent_columns[i], arena);
-    enum status status = dml_arrays_complete(constraint->child, values, arena);
-    if (status != STATUS_OK) return status;
-    write->kind = ROW_UPDATE;
-    return dml_encode(foreign_keys->execution, layout, values, arena, &write->row);
-}
-
-/* Adds to the child table's batch the delete or update that CASCADE or SET NULL makes of one child
- * row. */
-static enum status child_add(struct dml_foreign_keys *foreign_keys, uint32_t place,
-                             const struct row_write *parent, struct slice row) {
-    const struct resolved_foreign_key *constraint = &foreign_keys->children[place];
-    struct dml_batch *batch = child_batch(foreign_keys, place);
-    uint8_t action = action_of(foreign_keys, constraint, parent->kind);
-    struct waiter *waiter = foreign_keys->execution->context->waiter;
-    struct row_write write = {.kind = ROW_DELETE,
-                              .old_row = yielding_arena_copy(waiter, batch->arena, row)};
-    enum status status = STATUS_OK;
-    if (action == FOREIGN_KEY_SET_NULL)
-        status = child_update(foreign_keys, constraint, NULL, batch->arena, &write);
-    else if (parent->kind == ROW_UPDATE)
-        status = child_update(foreign_keys, constraint, parent, batch->arena, &write);
-    if (status != STATUS_OK) return status;
-    dml_batch_add(batch, &write);
-    return dml_batch_is_full(batch) ? dml_batch_flush(batch, WRITE_PART) : STATUS_OK;
-}
-
-/* Runs CASCADE or SET NULL on all children of the keys. */
-static enum status children_change(struct dml_foreign_keys *foreign_keys, uint32_t place,
-                                   const struct write_spec *spec, const struct lookup_keys *keys) {
-    const struct resolved_foreign_key *constraint = &foreign_keys->children[place];
-    struct scan *scan;
-    struct scan_batch batch;
-    enum status status = children_open(foreign_keys, constraint, keys, LOCK_EXCLUSIVE, &scan);
-    if (status != STATUS_OK) return status;
-    while (status == STATUS_OK && (status = scan_next(scan, &batch)) == STATUS_OK) {
-        for (uint32_t i = 0; i < batch.count && status == STATUS_OK; i++) {
-            const struct lookup_key *key = &keys->items[keys->firsts[batch.rows[i].ordinal]];
-            status = child_add(foreign_keys, place, &spec->writes[key->write], batch.rows[i].bytes);
-            if (status == STATUS_OK) status = exec_yield(foreign_keys->execution);
-        }
-    }
-    scan_close(scan);
-    if (status != STATUS_END) return status;
-    struct dml_batch *written = foreign_keys->batches[place];
-    return written == NULL ? STATUS_OK : dml_batch_flush(written, WRITE_PART);
-}
-
-/* Enforces each foreign key that references the table, after the writes of `spec` have deleted or
- * changed parent rows. */
-static enum status run_actions(struct dml_foreign_keys *foreign_keys,
-                               const struct write_spec *spec) {
-    for (uint32_t i = 0; i < foreign_keys->child_count; i++) {
-        struct lookup_keys keys = {0};
-        const struct resolved_foreign_key *constraint = &foreign_keys->children[i];
-        keys_of_children(foreign_keys, constraint, spec, &keys);
-        if (keys.position_count == 0) continue;
-        /* A batch never mixes deletes with updates, and inserts contribute no keys. So the first
-         * write with a key decides between the ON DELETE and the ON UPDATE action. */
-        enum row_write_kind kind = spec->writes[keys.items[0].write].kind;
-        uint8_t action = action_of(foreign_keys, constraint, kind);
-        bool changes_children = action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL;
-        enum mysql_error error = changes_children ? ER_FK_DEPTH_EXCEEDED : ER_ROW_IS_REFERENCED_2;
-        enum status status = changes_children && foreign_keys->depth < DEPTH_MAX
-                                 ? children_change(foreign_keys, i, spec, &keys)
-                                 : children_refuse(foreign_keys, constraint, &keys, error);
-        if (status != STATUS_OK) return status;
-    }
-    return STATUS_OK;
-}
-
 /* ---- IGNORE ---- */
 
-/* Removes the refused writes from `spec`, with a warning for each. */
-static void drop_refused(struct dml_foreign_keys *foreign_keys,
-                         const struct resolved_foreign_key *constraint, enum mysql_error error,
-                         const uint8_t *is_refused, struct write_spec *spec) {
+void dml_drop_refused(struct dml_foreign_keys *foreign_keys,
+                      const struct resolved_foreign_key *constraint, enum mysql_error error,
+                      const uint8_t *is_refused, struct write_spec *spec) {
     struct row_write *writes = (struct row_write *)(uintptr_t)spec->writes;
     uint32_t kept = 0;
     for (uint32_t i = 0; i < spec->count; i++) {
@@ -620,9 +308,9 @@ static bool is_own_parent(const struct resolved_foreign_key *constraint, struct 
     struct key_source source = {constraint->child->layout, foreign_key->columns,
                                 foreign_key->part_count, parent_key_layout(constraint)};
     struct slice wanted, own;
-    if (key_for_other_table(&source, row, arena, &wanted) != STATUS_OK) return false;
+    if (lookup_key_encode(&source, row, arena, &wanted) != STATUS_OK) return false;
     source.columns = constraint->parent_columns;
-    return key_for_other_table(&source, row, arena, &own) == STATUS_OK && slice_equal(wanted, own);
+    return lookup_key_encode(&source, row, arena, &own) == STATUS_OK && slice_equal(wanted, own);
 }
 
 static enum status filter_by_parent(struct dml_foreign_keys *foreign_keys,
@@ -639,29 +327,7 @@ static enum status filter_by_parent(struct dml_foreign_keys *foreign_keys,
         if (lookup.is_refused[i] &&
             is_own_parent(constraint, spec->writes[i].row, foreign_keys->arena))
             lookup.is_refused[i] = 0;
-    drop_refused(foreign_keys, constraint, ER_NO_REFERENCED_ROW_2, lookup.is_refused, spec);
-    return STATUS_OK;
-}
-
-static enum status filter_by_children(struct dml_foreign_keys *foreign_keys,
-                                      const struct resolved_foreign_key *constraint,
-                                      struct write_spec *spec) {
-    struct lookup_keys keys = {0};
-    struct scan *scan;
-    struct scan_batch batch;
-    keys_of_children(foreign_keys, constraint, spec, &keys);
-    if (keys.position_count == 0) return STATUS_OK;
-    uint8_t action = action_of(foreign_keys, constraint, spec->writes[keys.items[0].write].kind);
-    if (action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL) return STATUS_OK;
-    uint8_t *is_refused = arena_alloc_zeroed(foreign_keys->arena, spec->count);
-    enum status status = children_open(foreign_keys, constraint, &keys, LOCK_SHARED, &scan);
-    if (status != STATUS_OK) return status;
-    while ((status = scan_next(scan, &batch)) == STATUS_OK)
-        for (uint32_t i = 0; i < batch.count; i++)
-            mark_refused(&keys, batch.rows[i].ordinal, is_refused);
-    scan_close(scan);
-    if (status != STATUS_END) return status;
-    drop_refused(foreign_keys, constraint, ER_ROW_IS_REFERENCED_2, is_refused, spec);
+    dml_drop_refused(foreign_keys, constraint, ER_NO_REFERENCED_ROW_2, lookup.is_refused, spec);
     return STATUS_OK;
 }
 
@@ -670,7 +336,7 @@ static enum status filter_piece(struct dml_foreign_keys *foreign_keys, struct wr
     for (uint32_t i = 0; i < foreign_keys->parent_count && status == STATUS_OK; i++)
         status = filter_by_parent(foreign_keys, &foreign_keys->parents[i], piece);
     for (uint32_t i = 0; i < foreign_keys->child_count && status == STATUS_OK; i++)
-        status = filter_by_children(foreign_keys, &foreign_keys->children[i], piece);
+        status = dml_children_filter(foreign_keys, &foreign_keys->children[i], piece);
     arena_reset(foreign_keys->arena);
     return status;
 }
@@ -695,45 +361,6 @@ bool dml_is_self_referencing(const struct dml_foreign_keys *foreign_keys) {
     for (uint32_t i = 0; i < foreign_keys->parent_count; i++)
         if (foreign_keys->parents[i].parent == foreign_keys->table) return true;
     return false;
-}
-
-bool dml_has_delete_action(const struct dml_foreign_keys *foreign_keys) {
-    for (uint32_t i = 0; i < foreign_keys->child_count; i++) {
-        uint8_t action = action_of(foreign_keys, &foreign_keys->children[i], ROW_DELETE);
-        if (action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL) return true;
-    }
-    return false;
-}
-
-/* ---- detecting cycles ---- */
-
-static void visit_children(struct value_table *seen, const struct table *table) {
-    for (uint32_t i = 0; i < table->child_key_count; i++) {
-        const struct value id = value_of_uint(table->child_keys[i].table_id);
-        uint64_t hash = value_table_hash(seen, &id);
-        if (value_table_find(seen, hash, &id) == ROW_NONE) value_table_add(seen, hash, &id, 1);
-    }
-}
-
-/* A breadth-first search over the child tables, which visits each table once. */
-enum status dml_foreign_keys_find_cycle(struct dml_foreign_keys *foreign_keys,
-                                        bool *has_cycle_out) {
-    static const uint16_t of_id = COLLATION_BINARY;
-    *has_cycle_out = false;
-    if (foreign_keys == NULL || foreign_keys->child_count == 0) return STATUS_OK;
-    const struct schema *schema = foreign_keys->execution->context->schema;
-    struct value_table seen;
-    value_table_open(&seen, foreign_keys->arena, &of_id, 1, 0);
-    visit_children(&seen, foreign_keys->table);
-    enum status status = STATUS_OK;
-    for (uint32_t i = 0; i < seen.count && status == STATUS_OK && !*has_cycle_out; i++) {
-        const struct table *child = schema_table_by_id(schema, seen.rows[i]->u);
-        *has_cycle_out = child == foreign_keys->table;
-        if (child != NULL) visit_children(&seen, child);
-        status = exec_yield(foreign_keys->execution);
-    }
-    arena_reset(foreign_keys->arena);
-    return status;
 }
 
 bool dml_is_child_of(const struct dml_foreign_keys *child, const struct table *parent) {
@@ -856,43 +483,19 @@ static enum status send_children(const struct dml_sending *sending, const struct
     return status == STATUS_OK ? txn_write(txn, spec, sending->arena) : status;
 }
 
-/* Refuses the update of one row before it is written if a RESTRICT child references its old key.
- * InnoDB checks the children before it inserts the new key, so such an update must not wait for
- * that key. The check after the write is still needed, because a child may arrive in between. */
-static enum status restrict_early(const struct dml_sending *sending,
-                                  const struct write_spec *spec) {
-    struct dml_foreign_keys *foreign_keys = sending->foreign_keys;
-    if (spec->count != 1 || spec->writes[0].kind != ROW_UPDATE || txn_is_in_attempt(sending->txn))
-        return STATUS_OK;
-    enum status status = STATUS_OK;
-    for (uint32_t i = 0; i < foreign_keys->child_count && status == STATUS_OK; i++) {
-        const struct resolved_foreign_key *constraint = &foreign_keys->children[i];
-        uint8_t action = action_of(foreign_keys, constraint, ROW_UPDATE);
-        if (action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL) continue;
-        /* In a self-referencing table, the same write may also change the child. */
-        if (constraint->child == foreign_keys->table) continue;
-        struct lookup_keys keys = {0};
-        keys_of_children(foreign_keys, constraint, spec, &keys);
-        if (keys.position_count > 0)
-            status = children_refuse(foreign_keys, constraint, &keys, ER_ROW_IS_REFERENCED_2);
-    }
-    arena_reset(foreign_keys->arena);
-    return status;
-}
-
 static enum status send_with_foreign_keys(const struct dml_sending *sending,
                                           const struct write_spec *spec) {
     struct dml_foreign_keys *foreign_keys = sending->foreign_keys;
     struct write_spec whole = *spec;
     whole.extent = WRITE_PART;
-    enum status status = restrict_early(sending, spec);
+    enum status status = dml_children_restrict_early(sending, spec);
     if (status == STATUS_OK) status = send_children(sending, &whole);
     /* Ends a caller's speculative attempt, in which nothing waits for locks, because CASCADE and
      * SET NULL may have to wait. */
     if (status == STATUS_OK) txn_end_attempt(sending->txn);
     for (uint32_t at = 0; at < spec->count && status == STATUS_OK; at += PIECE_WRITES) {
         const struct write_spec piece = piece_at(spec, at);
-        status = run_actions(foreign_keys, &piece);
+        status = dml_children_enforce(foreign_keys, &piece);
         arena_reset(foreign_keys->arena);
     }
     return status;

@@ -10,6 +10,8 @@ sources = files(
     'modify.c',
     'partition.c',
     'foreign_key.c',
+    'foreign_key_action.c',
+    'foreign_key_lookup.c',
     'row.c',
     'on_duplicate.c',
     'source.c',

@@ -135,7 +135,7 @@ MUST_USE enum status dml_fire_write(struct execution *execution, const struct ta
 
 enum dml_duplicate { DUPLICATE_ERROR, DUPLICATE_IGNORE };
 
-struct dml_foreign_keys; /* Defined in sql/dml/foreign_key.c. */
+struct dml_foreign_keys; /* Defined in foreign_key_private.h. */
 
 /* The writes to one table that a statement has not sent yet. */
 struct dml_batch {

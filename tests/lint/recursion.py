@@ -54,7 +54,7 @@ OTHERS = {
     "the arms of a path follow the ORs of an expression": "sql/plan/access_positions.c:make_path sql/plan/access.c:path_of_arms",
     "a join has JOIN_RELATIONS_MAX units": "sql/plan/join_order.c:steps_fill",
     "the path is one of a plan's access paths": "sql/plan/rewrite/prune.c:note_path",
-    "a cascade of foreign keys has 15 levels": "sql/dml/foreign_key.c:children_change",
+    "a cascade of foreign keys has 15 levels": "sql/dml/foreign_key_action.c:children_change",
     "it calls itself once, for the change of state": "sql/session/frame.c:answer_track_state",
     "a sink passes the call to the next sink, and each statement adds at most two":
         "sql/query/charset_sink.c:sink_columns sql/query/charset_sink.c:sink_row sql/query/charset_sink.c:sink_error "

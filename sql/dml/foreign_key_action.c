@@ -1,0 +1,268 @@
+/* foreign_key_action.c: the referential actions RESTRICT, CASCADE and SET NULL.
+ *
+ * When a parent key is deleted or changed, we read its children through the child's index on the
+ * foreign key. The invariants FOREIGN-KEY-n are stated in foreign_key.c.
+ */
+#include "base/yielding_copy.h"
+#include "row/text/collation.h"
+#include "sql/dml/foreign_key_private.h"
+
+#define DEPTH_MAX 15
+
+/* ---- children ---- */
+
+/* Returns whether the current cascade has already changed `table`. An ON UPDATE action on such a
+ * table acts as RESTRICT (FOREIGN-KEY-4). */
+static bool is_changed_already(const struct dml_foreign_keys *foreign_keys,
+                               const struct table *table) {
+    for (; foreign_keys != NULL; foreign_keys = foreign_keys->cause)
+        if (foreign_keys->table == table) return true;
+    return false;
+}
+
+static uint8_t action_of(const struct dml_foreign_keys *foreign_keys,
+                         const struct resolved_foreign_key *constraint, enum row_write_kind kind) {
+    /* ALTER TABLE is still adding the foreign key and may yet remove it, so the key must not change
+     * any rows (FOREIGN-KEY-6). */
+    if (constraint->foreign_key->state != CONSTRAINT_PUBLIC) return FOREIGN_KEY_RESTRICT;
+    if (kind == ROW_DELETE) return constraint->foreign_key->on_delete;
+    uint8_t action = constraint->foreign_key->on_update;
+    return is_changed_already(foreign_keys, constraint->child) ? (uint8_t)FOREIGN_KEY_RESTRICT
+                                                               : action;
+}
+
+/* Collects the parent keys that the writes delete or change, encoded for the child's index. */
+static void keys_of_children(struct dml_foreign_keys *foreign_keys,
+                             const struct resolved_foreign_key *constraint,
+                             const struct write_spec *spec, struct lookup_keys *keys) {
+    const struct key_source source = {foreign_keys->table->layout, constraint->parent_columns,
+                                      constraint->foreign_key->part_count,
+                                      constraint->child->index_keys[constraint->child_index]};
+    for (uint32_t i = 0; i < spec->count; i++) {
+        const struct row_write *write = &spec->writes[i];
+        struct slice key;
+        if (write->kind == ROW_INSERT ||
+            lookup_key_is_unchanged(&source, write, foreign_keys->arena))
+            continue;
+        if (lookup_key_encode(&source, write->old_row, foreign_keys->arena, &key) != STATUS_OK)
+            continue;
+        lookup_keys_add(keys, key, i, foreign_keys->arena);
+    }
+    lookup_keys_finish(keys, POSITION_RANGES, foreign_keys->arena);
+}
+
+static enum status children_open(struct dml_foreign_keys *foreign_keys,
+                                 const struct resolved_foreign_key *constraint,
+                                 const struct lookup_keys *keys, enum lock_mode lock_mode,
+                                 struct scan **scan_out) {
+    /* An ALTER by copy is still filling the child table, so the statement waits until it is done.
+     */
+    if ((constraint->child->definition->options & TABLE_HIDDEN) != 0) return STATUS_OLD_SCHEMA;
+    const struct scan_spec spec = {.table = constraint->child,
+                                   .index = constraint->child_index,
+                                   .position_kind = POSITION_RANGES,
+                                   .positions = keys->positions,
+                                   .position_count = keys->position_count,
+                                   .lock_mode = lock_mode,
+                                   .wait_policy =
+                                       wait_policy_of(foreign_keys->execution->context->txn),
+                                   .flags = lock_mode == LOCK_SHARED ? READ_KEYS_ONLY : 0,
+                                   .needs_entry_only = lock_mode == LOCK_SHARED,
+                                   .sees_statement = 1};
+    return scan_open(foreign_keys->execution->context->txn, &spec, foreign_keys->arena, scan_out);
+}
+
+/* Fails with `error` if one of the keys has a child. This implements RESTRICT and the limit on the
+ * depth of a cascade. */
+static enum status children_refuse(struct dml_foreign_keys *foreign_keys,
+                                   const struct resolved_foreign_key *constraint,
+                                   const struct lookup_keys *keys, enum mysql_error error) {
+    struct execution *execution = foreign_keys->execution;
+    struct scan *scan;
+    struct scan_batch batch;
+    enum status status = children_open(foreign_keys, constraint, keys, LOCK_SHARED, &scan);
+    if (status != STATUS_OK) return status;
+    status = scan_next(scan, &batch);
+    scan_close(scan);
+    if (status == STATUS_END) return STATUS_OK;
+    if (status != STATUS_OK) return status;
+    if (error == ER_FK_DEPTH_EXCEEDED)
+        return diagnostics_error(execution->eval->diagnostics, error, DEPTH_MAX);
+    return dml_report_violation(execution, error, constraint);
+}
+
+static struct dml_batch *child_batch(struct dml_foreign_keys *foreign_keys, uint32_t place) {
+    struct execution *execution = foreign_keys->execution;
+    if (foreign_keys->batches[place] != NULL) return foreign_keys->batches[place];
+    struct dml_batch *batch = arena_new(execution->arena, struct dml_batch);
+    const struct table *child = foreign_keys->children[place].child;
+    dml_batch_open(batch, execution, child);
+    batch->arena = exec_arena_open(execution);
+    batch->foreign_keys = dml_foreign_keys_open(execution, child, foreign_keys);
+    foreign_keys->batches[place] = batch;
+    return batch;
+}
+
+/* Makes `write` an update that sets the child's foreign key columns to the parent's new key, or to
+ * NULL if `parent` is NULL. */
+static enum status child_update(struct dml_foreign_keys *foreign_keys,
+                                const struct resolved_foreign_key *constraint,
+                                const struct row_write *parent, struct arena *arena,
+                                struct row_write *write) {
+    const struct row_layout *layout = constraint->child->layout;
+    struct value *values = arena_array(arena, struct value, layout->column_count);
+    row_values(layout, write->old_row, arena, values);
+    for (uint16_t i = 0; i < constraint->foreign_key->part_count; i++)
+        values[constraint->foreign_key->columns[i]] =
+            parent == NULL ? value_null()
+                           : row_value(foreign_keys->table->layout, parent->row,
+                                       constraint->parent_columns[i], arena);
+    enum status status = dml_arrays_complete(constraint->child, values, arena);
+    if (status != STATUS_OK) return status;
+    write->kind = ROW_UPDATE;
+    return dml_encode(foreign_keys->execution, layout, values, arena, &write->row);
+}
+
+/* Adds to the child table's batch the delete or update that CASCADE or SET NULL makes of one child
+ * row. */
+static enum status child_add(struct dml_foreign_keys *foreign_keys, uint32_t place,
+                             const struct row_write *parent, struct slice row) {
+    const struct resolved_foreign_key *constraint = &foreign_keys->children[place];
+    struct dml_batch *batch = child_batch(foreign_keys, place);
+    uint8_t action = action_of(foreign_keys, constraint, parent->kind);
+    struct waiter *waiter = foreign_keys->execution->context->waiter;
+    struct row_write write = {.kind = ROW_DELETE,
+                              .old_row = yielding_arena_copy(waiter, batch->arena, row)};
+    enum status status = STATUS_OK;
+    if (action == FOREIGN_KEY_SET_NULL)
+        status = child_update(foreign_keys, constraint, NULL, batch->arena, &write);
+    else if (parent->kind == ROW_UPDATE)
+        status = child_update(foreign_keys, constraint, parent, batch->arena, &write);
+    if (status != STATUS_OK) return status;
+    dml_batch_add(batch, &write);
+    return dml_batch_is_full(batch) ? dml_batch_flush(batch, WRITE_PART) : STATUS_OK;
+}
+
+/* Runs CASCADE or SET NULL on all children of the keys. */
+static enum status children_change(struct dml_foreign_keys *foreign_keys, uint32_t place,
+                                   const struct write_spec *spec, const struct lookup_keys *keys) {
+    const struct resolved_foreign_key *constraint = &foreign_keys->children[place];
+    struct scan *scan;
+    struct scan_batch batch;
+    enum status status = children_open(foreign_keys, constraint, keys, LOCK_EXCLUSIVE, &scan);
+    if (status != STATUS_OK) return status;
+    while (status == STATUS_OK && (status = scan_next(scan, &batch)) == STATUS_OK) {
+        for (uint32_t i = 0; i < batch.count && status == STATUS_OK; i++) {
+            const struct lookup_key *key = &keys->items[keys->firsts[batch.rows[i].ordinal]];
+            status = child_add(foreign_keys, place, &spec->writes[key->write], batch.rows[i].bytes);
+            if (status == STATUS_OK) status = exec_yield(foreign_keys->execution);
+        }
+    }
+    scan_close(scan);
+    if (status != STATUS_END) return status;
+    struct dml_batch *written = foreign_keys->batches[place];
+    return written == NULL ? STATUS_OK : dml_batch_flush(written, WRITE_PART);
+}
+
+enum status dml_children_enforce(struct dml_foreign_keys *foreign_keys,
+                                 const struct write_spec *spec) {
+    for (uint32_t i = 0; i < foreign_keys->child_count; i++) {
+        struct lookup_keys keys = {0};
+        const struct resolved_foreign_key *constraint = &foreign_keys->children[i];
+        keys_of_children(foreign_keys, constraint, spec, &keys);
+        if (keys.position_count == 0) continue;
+        /* A batch never mixes deletes with updates, and inserts contribute no keys. So the first
+         * write with a key decides between the ON DELETE and the ON UPDATE action. */
+        enum row_write_kind kind = spec->writes[keys.items[0].write].kind;
+        uint8_t action = action_of(foreign_keys, constraint, kind);
+        bool changes_children = action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL;
+        enum mysql_error error = changes_children ? ER_FK_DEPTH_EXCEEDED : ER_ROW_IS_REFERENCED_2;
+        enum status status = changes_children && foreign_keys->depth < DEPTH_MAX
+                                 ? children_change(foreign_keys, i, spec, &keys)
+                                 : children_refuse(foreign_keys, constraint, &keys, error);
+        if (status != STATUS_OK) return status;
+    }
+    return STATUS_OK;
+}
+
+enum status dml_children_restrict_early(const struct dml_sending *sending,
+                                        const struct write_spec *spec) {
+    struct dml_foreign_keys *foreign_keys = sending->foreign_keys;
+    if (spec->count != 1 || spec->writes[0].kind != ROW_UPDATE || txn_is_in_attempt(sending->txn))
+        return STATUS_OK;
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < foreign_keys->child_count && status == STATUS_OK; i++) {
+        const struct resolved_foreign_key *constraint = &foreign_keys->children[i];
+        uint8_t action = action_of(foreign_keys, constraint, ROW_UPDATE);
+        if (action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL) continue;
+        /* In a self-referencing table, the same write may also change the child. */
+        if (constraint->child == foreign_keys->table) continue;
+        struct lookup_keys keys = {0};
+        keys_of_children(foreign_keys, constraint, spec, &keys);
+        if (keys.position_count > 0)
+            status = children_refuse(foreign_keys, constraint, &keys, ER_ROW_IS_REFERENCED_2);
+    }
+    arena_reset(foreign_keys->arena);
+    return status;
+}
+
+enum status dml_children_filter(struct dml_foreign_keys *foreign_keys,
+                                const struct resolved_foreign_key *constraint,
+                                struct write_spec *spec) {
+    struct lookup_keys keys = {0};
+    struct scan *scan;
+    struct scan_batch batch;
+    keys_of_children(foreign_keys, constraint, spec, &keys);
+    if (keys.position_count == 0) return STATUS_OK;
+    uint8_t action = action_of(foreign_keys, constraint, spec->writes[keys.items[0].write].kind);
+    if (action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL) return STATUS_OK;
+    uint8_t *is_refused = arena_alloc_zeroed(foreign_keys->arena, spec->count);
+    enum status status = children_open(foreign_keys, constraint, &keys, LOCK_SHARED, &scan);
+    if (status != STATUS_OK) return status;
+    while ((status = scan_next(scan, &batch)) == STATUS_OK)
+        for (uint32_t i = 0; i < batch.count; i++)
+            lookup_keys_mark(&keys, batch.rows[i].ordinal, is_refused);
+    scan_close(scan);
+    if (status != STATUS_END) return status;
+    dml_drop_refused(foreign_keys, constraint, ER_ROW_IS_REFERENCED_2, is_refused, spec);
+    return STATUS_OK;
+}
+
+bool dml_has_delete_action(const struct dml_foreign_keys *foreign_keys) {
+    for (uint32_t i = 0; i < foreign_keys->child_count; i++) {
+        uint8_t action = action_of(foreign_keys, &foreign_keys->children[i], ROW_DELETE);
+        if (action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL) return true;
+    }
+    return false;
+}
+
+/* ---- detecting cycles ---- */
+
+static void visit_children(struct value_table *seen, const struct table *table) {
+    for (uint32_t i = 0; i < table->child_key_count; i++) {
+        const struct value id = value_of_uint(table->child_keys[i].table_id);
+        uint64_t hash = value_table_hash(seen, &id);
+        if (value_table_find(seen, hash, &id) == ROW_NONE) value_table_add(seen, hash, &id, 1);
+    }
+}
+
+/* A breadth-first search over the child tables, which visits each table once. */
+enum status dml_foreign_keys_find_cycle(struct dml_foreign_keys *foreign_keys,
+                                        bool *has_cycle_out) {
+    static const uint16_t of_id = COLLATION_BINARY;
+    *has_cycle_out = false;
+    if (foreign_keys == NULL || foreign_keys->child_count == 0) return STATUS_OK;
+    const struct schema *schema = foreign_keys->execution->context->schema;
+    struct value_table seen;
+    value_table_open(&seen, foreign_keys->arena, &of_id, 1, 0);
+    visit_children(&seen, foreign_keys->table);
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < seen.count && status == STATUS_OK && !*has_cycle_out; i++) {
+        const struct table *child = schema_table_by_id(schema, seen.rows[i]->u);
+        *has_cycle_out = child == foreign_keys->table;
+        if (child != NULL) visit_children(&seen, child);
+        status = exec_yield(foreign_keys->execution);
+    }
+    arena_reset(foreign_keys->arena);
+    return status;
+}
