@@ -43,6 +43,10 @@ int32_t table_auto_increment_column(const struct table_definition *table) {
     return find_option(table, COLUMN_AUTO_INCREMENT);
 }
 
+bool table_has_unstored(const struct table_definition *table) {
+    return find_option(table, COLUMN_UNSTORED) >= 0;
+}
+
 int32_t table_row_id_column(const struct table_definition *table) {
     if (table->column_count == 0) return -1;
     uint8_t options = table->columns[table->column_count - 1].options;

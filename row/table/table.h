@@ -9,8 +9,8 @@
  * that is filled from the table's row id sequence. So indexes[0] is always the primary key.
  *
  * Generated columns, even VIRTUAL ones, are stored in the row, and the SQL daemon computes them
- * when it writes the row. An expression in an index is a hidden generated column. Columns are in
- * this order:
+ * when it writes the row. COLUMN_UNSTORED marks the exception. An expression in an index is a
+ * hidden generated column. Columns are in this order:
  *
  *   | declared columns | hidden generated columns | $row_id |
  */
@@ -49,6 +49,10 @@ enum column_option {
     COLUMN_GENERATED_STORED = 8, /* default_text holds the generating expression */
     COLUMN_GENERATED_VIRTUAL = 16,
     COLUMN_INVISIBLE = 32,
+    /* A VIRTUAL column that ALTER TABLE has added or redefined without rewriting the rows. Every
+     * row has its absent_value, and the SQL daemon computes the real value when it reads the row.
+     * No key and no partitioning may name such a column. */
+    COLUMN_UNSTORED = 128,
 };
 #define COLUMN_GENERATED (COLUMN_GENERATED_STORED | COLUMN_GENERATED_VIRTUAL)
 
@@ -65,6 +69,10 @@ struct column_definition {
     struct slice default_text; /* the SQL text of a default or generating expression */
     struct slice comment;
 };
+
+static inline bool column_is_unstored(const struct column_definition *column) {
+    return (column->options & COLUMN_UNSTORED) != 0;
+}
 
 enum index_kind {
     INDEX_PRIMARY = 0,
@@ -332,6 +340,7 @@ int32_t table_find_column(const struct table_definition *table, struct slice nam
 int32_t table_find_index(const struct table_definition *table, struct slice name);
 /* Returns the position of the AUTO_INCREMENT column, or -1. */
 int32_t table_auto_increment_column(const struct table_definition *table);
+bool table_has_unstored(const struct table_definition *table);
 /* Returns the position of the hidden $row_id column, or -1 if the table declares a primary key. */
 int32_t table_row_id_column(const struct table_definition *table);
 static inline const struct index_definition *table_primary(const struct table_definition *table) {

@@ -94,8 +94,9 @@ static struct slice stored_form(const struct table_definition *table, struct are
     struct check_definition *checks = arena_array(arena, struct check_definition, form.check_count);
     for (uint32_t i = 0; i < form.column_count; i++) {
         const struct column_definition *from = &table->columns[i];
-        columns[i] =
-            (struct column_definition){.type = from->type, .absent_value = from->absent_value};
+        columns[i] = (struct column_definition){.type = from->type,
+                                                .options = from->options & COLUMN_UNSTORED,
+                                                .absent_value = from->absent_value};
         if (from->options & COLUMN_GENERATED) columns[i].default_text = from->default_text;
     }
     for (uint32_t i = 0; i < form.index_count; i++) {

@@ -69,6 +69,7 @@ struct bound_column {
     uint32_t column; /* position in the table definition, or in a derived table's select list */
     uint32_t slot;
     uint32_t reference_count; /* number of expression nodes that read the column */
+    uint8_t is_input;         /* The scan computes an unstored column from this one. */
     struct expr_name name;
     struct column_type type;
 };
@@ -108,6 +109,13 @@ struct bound_array {
     const struct bound_array *next;
 };
 
+/* The expressions of a table's unstored VIRTUAL columns (sql/bind/unstored.c). */
+struct bound_unstored {
+    struct expr **values; /* by position; NULL for a column that is stored or not needed */
+    /* The expressions read column c from slot row_slot + c. It is UINT32_MAX if they read none. */
+    uint32_t row_slot;
+};
+
 struct bound_table {
     enum bound_table_kind kind;
     uint32_t number; /* unique in the statement, counted from 0 in the order of binding */
@@ -131,7 +139,8 @@ struct bound_table {
     struct hash_index *name_index;    /* hash index on column_names, or NULL for a linear search */
     const struct column_type *column_types; /* for BOUND_JSON */
     struct bound_column **columns; /* by position; NULL for a column that is not read (BOUND-1) */
-    const struct bound_array *arrays; /* the usable multi-valued indexes of a base table */
+    const struct bound_unstored *unstored; /* NULL if the statement needs no unstored column */
+    const struct bound_array *arrays;      /* the usable multi-valued indexes of a base table */
     enum lock_mode lock_mode; /* set by FOR UPDATE and FOR SHARE, and for a table that is changed */
     enum wait_policy wait_policy;
     /* from PARTITION (p0, ..), or NULL for all partitions */

@@ -22,6 +22,7 @@ sources = files(
     'subquery.c',
     'target.c',
     'type.c',
+    'unstored.c',
     'view.c',
     'window.c',
 )

@@ -137,6 +137,8 @@ struct expr *bind_column_of(struct binder *binder, struct bound_table *table, ui
     if (bound->type.kind == COLUMN_TIMESTAMP && table->kind == BOUND_BASE) {
         expr->eval = expr_eval_timestamp;
     }
+    expr->is_unstored =
+        table->kind == BOUND_BASE && column_is_unstored(&table->base->definition->columns[column]);
     return expr;
 }
 

@@ -308,6 +308,7 @@ static enum status alter_try(struct session *session, const struct ast_alter_tab
         if (status != STATUS_OK) return status;
         return ddl_partition_exchange(session, &ast->table, &ast->actions.items[0]);
     }
+    alter.validates = ast->validation == AST_YES;
     ddl_place_open(&alter, ast->actions.count);
     status = alter_actions(&alter, &ast->actions);
     if (status == STATUS_OK) status = check_new_name(&alter);

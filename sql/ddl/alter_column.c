@@ -20,6 +20,10 @@ static enum status no_column(struct ddl_alter *alter, struct slice name) {
 /* Sets the value that existing rows have for a new column. */
 static void fill_absent(struct ddl_alter *alter, struct column_definition *column) {
     struct session *session = alter->table.session;
+    if (column->options & COLUMN_GENERATED_VIRTUAL) {
+        ddl_virtual_unstore(column);
+        return;
+    }
     switch ((enum default_kind)column->default_kind) {
     case DEFAULT_VALUE: column->absent_value = column->default_value; return;
     case DEFAULT_NONE: column->absent_value = column_type_zero(&column->type); return;
@@ -64,7 +68,8 @@ static bool may_be_refused(const struct session *session, const struct column_de
     const uint64_t strict = SQL_MODE_STRICT_TRANS_TABLES | SQL_MODE_STRICT_ALL_TABLES;
     uint64_t mode = session->settings->sql_mode;
     bool has_date = column->type.kind == COLUMN_DATE || column->type.kind == COLUMN_DATETIME;
-    if (column_type_is_nullable(&column->type) || column->default_kind != DEFAULT_NONE)
+    if (column_type_is_nullable(&column->type) || column->default_kind != DEFAULT_NONE ||
+        (column->options & COLUMN_GENERATED) != 0)
         return false;
     return column_type_is_spatial(&column->type) ||
            (has_date && (mode & strict) != 0 && (mode & SQL_MODE_NO_ZERO_DATE) != 0);
@@ -78,8 +83,8 @@ static enum status add_column(struct ddl_alter *alter, const struct ast_alter *a
     if (status != STATUS_OK) return status;
     struct column_definition *column = &table->columns[place];
     bool is_counter = (column->options & COLUMN_AUTO_INCREMENT) != 0;
-    bool is_computed =
-        column->default_kind == DEFAULT_EXPRESSION || (column->options & COLUMN_GENERATED) != 0;
+    bool is_computed = column->default_kind == DEFAULT_EXPRESSION ||
+                       (column->options & COLUMN_GENERATED_STORED) != 0;
     bool is_instant = to == place && !is_counter && !is_computed &&
                       !may_be_refused(table->session, column) &&
                       table_visible_column_count(alter->old) == alter->old->column_count;
@@ -134,6 +139,7 @@ static enum status change_column(struct ddl_alter *alter, const struct ast_alter
     status = change_generated(alter, &table->columns[place], &made);
     if (status != STATUS_OK) return status;
     ddl_foreign_keys_rename(table, table->columns[place].name, made.name);
+    made.options |= table->columns[place].options & COLUMN_UNSTORED;
     made.absent_value = table->columns[place].absent_value;
     if (!value_is_null(&made.absent_value) && !value_fits(&made.absent_value, &made.type)) {
         made.absent_value = value_null();

@@ -85,6 +85,7 @@ enum status alter_by_copy(struct ddl_alter *alter, struct table_definition *defi
     struct session *session = alter->table.session;
     struct ddl_copying copying;
     struct column_definition *columns = (struct column_definition *)(uintptr_t)definition->columns;
+    ddl_virtuals_store(columns, definition->column_count);
     for (uint32_t i = 0; i < definition->column_count; i++) columns[i].absent_value = value_null();
     struct ddl_change change = change_of(alter, DDL_REBUILD_TABLE, definition);
     change.copying = &copying;
@@ -120,6 +121,8 @@ enum status alter_temporary(struct ddl_alter *alter, struct table_definition *de
     struct session *session = alter->table.session;
     struct slice database = alter->old->database, name = alter->old->name;
     definition->name = SLICE_LITERAL("#copy "); /* No client's table name ends with a space. */
+    ddl_virtuals_store((struct column_definition *)(uintptr_t)definition->columns,
+                       definition->column_count);
     const struct table *old = temporary_find(session, database, name);
     const struct table *copy;
     enum status status = temporary_create(session, definition, &copy);

@@ -122,7 +122,7 @@ static bool is_mixed(const struct ddl_alter *alter, const struct table_definitio
     return table_has_constraint(wanted, CONSTRAINT_UNVALIDATED) && !alter_is_same(alter, &rest);
 }
 
-/* Sets lowers_counter if the AUTO_INCREMENT option is below the table's counter (ALTER-METHOD-2). */
+/* Sets lowers_counter if AUTO_INCREMENT = n is below the table's counter (ALTER-METHOD-2). */
 static enum status note_lowered_counter(struct ddl_alter *alter) {
     struct session *session = alter->table.session;
     const struct table_definition *old = alter->old;
@@ -148,6 +148,7 @@ enum status alter_by_best_method(struct ddl_alter *alter, const struct alter_cla
         return STATUS_OK;
     if (ddl_is_temporary(alter->old)) return alter_temporary(alter, definition);
     const struct table_definition pending = ddl_with_pending_constraints(alter, definition);
+    alter->needs_copy |= ddl_virtuals_need_rebuild(alter, &pending);
     bool needs_validation = table_has_constraint(&pending, CONSTRAINT_UNVALIDATED);
     bool is_too_slow =
         clauses->algorithm_kind == ALTER_INSTANT && (needs_validation || alter->adds_foreign_key);

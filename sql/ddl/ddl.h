@@ -92,6 +92,7 @@ struct ddl_alter {
     int32_t *sources;       /* For each column, its position in `old`, or -1 if it is new. */
     bool needs_copy;        /* The rows must be rewritten into a new table. */
     bool changes_full_text; /* A FULLTEXT key is added or dropped, which also requires a copy. */
+    bool validates;         /* The statement has WITH VALIDATION. */
     bool names_counter;     /* The statement has the option AUTO_INCREMENT = n. */
     /* The statement's AUTO_INCREMENT value is below the table's counter. A counter never decreases,
      * so this requires a copy (ALTER-METHOD-2). */
@@ -369,6 +370,17 @@ MUST_USE enum status ddl_check_definer(struct session *session, const struct ast
 /* Runs SHOW GRANTS. */
 MUST_USE enum status grant_show(struct session *session, const struct ast_show *show);
 MUST_USE enum status grant_show_create_user(struct session *session, const struct ast_show *show);
+
+/* ---- virtual.c: VIRTUAL columns that rows do not store ---- */
+
+/* Makes a VIRTUAL column that an ALTER adds or redefines an unstored one. */
+void ddl_virtual_unstore(struct column_definition *column);
+/* Makes all VIRTUAL columns stored ones, for a table that starts without rows (DDL-VIRTUAL-2). */
+void ddl_virtuals_store(struct column_definition *columns, uint32_t count);
+/* Returns whether the new definition needs the stored values of an unstored column (DDL-VIRTUAL-1).
+ * `pending` is the result of ddl_with_pending_constraints. */
+bool ddl_virtuals_need_rebuild(const struct ddl_alter *alter,
+                               const struct table_definition *pending);
 
 /* ---- invisible_key.c: sql_generate_invisible_primary_key ---- */
 

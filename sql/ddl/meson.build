@@ -30,4 +30,5 @@ sources = files(
     'trigger.c',
     'user.c',
     'view.c',
+    'virtual.c',
 )

@@ -331,9 +331,8 @@ static bool generated_fits(const struct insertion *insertion, uint64_t generated
 
 static enum status redraw_row(struct insertion *insertion, struct row_write *write) {
     uint64_t generated;
-    row_values(insertion->table->layout, write->row, insertion->execution->eval->arena,
-               insertion->values);
-    enum status status = counter_next(insertion, &generated);
+    enum status status = insertion_decode(insertion, write->row);
+    if (status == STATUS_OK) status = counter_next(insertion, &generated);
     if (status == STATUS_OK) status = fit_generated(insertion, generated);
     if (status != STATUS_OK) return status;
     insertion->counter.last_value = generated;

@@ -211,14 +211,20 @@ static struct arena *row_arena(const struct insertion *insertion) {
     return is_long ? exec_arena_open(execution) : execution->arena;
 }
 
+enum status insertion_decode(struct insertion *insertion, struct slice row) {
+    return dml_decode(insertion->execution, insertion->plan->table, row, insertion->values);
+}
+
 enum status insertion_encode(struct insertion *insertion, struct slice *row_out) {
     const struct table *table = insertion->table;
     enum status status = STATUS_OK;
     if (insertion->plan->generated.count > 0)
         status = dml_arrays_complete(table, insertion->values, insertion->execution->eval->arena);
     if (status == STATUS_OK)
-        status = dml_encode(insertion->execution, table->layout, insertion->values,
-                            row_arena(insertion), row_out);
+        status = dml_encode(
+            insertion->execution, table->layout,
+            dml_stored_values(insertion->execution, insertion->plan->table, insertion->values),
+            row_arena(insertion), row_out);
     return status == STATUS_OK ? STATUS_OK : exec_report_failure(insertion->execution, status);
 }
 

@@ -71,6 +71,8 @@ struct insertion {
     uint64_t deleted, updated, touched;
 };
 
+/* Makes an encoded row the current row again. */
+MUST_USE enum status insertion_decode(struct insertion *insertion, struct slice row);
 /* Encodes the current row. The bytes live as long as the batch's writes. */
 MUST_USE enum status insertion_encode(struct insertion *insertion, struct slice *row_out);
 

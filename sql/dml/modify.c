@@ -119,7 +119,9 @@ static enum status encode(struct execution *execution, struct dml_update *update
     if (update->generated->all_count > 0)
         generated = dml_arrays_complete(table, update->values, execution->eval->arena);
     if (generated != STATUS_OK) return exec_report_failure(execution, generated);
-    enum status status = dml_encode(execution, layout, update->values, update->arena, &update->row);
+    enum status status =
+        dml_encode(execution, layout, dml_stored_values(execution, update->table, update->values),
+                   update->arena, &update->row);
     return status == STATUS_OK ? STATUS_OK : exec_report_failure(execution, status);
 }
 
@@ -144,15 +146,16 @@ static enum status fire_before(struct execution *execution, struct dml_update *u
     if (!dml_has_triggers(execution)) return STATUS_OK;
     struct arena *arena = execution->eval->arena;
     struct value *old = arena_array(arena, struct value, table->layout->column_count);
-    row_values(table->layout, update->old_row, arena, old);
     const struct trigger_row row = {.table = table,
                                     .time = AST_BEFORE,
                                     .event = AST_ON_UPDATE,
                                     .old = old,
                                     .new = update->values,
                                     .arena = arena};
-    enum status status = dml_generate(execution, table->definition, update->generated,
-                                      DML_NULL_LATER, update->values);
+    enum status status = dml_decode(execution, update->table, update->old_row, old);
+    if (status == STATUS_OK)
+        status = dml_generate(execution, table->definition, update->generated, DML_NULL_LATER,
+                              update->values);
     if (status == STATUS_OK) status = dml_fire(execution, &row);
     return status == STATUS_OK ? check_nulls(execution, update) : status;
 }
@@ -225,7 +228,6 @@ static enum status update_target(struct modification *modification, uint32_t tar
                                  struct slice row, struct slice *row_out) {
     struct execution *execution = modification->execution;
     const struct bound_target *to = &modification->plan->bound->targets[target];
-    const struct row_layout *layout = to->table->base->layout;
     struct dml_update update = {
         .table = to->table,
         .assignments = to->assignments,
@@ -241,8 +243,8 @@ static enum status update_target(struct modification *modification, uint32_t tar
         .arena = modification->batches[modification->first_aliases[target]].arena};
     const struct arena_mark mark = arena_mark(update.arena);
     update.values = modification->values;
-    row_values(layout, row, execution->eval->arena, update.values);
-    enum status status = dml_update_row(execution, &update);
+    enum status status = dml_decode(execution, to->table, row, update.values);
+    if (status == STATUS_OK) status = dml_update_row(execution, &update);
     if (status != STATUS_OK) return status;
     note_counter(modification, target, &update);
     *row_out = update.is_changed ? update.row : row;
@@ -268,6 +270,7 @@ static struct slice keep_old_row(const struct modification *modification, struct
 static enum status write_target(struct modification *modification, uint32_t target,
                                 struct slice old_row, struct seen_row *seen) {
     struct dml_batch *batch = &modification->batches[modification->first_aliases[target]];
+    const struct bound_table *table = modification->plan->bound->targets[target].table;
     bool is_delete = modification->plan->bound->is_delete != 0;
     bool is_written = seen != NULL && seen->place > 0;
     if (is_delete && is_written) return STATUS_OK;
@@ -279,11 +282,10 @@ static enum status write_target(struct modification *modification, uint32_t targ
         struct slice from = earlier != NULL ? earlier->row : write.old_row;
         enum status status = update_target(modification, target, from, &write.row);
         if (status == STATUS_END) /* The row is unchanged, but its AFTER triggers still run. */
-            return dml_fire_write(modification->execution, batch->table, AST_AFTER, &write);
+            return dml_fire_write(modification->execution, table, AST_AFTER, &write);
         if (status != STATUS_OK) return status;
     } else {
-        enum status status =
-            dml_fire_write(modification->execution, batch->table, AST_BEFORE, &write);
+        enum status status = dml_fire_write(modification->execution, table, AST_BEFORE, &write);
         if (status != STATUS_OK) return status;
     }
     modification->changed++;
@@ -320,6 +322,8 @@ static enum status modify_target(struct modification *modification, uint32_t tar
 /* Sends the batch and runs the AFTER triggers of its writes. No trigger runs if IGNORE skipped a
  * write, so a caller with both IGNORE and triggers must use send_each. */
 static enum status send_and_fire(struct modification *modification, struct dml_batch *batch) {
+    const struct bound_table *table =
+        modification->plan->bound->targets[batch - modification->batches].table;
     const struct row_write *writes = batch->writes;
     uint32_t count = batch->count;
     uint64_t ignored = batch->ignored;
@@ -329,7 +333,7 @@ static enum status send_and_fire(struct modification *modification, struct dml_b
     for (uint32_t i = 0; i < count && is_fired && status == STATUS_OK; i++) {
         struct arena *arena = modification->execution->eval->arena;
         const struct arena_mark mark = arena_mark(arena);
-        status = dml_fire_write(modification->execution, batch->table, AST_AFTER, &writes[i]);
+        status = dml_fire_write(modification->execution, table, AST_AFTER, &writes[i]);
         arena_release(arena, &mark);
     }
     return status;

@@ -142,7 +142,8 @@ static enum status keep_row_id(struct upsert_row *row, struct slice old_row) {
     struct arena *arena = insertion->execution->eval->arena;
     if (insertion->row_id_column < 0) return STATUS_OK;
     uint32_t column = (uint32_t)insertion->row_id_column;
-    row_values(layout, row->proposal.row, arena, insertion->values);
+    enum status status = insertion_decode(insertion, row->proposal.row);
+    if (status != STATUS_OK) return status;
     insertion->values[column] = row_value(layout, old_row, column, arena);
     return insertion_encode(insertion, &row->proposal.row);
 }
@@ -184,12 +185,13 @@ static enum status row_replace(struct upsert_row *row, const struct conflict *co
         is_delete_observable ? LATER_KEYS_OTHER : later_keys_of(row, conflict);
     if (later_keys != LATER_KEYS_OTHER) return replace_in_place(row, conflict->row, later_keys);
     const struct row_write gone = {.kind = ROW_DELETE, .old_row = conflict->row};
-    enum status status = dml_fire_write(execution, insertion->table, AST_BEFORE, &gone);
+    enum status status = dml_fire_write(execution, insertion->plan->table, AST_BEFORE, &gone);
     if (status == STATUS_OK) status = row_change(row, &gone, WRITE_PART);
     /* The delete would violate a foreign key, and the IGNORE that LOAD DATA LOCAL implies has
      * skipped the row. */
     if (status == STATUS_END) return STATUS_OK;
-    if (status == STATUS_OK) status = dml_fire_write(execution, insertion->table, AST_AFTER, &gone);
+    if (status == STATUS_OK)
+        status = dml_fire_write(execution, insertion->plan->table, AST_AFTER, &gone);
     if (status != STATUS_OK) return status;
     insertion->deleted++;
     /* Other rows may still conflict in later indexes (ON-DUPLICATE-2). In a multi-valued index they
@@ -204,19 +206,20 @@ static enum status row_replace(struct upsert_row *row, const struct conflict *co
 
 /* Loads the stored row into the slots of the table's columns, and the proposed row into the slots
  * that VALUES(c) reads. */
-static void load_rows(struct insertion *insertion, struct slice old_row, struct slice new_row,
-                      struct value *values) {
+static enum status load_rows(struct insertion *insertion, struct slice old_row,
+                             struct slice new_row, struct value *values) {
     struct execution *execution = insertion->execution;
     const struct bound_table *table = insertion->plan->table;
-    const struct row_layout *layout = insertion->table->layout;
     uint32_t new_row_slot = insertion->plan->new_row_slot;
-    row_values(layout, old_row, execution->eval->arena, values);
-    for (uint32_t i = 0; i < table->column_count; i++) {
-        if (table->columns[i] != NULL) execution->slots[table->columns[i]->slot] = values[i];
-        if (new_row_slot != UINT32_MAX)
-            execution->slots[new_row_slot + i] =
-                row_value(layout, new_row, i, execution->eval->arena);
+    enum status status = STATUS_OK;
+    if (new_row_slot != UINT32_MAX) {
+        status = dml_decode(execution, table, new_row, values);
+        memcpy(&execution->slots[new_row_slot], values, table->column_count * sizeof *values);
     }
+    if (status == STATUS_OK) status = dml_decode(execution, table, old_row, values);
+    for (uint32_t i = 0; i < table->column_count; i++)
+        if (table->columns[i] != NULL) execution->slots[table->columns[i]->slot] = values[i];
+    return status;
 }
 
 static enum status update_write(struct upsert_row *row, const struct row_write *write,
@@ -253,15 +256,15 @@ static enum status row_update(struct upsert_row *row, struct slice old_row) {
         .view = insertion->view,
         .on_null = insertion->on_null,
         .values = arena_array(temporaries, struct value, insertion->table->layout->column_count)};
-    load_rows(insertion, old_row, row->proposal.row, update.values);
-    enum status status = dml_update_row(execution, &update);
+    enum status status = load_rows(insertion, old_row, row->proposal.row, update.values);
+    if (status == STATUS_OK) status = dml_update_row(execution, &update);
     if (status != STATUS_OK) return status;
     insertion_note_last_counter(insertion, update.values);
     insertion->touched++;
     const struct row_write write = {.kind = ROW_UPDATE, .row = update.row, .old_row = old_row};
     if (update.is_changed) status = update_write(row, &write, update.values);
     if (status != STATUS_OK) return status == STATUS_END ? STATUS_OK : status;
-    return dml_fire_write(execution, insertion->table, AST_AFTER, &write);
+    return dml_fire_write(execution, insertion->plan->table, AST_AFTER, &write);
 }
 
 /* ---- one row ---- */
@@ -277,10 +280,11 @@ static enum status row_number(struct upsert_row *row) {
         uint32_t column = (uint32_t)insertion->counter_column;
         struct value *own = &insertion->values[column];
         if (row->is_generated)
-            row_values(layout, row->proposal.row, arena, insertion->values);
+            status = insertion_decode(insertion, row->proposal.row);
         else
             *own = row_value(layout, row->proposal.row, column, arena);
-        status = insertion_fill_counter(insertion, row->is_generated ? NULL : own);
+        if (status == STATUS_OK)
+            status = insertion_fill_counter(insertion, row->is_generated ? NULL : own);
         if (status == STATUS_OK && row->is_generated)
             status = insertion_encode(insertion, &row->proposal.row);
         row->proposal.is_counter_fresh = row->is_generated && insertion_counter_is_fresh(insertion);

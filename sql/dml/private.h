@@ -40,6 +40,13 @@ MUST_USE enum status dml_generate(struct execution *execution,
                                   const struct table_definition *definition,
                                   const struct bound_generated *generated, enum dml_null on_null,
                                   struct value *values);
+/* Decodes a whole row of a target into `values`, and computes its unstored columns. */
+MUST_USE enum status dml_decode(struct execution *execution, const struct bound_table *target,
+                                struct slice row, struct value *values);
+/* Returns the values that a row of the target stores. They are `values` itself, or a copy in which
+ * the unstored columns have their absent_value. */
+const struct value *dml_stored_values(struct execution *execution, const struct bound_table *target,
+                                      const struct value *values);
 /* Returns the statement's CURRENT_TIMESTAMP, truncated to the precision of a DATETIME or TIMESTAMP
  * column. */
 struct value dml_now(const struct execution *execution, const struct column_definition *column);
@@ -128,7 +135,7 @@ static inline bool dml_target_is_observed(const struct execution *execution) {
 /* Runs the triggers for one row, if the statement has any. */
 MUST_USE enum status dml_fire(struct execution *execution, const struct trigger_row *row);
 /* Like dml_fire, but decodes OLD and NEW from the encoded rows of `write`. */
-MUST_USE enum status dml_fire_write(struct execution *execution, const struct table *table,
+MUST_USE enum status dml_fire_write(struct execution *execution, const struct bound_table *target,
                                     enum ast_trigger_time time, const struct row_write *write);
 
 /* ---- batches of writes (dml/batch.c) ---- */

@@ -435,3 +435,24 @@ enum status dml_generate(struct execution *execution, const struct table_definit
     }
     return STATUS_OK;
 }
+
+/* ---- unstored columns ---- */
+
+enum status dml_decode(struct execution *execution, const struct bound_table *target,
+                       struct slice row, struct value *values) {
+    row_values(target->base->layout, row, execution->eval->arena, values);
+    return target->unstored == NULL ? STATUS_OK : exec_unstored_values(execution, target, values);
+}
+
+const struct value *dml_stored_values(struct execution *execution, const struct bound_table *target,
+                                      const struct value *values) {
+    if (target->unstored == NULL) return values;
+    const struct table_definition *definition = target->base->definition;
+    struct value *stored =
+        arena_array(execution->eval->arena, struct value, definition->column_count);
+    for (uint32_t i = 0; i < definition->column_count; i++) {
+        const struct column_definition *column = &definition->columns[i];
+        stored[i] = column_is_unstored(column) ? column->absent_value : values[i];
+    }
+    return stored;
+}

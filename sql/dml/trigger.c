@@ -16,25 +16,29 @@ enum status dml_fire(struct execution *execution, const struct trigger_row *row)
     return execution->context->fire(execution->eval->session, row);
 }
 
-static struct value *values_of(struct execution *execution, const struct table *table,
-                               struct slice row) {
-    if (row.size == 0) return NULL;
-    struct value *values =
-        arena_array(execution->eval->arena, struct value, table->layout->column_count);
-    row_values(table->layout, row, execution->eval->arena, values);
-    return values;
+static enum status values_of(struct execution *execution, const struct bound_table *target,
+                             struct slice row, struct value **values_out) {
+    *values_out = NULL;
+    if (row.size == 0) return STATUS_OK;
+    *values_out =
+        arena_array(execution->eval->arena, struct value, target->base->layout->column_count);
+    return dml_decode(execution, target, row, *values_out);
 }
 
-enum status dml_fire_write(struct execution *execution, const struct table *table,
+enum status dml_fire_write(struct execution *execution, const struct bound_table *target,
                            enum ast_trigger_time time, const struct row_write *write) {
     static const enum ast_trigger_event events[] = {
         [ROW_INSERT] = AST_ON_INSERT, [ROW_UPDATE] = AST_ON_UPDATE, [ROW_DELETE] = AST_ON_DELETE};
     if (!dml_has_triggers(execution)) return STATUS_OK;
-    const struct trigger_row row = {.table = table,
+    struct value *old, *new;
+    enum status status = values_of(execution, target, write->old_row, &old);
+    if (status == STATUS_OK) status = values_of(execution, target, write->row, &new);
+    if (status != STATUS_OK) return status;
+    const struct trigger_row row = {.table = target->base,
                                     .time = time,
                                     .event = events[write->kind],
-                                    .old = values_of(execution, table, write->old_row),
-                                    .new = values_of(execution, table, write->row),
+                                    .old = old,
+                                    .new = new,
                                     .arena = execution->eval->arena};
     return execution->context->fire(execution->eval->session, &row);
 }

@@ -204,8 +204,16 @@ struct index_seek {
 };
 MUST_USE enum status exec_index_seek(struct execution *execution, const struct index_seek *seek,
                                      uint32_t count, struct access_interval *points);
-/* Unpacks a row that a scan returned into the slots. */
-void exec_load_row(struct execution *execution, const struct plan_scan *plan, struct slice row);
+/* Unpacks a row that a scan returned into the slots, and evaluates the scan's filter on it. */
+MUST_USE enum status exec_load_row(struct execution *execution, const struct plan_scan *plan,
+                                   struct slice row, bool *passes_out);
+/* These two compute the unstored VIRTUAL columns of a table whose `unstored` is not NULL. The first
+ * fills the slots of those that the statement reads. The second fills all of them in `values`,
+ * which is a whole row of a table that the statement writes (BIND-UNSTORED-2). */
+MUST_USE enum status exec_unstored_slots(struct execution *execution,
+                                         const struct bound_table *table);
+MUST_USE enum status exec_unstored_values(struct execution *execution,
+                                          const struct bound_table *table, struct value *values);
 
 void exec_free_temporaries_slow(struct execution *execution);
 /* Frees the values that expressions allocated for the current row. The consumer of an operator's

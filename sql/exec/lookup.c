@@ -233,9 +233,8 @@ static enum status next_inner(struct lookup_stage *self, struct execution *execu
             if (status != STATUS_OK) return exec_report_failure(execution, status);
         }
         const struct scan_row *row = &self->inner.rows[self->inner_at++];
-        exec_load_row(execution, plan, row->bytes);
         bool passes;
-        enum status status = exec_conditions(execution, plan->filter, plan->filter_count, &passes);
+        enum status status = exec_load_row(execution, plan, row->bytes, &passes);
         if (status == STATUS_OK) status = exec_yield(execution);
         if (status != STATUS_OK) return status;
         if (!passes) {
@@ -292,8 +291,7 @@ static enum status next_unmatched(struct lookup_stage *self, struct execution *e
 static enum status try_pair(struct lookup_stage *self, struct execution *execution,
                             struct slice inner, bool *passes_out) {
     const struct plan_scan *plan = self->stage.node->inner->scan;
-    exec_load_row(execution, plan, inner);
-    enum status status = exec_conditions(execution, plan->filter, plan->filter_count, passes_out);
+    enum status status = exec_load_row(execution, plan, inner, passes_out);
     if (status != STATUS_OK || !*passes_out) return status;
     return exec_join_passes(execution, self->stage.node, passes_out);
 }

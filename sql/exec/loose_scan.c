@@ -240,9 +240,8 @@ static enum status loose_next(struct stage *stage, struct execution *execution) 
             status = batch_fetch(self, execution);
             continue;
         }
-        exec_load_row(execution, plan, self->batch.rows[self->at++].bytes);
         bool passes;
-        status = exec_conditions(execution, plan->filter, plan->filter_count, &passes);
+        status = exec_load_row(execution, plan, self->batch.rows[self->at++].bytes, &passes);
         if (status != STATUS_OK || passes) return status;
         status = exec_yield(execution);
     }

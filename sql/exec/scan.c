@@ -214,11 +214,18 @@ static enum status scan_fetch(struct scan_stage *self, struct execution *executi
     return status == STATUS_END ? STATUS_END : exec_report_failure(execution, status);
 }
 
-void exec_load_row(struct execution *execution, const struct plan_scan *plan, struct slice row) {
+enum status exec_load_row(struct execution *execution, const struct plan_scan *plan,
+                          struct slice row, bool *passes_out) {
     row_scatter(plan->output, row, plan->output_slots, execution->eval->arena, execution->slots);
     if (plan->row_slot != UINT32_MAX) {
         execution->slots[plan->row_slot] = value_of_string(row, COLLATION_BINARY);
     }
+    *passes_out = false;
+    if (plan->bound->unstored != NULL) {
+        enum status status = exec_unstored_slots(execution, plan->bound);
+        if (status != STATUS_OK) return status;
+    }
+    return exec_conditions(execution, plan->filter, plan->filter_count, passes_out);
 }
 
 static enum status scan_stage_next(struct stage *stage, struct execution *execution) {
@@ -234,9 +241,8 @@ static enum status scan_stage_next(struct stage *stage, struct execution *execut
             if (status != STATUS_OK) return status;
         }
         const struct scan_row *row = &self->batch.rows[self->at++];
-        exec_load_row(execution, plan, row->bytes);
         bool passes;
-        status = exec_conditions(execution, plan->filter, plan->filter_count, &passes);
+        status = exec_load_row(execution, plan, row->bytes, &passes);
         bool is_preview = self->batch.ends_with_preview && self->at == self->batch.count;
         if (stage->source != NULL)
             self->source = (struct scan_source){self->is_open ? self->scan : NULL, *row};

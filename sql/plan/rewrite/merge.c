@@ -257,7 +257,8 @@ static void forget_columns(struct planner *planner, const struct merged_table *m
         struct bound_table *table = select->tables[i];
         for (uint32_t c = 0; c < table->column_count; c++) {
             const struct bound_column *column = table->columns[c];
-            bool is_needed = column == NULL || plan_merged_select(planner, table) != NULL ||
+            bool is_needed = column == NULL || column->is_input ||
+                             plan_merged_select(planner, table) != NULL ||
                              (needed[column->slot / 64] >> column->slot % 64 & 1) != 0;
             if (!is_needed) table->columns[c] = NULL;
         }

@@ -166,7 +166,7 @@ static void scan_prune(struct pruning *pruning, struct plan_scan *scan) {
     for (uint32_t i = 0; i < scan->column_count; i++) {
         struct bound_column *column = scan->columns[i];
         if (column == NULL) continue;
-        if (has_slot(pruning->read, column->slot))
+        if (column->is_input || has_slot(pruning->read, column->slot))
             pruned.columns[pruned.column_count++] = column;
         else
             slots_set(pruning->dropped, column->slot);
