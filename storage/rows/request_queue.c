@@ -34,7 +34,7 @@ struct request *request_take(struct request_queue *queue, const struct message *
     request->id = queue->next_id++;
     request->writer_slot = WRITER_NONE;
     request->queued_slot = WRITER_NONE;
-    request->is_last_try = false;
+    request->is_last_try = request->is_counted = false;
     request->since_us = 0;
     request->wait = REQUEST_RUNNING;
     list_push_last(&queue->all, &request->all_link);

@@ -42,6 +42,8 @@ struct request {
     /* Whether the request's short wait for a lock or for memory has timed out. It runs once more
      * and must not wait again. */
     bool is_last_try;
+    /* Whether a later ROLL_BACK has already counted this queued UNLOCK (X2). */
+    bool is_counted;
     uint64_t since_us;       /* when it first waited for memory */
     struct deadline timeout; /* limits a wait in state REQUEST_OUTCOME */
     /* The writer slot of the transaction whose earlier request this one waited for (PARTICIPANT-2),

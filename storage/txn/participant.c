@@ -219,6 +219,14 @@ static struct run_end unlock_confirm(struct run *run) {
     return run_done();
 }
 
+/* Like txn_enter, for an UNLOCK whose request number a later ROLL_BACK may have counted already. */
+static enum status unlock_enter(struct run *run, const struct txn_request *request) {
+    if (run->request == NULL || !run->request->is_counted) return txn_enter(run, request);
+    run->txn = participant_find(run->shard, request->id);
+    if (run->txn == NULL || run->txn->machine.state != TXN_ACTIVE) return STATUS_WRONG_ORDER;
+    return run->txn->suspended != NULL ? STATUS_END : STATUS_OK;
+}
+
 struct run_end participant_on_unlock(struct run *run) {
     if (run->message->header.request_id != 0) return unlock_confirm(run);
     const struct unlock *unlock = &run->message->unlock;
@@ -226,7 +234,7 @@ struct run_end participant_on_unlock(struct run *run) {
                                         .request_number = unlock->request_number,
                                         .lock_round = unlock->lock_round};
     if (unlock->txn_number == 0) return run_done();
-    enum status status = txn_enter(run, &request);
+    enum status status = unlock_enter(run, &request);
     if (status == STATUS_END) return (struct run_end){RUN_WAIT_TRANSACTION, run->txn->slot};
     /* An UNLOCK has no reply. The SQL daemon notices the error when the transaction's next request
      * is refused too. */
@@ -287,11 +295,19 @@ static uint32_t txn_arrived_count(const struct shard_txn *txn) {
 }
 
 /* Returns whether a waiting request stays when a ROLL_BACK arrives. An earlier ROLL_BACK still
- * needs its reply, and a non-locking read may belong to an outer statement that continues. */
+ * needs its reply, and a non-locking read may belong to an outer statement that continues. An
+ * UNLOCK must still release its locks, because the SQL daemon does not send it again (X15). */
 static bool request_survives_roll_back(const struct request *request) {
     const struct message *message = request->message;
+    if (message->header.kind == MESSAGE_UNLOCK) return message->header.request_id == 0;
     if (message->header.kind == MESSAGE_READ) return message->read.lock_mode == LOCK_NONE;
     return message->header.kind == MESSAGE_ROLL_BACK;
+}
+
+/* Notes that a ROLL_BACK counts a waiting request. An old duplicate is not counted, so that it is
+ * still refused when it runs (X2). */
+static void request_count_waiting(const struct shard_txn *txn, struct request *request) {
+    request->is_counted |= message_request_number(request->message) > txn->request_count;
 }
 
 /* Cancels the transaction's waiting requests that lock or write. A ROLL_BACK is sent when its
@@ -299,10 +315,12 @@ static bool request_survives_roll_back(const struct request *request) {
 static void roll_back_end_waits(struct run *run) {
     struct shard_txn *txn = run->txn;
     struct request_queue *requests = &run->shard->participants->requests;
+    request_count_waiting(txn, txn->suspended);
     if (!request_survives_roll_back(txn->suspended))
         txn_refuse_suspended(run->shard, txn, STATUS_CANCELLED, run->out);
     LIST_EACH(link, &txn->queued) {
         struct request *request = CONTAINER_OF(link, struct request, link);
+        request_count_waiting(txn, request);
         if (request_survives_roll_back(request)) continue;
         shard_refuse(run->shard, request->message, STATUS_CANCELLED, run->out);
         request_give(requests, request);

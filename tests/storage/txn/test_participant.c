@@ -618,9 +618,9 @@ Test(participant, an_unlock_that_waits_for_an_undo_is_counted_by_the_next_undo) 
     world_close(world);
 }
 
-Test(participant, a_retraction_is_confirmed_only_after_its_last_step) {
+/* Transaction 5 has written 5,000 rows with tentative locks, in its first five requests. */
+static struct shard_world *world_with_tentative_writes(void) {
     struct shard_world *world = world_with_table(1, 1);
-    const struct lock_table *locks = world_shard(world, 0, 1)->locks;
     for (uint32_t i = 0; i < 5; i++) {
         cr_assert_eq(world_ask(world, put_many(world, 1000 * i, 1000))->written.status, STATUS_OK);
         struct message *put = put_many(world, 1000 * i, 1000);
@@ -630,6 +630,26 @@ Test(participant, a_retraction_is_confirmed_only_after_its_last_step) {
         put->write.statement_number = put->write.lock_round = 1;
         cr_assert_eq(world_ask(world, put)->written.status, STATUS_OK);
     }
+    return world;
+}
+
+Test(participant, an_undo_cancels_neither_a_queued_nor_a_running_retraction) {
+    for (uint32_t is_queued = 0; is_queued <= 1; is_queued++) {
+        struct shard_world *world = world_with_tentative_writes();
+        world_send(world, roll_back(world, 6, 1));
+        if (!is_queued) world_run(world);
+        send_unlock(world, 7, 1);
+        world_send(world, roll_back(world, 8, 1));
+        world_run(world);
+        cr_assert_eq(lock_count(world_shard(world, 0, 1)->locks), 0);
+        cr_assert_eq(world_commit(world, 1, 5, 8), STATUS_OK);
+        world_close(world);
+    }
+}
+
+Test(participant, a_retraction_is_confirmed_only_after_its_last_step) {
+    struct shard_world *world = world_with_tentative_writes();
+    const struct lock_table *locks = world_shard(world, 0, 1)->locks;
     cr_assert_eq(world_ask(world, roll_back(world, 6, 1))->done.status, STATUS_OK);
     struct message *early = send_confirm(world, 7);
     world_run(world);
