@@ -232,33 +232,41 @@ bool privilege_gives_role(struct session *session, struct slice user, struct sli
     return false;
 }
 
-static bool names_database(const struct account *account, struct slice database) {
-    for (uint32_t i = 0; i < account->table_count; i++)
-        if (slice_equal(account->tables[i].database, database)) return true;
+/* Returns whether the account has a grant on a routine or column in the database, or one of the
+ * privileges `on_table` on one of its tables. */
+static bool names_database(const struct account *account, struct slice database,
+                           uint64_t on_table) {
+    for (uint32_t i = 0; i < account->table_count; i++) {
+        const struct account_table *table = &account->tables[i];
+        bool is_enough = (table->privileges & on_table) != 0 || table->column_count > 0;
+        if (is_enough && slice_equal(table->database, database)) return true;
+    }
     for (uint32_t i = 0; i < account->routine_count; i++)
         if (slice_equal(account->routines[i].database, database)) return true;
     return false;
 }
 
-static bool holds_in_database(struct session *session, struct slice database, uint64_t enough) {
+static bool holds_in_database(struct session *session, struct slice database, uint64_t enough,
+                              uint64_t on_table) {
     if (catalog_is_virtual(database)) return true;
     const struct holders holders = holders_of(session);
     if ((database_privileges(&holders, database) & enough) != 0) return true;
     for (uint32_t i = 0; i < holders.count; i++)
-        if (names_database(holders.items[i], database)) return true;
+        if (names_database(holders.items[i], database, on_table)) return true;
     return false;
 }
 
 bool privilege_any_in_database(struct session *session, struct slice database) {
-    return holds_in_database(session, database, operations_of(PRIVILEGE_DATABASE));
+    return holds_in_database(session, database, operations_of(PRIVILEGE_DATABASE), UINT64_MAX);
 }
 
 bool privilege_sees_database(struct session *session, struct slice database) {
     /* As in MySQL, GRANT OPTION makes a database visible if it is held on that database, but not if
      * it is held globally. */
     uint64_t option = PRIVILEGE(GRANT) & ~privilege_global(session);
-    return holds_in_database(
-        session, database, operations_of(PRIVILEGE_DATABASE) | PRIVILEGE(SHOW_DATABASES) | option);
+    return holds_in_database(session, database,
+                             operations_of(PRIVILEGE_DATABASE) | PRIVILEGE(SHOW_DATABASES) | option,
+                             UINT64_MAX);
 }
 
 /* ---- checks ---- */
@@ -314,8 +322,15 @@ enum status privilege_check_describe(struct session *session, struct slice datab
     return privilege_check_table(session, PRIVILEGE(SELECT), database, table);
 }
 
-enum status privilege_check_use(struct session *session, struct slice database) {
+enum status privilege_check_listing(struct session *session, struct slice database) {
     if (privilege_any_in_database(session, database)) return STATUS_OK;
+    return privilege_check_database(session, PRIVILEGES_ALL, database);
+}
+
+enum status privilege_check_use(struct session *session, struct slice database) {
+    const uint64_t on_table = ~PRIVILEGE(GRANT);
+    if (holds_in_database(session, database, operations_of(PRIVILEGE_DATABASE), on_table))
+        return STATUS_OK;
     return privilege_check_database(session, PRIVILEGES_ALL, database);
 }
 

@@ -100,6 +100,9 @@ MUST_USE enum status privilege_check_columns(struct session *session, uint64_t n
 MUST_USE enum status privilege_check_database(struct session *session, uint64_t needed,
                                               struct slice database);
 /* Fails with ER_DBACCESS_DENIED_ERROR (1044) unless privilege_any_in_database holds. */
+MUST_USE enum status privilege_check_listing(struct session *session, struct slice database);
+/* The check for USE and SHOW CREATE DATABASE. It is like privilege_check_listing, but GRANT OPTION
+ * alone on a table is not enough, as in MySQL. */
 MUST_USE enum status privilege_check_use(struct session *session, struct slice database);
 /* Checks the privileges for DESCRIBE, SHOW COLUMNS and SHOW INDEX. */
 MUST_USE enum status privilege_check_describe(struct session *session, struct slice database,

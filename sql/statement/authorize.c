@@ -29,7 +29,7 @@ static enum status on_database(struct session *session, uint64_t needed, struct 
 static enum status any_in_database(struct session *session, struct slice written) {
     struct slice database;
     enum status status = catalog_database(session, written, &database);
-    return status == STATUS_OK ? privilege_check_use(session, database) : status;
+    return status == STATUS_OK ? privilege_check_listing(session, database) : status;
 }
 
 /* Checks privileges on a table or view of the dictionary, even if a temporary table hides its name.
