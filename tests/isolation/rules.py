@@ -280,7 +280,12 @@ def no_deleted_row_locks(divergence):
     ended = {case.steps[i].connection for i in sent if "COMMIT" in case.steps[i].sql or case.is_autocommit(case.steps[i].connection)}
     has_deletion = any(case.steps[i].connection in ended and re.match(r"DELETE|REPLACE|UPDATE \w SET (id|u|k|t_id)", case.steps[i].statement)
                        and re.fullmatch(r"ok [1-9]\d*", outcomes[i]) for i in sent if i in outcomes)
-    return has_deletion and any(is_gone(divergence.tessera, wait) for wait in divergence.waits if wait.step in divergence.early | divergence.late)
+    waits = [wait for wait in divergence.waits if wait.step in divergence.early | divergence.late]
+    if not has_deletion or not waits:
+        return False
+    # A later statement may insert the row again, so the case is also played without the statements after the divergence.
+    return any(is_gone(divergence.tessera, wait) for wait in waits) or any(
+        is_gone(divergence.play_on_mysql(ending_after(divergence, [case.steps[i] for i in sent])), wait) for wait in waits)
 
 
 def is_gone(trace, wait):

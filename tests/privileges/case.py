@@ -25,7 +25,7 @@ DATABASES = ("app_1", "appx1", "bank")  # As a pattern in a GRANT, the first nam
 SPARE_DATABASE = "app_2"
 OBJECT_NAME = re.compile(r"\b(?:[tvfpge]\d|col_\w)\b")  # Matches a table, view, function, procedure, trigger, event or column.
 
-OK, NO_ROWS, LOST = "ok", "no rows", "lost"
+OK, NO_ROWS, LOST, ENDLESS_EVENT = "ok", "no rows", "lost", "the event never ends"
 NO_SUCH_TABLE = 1146
 RECONNECT = "reconnect"
 READS = re.compile(r"(USE \w+; )?(SELECT|SHOW|DESCRIBE|EXPLAIN|TABLE|WITH|CHECK|CHECKSUM|HANDLER|LOCK|USE)\b")

@@ -3,7 +3,7 @@ import dataclasses
 import functools
 
 import experiments
-from case import LOST, Case, is_error
+from case import ENDLESS_EVENT, LOST, Case, is_error
 from rules import DENIALS, Difference, number_of, rule_for
 
 
@@ -78,6 +78,8 @@ def judge(case, mysql, tessera, retries=recorded_retries):
 def compare(mysql_server, tessera_server, case):
     """Plays the case on both servers and returns the Verdict. Losing the connection to Tessera is a fault at any step."""
     mysql = mysql_server.play(case)
+    if ENDLESS_EVENT in mysql:  # MySQL's scheduler occasionally misses an event, which leaves nothing to compare with.
+        mysql = mysql_server.play(case)
     if LOST in mysql:
         raise RuntimeError(f"MySQL was lost in this case:\n{case.text()}")
     tessera = tessera_server.play(case)

@@ -13,6 +13,7 @@ from shared import SqlError
 
 DATA_PRIVILEGES = {"SELECT", "INSERT", "UPDATE", "DELETE"}
 EXPLAINS_VIEW = re.compile(r"EXPLAIN .*\.v\d")
+CREATES_TRIGGER = re.compile(r"^CREATE (DEFINER = \w+ )?TRIGGER ")
 TABLE_GRANT = re.compile(r"GRANT .* ON `(\w+)`\.`(\w+)` TO")
 SHOWS_GRANTS = re.compile(r"GRANTS|_PRIVILEGES|_ROLES?\b|^SET ROLE")
 
@@ -242,6 +243,15 @@ def failed_statements(mysql, difference):
     return after_steps(mysql, difference, (step for step, outcome in played if not is_error(outcome)))
 
 
+def failed_trigger(mysql, difference):
+    """The triggers are left out. If MySQL's error then goes away, a trigger has caused it, and the outcome says so.
+    An outcome omits the names that the statement has too, so it may hide that the error concerns a table of the trigger."""
+    if not (is_error(difference.mysql) and is_error(difference.tessera) and difference.follows(CREATES_TRIGGER.pattern)):
+        return None
+    steps = (step for step in difference.case.steps[:difference.at] if not CREATES_TRIGGER.match(step.sql))
+    return None if after_steps(mysql, difference, steps) == difference.mysql else f"{difference.mysql} trigger"
+
+
 EXPERIMENTS = {
     "stale-caches": stale_caches,
     "roles-as-grants": roles_as_grants,
@@ -253,6 +263,7 @@ EXPERIMENTS = {
     "explain-runs-functions": explain_runs_functions,
     "views-marked-invalid": views_marked_invalid,
     "failed-statements": failed_statements,
+    "failed-trigger": failed_trigger,
 }
 
 

@@ -2,7 +2,7 @@
 import re
 import time
 
-from case import ADMIN, DATABASES, LOST, NO_ROWS, NO_SUCH_TABLE, OBJECT_NAME, OK, RECONNECT, ROLES, SPARE_ACCOUNTS, SPARE_DATABASE, USERS
+from case import ADMIN, DATABASES, ENDLESS_EVENT, LOST, NO_ROWS, NO_SUCH_TABLE, OBJECT_NAME, OK, RECONNECT, ROLES, SPARE_ACCOUNTS, SPARE_DATABASE, USERS
 from shared import Connection, SqlError
 
 EVENT_SECONDS_MAX = 60
@@ -84,7 +84,7 @@ class Server:
             self.disconnect(self.stale_sessions(step))
         if step.runs_event:
             if not self.await_events():
-                return "the event never ends"
+                return ENDLESS_EVENT
             answer = list(self.table_rows() ^ before)
         return outcome_of_rows(answer, step.sql) if isinstance(answer, list) else OK
 

@@ -103,6 +103,7 @@ def both_refuse(difference):
         return False
     names_no_more = names_of(difference.tessera) <= names_of(difference.mysql)
     has_reached_object = names_of(difference.mysql) or mysql == ACCOUNT_DENIED  # That error means that a view's definer is missing.
+    has_reached_object = has_reached_object or mysql == VIEW_INVALID and ".v" not in difference.step.sql  # A program uses the view.
     if has_reached_object and difference.may_run_others and not names_no_more:
         # A stored program failed. The servers may check its tables in another order, but neither may name what is inside a view.
         names_no_more = all(difference.follows(rf"^CREATE .*(FUNCTION|PROCEDURE|TRIGGER) \S+ .*\.{name}\b")
