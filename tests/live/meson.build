@@ -31,6 +31,7 @@ live_tests = {
     'limits/quotas': [],
     'limits/yielding': ['extended'],
     'schema/alter_table': [],
+    'schema/alter_under_load': ['extended'],
     'schema/exchange_partition': [],
     'schema/foreign_keys': ['extended'],
     'schema/metadata_locks': [],

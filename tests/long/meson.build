@@ -14,6 +14,7 @@ foreach script : [
     'mariadb.py',
     'mediawiki.py',
     'memory.py',
+    'online_alter.py',
     'plans.py',
     'privileges.sh',
     'schemas.py',
