@@ -208,6 +208,14 @@ struct ddl_copying {
     uint32_t copy_id;
     /* The daemon's registration number at the time when it requested the change. */
     uint32_t incarnation;
+    uint32_t version; /* The dictionary version of the step that waits for the caller. */
+};
+
+/* A key that two rows have, so that a new unique index cannot be built. */
+struct ddl_duplicate {
+    struct arena *arena;     /* The caller sets this arena, which receives the two texts. */
+    struct slice index_name; /* Empty unless a duplicate was found. */
+    struct slice key;        /* The key's values as text, separated by '-'. */
 };
 
 struct ddl_rename {
@@ -232,7 +240,11 @@ struct ddl_quota {
 struct ddl_change {
     enum ddl_kind kind;
     struct slice database, name;
-    /* For DDL_RENAME_TABLE, the renames, which are applied in order and atomically. */
+    /* For DDL_LIST, the changes, which are made atomically. */
+    const struct pack_change *parts;
+    uint32_t part_count;
+    /* For DDL_RENAME_TABLE, the renames, which are applied in order and atomically. For an ALTER
+     * TABLE, its RENAME TO if it has one. */
     const struct ddl_rename *renames;
     const struct ddl_moved *moved; /* Parallel to `renames`, or NULL. */
     uint32_t rename_count;
@@ -262,6 +274,11 @@ struct ddl_change {
      * This change therefore fails with LOCK_NOWAIT instead of queueing for long after other
      * changes. */
     uint8_t holds_lock;
+    /* The change commits only after cluster_ddl has returned BUSY and the caller has continued it.
+     */
+    uint8_t confirms;
+    /* Receives the cause if a new unique index meets a duplicate. It may be NULL. */
+    struct ddl_duplicate *duplicate_out;
     uint8_t ignores_kill; /* KILL does not interrupt the change. Only a shutdown does. */
     /* Once the request is sent, the call waits for an unreachable controller without a limit. */
     uint8_t waits_for_controller;

@@ -187,6 +187,20 @@ void dictionary_answer(struct controller *controller, const struct message_heade
 MUST_USE enum status ddl_decide(struct decision *decision, const struct message *request,
                                 uint32_t *refused_out);
 
+/* ---- requests with a list of changes (ddl_list.c) ---- */
+
+/* An iterator over the changes of a request. A request that is not a DDL_LIST has one change. */
+struct ddl_parts {
+    const struct ddl *request;
+    struct reader reader;
+    uint32_t count; /* The number of changes so far. */
+};
+struct ddl_parts ddl_parts_of(const struct ddl *request);
+/* Returns the next change in the form of a request of its own, or false after the last one. */
+bool ddl_parts_next(struct ddl_parts *parts, struct ddl *part_out);
+/* Adds all changes of the request to the decision, or refuses it and adds none. */
+MUST_USE enum status ddl_list_decide(struct decision *decision, const struct ddl *request);
+
 /* ---- sending the dictionary to SQL daemons (dictionary_push.c) ---- */
 
 /* Sends the entries that a decision changes. Call it before the decision is applied. Returns false

@@ -51,20 +51,6 @@ static enum status ddl_drop_database(const struct ddl_run *run) {
     return STATUS_OK;
 }
 
-static enum status ddl_drop_table(const struct ddl_run *run) {
-    const struct meta_table *table =
-        dictionary_table(run->dictionary, run->ddl->database, run->ddl->name);
-    if (table == NULL) return STATUS_NOT_FOUND;
-    decision_next_version(run->decision);
-    decision_drop_table(run->decision, table);
-    /* A DROP TABLE request uses its `definition` field to name the dictionary object that holds the
-     * table's triggers. Drop that object too. */
-    struct slice key = object_key(run->decision->arena, run->ddl->database, run->ddl->definition);
-    if (run->ddl->definition.size > 0 && slice_map_find(&run->dictionary->objects, key) != NULL)
-        decision_drop_object(run->decision, key);
-    return STATUS_OK;
-}
-
 /* A table and the name that it has after the renames so far, within one RENAME statement. */
 struct renamed {
     const struct meta_table *table;
@@ -273,41 +259,10 @@ static enum status ddl_rename_table(const struct ddl_run *run) {
     return STATUS_OK;
 }
 
-static const struct meta_object *object_of(const struct ddl_run *run) {
-    return object_named(run, run->ddl->database, run->ddl->name);
-}
-
-/* Creates or replaces an object. A request with an empty name replaces the database's own
- * definition. */
-static enum status ddl_put_object(const struct ddl_run *run) {
-    const struct ddl *ddl = run->ddl;
-    if (!database_exists(run, ddl->database)) return STATUS_NOT_FOUND;
-    const struct meta_object *before = object_of(run);
-    bool is_new = ddl->ddl_kind == DDL_ADD_OBJECT;
-    if (is_new ? before != NULL : object_is_outdated(run, before)) return STATUS_OLD_SCHEMA;
-    decision_next_version(run->decision);
-    if (ddl->name.size == 0)
-        decision_put_database(run->decision, ddl->database, ddl->definition);
-    else
-        decision_put_object(run->decision,
-                            object_key(run->decision->arena, ddl->database, ddl->name),
-                            ddl->definition);
-    return STATUS_OK;
-}
-
-static enum status ddl_drop_object(const struct ddl_run *run) {
-    const struct meta_object *object = object_of(run);
-    if (object_is_outdated(run, object)) return STATUS_OLD_SCHEMA;
-    if (object == NULL) return STATUS_NOT_FOUND;
-    decision_next_version(run->decision);
-    decision_drop_object(run->decision, object->key);
-    return STATUS_OK;
-}
-
 /* Returns whether the foreign keys of child tables can forbid this kind of DDL. */
 static bool kind_concerns_children(uint8_t kind) {
-    return kind == DDL_DROP_TABLE || kind == DDL_TRUNCATE_TABLE || kind == DDL_ALTER_TABLE ||
-           kind == DDL_REBUILD_TABLE || kind == DDL_EXCHANGE_PARTITION;
+    return kind == DDL_TRUNCATE_TABLE || kind == DDL_ALTER_TABLE || kind == DDL_REBUILD_TABLE ||
+           kind == DDL_EXCHANGE_PARTITION;
 }
 
 static enum status ddl_carry_out(struct decision *decision, const struct message *request,
@@ -323,11 +278,13 @@ static enum status ddl_carry_out(struct decision *decision, const struct message
     case DDL_REBUILD_TABLE:
     case DDL_TRUNCATE_TABLE: return job_begin(decision, request);
     case DDL_EXCHANGE_PARTITION: return exchange_begin(decision, request);
-    case DDL_DROP_TABLE: return ddl_drop_table(&run);
     case DDL_RENAME_TABLE: return ddl_rename_table(&run);
     case DDL_ADD_OBJECT:
-    case DDL_PUT_OBJECT: return ddl_put_object(&run);
-    case DDL_DROP_OBJECT: return ddl_drop_object(&run);
+    case DDL_PUT_OBJECT:
+    case DDL_DROP_OBJECT:
+    case DDL_DROP_TABLE:
+    case DDL_REQUIRE_TABLE:
+    case DDL_LIST: return ddl_list_decide(decision, run.ddl);
     case DDL_FILLED:
     /* This is a SQL daemon's backfill result for a schema change that has already ended. */
     case DDL_UNFILLABLE: return STATUS_ABORTED;

@@ -216,12 +216,20 @@ static bool kind_is_job(uint8_t kind) {
 /* Returns whether a DDL request may overtake the running schema change (DICTIONARY-2). Dropping an
  * object may, because the object may be a table lock that the change waits for. Writing an account
  * may, because no schema change reads or writes accounts. */
-static bool may_pass_job(const struct ddl *ddl) {
+static bool part_may_pass_job(const struct ddl *ddl) {
     const struct slice prefix = SLICE_LITERAL(ACCOUNT_OBJECT_PREFIX);
     if (ddl->ddl_kind == DDL_DROP_OBJECT) return true;
     return (ddl->ddl_kind == DDL_PUT_OBJECT || ddl->ddl_kind == DDL_ADD_OBJECT) &&
            ddl->name.size > prefix.size &&
            slice_equal(slice_part(ddl->name, 0, prefix.size), prefix);
+}
+
+static bool may_pass_job(const struct ddl *request) {
+    struct ddl_parts parts = ddl_parts_of(request);
+    struct ddl part;
+    while (ddl_parts_next(&parts, &part))
+        if (!part_may_pass_job(&part)) return false;
+    return true;
 }
 
 /* Returns the first queued request that may be decided now (DICTIONARY-2), or NULL. */

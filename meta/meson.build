@@ -3,6 +3,7 @@ meta_sources = files(
     'constraint.c',
     'controller.c',
     'ddl.c',
+    'ddl_list.c',
     'decision.c',
     'dictionary.c',
     'dictionary_push.c',

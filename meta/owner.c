@@ -178,6 +178,8 @@ static bool growth_of(const struct decision *decision, const struct ddl *ddl,
     case DDL_PUT_OBJECT:
         growth_out->kind = ddl->name.size == 0 ? OWNER_OF_DATABASE : OWNER_OF_OBJECT;
         break;
+    case DDL_LIST:
+    case DDL_REQUIRE_TABLE:
     case DDL_DROP_DATABASE:
     case DDL_DROP_TABLE:
     case DDL_DROP_OBJECT:
@@ -199,14 +201,21 @@ static bool growth_of(const struct decision *decision, const struct ddl *ddl,
 
 enum ddl_excess owner_check(const struct decision *decision, const struct ddl *ddl) {
     const struct owner_ledger *ledger = &decision->state->ledger;
-    struct growth growth = {0};
-    if (!growth_of(decision, ddl, &growth)) return DDL_EXCEEDS_NOTHING;
     const struct owner *owner = slice_map_find(&ledger->owners, ddl->owner);
-    const struct owner_record *record = record_find(decision->state, growth.kind, growth.key);
-    uint64_t own_bytes = (owner == NULL ? 0 : owner->bytes) + growth.cost;
-    uint64_t all_bytes = ledger->bytes + growth.cost;
-    if (record != NULL) all_bytes -= record->cost;
-    if (record != NULL && record->owner == owner) own_bytes -= record->cost;
+    uint64_t own_bytes = owner == NULL ? 0 : owner->bytes, all_bytes = ledger->bytes;
+    struct ddl_parts parts = ddl_parts_of(ddl);
+    struct ddl part;
+    bool grows = false;
+    while (ddl_parts_next(&parts, &part)) {
+        struct growth growth = {0};
+        if (!growth_of(decision, &part, &growth)) continue;
+        const struct owner_record *record = record_find(decision->state, growth.kind, growth.key);
+        uint64_t cost_before = record == NULL ? 0 : record->cost;
+        grows = true;
+        all_bytes += growth.cost - cost_before;
+        own_bytes += growth.cost - (record != NULL && record->owner == owner ? cost_before : 0);
+    }
+    if (!grows) return DDL_EXCEEDS_NOTHING;
     if (all_bytes > ddl->all_bytes_max) return DDL_EXCEEDS_TOTAL;
     return own_bytes > ddl->owner_bytes_max ? DDL_EXCEEDS_SHARE : DDL_EXCEEDS_NOTHING;
 }
@@ -240,9 +249,13 @@ static void sweep_vacant(struct decision *decision) {
 }
 
 void owner_charge(struct decision *decision, const struct ddl *ddl) {
-    struct growth growth = {0};
-    if (growth_of(decision, ddl, &growth))
-        record_put(decision, growth.kind, growth.key, ddl->owner);
+    struct ddl_parts parts = ddl_parts_of(ddl);
+    struct ddl part;
+    while (ddl_parts_next(&parts, &part)) {
+        struct growth growth = {0};
+        if (growth_of(decision, &part, &growth))
+            record_put(decision, growth.kind, growth.key, ddl->owner);
+    }
     sweep_vacant(decision);
 }
 

@@ -37,6 +37,12 @@ enum ddl_kind {
      * must be copied, BUSY carries the id of the table's replacement, and the partition's
      * replacement has the next id. */
     DDL_EXCHANGE_PARTITION = 14,
+    /* Makes all changes of a list of struct pack_change, or none. Each has the kind DDL_DROP_TABLE,
+     * DDL_PUT_OBJECT, DDL_ADD_OBJECT, DDL_DROP_OBJECT or DDL_REQUIRE_TABLE. */
+    DDL_LIST = 20,
+    /* Changes nothing, but fails its list with OLD_SCHEMA if the table is missing or has changed
+     * since `based_on`. */
+    DDL_REQUIRE_TABLE = 21,
 };
 
 /* The largest table definition or other dictionary entry. The dictionary is sent in parts of about
@@ -52,6 +58,9 @@ enum ddl_kind {
  *     holds_lock   The requester has locked the table. It gets LOCK_NOWAIT instead of queueing
  *                  for long, because an earlier change may wait for sessions that it blocks.
  *     owner        The account whose quota the entry counts against (meta/owner.h), or empty.
+ *     rename       For an ALTER TABLE with RENAME TO, one struct pack_rename. Otherwise empty.
+ *     confirms     The change must not commit before the requester has answered a BUSY. A CREATE
+ *                  TABLE .. SELECT then fills its table, and an ALTER TABLE locks its table again.
  *
  * The reply is DDL_DONE, once the change is public on every live SQL daemon. Its `revision`
  * identifies the configuration that lists those daemons. Three replies use `table_id` specially:
@@ -70,6 +79,8 @@ enum ddl_excess { DDL_EXCEEDS_NOTHING = 0, DDL_EXCEEDS_SHARE = 1, DDL_EXCEEDS_TO
     F(bytes, database)                                                                             \
     F(bytes, name)                                                                                 \
     F(bytes, definition)                                                                           \
+    F(bytes, rename)                                                                               \
+    F(u8, confirms)                                                                                \
     F(u32, wait_s) F(u8, holds_lock) F(bytes, owner) F(u64, owner_bytes_max) F(u64, all_bytes_max)
 #define DDL_DONE_FIELDS(F)                                                                         \
     F(u8, status) F(u64, nonce) F(u32, version) F(u32, table_id) F(u64, revision)

@@ -55,6 +55,24 @@ bool unpack_rename(struct reader *reader, struct pack_rename *rename_out) {
     return !reader->failed;
 }
 
+void pack_change(struct buffer *buffer, const struct pack_change *change) {
+    buffer_append_byte(buffer, change->kind);
+    pack_u32(buffer, change->based_on);
+    pack_slice(buffer, change->database);
+    pack_slice(buffer, change->name);
+    pack_slice(buffer, change->object);
+}
+
+bool unpack_change(struct reader *reader, struct pack_change *change_out) {
+    if (reader_left(reader) == 0) return false;
+    change_out->kind = reader_u8(reader);
+    change_out->based_on = reader_u32(reader);
+    change_out->database = reader_slice(reader);
+    change_out->name = reader_slice(reader);
+    change_out->object = reader_slice(reader);
+    return !reader->failed;
+}
+
 bool unpack_point(struct reader *reader, struct slice *key_out) {
     if (reader_left(reader) == 0) return false;
     *key_out = reader_slice(reader);

@@ -33,6 +33,14 @@ struct pack_rename {
     struct slice object_name, new_object_name, object;
 };
 
+/* One change of a DDL_LIST request. Its fields have the meaning that they have in a DDL message of
+ * that kind, where `object` is called `definition`. */
+struct pack_change {
+    uint8_t kind; /* enum ddl_kind */
+    uint32_t based_on;
+    struct slice database, name, object;
+};
+
 void pack_point(struct buffer *buffer, struct slice key);
 void pack_range(struct buffer *buffer, const struct pack_range *range);
 void pack_op(struct buffer *buffer, const struct pack_op *op);
@@ -63,6 +71,8 @@ bool unpack_point(struct reader *reader, struct slice *key_out);
 bool unpack_range(struct reader *reader, struct pack_range *range_out);
 void pack_rename(struct buffer *buffer, const struct pack_rename *rename);
 bool unpack_rename(struct reader *reader, struct pack_rename *rename_out);
+void pack_change(struct buffer *buffer, const struct pack_change *change);
+bool unpack_change(struct reader *reader, struct pack_change *change_out);
 /* Reads the next write operation. An unknown kind of operation makes the reader fail. */
 bool unpack_op(struct reader *reader, struct pack_op *op_out);
 static inline bool unpack_row(struct reader *reader, struct pack_row *row_out) {

@@ -20,8 +20,7 @@
 #define META_GONE_US 10000000
 #define PUBLIC_US    10000000
 
-/* Encodes the `definition` field of the DDL message, whose format depends on the kind of change. */
-static struct slice ddl_definition(const struct ddl_change *change, struct arena *arena) {
+static struct slice ddl_renames(const struct ddl_change *change, struct arena *arena) {
     struct buffer bytes = buffer_of(arena);
     for (uint32_t i = 0; i < change->rename_count; i++) {
         const struct ddl_rename *rename = &change->renames[i];
@@ -33,6 +32,14 @@ static struct slice ddl_definition(const struct ddl_change *change, struct arena
                                            moved.object};
         pack_rename(&bytes, &packed);
     }
+    return buffer_slice(&bytes);
+}
+
+/* Encodes the `definition` field of the DDL message, whose format depends on the kind of change. */
+static struct slice ddl_definition(const struct ddl_change *change, struct arena *arena) {
+    struct buffer bytes = buffer_of(arena);
+    if (change->kind == DDL_RENAME_TABLE) return ddl_renames(change, arena);
+    for (uint32_t i = 0; i < change->part_count; i++) pack_change(&bytes, &change->parts[i]);
     if (change->kind == DDL_EXCHANGE_PARTITION) {
         pack_u32(&bytes, change->partitioned_id);
         pack_u16(&bytes, change->partition);
@@ -51,6 +58,7 @@ static void ddl_send(struct cluster *cluster, struct rpc *rpc, const struct ddl 
     message->ddl.name = arena_copy(arena, ddl->name);
     message->ddl.owner = arena_copy(arena, ddl->owner);
     message->ddl.definition = arena_copy(arena, ddl->definition);
+    message->ddl.rename = arena_copy(arena, ddl->rename);
 }
 
 /* The state of one schema change request, from its first transmission to the final reply. */
@@ -193,6 +201,8 @@ enum status cluster_ddl(struct cluster *cluster, struct waiter *waiter,
         .database = arena_copy(arena, change->database),
         .name = arena_copy(arena, change->name),
         .definition = ddl_definition(change, arena),
+        .rename = change->kind == DDL_RENAME_TABLE ? SLICE_EMPTY : ddl_renames(change, arena),
+        .confirms = change->confirms,
         .wait_s = change->wait_s,
         .holds_lock = change->holds_lock,
         .owner = arena_copy(arena, change->quota.owner),
@@ -200,15 +210,15 @@ enum status cluster_ddl(struct cluster *cluster, struct waiter *waiter,
         .all_bytes_max = change->quota.all_bytes_max,
     };
     if (change->held != NULL) schema_release(cluster, change->held);
-    bool is_too_large = call.ddl.definition.size > DEFINITION_BYTES_MAX;
+    bool is_too_large = call.ddl.definition.size + call.ddl.rename.size > DEFINITION_BYTES_MAX;
     enum status status = is_too_large ? STATUS_TOO_LARGE : ddl_run(&call);
     call_arena_give(cluster, memory);
     if (change->refused_out != NULL) *change->refused_out = call.done.table_id;
     if (status == STATUS_DENIED && change->excess_out != NULL)
         *change->excess_out = (enum ddl_excess)call.done.table_id;
     if (status == STATUS_BUSY)
-        *change->copying =
-            (struct ddl_copying){call.done.nonce, call.done.table_id, call.incarnation};
+        *change->copying = (struct ddl_copying){call.done.nonce, call.done.table_id,
+                                                call.incarnation, call.done.version};
     return status;
 }
 

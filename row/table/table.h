@@ -95,7 +95,9 @@ enum index_state {
     INDEX_PUBLIC = 0,
     INDEX_DELETE_ONLY = 1,
     INDEX_WRITE_ONLY = 2,
-    INDEX_BACKFILL = 3,
+    /* The index is complete, but its ALTER TABLE has not committed yet. Only the foreign keys that
+     * the same statement adds may read it. */
+    INDEX_BUILT = 3,
 };
 enum index_part_flag {
     INDEX_PART_DESCENDING = 1,

@@ -108,9 +108,23 @@ bool temporary_hides(const struct session *session, const struct bound_statement
 /* Sends a dictionary change to the controller and suspends the fiber until it is done. The session
  * releases its dictionary version meanwhile, and then holds the newest one. OLD_SCHEMA means that a
  * concurrent change has interfered. PUT_OBJECT and DROP_OBJECT fail in that way only if the caller
- * has set `based_on` to the dictionary version that it read. KILL does not interrupt the change if
- * the statement has already changed the dictionary. */
+ * has set `based_on` to the dictionary version that it read. A statement makes only one change, so that it is atomic. */
 MUST_USE enum status dictionary_change(struct session *session, struct ddl_change *change);
+/* The parts of a statement that changes several dictionary entries. They are in the frame's arena.
+ */
+struct dictionary_list {
+    struct session *session;
+    uint32_t version; /* The session's dictionary version when the list was begun. */
+    struct pack_change *parts;
+    uint32_t count, capacity;
+};
+struct dictionary_list dictionary_list_of(struct session *session);
+/* Appends a part, which must name another entry than the earlier ones. It copies the names. */
+void dictionary_list_add(struct dictionary_list *list, const struct pack_change *part);
+/* Returns the one change that makes all parts atomically. */
+struct ddl_change dictionary_list_change(const struct dictionary_list *list);
+/* Calls dictionary_change for that change. An empty list returns OK. */
+MUST_USE enum status dictionary_list_commit(const struct dictionary_list *list);
 /* Tells the controller the outcome of copying or validating a table's rows (cluster_ddl_copied).
  * dictionary_change returns BUSY when it leaves that work to the caller. The session holds no
  * dictionary version while it waits for the reply. */

@@ -5,6 +5,7 @@
  */
 #include "sql/catalog/catalog.h"
 
+#include "base/grow.h"
 #include "row/text/collation.h"
 #include "sql/catalog/quota.h"
 #include "sql/catalog/system_table.h"
@@ -37,7 +38,6 @@ void database_use(struct session *session, struct slice name) {
 }
 
 static enum status note_outcome(struct session *session, enum status status) {
-    if (status == STATUS_OK) session->frame->answer->has_changed_dictionary = 1;
     if (status == STATUS_UNKNOWN_OUTCOME) session_doubt(session);
     return status;
 }
@@ -51,7 +51,6 @@ enum status dictionary_change(struct session *session, struct ddl_change *change
     change->backfilled_rows = &session->stage->rows_done;
     change->held = session->schema;
     change->wait_s = session->settings->table_lock_wait_s;
-    change->ignores_kill = session->frame->answer->has_changed_dictionary;
     enum ddl_excess excess = DDL_EXCEEDS_NOTHING;
     change->quota = quota_of_dictionary(session);
     change->excess_out = &excess;
@@ -64,6 +63,31 @@ enum status dictionary_change(struct session *session, struct ddl_change *change
                             excess == DDL_EXCEEDS_SHARE ? QUOTA_EXCEEDS_SHARE
                                                         : QUOTA_EXCEEDS_TOTAL);
     return note_outcome(session, status);
+}
+
+struct dictionary_list dictionary_list_of(struct session *session) {
+    return (struct dictionary_list){.session = session, .version = schema_version(session->schema)};
+}
+
+void dictionary_list_add(struct dictionary_list *list, const struct pack_change *part) {
+    struct arena *arena = list->session->frame->arena;
+    list->parts = array_grow(arena, list->parts, list->count, &list->capacity, sizeof *list->parts);
+    struct pack_change *added = &list->parts[list->count++];
+    *added = *part;
+    added->database = arena_copy(arena, part->database);
+    added->name = arena_copy(arena, part->name);
+}
+
+struct ddl_change dictionary_list_change(const struct dictionary_list *list) {
+    return (struct ddl_change){.kind = DDL_LIST,
+                               .parts = list->parts,
+                               .part_count = list->count,
+                               .based_on = list->version};
+}
+
+enum status dictionary_list_commit(const struct dictionary_list *list) {
+    struct ddl_change change = dictionary_list_change(list);
+    return list->count == 0 ? STATUS_OK : dictionary_change(list->session, &change);
 }
 
 enum status dictionary_copied(struct session *session, const struct ddl_copying *copying,

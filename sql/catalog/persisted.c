@@ -165,17 +165,25 @@ static struct slice name_of(enum variable variable, struct arena *arena) {
     return buffer_slice(&name);
 }
 
-enum status persisted_put(struct session *session, enum variable variable,
-                          const struct value *value, enum persisted_from from) {
+void persisted_add(struct dictionary_list *list, enum variable variable, const struct value *value,
+                   enum persisted_from from) {
+    struct session *session = list->session;
     struct arena *arena = session->frame->arena;
     const struct persisted persisted = {
         .from = from, .value = *value, .stamp = random_u64(&session->server->random) | 1};
-    struct ddl_change change = {.kind = DDL_PUT_OBJECT,
-                                .database = SYSTEM_DATABASE,
-                                .name = name_of(variable, arena),
-                                .object = encode(&persisted, arena)};
-    enum status status = dictionary_change(session, &change);
-    if (status == STATUS_OK) persisted_renew(session->server, session->schema);
+    const struct pack_change part = {DDL_PUT_OBJECT, 0, SYSTEM_DATABASE, name_of(variable, arena),
+                                     encode(&persisted, arena)};
+    uint32_t place = 0;
+    while (place < list->count && !slice_equal(list->parts[place].name, part.name)) place++;
+    if (place < list->count)
+        list->parts[place] = part; /* The later value of a variable wins. */
+    else
+        dictionary_list_add(list, &part);
+}
+
+enum status persisted_commit(const struct dictionary_list *list) {
+    enum status status = dictionary_list_commit(list);
+    if (status == STATUS_OK) persisted_renew(list->session->server, list->session->schema);
     return status;
 }
 
@@ -187,25 +195,32 @@ bool persisted_has(const struct session *session, struct slice name) {
                          &bytes);
 }
 
-static enum status forget(struct session *session, enum variable variable) {
-    struct ddl_change change = {.kind = DDL_DROP_OBJECT,
-                                .database = SYSTEM_DATABASE,
-                                .name = name_of(variable, session->frame->arena)};
-    enum status status = dictionary_change(session, &change);
-    /* NOT_FOUND means that another session has already removed the value. */
-    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+static void forget_variable(struct dictionary_list *list, enum variable variable) {
+    dictionary_list_add(
+        list, &(struct pack_change){.kind = DDL_DROP_OBJECT,
+                                    .based_on = list->version,
+                                    .database = SYSTEM_DATABASE,
+                                    .name = name_of(variable, list->session->frame->arena)});
+}
+
+/* Removes the value of the variable `name`, or all values if `name` is empty, in one change. */
+static enum status forget(struct session *session, struct slice name) {
+    struct dictionary_list list = dictionary_list_of(session);
+    struct schema_cursor cursor = {0};
+    struct persisted persisted;
+    enum variable variable;
+    while (name.size == 0 &&
+           (variable = next(session->schema, &cursor, &persisted)) != VARIABLE_COUNT)
+        forget_variable(&list, variable);
+    if (name.size > 0 && persisted_has(session, name)) forget_variable(&list, variable_find(name));
+    return dictionary_list_commit(&list);
 }
 
 enum status persisted_forget(struct session *session, struct slice name) {
-    struct persisted persisted;
-    if (name.size > 0) return forget(session, variable_find(name));
-    for (;;) { /* Each change releases the dictionary version, so the search starts again. */
-        struct schema_cursor cursor = {0};
-        enum variable variable = next(session->schema, &cursor, &persisted);
-        if (variable == VARIABLE_COUNT) return STATUS_OK;
-        enum status status = forget(session, variable);
-        if (status != STATUS_OK) return status;
-    }
+    enum status status;
+    do status = forget(session, name);
+    while (status == STATUS_OLD_SCHEMA); /* Another session has changed one of the values. */
+    return status;
 }
 
 /* ---- the virtual table ---- */

@@ -31,9 +31,12 @@ static inline void persisted_renew(struct sql_server *server, const struct schem
  * here because the daemon that accepted the SET may run another release. */
 bool persisted_is_legal(struct sql_server *server, enum variable variable,
                         const struct value *value);
-/* Stores a validated value in the dictionary. Suspends the fiber until every SQL daemon has it. */
-MUST_USE enum status persisted_put(struct session *session, enum variable variable,
-                                   const struct value *value, enum persisted_from from);
+struct dictionary_list;
+/* Adds a validated value to the values that one statement persists. */
+void persisted_add(struct dictionary_list *list, enum variable variable, const struct value *value,
+                   enum persisted_from from);
+/* Stores those values in the dictionary. Suspends the fiber until every SQL daemon has them. */
+MUST_USE enum status persisted_commit(const struct dictionary_list *list);
 /* Removes a persisted value for RESET PERSIST, or all of them if `name` is empty. Running daemons
  * keep their current values. Suspends the fiber. */
 MUST_USE enum status persisted_forget(struct session *session, struct slice name);

@@ -15,11 +15,6 @@
  * most 1/8 of the remaining quota. */
 #define BRANCH_CREDIT_DIVISOR 8
 
-/* A statement may exceed the quota of dictionary bytes by this much after its first change, so that
- * it is not cut off halfway. CREATE PROCEDURE, for example, grants privileges on the routine in a
- * second change. */
-#define FOLLOW_UP_BYTES (64 * KIB)
-
 bool quota_is_administrator(const struct holders *holders) {
     uint64_t held = 0;
     for (uint32_t i = 0; i < holders->count; i++) held |= holders->items[i]->global;
@@ -136,6 +131,5 @@ struct ddl_quota quota_of_dictionary(const struct session *session) {
     struct slice owner = session->quota.account->key;
     if (session->quota.is_administrator)
         return (struct ddl_quota){owner, limits->total, limits->total};
-    uint64_t grace = session->frame->answer->has_changed_dictionary ? FOLLOW_UP_BYTES : 0;
-    return (struct ddl_quota){owner, limits->share + grace, limits->ordinary_max + grace};
+    return (struct ddl_quota){owner, limits->share, limits->ordinary_max};
 }

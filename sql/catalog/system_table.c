@@ -112,7 +112,7 @@ static enum status check_name(struct session *session, struct slice database, st
 }
 
 /* Refuses to store a view under the name of a system table, or triggers for one. */
-static enum status check_object(struct session *session, const struct ddl_change *change) {
+static enum status check_object(struct session *session, const struct pack_change *change) {
     const struct slice prefixes[] = {VIEW_PREFIX,
                                      routine_key(session->frame->arena, AST_TRIGGER, SLICE_EMPTY)};
     struct slice key = change->name;
@@ -124,11 +124,19 @@ static enum status check_object(struct session *session, const struct ddl_change
     return STATUS_OK;
 }
 
+static enum status check_part(struct session *session, const struct pack_change *part) {
+    bool is_object = part->kind == DDL_PUT_OBJECT || part->kind == DDL_ADD_OBJECT;
+    return is_object ? check_object(session, part)
+                     : check_name(session, part->database, part->name);
+}
+
 enum status system_table_check_change(struct session *session, const struct ddl_change *change) {
-    if (change->kind == DDL_PUT_OBJECT || change->kind == DDL_ADD_OBJECT)
-        return check_object(session, change);
     const struct table_definition *definition = change->definition;
-    enum status status = check_name(session, change->database, change->name);
+    const struct pack_change whole = {
+        .kind = (uint8_t)change->kind, .database = change->database, .name = change->name};
+    enum status status = check_part(session, &whole);
+    for (uint32_t i = 0; i < change->part_count && status == STATUS_OK; i++)
+        status = check_part(session, &change->parts[i]);
     for (uint32_t i = 0; i < change->rename_count && status == STATUS_OK; i++) {
         const struct ddl_rename *rename = &change->renames[i];
         status = check_name(session, rename->database, rename->name);

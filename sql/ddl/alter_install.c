@@ -22,43 +22,6 @@ static enum status alter_change(struct ddl_alter *alter, struct ddl_change *chan
     return ddl_change_locked(alter->table.session, kind, change->name, change);
 }
 
-/* Returns whether the definition differs from the old one in more than new indexes and constraints.
- */
-static bool has_other_changes(const struct ddl_alter *alter,
-                              const struct table_definition *definition) {
-    struct table_definition rest = table_without_pending(definition, alter->table.arena);
-    struct index_definition *kept =
-        arena_array(alter->table.arena, struct index_definition, rest.index_count);
-    uint16_t count = 0;
-    for (uint32_t i = 0; i < rest.index_count; i++)
-        for (uint32_t j = 0; j < alter->old->index_count; j++)
-            if (rest.indexes[i].id == alter->old->indexes[j].id) kept[count++] = rest.indexes[i];
-    rest.indexes = kept;
-    rest.index_count = count;
-    rest.schema_version = alter->old->schema_version;
-    rest.partitioning = alter->old->partitioning;
-    return !alter_is_same(alter, &rest);
-}
-
-static bool adds_index(const struct table_definition *wanted) {
-    for (uint32_t i = 1; i < wanted->index_count; i++)
-        if (wanted->indexes[i].id == 0) return true;
-    return false;
-}
-
-/* Records whether a cancelled online ALTER has changed the dictionary after all, so that the client
- * is not told otherwise. Cancelling removes the new indexes and constraints. But the statement's
- * other changes, such as a renamed column, stay if the controller has already published them. Only
- * a statement that has both kinds of change can be left half done. */
-static void note_leftovers(const struct ddl_alter *alter, const struct table_definition *wanted) {
-    struct session *session = alter->table.session;
-    const struct table *table = schema_table_by_id(session->schema, alter->old->id);
-    bool has_pending = adds_index(wanted) || table_has_pending_constraints(wanted);
-    if (table == NULL || !has_pending || !has_other_changes(alter, wanted)) return;
-    if (has_other_changes(alter, table->definition))
-        session->frame->answer->has_changed_dictionary = 1;
-}
-
 /* Translates the controller's answer into the client's error. OK and OLD_SCHEMA are passed on. */
 static enum status alter_refused(struct session *session, const struct ddl_change *change,
                                  enum status status) {
@@ -73,7 +36,6 @@ static enum status alter_refused(struct session *session, const struct ddl_chang
 enum status alter_in_place(struct ddl_alter *alter, const struct table_definition *pending) {
     struct ddl_change change = change_of(alter, DDL_ALTER_TABLE, pending);
     enum status status = alter_change(alter, &change);
-    if (status == STATUS_CANCELLED || status == STATUS_TIMEOUT) note_leftovers(alter, pending);
     if (status == STATUS_UNSUPPORTED || status == STATUS_DUPLICATE) return status;
     return alter_refused(alter->table.session, &change, status);
 }

@@ -352,13 +352,6 @@ struct ddl_moved ddl_triggers_move(struct session *session, const struct ddl_ren
 struct ddl_moved ddl_view_move(struct session *session, const struct ddl_rename *rename,
                                struct slice last);
 
-/* Revokes all grants on a procedure or function that was dropped. */
-MUST_USE enum status grant_forget_routine(struct session *session, struct slice database,
-                                          uint8_t kind, struct slice name);
-/* Grants EXECUTE and ALTER ROUTINE on a new routine to its creator, unless that account holds both
- * (automatic_sp_privileges). They can be revoked like any other grant. */
-MUST_USE enum status grant_routine_to_creator(struct session *session, struct slice database,
-                                              uint8_t kind, struct slice name);
 /* Checks that the account which runs a GRANT or REVOKE holds the privileges with GRANT OPTION. */
 MUST_USE enum status grant_check_grantor(struct session *session,
                                          const struct ast_statement *statement);

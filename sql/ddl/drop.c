@@ -1,10 +1,8 @@
 /* drop.c: DROP TABLE, TRUNCATE and RENAME TABLE.
  *
- * Each dropped table is a separate dictionary change. As in MySQL 8, a DROP of several tables first
- * checks them all, so it normally fails before it drops any. Only a failure of the controller in
- * between can leave it half done. A RENAME is one atomic change, however many tables it names. If a
- * table gets a new child table while its request waits in the controller's queue, the answer is
- * OLD_SCHEMA and we check it again.
+ * A DROP TABLE or RENAME TABLE is one dictionary change, however many tables it names. If one of
+ * them is dropped or gets a new child table while the request waits in the controller's queue, the
+ * statement starts again.
  */
 #include "base/slice_map.h"
 #include "sql/catalog/privilege.h"
@@ -34,8 +32,7 @@ struct drop_target {
     bool is_stored; /* The name is a table in the dictionary, and the account may drop it. */
 };
 
-/* Builds one lock request for all tables of the statement, so that a lock timeout drops none of
- * them. */
+/* Builds one lock request for all tables of the statement. */
 static struct ddl_lock lock_of(struct session *session, const struct ast_names *names,
                                const struct drop_target *targets) {
     struct arena *arena = session->frame->arena;
@@ -105,21 +102,26 @@ static enum status check_parent(struct session *session, const struct ast_names 
                              arena_text(arena, child->definition->name));
 }
 
-/* Drops one table together with its triggers. Returns NOT_FOUND, without an error, if another
- * session dropped it first. */
-static enum status drop_one(struct session *session, const struct ast_names *names, uint32_t place,
-                            struct slice database, const struct ddl_lock *lock) {
-    enum status status = STATUS_OLD_SCHEMA;
-    for (uint32_t i = 0; i < ATTEMPTS_MAX && status == STATUS_OLD_SCHEMA; i++) {
-        status = check_parent(session, names, place);
+/* Drops the statement's stored tables together with their triggers. Returns OLD_SCHEMA, without an
+ * error, if the statement must start again. */
+static enum status drop_stored(struct session *session, const struct ast_names *names,
+                               const struct drop_target *targets) {
+    struct dictionary_list list = dictionary_list_of(session);
+    for (uint32_t i = 0; i < names->count; i++) {
+        if (!targets[i].is_stored) continue;
+        enum status status = check_parent(session, names, i);
         if (status != STATUS_OK) return status;
-        struct ddl_change change =
-            change_of(session, DDL_DROP_TABLE, database, names->items[place].object);
-        change.object = routine_key(session->frame->arena, AST_TRIGGER, change.name);
-        status = table_lock_change(session, lock, &change);
+        struct slice name = names->items[i].object;
+        dictionary_list_add(
+            &list, &(struct pack_change){DDL_DROP_TABLE, list.version, targets[i].database, name,
+                                         routine_key(session->frame->arena, AST_TRIGGER, name)});
     }
-    return status == STATUS_OK || status == STATUS_NOT_FOUND ? status
-                                                             : ddl_refused(session, status);
+    if (list.count == 0) return STATUS_OK;
+    const struct ddl_lock lock = lock_of(session, names, targets);
+    struct ddl_change change = dictionary_list_change(&list);
+    enum status status = table_lock_change(session, &lock, &change);
+    return status == STATUS_OK || status == STATUS_OLD_SCHEMA ? status
+                                                              : ddl_refused(session, status);
 }
 
 static enum status resolve_target(struct session *session, const struct ast_drop *drop,
@@ -138,32 +140,33 @@ static enum status resolve_target(struct session *session, const struct ast_drop
     return status;
 }
 
-enum status ddl_drop_table_run(struct session *session, const struct ast_statement *statement) {
-    const struct ast_drop *drop = statement->drop;
+static enum status drop_once(struct session *session, const struct ast_drop *drop) {
     const struct ast_names *names = &drop->names;
     struct arena *arena = session->frame->arena;
-    struct buffer missing = buffer_of(arena), gone = missing;
+    struct buffer missing = buffer_of(arena);
     struct drop_target *targets = arena_array(arena, struct drop_target, names->count);
-    enum status status = ddl_check_distinct(session, names);
+    enum status status = STATUS_OK;
     for (uint32_t i = 0; i < names->count && status == STATUS_OK; i++) {
         status = resolve_target(session, drop, &names->items[i], &targets[i]);
         if (targets[i].temporary == NULL && !targets[i].is_stored)
             append_name(&missing, targets[i].database, names->items[i].object);
     }
-    if (status != STATUS_OK) return status;
-    const struct ddl_lock lock = lock_of(session, names, targets);
-    status = report_missing(session, drop, &missing);
+    if (status == STATUS_OK && (missing.size == 0 || drop->if_exists))
+        status = drop_stored(session, names, targets);
+    if (status == STATUS_OK) status = report_missing(session, drop, &missing);
+    /* The temporary tables go last, because dropping them cannot fail. */
     for (uint32_t i = 0; i < names->count && status == STATUS_OK; i++)
-        if (targets[i].is_stored) status = check_parent(session, names, i);
-    for (uint32_t i = 0; i < names->count && status == STATUS_OK; i++) {
         if (targets[i].temporary != NULL) temporary_drop(session, targets[i].temporary);
-        if (!targets[i].is_stored) continue;
-        status = drop_one(session, names, i, targets[i].database, &lock);
-        if (status != STATUS_NOT_FOUND) continue;
-        append_name(&gone, targets[i].database, names->items[i].object);
-        status = STATUS_OK;
-    }
-    return status == STATUS_OK ? report_missing(session, drop, &gone) : status;
+    return status;
+}
+
+enum status ddl_drop_table_run(struct session *session, const struct ast_statement *statement) {
+    enum status status = ddl_check_distinct(session, &statement->drop->names);
+    if (status != STATUS_OK) return status;
+    status = STATUS_OLD_SCHEMA;
+    for (uint32_t i = 0; i < ATTEMPTS_MAX && status == STATUS_OLD_SCHEMA; i++)
+        status = drop_once(session, statement->drop);
+    return status == STATUS_OLD_SCHEMA ? ddl_refused(session, status) : status;
 }
 
 static enum status check_truncate(struct session *session, struct slice database,

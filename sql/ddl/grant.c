@@ -358,20 +358,11 @@ static enum status check_grantee(const struct grant *grant, const struct ast_acc
     return STATUS_OK;
 }
 
-static enum status change_once(const struct grant *grant, const struct ast_account *ast) {
+static void change_account(struct user_changes *changes, const struct grant *grant,
+                           const struct ast_account *ast) {
     const struct account *found = user_find(grant->session, ast);
-    /* IGNORE UNKNOWN USER applies, or the account was dropped after the check. */
-    if (found == NULL) return STATUS_OK;
-    struct account *account = account_copy(found, grant->session->frame->arena);
-    apply(grant, account);
-    return user_store(grant->session, account, USER_IS_CHANGED);
-}
-
-static enum status change_account(const struct grant *grant, const struct ast_account *ast) {
-    enum status status;
-    do status = change_once(grant, ast);
-    while (status == STATUS_OLD_SCHEMA);
-    return status;
+    /* A missing account is allowed by IGNORE UNKNOWN USER. */
+    if (found != NULL) apply(grant, user_changes_edit(changes, found));
 }
 
 bool grant_revokes_everything(const struct ast_statement *statement) {
@@ -403,9 +394,9 @@ enum status grant_check_grantor(struct session *session, const struct ast_statem
     return status == STATUS_OK ? check_column_grantor(&grant) : status;
 }
 
-/* All accounts are checked before the first is changed, so that an error normally changes none. */
-enum status grant_run(struct session *session, const struct ast_statement *statement) {
-    if (statement->grant->level == AST_GRANT_ROLE) return role_grant_run(session, statement);
+static enum status collect_grants(struct user_changes *changes,
+                                  const struct ast_statement *statement) {
+    struct session *session = changes->session;
     const struct ast_accounts *accounts = &statement->grant->accounts;
     struct grant grant;
     enum status status = grant_of(session, statement, &grant);
@@ -414,51 +405,39 @@ enum status grant_run(struct session *session, const struct ast_statement *state
     if (status == STATUS_OK) status = check_routine(&grant);
     for (uint32_t i = 0; i < accounts->count && status == STATUS_OK; i++) {
         status = user_check_lengths(session, &accounts->items[i]);
+        if (status == STATUS_OK && i > 0) status = user_yield(session);
         if (status == STATUS_OK) status = check_grantee(&grant, &accounts->items[i]);
+        if (status == STATUS_OK) change_account(changes, &grant, &accounts->items[i]);
     }
-    for (uint32_t i = 0; i < accounts->count && status == STATUS_OK; i++)
-        status = change_account(&grant, &accounts->items[i]);
     return status;
 }
 
-enum status grant_routine_to_creator(struct session *session, struct slice database, uint8_t kind,
-                                     struct slice name) {
+enum status grant_run(struct session *session, const struct ast_statement *statement) {
+    if (statement->grant->level == AST_GRANT_ROLE) return role_grant_run(session, statement);
+    return user_changes_run(session, statement, collect_grants);
+}
+
+void grant_routine_to_creator(struct user_changes *changes, struct slice database, uint8_t kind,
+                              struct slice name) {
     static const struct ast_grant plain;
     static const struct ast_account self = {.is_current = true};
-    const struct grant grant = {.session = session,
+    const struct grant grant = {.session = changes->session,
                                 .ast = &plain,
                                 .level = PRIVILEGE_ROUTINE,
                                 .database = database,
                                 .table = name,
                                 .kind = kind,
                                 .privileges = PRIVILEGE(EXECUTE) | PRIVILEGE(ALTER_ROUTINE)};
-    if ((grant.privileges & ~held_by_grantor(&grant)) == 0) return STATUS_OK;
-    return change_account(&grant, &self);
+    if ((grant.privileges & ~held_by_grantor(&grant)) != 0) change_account(changes, &grant, &self);
 }
 
-static const struct account *holder_of(struct session *session, struct slice database, uint8_t kind,
-                                       struct slice name) {
-    struct account_list *list = session->server->accounts;
-    const struct account *account;
-    account_list_renew(list, session->schema);
-    for (uint32_t i = 0; (account = account_list_at(list, i)) != NULL; i++)
-        if (account_routine_find(account, database, kind, name) != NULL) return account;
-    return NULL;
-}
-
-/* Each change of an account rebuilds the list of accounts, so the search for the next account with
- * a grant on the routine starts from the beginning. */
-enum status grant_forget_routine(struct session *session, struct slice database, uint8_t kind,
-                                 struct slice name) {
+void grant_forget_routine(struct user_changes *changes, struct slice database, uint8_t kind,
+                          struct slice name) {
+    struct account_list *list = changes->session->server->accounts;
     const struct account *holder;
-    enum status status = STATUS_OK;
-    while ((status == STATUS_OK || status == STATUS_OLD_SCHEMA) &&
-           (holder = holder_of(session, database, kind, name)) != NULL) {
-        struct account *account = account_copy(holder, session->frame->arena);
-        account_routine_find(account, database, kind, name)->privileges = 0;
-        status = user_store(session, account, USER_IS_CHANGED);
-    }
-    /* OLD_SCHEMA remains only if another session changed the last such account meanwhile, and no
-     * account has a grant on the routine any more. */
-    return status == STATUS_OLD_SCHEMA ? STATUS_OK : status;
+    account_list_renew(list, changes->session->schema);
+    for (uint32_t i = 0; (holder = account_list_at(list, i)) != NULL; i++)
+        if (account_routine_find(holder, database, kind, name) != NULL)
+            account_routine_find(user_changes_edit(changes, holder), database, kind, name)
+                ->privileges = 0;
 }

@@ -29,6 +29,7 @@ sources = files(
     'table.c',
     'trigger.c',
     'user.c',
+    'user_change.c',
     'view.c',
     'virtual.c',
 )

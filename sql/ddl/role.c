@@ -1,8 +1,7 @@
 /* role.c: GRANT and REVOKE of roles, SET DEFAULT ROLE and SET ROLE.
  *
- * An account's dictionary entry lists its granted and default roles, so each account in a statement
- * is a separate dictionary change. GRANT and REVOKE check all accounts before they change the
- * first.
+ * An account's dictionary entry lists its granted and default roles. A statement changes all its
+ * accounts or none (user_change.c).
  *
  *   (DDL-ROLE-1) No account holds a role that does not exist. Otherwise a new account with the name
  *       of a dropped role would pass its privileges to the old role's holders.
@@ -107,14 +106,15 @@ static enum status check_account(struct session *session, const struct ast_state
     return status;
 }
 
-static enum status change_once(struct session *session, const struct ast_statement *statement,
-                               const struct ast_account *ast) {
+static void change_account(struct user_changes *changes, const struct ast_statement *statement,
+                           const struct ast_account *ast) {
+    struct session *session = changes->session;
     const struct ast_grant *grant = statement->grant;
     const struct account *found = user_find(session, ast);
     struct arena *arena = session->frame->arena;
     uint8_t flags = ACCOUNT_ROLE_GRANTED | (grant->with_grant ? ACCOUNT_ROLE_ADMIN : 0);
-    if (found == NULL) return STATUS_OK;
-    struct account *account = account_copy(found, arena);
+    if (found == NULL) return;
+    struct account *account = user_changes_edit(changes, found);
     for (uint32_t i = 0; i < grant->privileges.count; i++) {
         struct slice user, host;
         user_name(session, &grant->privileges.items[i].role, &user, &host);
@@ -122,55 +122,42 @@ static enum status change_once(struct session *session, const struct ast_stateme
         /* GRANT only adds, so an ADMIN OPTION from an earlier GRANT of the role stays. */
         role->flags = statement->kind == AST_GRANT ? role->flags | flags : 0;
     }
-    return user_store(session, account, USER_IS_CHANGED);
 }
 
-static enum status change_account(struct session *session, const struct ast_statement *statement,
-                                  const struct ast_account *ast) {
-    enum status status;
-    do status = change_once(session, statement, ast);
-    while (status == STATUS_OLD_SCHEMA);
+static enum status collect_grants(struct user_changes *changes,
+                                  const struct ast_statement *statement) {
+    const struct ast_accounts *accounts = &statement->grant->accounts;
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < accounts->count && status == STATUS_OK; i++) {
+        status = i == 0 ? STATUS_OK : user_yield(changes->session);
+        if (status == STATUS_OK)
+            status = check_account(changes->session, statement, &accounts->items[i]);
+        if (status == STATUS_OK) change_account(changes, statement, &accounts->items[i]);
+    }
     return status;
 }
 
 enum status role_grant_run(struct session *session, const struct ast_statement *statement) {
-    const struct ast_accounts *accounts = &statement->grant->accounts;
-    enum status status = STATUS_OK;
-    for (uint32_t i = 0; i < accounts->count && status == STATUS_OK; i++)
-        status = check_account(session, statement, &accounts->items[i]);
-    for (uint32_t i = 0; i < accounts->count && status == STATUS_OK; i++)
-        status = change_account(session, statement, &accounts->items[i]);
-    return status;
+    return user_changes_run(session, statement, collect_grants);
 }
 
-static const struct account *holder_of(struct session *session, struct slice user,
-                                       struct slice host) {
-    struct account_list *list = session->server->accounts;
-    const struct account *account;
-    account_list_renew(list, session->schema);
-    for (uint32_t i = 0; (account = account_list_at(list, i)) != NULL; i++)
-        if (account_role_find(account, user, host) != NULL) return account;
-    return NULL;
-}
-
-/* Each change of an account rebuilds the list of accounts, so the search for the next account that
- * has the role starts from the beginning. */
-enum status role_forget(struct session *session, struct slice user, struct slice host) {
+void role_forget(struct user_changes *changes, struct slice user, struct slice host) {
+    struct account_list *list = changes->session->server->accounts;
     const struct account *holder;
-    enum status status = STATUS_OK;
-    while ((status == STATUS_OK || status == STATUS_OLD_SCHEMA) &&
-           (holder = holder_of(session, user, host)) != NULL) {
-        struct account *account = account_copy(holder, session->frame->arena);
-        account_role_find(account, user, host)->flags = 0;
-        status = user_store(session, account, USER_IS_CHANGED);
+    account_list_renew(list, changes->session->schema);
+    for (uint32_t i = 0; (holder = account_list_at(list, i)) != NULL; i++) {
+        if (account_role_find(holder, user, host) == NULL) continue;
+        struct account *account = user_changes_edit(changes, holder);
+        struct account_role *role = account == NULL ? NULL : account_role_find(account, user, host);
+        if (role != NULL) role->flags = 0;
     }
-    /* OLD_SCHEMA remains only if another session changed the last such account meanwhile, and no
-     * account has the role any more. */
-    return status == STATUS_OLD_SCHEMA ? STATUS_OK : status;
 }
 
 bool role_is_granted(struct session *session, const struct account *role) {
-    return holder_of(session, role->user, role->host) != NULL;
+    const struct account *holder;
+    for (uint32_t i = 0; (holder = account_list_at(session->server->accounts, i)) != NULL; i++)
+        if (account_role_find(holder, role->user, role->host) != NULL) return true;
+    return false;
 }
 
 /* ---- default roles ---- */
@@ -218,45 +205,41 @@ enum status role_put_default(struct session *session, const struct account *foun
     if (status != STATUS_OK) return status;
     set = choose(session, &set, ast);
     for (uint32_t i = 0; i < set.count; i++)
-        account_role_of(account, set.items[i].user, set.items[i].host, arena)->flags |=
-            ACCOUNT_ROLE_DEFAULT;
+        account_role_of(account, arena_copy(arena, set.items[i].user),
+                        arena_copy(arena, set.items[i].host), arena)
+            ->flags |= ACCOUNT_ROLE_DEFAULT;
     return STATUS_OK;
 }
 
 enum status role_put_first(struct session *session, const struct ast_accounts *roles,
                            struct account *account) {
+    struct arena *arena = session->frame->arena;
     for (uint32_t i = 0; i < roles->count; i++) {
         const struct account *role = user_find(session, &roles->items[i]);
         if (role == NULL) return refuse_unknown(session, &roles->items[i]);
-        account_role_of(account, role->user, role->host, session->frame->arena)->flags |=
-            ACCOUNT_ROLE_GRANTED | ACCOUNT_ROLE_DEFAULT;
+        account_role_of(account, arena_copy(arena, role->user), arena_copy(arena, role->host),
+                        arena)
+            ->flags |= ACCOUNT_ROLE_GRANTED | ACCOUNT_ROLE_DEFAULT;
     }
     return STATUS_OK;
 }
 
-static enum status put_default_once(struct session *session, const struct ast_set_role *ast,
-                                    const struct ast_account *whose) {
-    const struct account *found = user_find(session, whose);
-    if (found == NULL) return refuse_unknown(session, whose);
-    struct account *account = account_copy(found, session->frame->arena);
-    enum status status = role_put_default(session, found, ast, account);
-    return status == STATUS_OK ? user_store(session, account, USER_IS_CHANGED) : status;
-}
-
-static enum status put_default_of(struct session *session, const struct ast_set_role *ast,
-                                  const struct ast_account *whose) {
-    enum status status;
-    do status = put_default_once(session, ast, whose);
-    while (status == STATUS_OLD_SCHEMA);
+static enum status collect_defaults(struct user_changes *changes,
+                                    const struct ast_statement *statement) {
+    struct session *session = changes->session;
+    const struct ast_set_role *ast = statement->set_role;
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < ast->accounts.count && status == STATUS_OK; i++) {
+        if (i > 0 && (status = user_yield(session)) != STATUS_OK) return status;
+        const struct account *found = user_find(session, &ast->accounts.items[i]);
+        if (found == NULL) return refuse_unknown(session, &ast->accounts.items[i]);
+        status = role_put_default(session, found, ast, user_changes_edit(changes, found));
+    }
     return status;
 }
 
 enum status set_default_role_run(struct session *session, const struct ast_statement *statement) {
-    const struct ast_set_role *ast = statement->set_role;
-    enum status status = STATUS_OK;
-    for (uint32_t i = 0; i < ast->accounts.count && status == STATUS_OK; i++)
-        status = put_default_of(session, ast, &ast->accounts.items[i]);
-    return status;
+    return user_changes_run(session, statement, collect_defaults);
 }
 
 /* ---- SET ROLE ---- */

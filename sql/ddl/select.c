@@ -168,8 +168,8 @@ static void drop_new_table(struct session *session, const struct ast_name *name)
     if (made == NULL || made->definition->id != name->table_id) return;
     struct ddl_change change = {
         .kind = DDL_DROP_TABLE, .database = name->schema, .name = name->object};
-    if (dictionary_change(session, &change) == STATUS_OK)
-        session->frame->answer->has_changed_dictionary = 0;
+    change.ignores_kill = 1;
+    (void)!dictionary_change(session, &change);
 }
 
 enum status ddl_select_rows(struct ddl_table *table, const struct ast_create_table *create,

@@ -1,8 +1,7 @@
 /* user.c: CREATE, ALTER, DROP and RENAME USER, and SET PASSWORD.
  *
- * An account is an entry of the dictionary. Each account in a statement is a separate dictionary
- * change, which returns once every SQL daemon uses it. A statement first checks that all its
- * accounts exist, or do not exist, so that it normally fails before it changes any.
+ * An account is an entry of the dictionary. A statement changes all its accounts or none
+ * (user_change.c), and returns once every SQL daemon uses the changes.
  */
 #include "sql/ddl/user.h"
 #include "row/text/collation.h"
@@ -35,28 +34,9 @@ const struct account *user_find(struct session *session, const struct ast_accoun
     return account_list_find(session->server->accounts, user, host);
 }
 
-enum status user_store(struct session *session, struct account *account, enum user_change made) {
-    struct arena *arena = session->frame->arena;
-    struct buffer bytes = buffer_of(arena);
-    account_tidy(account);
-    account_encode(account, &bytes);
-    uint32_t version = schema_version(session->schema);
-    struct ddl_change change = {.kind = made == USER_IS_MADE ? DDL_ADD_OBJECT : DDL_PUT_OBJECT,
-                                .based_on = made == USER_IS_CHANGED ? version : 0,
-                                .database = SYSTEM_DATABASE,
-                                .name = account_object_name(account->user, account->host, arena),
-                                .object = buffer_slice(&bytes)};
-    enum status status = dictionary_change(session, &change);
-    bool is_told = status == STATUS_OK || status == STATUS_OLD_SCHEMA;
-    return is_told ? status : ddl_refused(session, status);
-}
-
-static enum status user_remove(struct session *session, struct slice user, struct slice host) {
-    struct ddl_change change = {.kind = DDL_DROP_OBJECT,
-                                .database = SYSTEM_DATABASE,
-                                .name = account_object_name(user, host, session->frame->arena)};
-    enum status status = dictionary_change(session, &change);
-    return status == STATUS_OK ? STATUS_OK : ddl_refused(session, status);
+enum status user_yield(struct session *session) {
+    if (waiter_wait(session->waiter, WAIT_YIELD) != WAIT_CANCELLED) return STATUS_OK;
+    return diagnostics_status(session->frame->diagnostics, STATUS_CANCELLED);
 }
 
 /* ---- the clauses of CREATE USER and ALTER USER ---- */
@@ -245,25 +225,6 @@ enum status user_check_lengths(struct session *session, const struct ast_account
     return STATUS_OK;
 }
 
-enum user_presence { USER_ABSENT, USER_THERE };
-enum user_kind { USER_IS_USER, USER_IS_ROLE };
-
-/* Fails with ER_CANNOT_USER (1396), listing the accounts whose existence differs from `wanted`.
- * With IF EXISTS or IF NOT EXISTS it only checks the lengths of the names. */
-static enum status check_all(struct session *session, const struct ast_user *ast,
-                             enum user_presence wanted, const char *operation) {
-    struct buffer names = buffer_of(session->frame->arena);
-    for (uint32_t i = 0; i < ast->users.count; i++) {
-        const struct ast_account *account = &ast->users.items[i].account;
-        enum status status = user_check_lengths(session, account);
-        if (status != STATUS_OK) return status;
-        bool is_there = user_find(session, account) != NULL;
-        if (is_there != (wanted == USER_THERE)) append_name(&names, user_text(session, account));
-    }
-    if (names.size == 0 || ast->if_exists) return STATUS_OK;
-    return tell_failed(session, operation, &names);
-}
-
 /* Applies the DEFAULT ROLE clause. `found` is the existing account, or NULL for a new one. */
 static enum status apply_roles(struct session *session, const struct ast_user *ast,
                                const struct account *found, struct account *account) {
@@ -283,158 +244,139 @@ static void name_account(struct session *session, const struct ast_account *ast,
                                           session->frame->arena);
 }
 
-static enum status create_once(struct session *session, const struct ast_user *ast,
-                               const struct ast_user_spec *spec, enum user_kind kind) {
-    bool is_role = kind == USER_IS_ROLE;
-    struct account account = {.plugin = SLICE_LITERAL("caching_sha2_password"),
-                              .is_role = is_role,
-                              .is_locked = is_role,
-                              .is_expired = is_role};
-    account.numbers[ACCOUNT_ID] = random_u64(&session->server->random);
-    name_account(session, &spec->account, &account);
-    if (user_find(session, &spec->account) != NULL) {
-        diagnostics_warn(session->frame->diagnostics, CONDITION_NOTE, ER_USER_ALREADY_EXISTS,
-                         user_text(session, &spec->account));
-        return STATUS_OK;
-    }
-    enum status status = apply(session, &account, ast, spec);
-    /* A GRANT that raced with DROP ROLE may have left this name as a role in other accounts. It is
-     * revoked first, or they would get the new account's privileges (DDL-ROLE-1). */
-    if (status == STATUS_OK && account_list_has_lost_roles(session->server->accounts))
-        status = role_forget(session, account.user, account.host);
-    if (status == STATUS_OK) status = apply_roles(session, ast, NULL, &account);
-    return status == STATUS_OK ? user_store(session, &account, USER_IS_MADE) : status;
-}
-
-static enum status create_one(struct session *session, const struct ast_user *ast,
-                              const struct ast_user_spec *spec, enum user_kind kind) {
-    enum status status;
-    do status = create_once(session, ast, spec, kind);
-    /* Another session has created the account first. With IF NOT EXISTS the next try finds it, and
-     * adds the note that it already exists. */
-    while (status == STATUS_OLD_SCHEMA && ast->if_exists);
-    if (status != STATUS_OLD_SCHEMA) return status;
-    struct buffer names = buffer_of(session->frame->arena);
-    append_name(&names, user_text(session, &spec->account));
-    return tell_failed(session, kind == USER_IS_ROLE ? "CREATE ROLE" : "CREATE USER", &names);
-}
-
-static void note_absent(struct session *session, const struct ast_account *account) {
-    diagnostics_warn(session->frame->diagnostics, CONDITION_NOTE, ER_USER_DOES_NOT_EXIST,
-                     user_text(session, account));
-}
-
-static enum status alter_once(struct session *session, const struct ast_user *ast,
+static enum status create_one(struct user_changes *changes, const struct ast_statement *statement,
                               const struct ast_user_spec *spec) {
-    const struct account *found = user_find(session, &spec->account);
-    if (found == NULL) {
-        note_absent(session, &spec->account);
-        return STATUS_OK;
-    }
-    struct account *account = account_copy(found, session->frame->arena);
-    enum status status = apply(session, account, ast, spec);
-    /* Hashing a password may yield, so the list of accounts may have been rebuilt. */
-    found = user_find(session, &spec->account);
-    if (status == STATUS_OK) status = apply_roles(session, ast, found, account);
-    if (status == STATUS_OK) status = user_store(session, account, USER_IS_CHANGED);
-    const struct ast_account self = {.is_current = true};
-    bool is_changed = status == STATUS_OK && spec->password_kind != AST_PASSWORD_NONE &&
-                      user_find(session, &spec->account) == user_find(session, &self);
-    if (is_changed) session->must_change_password = 0;
-    /* A session that expires the password of its own account must change that password before it
-     * can run other statements. */
-    if (status == STATUS_OK && (empties_password(spec) || has_password_expire(ast)) &&
-        user_find(session, &spec->account) == role_client_account(session) &&
-        user_find(session, &spec->account) == user_find(session, &self))
-        session->must_change_password = 1;
-    return status;
+    struct session *session = changes->session;
+    bool is_role = statement->kind == AST_CREATE_ROLE;
+    struct account *account = arena_new(session->frame->arena, struct account);
+    *account = (struct account){.plugin = SLICE_LITERAL("caching_sha2_password"),
+                                .is_role = is_role,
+                                .is_locked = is_role,
+                                .is_expired = is_role};
+    account->numbers[ACCOUNT_ID] = random_u64(&session->server->random);
+    name_account(session, &spec->account, account);
+    enum status status = apply(session, account, statement->user, spec);
+    if (status != STATUS_OK) return status;
+    /* A GRANT that raced with DROP ROLE may have left this name as a role in other accounts. It is
+     * revoked, or they would get the new account's privileges (DDL-ROLE-1). */
+    if (account_list_has_lost_roles(session->server->accounts))
+        role_forget(changes, account->user, account->host);
+    user_changes_add(changes, account);
+    return apply_roles(session, statement->user, NULL, account);
 }
 
-static enum status alter_one(struct session *session, const struct ast_user *ast,
+static enum status alter_one(struct user_changes *changes, const struct ast_user *ast,
                              const struct ast_user_spec *spec) {
-    enum status status;
-    do status = alter_once(session, ast, spec);
-    while (status == STATUS_OLD_SCHEMA);
-    return status;
-}
-
-static enum status drop_one(struct session *session, const struct ast_user_spec *spec) {
+    struct session *session = changes->session;
+    struct account *account =
+        user_changes_edit(changes, user_changes_find(changes, &spec->account));
+    enum status status = apply(session, account, ast, spec);
+    if (status != STATUS_OK) return status;
+    /* Hashing a password may yield, so the list of accounts may have been rebuilt. */
     const struct account *found = user_find(session, &spec->account);
-    if (found == NULL) {
-        note_absent(session, &spec->account);
-        return STATUS_OK;
+    if (found == NULL) return STATUS_OK; /* The account was dropped, so the commit will fail. */
+    if (found == user_find(session, &(struct ast_account){.is_current = true})) {
+        if (spec->password_kind != AST_PASSWORD_NONE)
+            changes->password_demand = PASSWORD_DEMAND_ENDS;
+        /* A session that expires the password of its own account must change that password before
+         * it can run other statements. */
+        if ((empties_password(spec) || has_password_expire(ast)) &&
+            found == role_client_account(session))
+            changes->password_demand = PASSWORD_DEMAND_BEGINS;
     }
-    /* Host names match in any case, so the dictionary entry is removed under the stored spelling
-     * and not under that of the statement. */
-    struct slice user = arena_copy(session->frame->arena, found->user);
-    struct slice host = arena_copy(session->frame->arena, found->host);
-    enum status status = role_forget(session, user, host);
-    return status == STATUS_OK ? user_remove(session, user, host) : status;
+    return apply_roles(session, ast, found, account);
 }
 
-static enum status check_mandatory(struct session *session, const struct ast_user *ast) {
-    for (uint32_t i = 0; i < ast->users.count; i++) {
-        const struct account *account = user_find(session, &ast->users.items[i].account);
-        if (account == NULL || !role_is_mandatory(session, account)) continue;
+static enum status drop_one(struct user_changes *changes, const struct account *account) {
+    struct session *session = changes->session;
+    if (role_is_mandatory(session, account)) {
         struct buffer name = buffer_of(session->frame->arena);
         role_put_name(&name, account->user, account->host);
         return diagnostics_error(session->frame->diagnostics, ER_MANDATORY_ROLE,
                                  arena_text(session->frame->arena, buffer_slice(&name)));
     }
+    role_forget(changes, account->user, account->host);
+    user_changes_drop(changes, account);
     return STATUS_OK;
 }
 
-enum status user_run(struct session *session, const struct ast_statement *statement) {
-    const struct ast_user *ast = statement->user;
-    const char *operation = ast_statement_name(statement);
+/* Applies the statement to one of its names. If the account exists although it is to be created, or
+ * is missing otherwise, the name is appended to *refused, or noted with IF [NOT] EXISTS. */
+static enum status collect_user(struct user_changes *changes, const struct ast_statement *statement,
+                                const struct ast_user_spec *spec, struct buffer *refused) {
+    struct session *session = changes->session;
     bool creates = statement->kind == AST_CREATE_USER || statement->kind == AST_CREATE_ROLE;
     bool drops = statement->kind == AST_DROP_USER || statement->kind == AST_DROP_ROLE;
-    enum status status = check_all(session, ast, creates ? USER_ABSENT : USER_THERE, operation);
-    if (status == STATUS_OK && drops) status = check_mandatory(session, ast);
-    for (uint32_t i = 0; i < ast->users.count && status == STATUS_OK; i++) {
-        const struct ast_user_spec *spec = &ast->users.items[i];
-        if (creates)
-            status = create_one(session, ast, spec,
-                                statement->kind == AST_CREATE_ROLE ? USER_IS_ROLE : USER_IS_USER);
-        else
-            status = drops ? drop_one(session, spec) : alter_one(session, ast, spec);
+    if ((user_changes_find(changes, &spec->account) == NULL) == creates) {
+        if (creates) return create_one(changes, statement, spec);
+        return drops ? drop_one(changes, user_find(session, &spec->account))
+                     : alter_one(changes, statement->user, spec);
     }
-    return status;
+    const char *name = user_text(session, &spec->account);
+    if (statement->user->if_exists)
+        diagnostics_warn(session->frame->diagnostics, CONDITION_NOTE,
+                         creates ? ER_USER_ALREADY_EXISTS : ER_USER_DOES_NOT_EXIST, name);
+    else
+        append_name(refused, name);
+    return STATUS_OK;
+}
+
+static enum status collect_users(struct user_changes *changes,
+                                 const struct ast_statement *statement) {
+    struct session *session = changes->session;
+    const struct ast_user *ast = statement->user;
+    struct buffer refused = buffer_of(session->frame->arena);
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < ast->users.count && status == STATUS_OK; i++)
+        status = user_check_lengths(session, &ast->users.items[i].account);
+    for (uint32_t i = 0; i < ast->users.count && status == STATUS_OK; i++) {
+        status = i == 0 ? STATUS_OK : user_yield(session);
+        if (status == STATUS_OK)
+            status = collect_user(changes, statement, &ast->users.items[i], &refused);
+    }
+    if (status != STATUS_OK || refused.size == 0) return status;
+    return tell_failed(session, ast_statement_name(statement), &refused);
+}
+
+enum status user_run(struct session *session, const struct ast_statement *statement) {
+    return user_changes_run(session, statement, collect_users);
+}
+
+/* Renames the pairs in order, so a later pair may use a name that an earlier one has freed. */
+static enum status collect_renames(struct user_changes *changes,
+                                   const struct ast_statement *statement) {
+    struct session *session = changes->session;
+    const struct ast_rename_user *rename = statement->rename_user;
+    struct buffer refused = buffer_of(session->frame->arena);
+    for (uint32_t i = 0; i < rename->from.count; i++) {
+        enum status status = user_check_lengths(session, &rename->to.items[i]);
+        if (status == STATUS_OK && i > 0) status = user_yield(session);
+        if (status != STATUS_OK) return status;
+        const struct account *found = user_changes_find(changes, &rename->from.items[i]);
+        if (found != NULL && role_is_granted(session, found))
+            return diagnostics_error(session->frame->diagnostics, ER_RENAME_ROLE);
+        if (found == NULL || user_changes_find(changes, &rename->to.items[i]) != NULL) {
+            append_name(&refused, user_text(session, &rename->from.items[i]));
+            continue;
+        }
+        struct account *account = user_changes_edit(changes, found);
+        user_changes_drop(changes, account);
+        name_account(session, &rename->to.items[i], account);
+        user_changes_add(changes, account);
+    }
+    return refused.size == 0 ? STATUS_OK : tell_failed(session, "RENAME USER", &refused);
 }
 
 enum status rename_user_run(struct session *session, const struct ast_statement *statement) {
-    const struct ast_rename_user *rename = statement->rename_user;
-    struct buffer names = buffer_of(session->frame->arena);
-    enum status status = STATUS_OK;
-    for (uint32_t i = 0; i < rename->from.count; i++) {
-        status = user_check_lengths(session, &rename->to.items[i]);
-        if (status != STATUS_OK) return status;
-        const struct account *account = user_find(session, &rename->from.items[i]);
-        bool may = account != NULL && user_find(session, &rename->to.items[i]) == NULL;
-        if (account != NULL && role_is_granted(session, account))
-            return diagnostics_error(session->frame->diagnostics, ER_RENAME_ROLE);
-        if (!may) append_name(&names, user_text(session, &rename->from.items[i]));
-    }
-    if (names.size > 0) return tell_failed(session, "RENAME USER", &names);
-    for (uint32_t i = 0; i < rename->from.count && status == STATUS_OK; i++) {
-        const struct account *found = user_find(session, &rename->from.items[i]);
-        if (found == NULL) continue; /* Another session has dropped or renamed it. */
-        struct account *account = account_copy(found, session->frame->arena);
-        struct slice user = account->user, host = account->host;
-        name_account(session, &rename->to.items[i], account);
-        status = user_store(session, account, USER_IS_MADE);
-        if (status == STATUS_OLD_SCHEMA) { /* Another session has created the new name meanwhile. */
-            append_name(&names, user_text(session, &rename->from.items[i]));
-            return tell_failed(session, "RENAME USER", &names);
-        }
-        if (status == STATUS_OK) status = user_remove(session, user, host);
-    }
-    return status;
+    return user_changes_run(session, statement, collect_renames);
 }
 
 /* As in MySQL, SET PASSWORD without FOR means the client's account, even in a stored program that
  * runs as its definer. The definer then needs the privilege to change that password. */
-static enum status set_password_once(struct session *session, const struct ast_set_password *set) {
+static enum status collect_password(struct user_changes *changes,
+                                    const struct ast_statement *statement) {
+    struct session *session = changes->session;
+    const struct ast_set_password *set = statement->set_password;
     const struct ast_account self = {.is_current = true};
     const struct ast_user_spec spec = {.password_kind =
                                            set->is_random ? AST_PASSWORD_RANDOM : AST_PASSWORD_TEXT,
@@ -447,18 +389,14 @@ static enum status set_password_once(struct session *session, const struct ast_s
         set->has_account ? user_find(session, &set->account) : role_client_account(session);
     bool is_own = found == user_find(session, &self);
     if (found == NULL) return diagnostics_error(session->frame->diagnostics, ER_PASSWORD_NO_MATCH);
-    struct account *account = account_copy(found, session->frame->arena);
+    struct account *account = user_changes_edit(changes, found);
     enum status status =
         password_put(session, account, &spec, is_own ? PASSWORD_IS_OWN : PASSWORD_IS_OTHERS);
     if (status == STATUS_TOO_LARGE) return refuse_long_password(session, "SET PASSWORD", account);
-    if (status == STATUS_OK) status = user_store(session, account, USER_IS_CHANGED);
-    if (status == STATUS_OK && is_own) session->must_change_password = 0;
+    if (is_own) changes->password_demand = PASSWORD_DEMAND_ENDS;
     return status;
 }
 
 enum status set_password_run(struct session *session, const struct ast_statement *statement) {
-    enum status status;
-    do status = set_password_once(session, statement->set_password);
-    while (status == STATUS_OLD_SCHEMA);
-    return status;
+    return user_changes_run(session, statement, collect_password);
 }

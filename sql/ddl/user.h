@@ -3,6 +3,7 @@
 #ifndef SQL_DDL_USER_H
 #define SQL_DDL_USER_H
 
+#include "base/slice_map.h"
 #include "sql/catalog/role.h"
 #include "sql/ddl/ddl.h"
 
@@ -17,12 +18,47 @@ MUST_USE enum status user_check_lengths(struct session *session, const struct as
 /* Returns the account, or NULL if it does not exist. The pointer is valid until the daemon's list
  * of accounts is rebuilt for a newer dictionary version. */
 const struct account *user_find(struct session *session, const struct ast_account *ast);
-enum user_change { USER_IS_MADE, USER_IS_CHANGED };
-/* Writes the account to the dictionary, and returns once every SQL daemon uses the change. Returns
- * OLD_SCHEMA, without an error, if another session has created or changed the account meanwhile.
- * The caller must then look it up again. */
-MUST_USE enum status user_store(struct session *session, struct account *account,
-                                enum user_change change);
+/* Lets other sessions run between two names of a statement, because it may have thousands. The list
+ * of accounts may be rebuilt meanwhile. Fails with ER_QUERY_INTERRUPTED (1317) after a KILL. */
+MUST_USE enum status user_yield(struct session *session);
+
+/* ---- user_change.c ---- */
+
+/* What a statement does to the session's duty to change its own password. */
+enum password_demand { PASSWORD_DEMAND_KEPT, PASSWORD_DEMAND_ENDS, PASSWORD_DEMAND_BEGINS };
+/* The changes of accounts that one attempt of a statement has collected. */
+struct user_changes {
+    struct session *session;
+    struct slice_map by_name;
+    /* Other dictionary changes that commit together with the accounts, such as a new routine. */
+    struct dictionary_list list;
+    enum password_demand password_demand;
+};
+/* Collects the changes of a statement. It must not change anything else, because it may run again.
+ */
+typedef enum status user_statement(struct user_changes *changes,
+                                   const struct ast_statement *statement);
+/* Calls `collect` and stores its changes atomically. It returns once every SQL daemon uses them. */
+MUST_USE enum status user_changes_run(struct session *session,
+                                      const struct ast_statement *statement,
+                                      user_statement *collect);
+/* Returns the account as the changes so far leave it, or NULL. */
+const struct account *user_changes_find(const struct user_changes *changes,
+                                        const struct ast_account *ast);
+/* Returns the copy of `account` that will be stored, or NULL if the statement has dropped it. */
+struct account *user_changes_edit(struct user_changes *changes, const struct account *account);
+/* Adds a new account, which must be in the frame's arena. */
+void user_changes_add(struct user_changes *changes, struct account *account);
+void user_changes_drop(struct user_changes *changes, const struct account *account);
+
+/* ---- grant.c ---- */
+
+/* Revokes all grants on a routine that is being dropped. */
+void grant_forget_routine(struct user_changes *changes, struct slice database, uint8_t kind,
+                          struct slice name);
+/* Grants EXECUTE and ALTER ROUTINE on a new routine to its creator, unless it has them already. */
+void grant_routine_to_creator(struct user_changes *changes, struct slice database, uint8_t kind,
+                              struct slice name);
 
 /* ---- password.c ---- */
 
@@ -36,7 +72,7 @@ MUST_USE enum status password_put(struct session *session, struct account *accou
 
 statement_handler role_grant_run; /* Runs GRANT and REVOKE of roles. */
 /* Revokes the role from every account that has it. */
-MUST_USE enum status role_forget(struct session *session, struct slice user, struct slice host);
+void role_forget(struct user_changes *changes, struct slice user, struct slice host);
 bool role_is_granted(struct session *session, const struct account *role);
 /* Sets the default roles of an existing account. `found` is its entry in the list of accounts, and
  * `account` is the copy to change. */

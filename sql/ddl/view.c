@@ -267,32 +267,39 @@ static enum status check_dropped(struct session *session, const struct ast_name 
     return STATUS_OK;
 }
 
-static enum status drop_one(struct session *session, const struct ast_name *name) {
+static void list_dropped(struct dictionary_list *list, const struct ast_name *name) {
+    struct session *session = list->session;
     struct slice database = name->schema.size > 0 ? name->schema : session->frame->database;
     struct view view;
-    if (!view_find(session, database, name->object, &view)) return STATUS_OK;
-    struct ddl_change change = {.kind = DDL_DROP_OBJECT,
-                                .database = arena_copy(session->frame->arena, database),
-                                .name = view_key(session, name->object)};
-    enum status status = dictionary_change(session, &change);
-    return status == STATUS_OK || status == STATUS_NOT_FOUND ? STATUS_OK
-                                                             : ddl_refused(session, status);
+    if (!view_find(session, database, name->object, &view)) return;
+    dictionary_list_add(list, &(struct pack_change){DDL_DROP_OBJECT, list->version, database,
+                                                    view_key(session, name->object), SLICE_EMPTY});
 }
 
-/* All names are checked before the first view is dropped, as in MySQL. */
-enum status ddl_drop_view_run(struct session *session, const struct ast_statement *statement) {
-    const struct ast_drop *drop = statement->drop;
+/* Drops all views of the statement in one change. Returns OLD_SCHEMA, without an error, if another
+ * session has changed one of them meanwhile. */
+static enum status drop_views(struct session *session, const struct ast_drop *drop) {
     struct buffer missing = buffer_of(session->frame->arena);
-    enum status status = ddl_check_distinct(session, &drop->names);
-    for (uint32_t i = 0; i < drop->names.count && status == STATUS_OK; i++)
-        status = check_dropped(session, &drop->names.items[i], &missing);
-    bool may_drop = missing.size == 0 || drop->if_exists;
-    for (uint32_t i = 0; i < drop->names.count && status == STATUS_OK && may_drop; i++)
-        status = drop_one(session, &drop->names.items[i]);
-    if (status != STATUS_OK || missing.size == 0) return status;
+    struct dictionary_list list = dictionary_list_of(session);
+    for (uint32_t i = 0; i < drop->names.count; i++) {
+        enum status status = check_dropped(session, &drop->names.items[i], &missing);
+        if (status != STATUS_OK) return status;
+        list_dropped(&list, &drop->names.items[i]);
+    }
     const char *names = arena_text(session->frame->arena, buffer_slice(&missing));
-    if (!drop->if_exists)
+    if (missing.size > 0 && !drop->if_exists)
         return diagnostics_error(session->frame->diagnostics, ER_BAD_TABLE_ERROR, names);
-    diagnostics_warn(session->frame->diagnostics, CONDITION_NOTE, ER_BAD_TABLE_ERROR, names);
-    return STATUS_OK;
+    enum status status = dictionary_list_commit(&list);
+    if (status == STATUS_OK && missing.size > 0)
+        diagnostics_warn(session->frame->diagnostics, CONDITION_NOTE, ER_BAD_TABLE_ERROR, names);
+    return status == STATUS_OK || status == STATUS_OLD_SCHEMA ? status
+                                                              : ddl_refused(session, status);
+}
+
+enum status ddl_drop_view_run(struct session *session, const struct ast_statement *statement) {
+    enum status status = ddl_check_distinct(session, &statement->drop->names);
+    if (status != STATUS_OK) return status;
+    do status = drop_views(session, statement->drop);
+    while (status == STATUS_OLD_SCHEMA);
+    return status;
 }

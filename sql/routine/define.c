@@ -7,7 +7,7 @@
 #include "row/text/collation.h"
 #include "row/type/temporal.h"
 #include "sql/catalog/privilege.h"
-#include "sql/ddl/ddl.h"
+#include "sql/ddl/user.h"
 #include "sql/routine/private.h"
 
 static const char *text_of(struct session *session, struct slice text) {
@@ -70,17 +70,22 @@ struct stored_routine define_stored(struct session *session, const struct ast_ro
     };
 }
 
+void define_list(struct dictionary_list *list, enum ddl_kind kind, struct slice database,
+                 const struct stored_routine *stored) {
+    struct arena *arena = list->session->frame->arena;
+    struct buffer bytes = buffer_of(arena);
+    if (kind != DDL_DROP_OBJECT) routine_encode(stored, &bytes);
+    struct slice key = routine_key(arena, (enum ast_routine_kind)stored->kind, stored->name);
+    uint32_t based_on = kind == DDL_DROP_OBJECT ? list->version : 0;
+    dictionary_list_add(
+        list, &(struct pack_change){(uint8_t)kind, based_on, database, key, buffer_slice(&bytes)});
+}
+
 enum status define_put(struct session *session, enum ddl_kind kind, struct slice database,
                        const struct stored_routine *stored) {
-    struct arena *arena = session->frame->arena;
-    struct buffer bytes = buffer_of(arena);
-    routine_encode(stored, &bytes);
-    struct ddl_change change = {
-        .kind = kind,
-        .database = arena_copy(arena, database),
-        .name = routine_key(arena, (enum ast_routine_kind)stored->kind, stored->name),
-        .object = buffer_slice(&bytes)};
-    enum status status = dictionary_change(session, &change);
+    struct dictionary_list list = dictionary_list_of(session);
+    define_list(&list, kind, database, stored);
+    enum status status = dictionary_list_commit(&list);
     bool needs_no_error =
         status == STATUS_OK || (kind == DDL_ADD_OBJECT && status == STATUS_OLD_SCHEMA);
     return needs_no_error ? status : ddl_refused(session, status);
@@ -139,7 +144,11 @@ enum status define_check_body(struct session *session, const struct ast_routine 
     return status == STATUS_OK ? check_inner(session, ast) : status;
 }
 
-static enum status create_once(struct session *session, const struct ast_routine *ast) {
+/* Creates a routine together with its creator's grant on it. */
+static enum status create_routine(struct user_changes *changes,
+                                  const struct ast_statement *statement) {
+    struct session *session = changes->session;
+    const struct ast_routine *ast = statement->routine;
     struct slice database;
     enum status status = catalog_database(session, ast->name.schema, &database);
     if (status == STATUS_OK && ast->has_definer) status = ddl_check_definer(session, &ast->definer);
@@ -153,18 +162,10 @@ static enum status create_once(struct session *session, const struct ast_routine
     status = define_check_body(session, ast);
     if (status == STATUS_OK) status = put_parameters(session, ast, collation, &stored);
     database = arena_copy(session->frame->arena, database);
-    if (status == STATUS_OK) status = define_put(session, DDL_ADD_OBJECT, database, &stored);
     if (status != STATUS_OK) return status;
-    return grant_routine_to_creator(session, database, (uint8_t)ast->kind, ast->name.object);
-}
-
-static enum status create_routine(struct session *session, const struct ast_routine *ast) {
-    enum status status;
-    do status = create_once(session, ast);
-    /* OLD_SCHEMA means that another session has created the routine first. The next try finds it
-     * and reports that it exists. */
-    while (status == STATUS_OLD_SCHEMA);
-    return status;
+    define_list(&changes->list, DDL_ADD_OBJECT, database, &stored);
+    grant_routine_to_creator(changes, database, (uint8_t)ast->kind, ast->name.object);
+    return STATUS_OK;
 }
 
 /* ---- ALTER and DROP ---- */
@@ -198,35 +199,38 @@ static enum status alter_routine(struct session *session, const struct ast_routi
     return define_put(session, DDL_PUT_OBJECT, database, &stored);
 }
 
-static enum status drop_routine(struct session *session, const struct ast_routine *ast) {
+/* Drops a routine together with all grants on it. */
+static enum status drop_routine(struct user_changes *changes,
+                                const struct ast_statement *statement) {
+    const struct ast_routine *ast = statement->routine;
     struct slice database;
     struct stored_routine stored;
-    struct arena *arena = session->frame->arena;
-    enum status status = find_own(session, ast, &database, &stored);
-    if (status == STATUS_NOT_FOUND) return STATUS_OK;
-    if (status != STATUS_OK) return status;
-    struct ddl_change change = {.kind = DDL_DROP_OBJECT,
-                                .database = arena_copy(arena, database),
-                                .name = routine_key(arena, ast->kind, ast->name.object)};
-    status = dictionary_change(session, &change);
-    if (status != STATUS_OK && status != STATUS_NOT_FOUND) return ddl_refused(session, status);
-    return grant_forget_routine(session, change.database, (uint8_t)ast->kind, ast->name.object);
+    enum status status = find_own(changes->session, ast, &database, &stored);
+    if (status != STATUS_OK) return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+    define_list(&changes->list, DDL_DROP_OBJECT, database, &stored);
+    grant_forget_routine(changes, database, (uint8_t)ast->kind, ast->name.object);
+    return STATUS_OK;
 }
 
 /* ---- triggers ---- */
 
 /* Stores the table's list of triggers. Returns OLD_SCHEMA, without an error, if another session has
- * changed the list meanwhile. */
+ * changed the list or the table meanwhile. */
 static enum status put_triggers(struct session *session, enum ddl_kind kind, struct slice database,
                                 struct slice table, const struct stored_triggers *triggers) {
     struct arena *arena = session->frame->arena;
     struct buffer bytes = buffer_of(arena);
     triggers_encode(triggers, &bytes);
-    struct ddl_change change = {.kind = kind,
-                                .based_on = schema_version(session->schema),
-                                .database = arena_copy(arena, database),
-                                .name = routine_key(arena, AST_TRIGGER, table),
-                                .object = buffer_slice(&bytes)};
+    struct dictionary_list list = dictionary_list_of(session);
+    dictionary_list_add(&list, &(struct pack_change){(uint8_t)kind, list.version, database,
+                                                     routine_key(arena, AST_TRIGGER, table),
+                                                     buffer_slice(&bytes)});
+    /* Without this check, a concurrent DROP TABLE could leave the triggers without a table. */
+    if (schema_table(session->schema, database, table) != NULL)
+        dictionary_list_add(&list, &(struct pack_change){DDL_REQUIRE_TABLE, list.version, database,
+                                                         table, SLICE_EMPTY});
+    struct ddl_change change = dictionary_list_change(&list);
+    change.database = list.parts[0].database;
     enum status status = ddl_change_locked(session, DDL_LOCK_WHOLE, table, &change);
     bool needs_no_error = status == STATUS_OK || status == STATUS_OLD_SCHEMA;
     return needs_no_error ? status : ddl_refused(session, status);
@@ -286,19 +290,6 @@ static enum status find_table(struct session *session, const struct ast_routine 
     return status == STATUS_OK ? check_columns(session, ast, *table_out) : status;
 }
 
-/* Removes the triggers again and fails if their table was dropped or renamed during CREATE TRIGGER.
- * Triggers that were dropped or moved together with the table need no cleanup. */
-static enum status check_table_is_there(struct session *session, struct slice database,
-                                        struct slice table) {
-    if (schema_table(session->schema, database, table) != NULL ||
-        !table_has_triggers(session, database, table))
-        return STATUS_OK;
-    enum status status = ddl_triggers_drop(session, database, table);
-    if (status != STATUS_OK) return status;
-    return diagnostics_error(session->frame->diagnostics, ER_NO_SUCH_TABLE,
-                             text_of(session, database), text_of(session, table));
-}
-
 /* Inserts a trigger into its table's list and stores the whole list. Returns OLD_SCHEMA if the
  * caller must try again. */
 static enum status create_trigger(struct session *session, const struct ast_routine *ast) {
@@ -331,9 +322,7 @@ static enum status create_trigger(struct session *session, const struct ast_rout
     triggers.items = items;
     triggers.count++;
     enum ddl_kind kind = triggers.count == 1 ? DDL_ADD_OBJECT : DDL_PUT_OBJECT;
-    status = put_triggers(session, kind, database, ast->table.object, &triggers);
-    return status == STATUS_OK ? check_table_is_there(session, database, ast->table.object)
-                               : status;
+    return put_triggers(session, kind, database, ast->table.object, &triggers);
 }
 
 static enum status drop_trigger(struct session *session, const struct ast_routine *ast) {
@@ -376,11 +365,11 @@ enum status routine_define_run(struct session *session, const struct ast_stateme
     case AST_ALTER_EVENT: return event_alter(session, ast);
     case AST_DROP_EVENT: return event_drop(session, ast);
     case AST_CREATE_FUNCTION:
-    case AST_CREATE_PROCEDURE: return create_routine(session, ast);
+    case AST_CREATE_PROCEDURE: return user_changes_run(session, statement, create_routine);
     case AST_ALTER_FUNCTION:
     case AST_ALTER_PROCEDURE: return alter_routine(session, ast);
     case AST_DROP_FUNCTION:
-    case AST_DROP_PROCEDURE: return drop_routine(session, ast);
+    case AST_DROP_PROCEDURE: return user_changes_run(session, statement, drop_routine);
     }
     return diagnostics_unsupported(session->frame->diagnostics, ast_statement_name(statement));
 }

@@ -294,8 +294,8 @@ static enum status change(struct session *session, const struct ast_routine *ast
     return status;
 }
 
-/* Stores the event under its new name and then drops the old one. In between both exist, but they
- * have the same id, so each scheduled time still runs only once. */
+/* Stores the event under its new name and drops the old one, in one change. Returns OLD_SCHEMA,
+ * without an error, if another session has changed the event or taken the name meanwhile. */
 static enum status rename_event(struct session *session, const struct ast_name *new_name,
                                 struct slice database, struct stored_routine *stored) {
     struct stored_routine other;
@@ -307,13 +307,16 @@ static enum status rename_event(struct session *session, const struct ast_name *
         return diagnostics_error(session->frame->diagnostics, ER_EVENT_SAME_NAME);
     if (routine_find(session, AST_EVENT, new_name, &other, NULL))
         return exists_already(session, new_name->object);
+    struct dictionary_list list = dictionary_list_of(session);
+    define_list(&list, DDL_DROP_OBJECT, database, stored);
     stored->name = new_name->object;
-    database = arena_copy(session->frame->arena, database);
-    status = define_put(session, DDL_PUT_OBJECT, new_database, stored);
-    return status == STATUS_OK ? drop_object(session, database, name) : status;
+    define_list(&list, DDL_ADD_OBJECT, new_database, stored);
+    status = dictionary_list_commit(&list);
+    return status == STATUS_OK || status == STATUS_OLD_SCHEMA ? status
+                                                              : ddl_refused(session, status);
 }
 
-enum status event_alter(struct session *session, const struct ast_routine *ast) {
+static enum status alter_once(struct session *session, const struct ast_routine *ast) {
     struct slice database;
     struct stored_routine stored;
     enum status status = find_database(session, &ast->name, &database);
@@ -330,6 +333,13 @@ enum status event_alter(struct session *session, const struct ast_routine *ast) 
     const struct ast_name *new_name = &ast->schedule.new_name;
     if (new_name->object.size > 0) return rename_event(session, new_name, database, &stored);
     return define_put(session, DDL_PUT_OBJECT, database, &stored);
+}
+
+enum status event_alter(struct session *session, const struct ast_routine *ast) {
+    enum status status;
+    do status = alter_once(session, ast);
+    while (status == STATUS_OLD_SCHEMA);
+    return status;
 }
 
 /* ---- running the body ---- */

@@ -3,6 +3,7 @@
 #define SQL_ROUTINE_PRIVATE_H
 
 #include "base/list.h"
+#include "sql/catalog/catalog.h"
 #include "sql/routine/routine.h"
 
 /* A compiled stored program. All sessions of a SQL daemon share it, so running it changes only the
@@ -62,6 +63,9 @@ struct account_name define_definer(const struct session *session, const struct a
 struct stored_routine define_stored(struct session *session, const struct ast_routine *ast,
                                     uint16_t collation);
 MUST_USE enum status define_check_body(struct session *session, const struct ast_routine *ast);
+/* Adds the change that stores or drops a program to the list. */
+void define_list(struct dictionary_list *list, enum ddl_kind kind, struct slice database,
+                 const struct stored_routine *stored);
 /* Writes a program to the dictionary. DDL_ADD_OBJECT returns OLD_SCHEMA, without an error, if
  * another session has created that name meanwhile. */
 MUST_USE enum status define_put(struct session *session, enum ddl_kind kind, struct slice database,

@@ -48,8 +48,6 @@ struct answer {
     struct session_track *tracks;
     uint32_t track_count, track_capacity;
     uint8_t is_state_tracked;
-    /* The statement has changed the dictionary, so KILL no longer stops its remaining changes. */
-    uint8_t has_changed_dictionary;
     /* The time at which the statement's waits for table locks expire, or 0 if it has not waited. */
     uint64_t lock_wait_until_us;
 };

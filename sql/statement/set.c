@@ -114,17 +114,22 @@ static enum status compute(struct session *session, const struct ast_setting *se
     UNREACHABLE();
 }
 
-/* Runs SET PERSIST or SET PERSIST_ONLY. The value is stored in the dictionary, so it reaches either
- * all SQL daemons or none. */
-static enum status persist(struct session *session, enum ast_scope scope,
-                           const struct setting_value *computed) {
-    struct value value;
-    enum persisted_from from =
-        scope == AST_SCOPE_PERSIST ? PERSISTED_FROM_NOW : PERSISTED_FROM_START;
-    enum status status =
-        settings_check_global(session, computed->variable, &computed->value, &value);
-    if (status != STATUS_OK) return status;
-    status = persisted_put(session, computed->variable, &value, from);
+/* Runs the statement's SET PERSIST and SET PERSIST_ONLY assignments. Their values are one change of
+ * the dictionary, so either all of them reach all SQL daemons, or none does. */
+static enum status persist_all(struct session *session, const struct ast_set *set,
+                               const struct setting_value *values) {
+    struct dictionary_list list = {.session = session};
+    for (uint32_t i = 0; i < set->count; i++) {
+        enum ast_scope scope = set->items[i].scope;
+        struct value value;
+        if (set->items[i].kind != AST_SET_SYSTEM || !scope_is_kept(scope)) continue;
+        enum status status =
+            settings_check_global(session, values[i].variable, &values[i].value, &value);
+        if (status != STATUS_OK) return status;
+        persisted_add(&list, values[i].variable, &value,
+                      scope == AST_SCOPE_PERSIST ? PERSISTED_FROM_NOW : PERSISTED_FROM_START);
+    }
+    enum status status = list.count == 0 ? STATUS_OK : persisted_commit(&list);
     return status == STATUS_OK ? STATUS_OK : ddl_refused(session, status);
 }
 
@@ -148,7 +153,7 @@ static enum status take_effect(struct session *session, const struct ast_setting
                                const struct setting_value *computed) {
     switch (setting->kind) {
     case AST_SET_SYSTEM: {
-        if (scope_is_kept(setting->scope)) return persist(session, setting->scope, computed);
+        if (scope_is_kept(setting->scope)) return STATUS_OK; /* See persist_all. */
         bool was_autocommit = session->settings->is_autocommit != 0;
         enum status status = scope_is_global(setting->scope)
                                  ? set_global(session, computed)
@@ -183,5 +188,5 @@ enum status set_run(struct session *session, const struct ast_statement *stateme
         enum status status = take_effect(session, &set->items[i], &values[i]);
         if (status != STATUS_OK) return status;
     }
-    return STATUS_OK;
+    return persist_all(session, set, values);
 }

@@ -361,14 +361,6 @@ static enum status refuse_inner(struct session *session, const struct ast_statem
     return commits ? diagnostics_error(diagnostics, ER_COMMIT_NOT_ALLOWED_IN_SF_OR_TRG) : STATUS_OK;
 }
 
-/* Returns whether a failed statement was interrupted after some of its dictionary changes and
- * before the rest. */
-static bool is_left_half_done(const struct session *session) {
-    uint16_t error = session->frame->diagnostics->error.number;
-    return session->frame->answer->has_changed_dictionary &&
-           (error == 0 || error == ER_QUERY_INTERRUPTED || error == ER_LOCK_WAIT_TIMEOUT);
-}
-
 enum status statement_dispatch(struct session *session, const struct ast_statement *statement) {
     const struct statement_rule *rule = &rules[statement->kind];
     if ((rule->flags & RULE_QUERY) == 0) session->counts.tallies[tally_of(statement)]++;
@@ -401,7 +393,6 @@ enum status statement_dispatch(struct session *session, const struct ast_stateme
     if (rule->flags & RULE_COMMITS) {
         session_stage_end(session);
         table_lock_follow(session, statement);
-        if (status != STATUS_OK && is_left_half_done(session)) session_doubt(session);
     }
     bool is_restored = session->frame->run == NULL && statement_keeps_diagnostics(statement);
     if (status == STATUS_OK && is_restored) diagnostics_restore(session);

@@ -42,7 +42,7 @@ sql_pool_tests = {
     'catalog': ['account'],
     'plan': ['access', 'plan', 'push', 'rules'],
     'exec': ['exec', 'spill'],
-    'statement': ['kill', 'prepared', 'table_lock'],
+    'statement': ['atomic', 'kill', 'prepared', 'table_lock'],
 }
 foreach module, names : sql_pool_tests
     foreach name : names

@@ -18,6 +18,7 @@ struct session_world {
     struct session *sessions[SESSION_WORLD_SESSIONS];
     struct session *asked;
     uint64_t connection_count;
+    uint32_t start_count; /* The start of the SQL daemon to which `server` belongs. */
     struct sql_account account;
     struct slice text;
     struct prepared_describe described;
@@ -99,8 +100,14 @@ static void run_command(struct session_world *world, uint32_t session, const cha
     sql_pool_run(world->pool, run, world);
 }
 
+static void open_server(struct session_world *world, struct chunk_source *source);
+
 const char *session_world_query(struct session_world *world, uint32_t session, const char *text) {
     run_command(world, session, text, run_question);
+    if (world->start_count != sql_pool_start_count(world->pool)) {
+        open_server(world, sql_pool_daemon_source(world->pool));
+        return "closed";
+    }
     buffer_append_byte(&world->answer, '\0');
     return (const char *)world->answer.data;
 }
@@ -150,21 +157,37 @@ void session_world_reconnect(struct session_world *world, uint32_t session) {
     open_session(world, session);
 }
 
-struct session_world *session_world_open(void) {
+static void open_server(struct session_world *world, struct chunk_source *source) {
+    world->start_count = sql_pool_start_count(world->pool);
+    const struct sql_server_options options = {.cluster = sql_pool_cluster(world->pool),
+                                               .source = source,
+                                               .node = NODE_SQL_FIRST,
+                                               .seed = world->start_count};
+    world->server = sql_server_open(&options);
+    sql_server_set_clock(world->server, WALL_US);
+    sql_pool_run(world->pool, run_bootstrap, world);
+    for (uint32_t i = 0; i < SESSION_WORLD_SESSIONS; i++) open_session(world, i);
+}
+
+static struct session_world *world_new(void) {
     struct session_world *world = calloc(1, sizeof *world);
     CHECK(world != NULL);
     world->sink = (struct result_sink){on_columns, on_row,         on_end,        on_ok,
                                        on_error,   on_infile_open, on_infile_read};
     world->pool = sql_pool_open(1);
     arena_open(&world->arena, sql_pool_source(world->pool), ANSWER_BYTES_MAX);
-    const struct sql_server_options options = {.cluster = sql_pool_cluster(world->pool),
-                                               .source = sql_pool_source(world->pool),
-                                               .node = NODE_SQL_FIRST,
-                                               .seed = 1};
-    world->server = sql_server_open(&options);
-    sql_server_set_clock(world->server, WALL_US);
-    sql_pool_run(world->pool, run_bootstrap, world);
-    for (uint32_t i = 0; i < SESSION_WORLD_SESSIONS; i++) open_session(world, i);
+    return world;
+}
+
+struct session_world *session_world_open(void) {
+    struct session_world *world = world_new();
+    open_server(world, sql_pool_source(world->pool));
+    return world;
+}
+
+struct session_world *session_world_open_crashing(void) {
+    struct session_world *world = world_new();
+    open_server(world, sql_pool_daemon_source(world->pool));
     return world;
 }
 

@@ -16,6 +16,9 @@ struct session_world;
 
 /* Opens the sessions as root, with "test" as their current database. */
 struct session_world *session_world_open(void);
+/* The same for a test that crashes the SQL daemon (sql_pool_crash_at). The interrupted statement
+ * gives "closed", and all sessions are opened anew. This fixture does not check for leaks. */
+struct session_world *session_world_open_crashing(void);
 void session_world_close(struct session_world *world);
 struct sql_pool *session_world_pool(struct session_world *world);
 /* Closes the session, and opens a new one in its place. */

@@ -24,7 +24,10 @@ struct sql_pool {
     struct cluster *cluster;
     void (*function)(void *argument);
     bool is_running;
-    uint32_t wait_count, cancel_at;
+    uint32_t wait_count, cancel_at, crash_at;
+    enum sql_pool_process crashing;
+    uint32_t start_counts[POOL_DAEMON + 1];
+    struct chunk_source *daemon_source;
     enum cancel_cause cancel_cause; /* The default, CANCEL_NOT, means CANCEL_QUERY. */
 };
 
@@ -35,13 +38,14 @@ static const struct sim_faults quiet = {
 
 static void *open_meta(void *context, struct chunk_source *source, uint64_t now_us,
                        struct effects *out) {
-    (void)context;
+    struct sql_pool *pool = context;
+    uint32_t start = pool->start_counts[POOL_CONTROLLER]++;
     const struct controller_options options = {.node = NODE_META_FIRST,
                                                .node_name = SLICE_LITERAL("meta1"),
                                                .node_address = SLICE_LITERAL("sim:1"),
-                                               .registration_nonce = 1,
+                                               .registration_nonce = 1 + 10 * start,
                                                .source = source,
-                                               .seed = 1,
+                                               .seed = 1 + 1000000 * start,
                                                .storage_node_count = 1,
                                                .replica_count = 1,
                                                .shards_per_group = 2,
@@ -67,13 +71,15 @@ static void *open_store(void *context, struct chunk_source *source, uint64_t now
 static void *open_cluster(void *context, struct chunk_source *source, uint64_t now_us,
                           struct effects *out) {
     struct sql_pool *pool = context;
+    uint32_t start = pool->start_counts[POOL_DAEMON]++;
+    pool->daemon_source = source;
     const struct cluster_options options = {.node = NODE_SQL_FIRST,
                                             .meta_node = NODE_META_FIRST,
                                             .node_name = SLICE_LITERAL("sql1"),
                                             .node_address = SLICE_LITERAL("sim:201"),
-                                            .registration_nonce = 3,
+                                            .registration_nonce = 3 + 10 * start,
                                             .source = source,
-                                            .seed = 3};
+                                            .seed = 3 + 10 * start};
     pool->cluster = cluster_open(&options, now_us, out);
     return pool;
 }
@@ -111,6 +117,24 @@ static void fiber_entry(struct fiber *fiber, void *argument) {
     pool->function(argument);
 }
 
+static void wait_ready(void *argument) {
+    struct sql_pool *pool = argument;
+    CHECK(cluster_wait_ready(pool->cluster, &pool->waiter, PATIENCE_US / 2) == STATUS_OK);
+}
+
+/* Crashes a process and starts it again. A new SQL daemon runs no function until it is ready. */
+static void crash(struct sql_pool *pool) {
+    pool->crash_at = 0;
+    if (pool->crashing == POOL_DAEMON) {
+        waiter_close(&pool->waiter);
+        fiber_abandon(&pool->fiber);
+        pool->is_running = false;
+    }
+    sim_crash(pool->sim, pool->crashing);
+    sim_start(pool->sim, pool->crashing);
+    if (pool->crashing == POOL_DAEMON) sql_pool_run(pool, wait_ready, pool);
+}
+
 void sql_pool_run(struct sql_pool *pool, void (*function)(void *argument), void *argument) {
     CHECK(!pool->is_running);
     pool->function = function;
@@ -124,17 +148,14 @@ void sql_pool_run(struct sql_pool *pool, void (*function)(void *argument), void 
         bool has_happened = sim_step(pool->sim, until_us);
         CHECK(has_happened);
         CHECK(sim_state(pool->sim, 1) == SIM_UP);
+        bool is_due = pool->crash_at != 0 && pool->wait_count >= pool->crash_at;
+        if (is_due && fiber_is_live(&pool->fiber)) crash(pool);
     }
-    waiter_close(&pool->waiter);
+    if (pool->is_running) waiter_close(&pool->waiter);
     pool->is_running = false;
 }
 
 /* ---- opening and closing ---- */
-
-static void wait_ready(void *argument) {
-    struct sql_pool *pool = argument;
-    CHECK(cluster_wait_ready(pool->cluster, &pool->waiter, PATIENCE_US / 2) == STATUS_OK);
-}
 
 struct sql_pool *sql_pool_open(uint64_t seed) {
     struct sql_pool *pool = calloc(1, sizeof *pool);
@@ -181,6 +202,16 @@ void sql_pool_cancel_at(struct sql_pool *pool, uint32_t wait_count) {
 }
 void sql_pool_cancel_with(struct sql_pool *pool, enum cancel_cause cause) {
     pool->cancel_cause = cause;
+}
+void sql_pool_crash_at(struct sql_pool *pool, enum sql_pool_process process, uint32_t wait_count) {
+    pool->crashing = process;
+    pool->crash_at = wait_count;
+}
+uint32_t sql_pool_start_count(const struct sql_pool *pool) {
+    return pool->start_counts[POOL_DAEMON];
+}
+struct chunk_source *sql_pool_daemon_source(struct sql_pool *pool) {
+    return pool->daemon_source;
 }
 uint32_t sql_pool_wait_count(const struct sql_pool *pool) { return pool->wait_count; }
 uint64_t sql_pool_now_us(const struct sql_pool *pool) { return sim_now(pool->sim); }

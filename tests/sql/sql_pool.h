@@ -24,6 +24,15 @@ void sql_pool_run(struct sql_pool *pool, void (*function)(void *argument), void 
 void sql_pool_cancel_at(struct sql_pool *pool, uint32_t wait_count);
 /* Sets the cause that sql_pool_cancel_at uses instead of KILL QUERY. */
 void sql_pool_cancel_with(struct sql_pool *pool, enum cancel_cause cause);
+enum sql_pool_process { POOL_CONTROLLER, POOL_STORE, POOL_DAEMON };
+/* Makes a process crash and restart once a later function has waited `wait_count` times. A count of
+ * 0 turns that off. A crash of the SQL daemon abandons the function, and replaces the cluster handle.
+ */
+void sql_pool_crash_at(struct sql_pool *pool, enum sql_pool_process process, uint32_t wait_count);
+/* Returns how often the SQL daemon has started. */
+uint32_t sql_pool_start_count(const struct sql_pool *pool);
+/* Returns the memory of the SQL daemon, which its crash frees. */
+struct chunk_source *sql_pool_daemon_source(struct sql_pool *pool);
 /* Returns how many times the last function has waited. */
 uint32_t sql_pool_wait_count(const struct sql_pool *pool);
 /* Returns the simulated time in microseconds. */

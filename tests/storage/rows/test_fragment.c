@@ -534,7 +534,7 @@ Test(fragment, indexes_are_added_and_dropped_during_writes) {
         struct model *model = model_open(seed, 16 << 20, 2);
         struct test_table *table = &model->table;
         for (uint32_t step = 0; step < 1500; step++) do_step(model);
-        enum index_state states[] = {INDEX_DELETE_ONLY, INDEX_WRITE_ONLY, INDEX_BACKFILL,
+        enum index_state states[] = {INDEX_DELETE_ONLY, INDEX_WRITE_ONLY, INDEX_BUILT,
                                      INDEX_PUBLIC};
         struct buffer resume = buffer_of(&table->arena);
         for (uint32_t i = 0; i < 4; i++) {
@@ -542,7 +542,7 @@ Test(fragment, indexes_are_added_and_dropped_during_writes) {
             struct fragment_schema *schema = fragment_schema_make(definition, &table->arena);
             cr_assert_eq(fragment_set_schema(table->fragment, schema), STATUS_OK);
             table->schema = schema;
-            enum status status = states[i] == INDEX_BACKFILL ? STATUS_OK : STATUS_END;
+            enum status status = states[i] == INDEX_BUILT ? STATUS_OK : STATUS_END;
             for (uint32_t step = 0; step < 300 || status == STATUS_OK; step++) {
                 do_step(model);
                 if (status != STATUS_END && step % 10 == 0)
@@ -577,7 +577,7 @@ Test(fragment, a_backfilled_index_tells_old_versions_apart) {
             STATUS_OK);
         test_commit(&table, writer, i, i);
     }
-    enum index_state states[] = {INDEX_BACKFILL, INDEX_PUBLIC};
+    enum index_state states[] = {INDEX_BUILT, INDEX_PUBLIC};
     for (uint32_t i = 0; i < 2; i++) {
         struct table_definition *definition = test_definition(&table.arena, 3, states[i]);
         table.schema = fragment_schema_make(definition, &table.arena);

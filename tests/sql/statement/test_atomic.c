@@ -1,0 +1,187 @@
+/* test_atomic.c: tests that a DDL or account statement takes effect completely or not at all.
+ *
+ * Each statement is interrupted at its first wait, then at its second, and so on until it finishes.
+ * The interruption is a KILL, a crash of the SQL daemon, or a crash of the controller. Afterwards
+ * the whole schema must equal that from before the statement or that of an undisturbed run, and it
+ * must agree with the reply if the client got one.
+ */
+#include <criterion/criterion.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "tests/sql/session_world.h"
+
+#define WAITS_MAX  600
+#define DUMP_BYTES 16384
+
+enum { VICTIM, OTHER };
+enum interruption { BY_KILL, BY_DAEMON_CRASH, BY_CONTROLLER_CRASH, INTERRUPTION_COUNT };
+
+static struct session_world *world;
+
+static void run(const char *text) {
+    const char *answer = session_world_query(world, OTHER, text);
+    cr_assert(strncmp(answer, "ok", 2) == 0, "%s gives %s", text, answer);
+}
+
+/* Recreates everything that the statements under test change. */
+static void reset(void) {
+    static const char *const texts[] = {
+        "DROP DATABASE IF EXISTS test",
+        "DROP USER IF EXISTS a, b, c, d, r, s",
+        "RESET PERSIST",
+        "CREATE DATABASE test",
+        "USE test",
+        "CREATE TABLE t (id INT PRIMARY KEY, a INT, b INT, c INT, KEY ka (a), CHECK (id > 0))",
+        "CREATE TABLE u (id INT PRIMARY KEY, t INT, FOREIGN KEY (t) REFERENCES t (id))",
+        "CREATE TABLE n (a INT, b INT)",
+        "INSERT INTO t VALUES (1, 1, 1, 7), (2, 2, 2, 7), (3, 3, 3, 7)",
+        "INSERT INTO u VALUES (1, 1), (2, 3)",
+        "INSERT INTO n VALUES (1, 1), (2, 2)",
+        "CREATE TRIGGER g BEFORE INSERT ON t FOR EACH ROW SET @g = 1",
+        "CREATE VIEW v AS SELECT 1",
+        "CREATE VIEW w AS SELECT 2",
+        "CREATE PROCEDURE p() DO 1",
+        "CREATE EVENT e ON SCHEDULE EVERY 1 YEAR DISABLE DO DO 1",
+        "CREATE ROLE r, s",
+        "CREATE USER a, b",
+        "GRANT r TO a, b",
+        "GRANT EXECUTE ON PROCEDURE p TO a, b",
+        "GRANT SELECT ON test.* TO a",
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(texts); i++) run(texts[i]);
+    session_world_query(world, VICTIM, "USE test");
+}
+
+struct dump {
+    char text[DUMP_BYTES];
+    size_t size;
+};
+
+static void dump_add(struct dump *dump, const char *format, const char *name) {
+    char query[256];
+    snprintf(query, sizeof query, format, name);
+    const char *answer = session_world_query(world, OTHER, query);
+    size_t left = DUMP_BYTES - dump->size;
+    size_t size = (size_t)snprintf(dump->text + dump->size, left, "%s\n", answer);
+    cr_assert_lt(size, left);
+    dump->size += size;
+}
+
+/* Describes all definitions, rows, programs and accounts as a client sees them. */
+static void dump_take(struct dump *dump) {
+    static const char *const tables[] = {"t", "u", "n", "x"}, *const users[] = {"a", "b", "c", "d"};
+    static const char *const queries[] = {
+        "SHOW FULL TABLES",
+        "SELECT trigger_name, event_object_table FROM information_schema.triggers",
+        "SELECT routine_name FROM information_schema.routines WHERE routine_schema = 'test'",
+        "SELECT event_name FROM information_schema.events",
+        "SELECT user, account_locked FROM mysql.user ORDER BY 1",
+        "SELECT user, default_role_user FROM mysql.default_roles ORDER BY 1, 2",
+        "SELECT * FROM performance_schema.persisted_variables ORDER BY 1",
+    };
+    dump->size = 0;
+    for (size_t i = 0; i < ARRAY_COUNT(queries); i++) dump_add(dump, "%s", queries[i]);
+    for (size_t i = 0; i < ARRAY_COUNT(tables); i++) {
+        dump_add(dump, "SHOW CREATE TABLE %s", tables[i]);
+        dump_add(dump, "SELECT * FROM %s ORDER BY 1, 2", tables[i]);
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(users); i++) dump_add(dump, "SHOW GRANTS FOR %s", users[i]);
+}
+
+/* Runs the statement with an interruption at one wait. Returns the first letter of "ok", "error" or
+ * "closed", and sets *has_ended_out if the statement ended before that wait. */
+static char interrupt(const char *text, enum interruption how, uint32_t wait_count,
+                      bool *has_ended_out) {
+    struct sql_pool *pool = session_world_pool(world);
+    if (how == BY_KILL)
+        sql_pool_cancel_at(pool, wait_count);
+    else
+        sql_pool_crash_at(pool, how == BY_DAEMON_CRASH ? POOL_DAEMON : POOL_CONTROLLER, wait_count);
+    char reply = session_world_query(world, VICTIM, text)[0];
+    *has_ended_out = reply != 'c' && sql_pool_wait_count(pool) < wait_count;
+    sql_pool_cancel_at(pool, 0);
+    sql_pool_crash_at(pool, POOL_DAEMON, 0);
+    if (reply == 'c') session_world_reconnect(world, VICTIM);
+    return reply;
+}
+
+static void expect_atomic_with(const char *text, enum interruption how, const struct dump *before,
+                               const struct dump *after) {
+    static struct dump now;
+    bool has_ended = false;
+    for (uint32_t wait_count = 1; !has_ended; wait_count++) {
+        cr_assert_leq(wait_count, WAITS_MAX, "%s does not end", text);
+        char reply = interrupt(text, how, wait_count, &has_ended);
+        bool is_before = true;
+        /* The second look is after the controller has finished or rolled back the change. */
+        for (uint32_t look = 0; look < 2; look++) {
+            dump_take(&now);
+            is_before = strcmp(now.text, before->text) == 0;
+            bool is_after = strcmp(now.text, after->text) == 0;
+            cr_assert(reply == 'o'   ? is_after
+                      : reply == 'e' ? is_before
+                                     : is_before || is_after,
+                      "%s, interrupted in way %d at wait %u, answers '%c' and leaves\n%s", text,
+                      how, wait_count, reply, now.text);
+            session_world_query(world, OTHER, "DO SLEEP(0.3)");
+        }
+        if (!is_before) {
+            reset();
+            continue;
+        }
+        /* No index or constraint of the statement may go on refusing rows. */
+        run("BEGIN");
+        run("INSERT INTO t VALUES (4, 1, 1, -1), (5, 1, 1, -1)");
+        run("ROLLBACK");
+    }
+}
+
+/* `expected` is the beginning of the reply that the statement gets without an interruption. */
+static void expect_atomic(const char *text, const char *expected) {
+    static struct dump before, after;
+    reset();
+    dump_take(&before);
+    const char *answer = session_world_query(world, VICTIM, text);
+    cr_assert(strncmp(answer, expected, strlen(expected)) == 0, "%s gives %s", text, answer);
+    dump_take(&after);
+    cr_assert_eq(strcmp(before.text, after.text) != 0, expected[0] == 'o', "%s leaves\n%s", text,
+                 after.text);
+    reset();
+    for (enum interruption how = 0; how < INTERRUPTION_COUNT; how++)
+        expect_atomic_with(text, how, &before, &after);
+}
+
+static void open_world(void) { world = session_world_open_crashing(); }
+static void close_world(void) { session_world_close(world); }
+TestSuite(atomic, .init = open_world, .fini = close_world, .timeout = 240);
+
+Test(atomic, dropping_or_renaming_several_tables_or_views) {
+    expect_atomic("DROP TABLE n, u, t", "ok");
+    expect_atomic("DROP VIEW v, w", "ok");
+    expect_atomic("RENAME TABLE t TO x, v TO t", "ok");
+}
+
+Test(atomic, statements_that_name_several_accounts) {
+    expect_atomic("CREATE USER c, d DEFAULT ROLE r", "ok");
+    expect_atomic("ALTER USER a, b ACCOUNT LOCK", "ok");
+    expect_atomic("RENAME USER a TO c, b TO a, c TO b", "ok");
+    expect_atomic("DROP USER a, r, s", "ok");
+    expect_atomic("GRANT INSERT ON test.t TO a, b", "ok");
+    expect_atomic("REVOKE r FROM a, b", "ok");
+    expect_atomic("SET DEFAULT ROLE r TO a, b", "ok");
+}
+
+Test(atomic, an_error_at_a_later_account_changes_no_earlier_one) {
+    expect_atomic("CREATE USER c, d IDENTIFIED WITH nothing", "error 1524");
+    expect_atomic("CREATE USER c, c", "error 1396");
+    expect_atomic("SET DEFAULT ROLE r TO a, s", "error 3530");
+    expect_atomic("RENAME USER a TO c, b TO c", "error 1396");
+}
+
+Test(atomic, programs_and_their_grants) {
+    expect_atomic("DROP PROCEDURE p", "ok");
+    expect_atomic("ALTER EVENT e RENAME TO f", "ok");
+    expect_atomic("CREATE TRIGGER h BEFORE INSERT ON n FOR EACH ROW SET @h = 1", "ok");
+    expect_atomic("SET PERSIST_ONLY max_connections = 99, PERSIST_ONLY wait_timeout = 99", "ok");
+}
